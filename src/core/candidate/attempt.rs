@@ -331,13 +331,14 @@ impl Candidate {
     /// was known before the verification was sent. All of W acknowledged that, so no newer leadership was complete when
     /// the record was read (the condition of rule 7 for adopting).
     fn ask_the_rest(&mut self, now: Moment, asked: VoterSet, verified: Moment, ballot: Ballot, term: Term) {
+        let was_known = |&voter: &VoterIndex| {
+            self.voters[voter].known_since().is_some_and(|since| since.is_at_or_before(verified))
+        };
+        let rest: VoterSet = self.grantable_voters(now).without(asked).iter().filter(was_known).collect();
         if std::mem::take(&mut self.expects_free) {
-            return;
-        }
-        for voter in self.grantable_voters(now).without(asked).iter() {
-            if self.voters[voter].known_since().is_some_and(|since| since.is_at_or_before(verified)) {
-                self.ask_for_grant(now, voter, ballot, term);
-            }
+            self.postpone_grants(now, rest);
+        } else {
+            rest.iter().for_each(|voter| self.ask_for_grant(now, voter, ballot, term));
         }
     }
 

@@ -6,12 +6,28 @@
 
 use std::time::Duration;
 
-use super::Candidate;
 use super::voter_memory::Life;
+use super::{Candidate, State};
+use crate::core::event::VoterIndex;
 use crate::core::record::{
-    ClockReading, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife, Standing,
+    ClockReading, GrantTerm, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife,
+    Standing,
 };
 use crate::core::time::Moment;
+use crate::core::voter_set::VoterSet;
+
+/// How long a lock holds a bare quorum. Shorter work costs the other voters nothing. The longer the wait, the more likely
+/// it is that another name of the group was released there, and that they refuse.
+const REST_AFTER: Duration = Duration::from_millis(20);
+
+/// Grants for the voters that an attempt did not need. They compare what was known when it won, so to a voter they are
+/// requests that the network has delayed. Unlike an adopt they need no confirms, which a bare quorum cannot give once
+/// one of its voters is dead.
+#[derive(Debug)]
+pub(super) struct PostponedGrants {
+    pub(super) due: Moment,
+    grants: Vec<(VoterIndex, (RecordVersion, bool))>,
+}
 
 /// What earlier candidates of this process have seen of a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -91,8 +107,6 @@ impl KnownVoter {
 impl Candidate {
     /// Expects that nobody holds the name, and asks for grants without a poll. To be called before the first
     /// [`Candidate::handle`]. If voters refuse, or fewer than a quorum can be free, it polls them.
-    ///
-    /// Until its first regular polls such a candidate holds no more voters than it needs.
     pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
         let known = known.iter().enumerate().filter_map(|(voter, known)| Some((voter, known.as_ref()?)));
         for (voter, known) in known.clone() {
@@ -116,5 +130,26 @@ impl Candidate {
         // notices and helps voters that lost their data.
         let interval = self.settings.timing.observe_interval;
         self.next_poll = self.settings.timing.tick(now, interval / 2);
+    }
+
+    pub(super) fn postpone_grants(&mut self, now: Moment, voters: VoterSet) {
+        let grants = voters.iter().filter_map(|voter| Some((voter, self.grantable(voter, now)?))).collect();
+        if let State::Leading(lease) = &mut self.state {
+            lease.postponed = Some(Box::new(PostponedGrants { due: now.plus(REST_AFTER), grants }));
+        }
+    }
+
+    pub(super) fn send_postponed_grants(&mut self, now: Moment) {
+        let State::Leading(lease) = &mut self.state else { return };
+        let Some(postponed) = lease.postponed.take_if(|grants| grants.due.is_at_or_before(now)) else {
+            return;
+        };
+        let (ballot, term) = (lease.ballot(), lease.term());
+        for (voter, basis) in postponed.grants {
+            // It may have been adopted meanwhile.
+            if !self.may_hold.contains(voter) {
+                self.grant(now, voter, ballot, basis, GrantTerm::Free(term));
+            }
+        }
     }
 }

@@ -5,6 +5,7 @@ mod healing;
 use std::time::Duration;
 
 use super::clock_check::diverged;
+use super::expecting::PostponedGrants;
 use super::requests::{PendingRequest, RequestKind};
 use super::voter_memory::VoterTracker;
 use super::{Candidate, State, Wake};
@@ -50,6 +51,7 @@ pub(super) struct OwnLease {
     /// Voters for whose adoption confirms were sent at once. This happens once per voter, so that a client that keeps
     /// writing to voters cannot cause endless confirms.
     hurried_for: VoterSet,
+    pub(super) postponed: Option<Box<PostponedGrants>>,
     stopping: bool,
     /// Requests for verification that wait, and since when.
     pub(super) verifications: Vec<(u64, Moment)>,
@@ -79,6 +81,7 @@ impl OwnLease {
             unconfirmed: VoterSet::EMPTY,
             asked_again: VoterSet::EMPTY,
             hurried_for: VoterSet::EMPTY,
+            postponed: None,
             stopping: false,
             verifications: Vec::new(),
             clocks: None,
@@ -186,6 +189,7 @@ impl OwnLease {
     pub(super) fn wakes(&self, watched: &[VoterTracker], timing: Timing, wake: &mut Wake) {
         wake.at(self.until());
         wake.at(self.next_renewal);
+        self.postponed.iter().for_each(|grants| wake.at(grants.due));
         self.verifications.iter().for_each(|(_, asked)| wake.at(asked.plus(timing.voter_timeout)));
         let joining = watched.iter().filter_map(|watched| watched.record.as_ref());
         joining
@@ -225,6 +229,7 @@ impl Candidate {
             return;
         }
         self.answer_verifications(now.at);
+        self.send_postponed_grants(now.at);
         self.heal(now);
         self.renew_if_due(now.at);
     }

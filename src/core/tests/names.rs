@@ -54,10 +54,23 @@ fn whoever_knows_the_voters_leads_a_new_name_within_two_round_trips_and_holds_a_
         assert!(took <= 4 * ONE_WAY + Duration::from_millis(1), "{took:?}");
         assert_eq!(lab.held_by(1), 3);
         lab.pass(TTL / 5);
-        assert_eq!(lab.held_by(1), 5, "after its first look at the others");
+        assert_eq!(lab.held_by(1), 5);
         lab.resign(1, Cooldown::ForGood);
         lab.pass(TTL / 100);
         assert!((0..5).all(|voter| lab.observe_about("new", voter).seen.released));
+    }
+}
+
+#[test]
+fn a_lock_outlasts_voters_that_die_right_after_they_granted_it() {
+    for voters in [3, 5] {
+        let mut lab = Lab::with_leader(voters, 2, Mutation::none());
+        lab.start_expecting_free(1, "new");
+        lab.pass_until(TTL, |lab| lab.leads(1));
+        assert_eq!(lab.held_by(1), voters / 2 + 1);
+        lab.cut_for_all(0..voters / 2, Link::Cut);
+        lab.pass(3 * TTL);
+        assert_eq!((lab.leads(1), lab.end_reasons(1)), (true, vec![]));
     }
 }
 
