@@ -57,6 +57,9 @@ impl LockBuilder {
 
     /// How long the name stays locked after this process crashes: 1 s to 10 min, 10 s by default. While the process
     /// runs, the lock is extended automatically, so the ttl does not limit how long the work may take.
+    ///
+    /// All who lock one name use the same ttl, or at most twice the shortest: after a voter has lost its data, nobody
+    /// waits for longer than twice its own.
     pub fn ttl(mut self, ttl: Duration) -> Self {
         self.candidate = self.candidate.ttl(ttl);
         self
