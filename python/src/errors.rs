@@ -19,6 +19,7 @@ pub fn raised(py: Python<'_>, error: Error) -> PyErr {
         Error::VotersMissing { lock, missing } => exception(py, "VotersMissingError", (lock, missing)),
         Error::VotersStarted { lock } => exception(py, "VotersStartedError", (lock,)),
         Error::Undecided { lock, waited } => exception(py, "UndecidedError", (lock, waited.as_secs_f64())),
+        Error::Paused { election, details } => exception(py, "PausedError", (election, details)),
         _ => exception(py, "QuorateError", (error.to_string(),)),
     }
 }

@@ -265,6 +265,7 @@ def test_errors_and_voters_can_be_pickled(one: Servers) -> None:
         quorate.TakenError("a", "b", 3),
         quorate.VotersMissingError("a", {"b": "c"}),
         quorate.VotersStartedError("a"),
+        quorate.PausedError("a", "by somebody"),
         quorate.UndecidedError("a", 1.5),
         quorate.LeaseLostError("a", 3),
         quorate.StillHeldError(3),

@@ -77,7 +77,8 @@ impl Election {
     /// # Errors
     ///
     /// After the limit, why this candidate does not lead: [`Error::Locked`], [`Error::VotersMissing`],
-    /// [`Error::VotersStarted`] or [`Error::Undecided`]. Before it, the errors of [`campaign`](Self::campaign).
+    /// [`Error::VotersStarted`], [`Error::Paused`] or [`Error::Undecided`]. Before it, the errors of
+    /// [`campaign`](Self::campaign).
     pub async fn campaign_within(&mut self, limit: Duration) -> Result<Leadership, Error> {
         if limit.is_zero() { self.try_once(None).await } else { self.campaign_until(limit, false).await }
     }
@@ -202,7 +203,10 @@ impl SharedElection {
             self.handle.snapshot(clock::now());
         let (answering, silent): (Vec<_>, Vec<_>) = voters.into_iter().partition(|voter| voter.reachable);
         let joining = answering.iter().filter(|voter| voter.standing == Some(StandingWord::Joining)).count();
-        if answering.is_empty() && waited < self.longest_try / QUESTIONS_OF_ONE_TRY {
+        let has_no_news = answering.is_empty() && silent.iter().all(|voter| voter.error.is_none());
+        if let Some(pause) = self.handle.pause() {
+            Error::Paused { election: lock, details: pause.details() }
+        } else if has_no_news && waited < self.longest_try / QUESTIONS_OF_ONE_TRY {
             // The limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if answering.len() < quorum {

@@ -87,6 +87,14 @@ pub enum Error {
         /// The limit.
         waited: Duration,
     },
+    /// An operator has paused the election. Locks are never paused.
+    #[error("{election} is paused {details}; wait until then, or run `quorate resume`")]
+    Paused {
+        /// Its name.
+        election: String,
+        /// By whom, until when and why, for people.
+        details: String,
+    },
     /// The election's task has ended: the runtime is shutting down, or the operating system refused something.
     #[error("the election's task has ended, {cause}: start the election anew")]
     Ended {

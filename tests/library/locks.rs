@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate::local::LocalServer;
 use quorate::{Election, EndReason, Error, Lock, LockBuilder, Voters};
 
-use crate::common::candidate::{LETTERS, Launch, Voters as Servers, boot, eventually, since};
+use crate::common::candidate::{LETTERS, Launch, NOWHERE, Voters as Servers, boot, eventually, since};
 use crate::common::forwarder::Forwarder;
 use crate::{PATIENCE, TTL, block_on, connect, soon};
 
@@ -163,6 +163,15 @@ fn without_voters_the_error_names_them_and_a_lock_that_is_had_is_lost_in_time() 
         eventually("it is over", || !lock_a.holds());
         servers.resume(1..3);
     });
+}
+
+#[test]
+fn refused_connections_are_named_also_after_a_short_wait() {
+    let voters = Voters::new(NOWHERE).unwrap();
+    // A voter has half a minute to respond.
+    let lock = voters.lock(NAME).ttl(Duration::from_mins(10)).wait(Duration::from_secs(2));
+    let refused = block_on(lock.take()).unwrap_err();
+    assert!(matches!(&refused, Error::VotersMissing { missing, .. } if missing.len() == 3), "{refused}");
 }
 
 #[test]

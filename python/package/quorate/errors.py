@@ -117,6 +117,17 @@ class VotersStartedError(NotAcquiredError):
         return type(self), (self.name,)
 
 
+class PausedError(NotAcquiredError):
+    """An operator has paused the election. Locks are never paused."""
+
+    def __init__(self, name: str, details: str) -> None:
+        super().__init__(name, f"{name!r} is paused {details}; wait until then, or run `quorate resume`")
+        self.details = details
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (self.name, self.details)
+
+
 class UndecidedError(NotAcquiredError):
     """Nobody is seen to have it, but the time was too short: its holder may have crashed."""
 
