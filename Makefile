@@ -91,6 +91,7 @@ test-python: PROFILE = dev
 test-python: WHEELS = target/python
 test-python: wheel ## the Python package: types, style, tests with real servers and packages (TESTS=part_of_a_name)
 	@scripts/tools.sh servers neighbours oldest
+	cargo build --locked
 	@scripts/dependencies.sh put
 	$(UNPACK)
 	cd python && ../.tools/python-tests/bin/ruff format --check && ../.tools/python-tests/bin/ruff check

@@ -89,8 +89,9 @@ class Lease(_AnyLease, _native.LeaseBlock):
     def wait(self, timeout: Duration | None = None) -> str | None:
         """Waits until the work must stop, and says why; `None` once the timeout has passed.
 
-        "released", "lapsed" (no majority of the voters could be reached for too long, or the process was stopped),
-        "lost" (a majority lost its data) or "suspended" (the machine or its clock stood still).
+        "released" (also if it is to be released for `quorate pause`), "lapsed" (no majority of the voters could be
+        reached for too long, or the process was stopped), "lost" (a majority lost its data) or "suspended" (the machine
+        or its clock stood still).
         """
         return finish(self._native.wait(limit("timeout", timeout)))
 
@@ -143,17 +144,13 @@ class AsyncLease(_AnyLease):
 
         def cut() -> None:
             if (lease := this()) is not None:
-                lease._cut()
+                lease._cancel()
 
         call_back(self._watch, cut)
         return self
 
-    def _cut(self) -> None:
-        # The body itself may release it, and go on.
-        if self._task is not None and self._watch.result() != "released":
-            self._cancel()
-
     def _cancel(self) -> None:
+        # The body itself may release it, and go on.
         if self._task is None or self._task.done() or not self._native.is_kept():
             return
         self._cuts += 1
