@@ -12,7 +12,7 @@ import pytest
 import quorate
 import quorate.compat
 import redlock
-from conftest import PATIENCE, Program, Server, Servers, connections, free_port, shows
+from conftest import PATIENCE, Program, Server, Servers, connections, eventually, free_port, shows
 
 
 @shows("ttl", "names")
@@ -37,6 +37,23 @@ def test_an_even_number_of_servers_is_refused(three: Servers) -> None:
     theirs.unlock(theirs.lock("two servers", 60_000))
     with pytest.raises(quorate.SettingError, match="must be 1, 3, 5, 7 or 9"):
         quorate.compat.Redlock(connections(two))
+
+
+@shows("the password for a Unix socket")
+def test_the_password_for_a_socket_is_that_of_voters(tmp_path_factory: pytest.TempPathFactory) -> None:
+    folder = tmp_path_factory.mktemp("unix")
+    path = str(folder / "socket")
+    server = Server(folder, "--unixsocket", path)
+    try:
+        server.client.config_set("requirepass", "secret")
+        connection = {"unix_socket_path": path, "password": "secret"}
+        assert redlock.Redlock([connection]).lock("socket", 60_000)
+        with pytest.raises(quorate.SettingError, match=r"Unix socket cannot be taken over: make a quorate\.Voters"):
+            quorate.compat.Redlock([connection])
+        manager = quorate.compat.Redlock(quorate.Voters(f"unix://{path}", password="secret"))
+        eventually("it is locked", lambda: manager.lock("socket", 2000))
+    finally:
+        server.end()
 
 
 @shows("certificates")

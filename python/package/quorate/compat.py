@@ -148,9 +148,12 @@ def _url(connection: Any) -> str:
         raise SettingError(f"{', '.join(unknown)} cannot be taken over: {remedy}")
     path = settings.get("unix_socket_path") or settings.get("path")
     database = settings.get("db") or 0
+    user, password = settings.get("username") or "", settings.get("password")
+    if path and (user or password):
+        remedy = "make a quorate.Voters with them, and give it in place of the list"
+        raise SettingError(f"the credentials for a Unix socket cannot be taken over: {remedy}")
     if path:
         return f"unix://{quote(path)}?db={database}"
-    user, password = settings.get("username") or "", settings.get("password")
     credentials = f"{quote(user, safe='')}:{quote(password or '', safe='')}@" if user or password else ""
     host, port = settings.get("host") or "localhost", settings.get("port") or 6379
     # An IPv6 address needs brackets in a URL.
