@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import signal
 import subprocess
@@ -55,21 +56,22 @@ def tick(): pass
         "info",
         "--schedule",
     ]
-    beats = [start(beat, *options, f"schedule-{number}") for number in range(2)]
 
-    def sent() -> int:
-        return int(one[0].client.llen("celery"))
+    def senders() -> list[int]:
+        """The process of each task that was sent, the oldest first. Celery calls it gen123@host."""
+        origins = [json.loads(task)["headers"]["origin"] for task in one[0].client.lrange("celery", 0, -1)]
+        return [int(origin[len("gen") : origin.index("@")]) for origin in reversed(origins)]
 
-    eventually("tasks are sent", lambda: sent() > 5)
-    leader = one.voters().election("celery-beat")
-    term = eventually("the leader is seen", leader.leader).term
-    before = sent()
-    outputs = [stop(beats[0], signal.SIGTERM)]
-    eventually("the other one leads, or still does", lambda: sent() > 20 and leader.leader())
-    outputs.append(stop(beats[1], signal.SIGTERM))
-    counts = [output.count("Sending due task") for output in outputs]
-    assert counts[0] == 0 or counts[0] >= before, f"it led from the beginning, or never: {counts}, {before}, {term}"
-    assert sent() <= sum(counts)
+    first = start(beat, *options, "schedule-1")
+    eventually("tasks are sent", senders)
+    second = start(beat, *options, "schedule-2")
+    eventually("both take part", lambda: one[0].client.pubsub_numsub("quorate:{celery-beat}:hint")[0][1] >= 2)
+    before = len(senders())
+    eventually("more tasks are sent", lambda: len(senders()) > before + 10)
+    assert set(senders()) == {first.pid}
+    stop(first, signal.SIGTERM)
+    eventually("the other one sends", lambda: senders()[-1] == second.pid)
+    stop(second, signal.SIGTERM)
     one[0].client.delete("celery")
 
 
