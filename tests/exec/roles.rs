@@ -214,6 +214,23 @@ fn an_unhealthy_standby_does_not_campaign_for_as_long_as_it_is_unhealthy() {
 }
 
 #[test]
+fn a_command_that_is_started_again_has_its_start_period_again() {
+    let stage = Stage::new(TTL);
+    // Only the first check succeeds, and ends the first start period.
+    let check = format!("mkdir {} 2>/dev/null", stage.file("checked"));
+    let options = ["--health-cmd", &check, "--health-interval", "100ms", "--health-start-period", "10m"];
+    let node = "echo $$ >> node.$QUORATE_IDENTITY; until rm end 2>/dev/null; do sleep 0.05; done";
+    let one = start(&stage, "one", &options, "true", node);
+    eventually("it is unhealthy", || count(&one.log(), "the work is unhealthy") > 0);
+    fs::write(stage.path("end"), "").unwrap();
+    eventually("it is started again", || count(&one.log(), "command started") == 2);
+    let checks = || lines(&one.log(), "health check failed");
+    let before = checks().len();
+    eventually("it is checked", || checks().len() > before);
+    assert_eq!(checks()[before]["failed"], 0, "a failure counts: {}", one.log());
+}
+
+#[test]
 fn exec_ends_with_its_command_or_its_leadership_if_that_was_chosen() {
     let stage = Stage::new(TTL);
     let job = start(&stage, "job", &["--on-exit", "exit"], DEMOTE, "sleep 0.5; exit 7");

@@ -11,6 +11,7 @@ use super::{GateCommand, Runner, set_environment};
 use crate::clock;
 use crate::core::{EndReason, Moment, Term, whole_ms};
 use crate::election::{Fact, WorkEnd, end_word};
+use crate::gate::health::Check;
 use crate::guardian::{Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 
@@ -41,7 +42,7 @@ impl Runner {
     pub(super) async fn lead(&mut self, term: Term) {
         let mut moves = self.leadership.deadline_changes();
         let Some(mut leading) = self.begin(term) else { return };
-        let mut unhealthy = self.unhealthy(Some(term));
+        let mut unhealthy = self.unhealthy(self.plan.health.clone(), Some(term));
         loop {
             let any_left = self.children.reap();
             let now = clock::now().at;
@@ -73,8 +74,12 @@ impl Runner {
     }
 
     /// Returns the reason once the work has failed its health check too often; never without a health check.
-    pub(super) fn unhealthy(&self, term: Option<Term>) -> Pin<Box<dyn Future<Output = String>>> {
-        let Some(check) = self.plan.health.clone() else { return Box::pin(std::future::pending()) };
+    pub(super) fn unhealthy(
+        &self,
+        check: Option<Check>,
+        term: Option<Term>,
+    ) -> Pin<Box<dyn Future<Output = String>>> {
+        let Some(check) = check else { return Box::pin(std::future::pending()) };
         let (starter, task) = (self.children.starter(), self.plan.task.clone());
         let environment = self.environment(term);
         Box::pin(async move {

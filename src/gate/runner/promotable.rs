@@ -10,6 +10,7 @@ use super::{ExecOutcome, GateCommand, OnExit, OnLost, Runner, stops_standby};
 use crate::clock;
 use crate::config::Watchdog;
 use crate::core::{Cooldown, EndReason, Moment, Now, Term, whole_ms};
+use crate::gate::health::Check;
 use crate::guardian::Task;
 
 /// How long killed processes may take to exit before that is logged, if no lease depends on it.
@@ -124,11 +125,9 @@ impl Runner {
             }
             self.hand_over_failed(self.plan.health_pause);
         }
-        if let Some(check) = &mut self.plan.health {
-            // The start period is over.
-            check.start_period = Duration::ZERO;
-        }
-        node.unhealthy = self.unhealthy(None);
+        // The start period of this process is over.
+        let check = self.plan.health.clone().map(|check| Check { start_period: Duration::ZERO, ..check });
+        node.unhealthy = self.unhealthy(check, None);
     }
 
     /// Starts, demotes, stops or kills the command, as deadlines and events require.
@@ -174,8 +173,7 @@ impl Runner {
             Ok(child) => {
                 tracing::info!(%election, pid = child.pid.as_raw(), "command started");
                 node.work = Some(ProcessTree::new(child, None, now));
-                node.unhealthy = self.unhealthy(None);
-                node.limit = None;
+                node.unhealthy = self.unhealthy(self.plan.health.clone(), None);
             }
             Err(error) => {
                 let pause = self.pause_after_exit.after(Duration::ZERO);
@@ -189,6 +187,7 @@ impl Runner {
     /// All processes have ended. Decides what follows before reporting "closed", because the election may end then.
     fn promotable_ended(&mut self, node: &mut PromotableProcess) {
         let Some(work) = node.work.take() else { return };
+        node.limit = None;
         node.unhealthy = Box::pin(std::future::pending());
         let acting = node.acting.take();
         let reason =
