@@ -59,23 +59,30 @@ impl Rollout {
     fn await_leader(&mut self) {
         eventually("there is a leader", || self.has_leader());
         let term = self.agents.iter().find_map(Agent::term).unwrap();
-        assert!(self.terms.last().is_none_or(|last| *last <= term), "{term} after {:?}", self.terms);
+        assert!(self.terms.last().is_none_or(|last| *last < term), "{term} after {:?}", self.terms);
         self.terms.push(term);
     }
 
     /// As a rolling update does: the next one is there, and ready, before one of the others ends.
-    fn replace(&mut self, identity: &str, is_released: bool) {
-        self.start(identity, is_released);
+    fn replace(&mut self, wave: &str, number: u32, is_released: bool) {
+        self.start(&format!("{wave}-{number}"), is_released);
+        let onlookers = Onlookers::watch(&self.agents.iter().collect::<Vec<_>>());
         let next = self.agents.last().unwrap();
         eventually("the next one is ready", || next.code("/readyz") == 200);
-        // The leader, so that each replacement is a handover; or the oldest.
-        let ending = self.agents.iter().position(Agent::leads).unwrap_or_default();
+        // The leader, so that there is a handover, unless it is of this wave; then the oldest.
+        let leader = self.agents.iter().position(|agent| agent.leads() && !agent.identity.starts_with(wave));
+        let ending = leader.unwrap_or_default();
         let ended = boot();
         let (code, log) = self.agents.remove(ending).end();
         assert_eq!((code, count(&log, "lost")), (Some(0), 0), "{log}");
         eventually("another one leads", || self.has_leader());
         assert!(since(ended) < self.ttl / 2, "nobody led for {:?}", since(ended));
-        self.await_leader();
+        if leader.is_some() {
+            self.await_leader();
+        }
+        assert_eq!(self.agents.iter().find_map(Agent::term), self.terms.last().copied());
+        // Two at once would have been seen.
+        onlookers.finish();
     }
 }
 
@@ -86,16 +93,11 @@ fn candidates_are_replaced_one_by_one_forward_and_back() {
         rollout.start(identity, true);
     }
     rollout.await_leader();
-    let addresses = |rollout: &Rollout| {
-        rollout.agents.iter().map(|agent| (agent.identity.clone(), agent.address)).collect::<Vec<_>>()
-    };
     for (wave, is_released) in [("new", false), ("back", true), ("again", false)] {
         for number in 1..=3 {
-            let onlookers = Onlookers::at(addresses(&rollout));
-            rollout.replace(&format!("{wave}-{number}"), is_released);
-            // Two at once would have been seen.
-            onlookers.finish();
+            rollout.replace(wave, number, is_released);
         }
+        assert!(rollout.agents.iter().all(|agent| agent.identity.starts_with(wave)));
     }
     let logs: String = rollout.agents.iter().map(Agent::log).collect();
     assert_eq!(count(&logs, "epoch reset"), 0, "an upgrade is no loss");
@@ -127,8 +129,8 @@ fn a_name_that_the_released_program_has_never_led_is_not_taken_from_its_leader()
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.start("new", false);
     rollout.await_leader();
-    let onlookers = Onlookers::watch(&rollout.agents.iter().collect::<Vec<_>>());
     rollout.start("old", true);
+    let onlookers = Onlookers::watch(&rollout.agents.iter().collect::<Vec<_>>());
     let standby = rollout.agents.last().unwrap();
     eventually("the released program sees who leads", || standby.sees("new"));
     std::thread::sleep(2 * TTL);
