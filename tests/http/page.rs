@@ -136,6 +136,19 @@ fn fits(page: &mut Browser, name: &str) {
     }
 }
 
+#[test]
+fn a_row_of_many_elections_leads_to_the_page_of_its_election() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = Launch::new("orders-1", voters.urls(), TTL).election("a&b #{0..2}").start();
+    let mut page = open(&agent);
+    page.shows("which leads 3 of 3");
+    let link = page.value("document.querySelector('#elections tbody a').href");
+    drop(page);
+    let mut page = Browser::open(link.as_str().unwrap());
+    page.shows("orders-1 leads");
+    page.shows("a&b #0");
+}
+
 /// The document is that of docs/http-api.md; nothing replaces it, because the agent has ended.
 #[test]
 fn many_elections_are_a_table_to_filter() {
