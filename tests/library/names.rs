@@ -39,9 +39,9 @@ fn is_elected_at_once(elect: impl Fn(&Servers)) {
 
 /// What each voter was asked first, if it was more than that.
 fn questions_of(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>> {
+    const QUESTIONS: [&str; 5] = ["observe", "join", "grant", "confirm", "release"];
     let servers = watched();
     elect(&servers);
-    const QUESTIONS: [&str; 5] = ["observe", "join", "grant", "confirm", "release"];
     let asked = |server: &LocalServer| {
         let log = server.command(&["SLOWLOG", "GET", "1000"]).unwrap();
         // The latest is told first.
