@@ -42,6 +42,8 @@ struct HandleState {
     draining: AtomicBool,
     /// Until when the work is not tried again here, because it failed: `CLOCK_BOOTTIME` in nanoseconds.
     failed_until_boot_ns: AtomicU64,
+    /// The last term whose command failed, or 0. Its lease may be kept after that.
+    failed_term: AtomicU64,
     /// Its command has not been seen to work, here or elsewhere.
     is_work_untried: AtomicBool,
     observed: Mutex<Observations>,
@@ -177,6 +179,7 @@ impl ElectionHandle {
             able: AtomicBool::new(false),
             draining: AtomicBool::new(false),
             failed_until_boot_ns: AtomicU64::new(0),
+            failed_term: AtomicU64::new(0),
             is_work_untried: AtomicBool::new(false),
             events: OnceLock::new(),
             moved: OnceLock::new(),

@@ -319,6 +319,19 @@ fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
     eventually("it works", || agent.code("/readyz") == 200 && agent.leads());
 }
 
+#[test]
+fn a_leader_that_keeps_the_lease_of_a_failed_command_is_not_ready() {
+    for option in ["--hold-at-least=10m", "--on-exit=hold"] {
+        let stage = Stage::new(TTL);
+        let agent = stage.exec("one", &[option], "exit 3");
+        eventually(option, || {
+            let (code, response) = agent.ask("/readyz");
+            assert_eq!(code, 503, "{response}");
+            response.contains("the command failed") && agent.leads()
+        });
+    }
+}
+
 /// A pod whose command fails is not Ready meanwhile; and Ready again before the next try, so that a rollout goes on that brings the
 /// remedy.
 #[test]

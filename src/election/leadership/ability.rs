@@ -30,6 +30,13 @@ impl ElectionHandle {
     #[must_use]
     pub fn has_failed_work(&self, now: Moment) -> bool {
         now.boot_ns() < self.shared.failed_until_boot_ns.load(Ordering::Relaxed)
+            || self.term(now) == Some(self.shared.failed_term.load(Ordering::Relaxed))
+    }
+
+    /// Notes that the command of this term has failed.
+    #[cfg(feature = "cli")]
+    pub(crate) fn term_failed(&self, term: crate::core::Term) {
+        self.shared.failed_term.store(term, Ordering::Relaxed);
     }
 
     /// Notes that the work failed, and is not tried again here before `until`.

@@ -198,6 +198,9 @@ impl Runner {
         if reason.is_none() && !was_signalled && ended.code != 0 {
             self.metrics_sink.note(Fact::WorkFailed { code: ended.code });
             tracing::warn!(%election, term, code = ended.code, "the command failed");
+            if let Some(term) = term {
+                self.leadership.term_failed(term);
+            }
         }
         if ended.code == 0 {
             self.leadership.work_succeeded();
