@@ -29,6 +29,8 @@ fn notes_say_who_leads_and_what_to_expect() {
     assert!(own.contains("exec deploy/release-quorate -- /quorate status"), "{own}");
     assert!(own.contains("each of them gets a yes") && !own.contains("fail with this cluster"), "{own}");
     assert!(notes("in-the-box").contains("fail with this cluster"));
+    let changed = notes_with("own-voters", &["--set=votersChanged=iStoppedEverything"]);
+    assert!(changed.contains("Clear it now") && !own.contains("votersChanged"), "{changed}");
     let voters_alone = notes_with("in-the-box", &["--set=replicas=0"]);
     assert!(!voters_alone.contains("exec deploy/"), "there is no Pod: {voters_alone}");
     let leader = notes("leader-readiness");

@@ -136,8 +136,14 @@ fn a_url_that_never_worked_can_be_corrected() {
         let voters = format!("a={never} b=redis://b c=redis://c");
         assert_eq!(refused_after(&json!({"quorate.dev/voters": voters}), &OTHERS), None, "{never}");
     }
-    let voters = "a=redis://elsewhere:6380 b=redis://b c=redis://c";
-    assert!(refused_after(&json!({"quorate.dev/voters": voters}), &OTHERS).is_some());
+    for voters in [
+        "a=redis://elsewhere:6380 b=redis://b c=redis://c",
+        "a=redis://a:99999 b=redis://elsewhere c=redis://c",
+        "a=redis://a b=redis://b x=redis://c:99999",
+    ] {
+        let refusal = refused_after(&json!({"quorate.dev/voters": voters}), &OTHERS).unwrap();
+        assert!(refusal.contains("could both elect a leader"), "{refusal}");
+    }
 }
 
 /// `helm upgrade --reuse-values` brings the values of the installed chart, and none that are new.

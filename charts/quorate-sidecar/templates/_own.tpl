@@ -68,6 +68,6 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- include "quorate-sidecar.guardSiblings" . -}}
 {{- end -}}
 
-{{/* Whoever wants gates says so in the environment (QUORATE_GATES_…) and brings the rights: they are the parent's. */}}
+{{/* For gates, the parent chart sets QUORATE_GATES_… and grants the rights. */}}
 {{- define "quorate-sidecar.gates" -}}
 {{- end -}}

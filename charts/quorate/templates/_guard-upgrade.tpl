@@ -16,12 +16,15 @@
 {{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate.fullname" $root) $owner $root.Release.Name) -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/voters" -}}
-{{/* No candidate has ever run with a URL that they refuse. */}}
-{{- $hasRun := true -}}
-{{- range splitList " " . -}}
-{{- if not (regexReplaceAll `^[^=]*=` . "" | include "quorate.isUrl") }}{{ $hasRun = false }}{{ end -}}
+{{/* No candidate has ever run with a URL that they refuse, so it may be corrected. Older pods may still use the others. */}}
+{{- $allowed := list -}}
+{{- range regexReplaceAll ` ([^ =/]+=)` . "\n${1}" | splitList "\n" -}}
+{{- $voter := splitn "=" 2 . -}}
+{{- $url := $voter._1 | default "" -}}
+{{- $allowed = append $allowed (include "quorate.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
 {{- end -}}
-{{- if and (ne . $set) $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
+{{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
 {{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), run quorate reset, then upgrade with votersChanged=iStoppedEverything" . $set) -}}
 {{- end -}}
 {{- end -}}
