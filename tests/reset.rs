@@ -230,6 +230,11 @@ fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so
             &["`quorate reset` removes it", "the ttl of its record is", &ttl],
         );
     }
+    for command in ["status", "check"] {
+        let output = quorate(&[command, "--election=orders"], voters.urls()).output().unwrap();
+        let said = String::from_utf8(output.stdout).unwrap();
+        assert!(!output.status.success() && said.contains(&ttl) && !said.contains("member"), "{said}");
+    }
     let begun = boot();
     let (code, said) = reset(&voters.urls(), &["--yes"]);
     says(&said, &["not released  orders", "removed from a, b and c"]);
