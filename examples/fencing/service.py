@@ -30,7 +30,7 @@ class Store:
             if term < self.fence:
                 return None
             value = self.value if value is None else value
-            # Whoever forgets the largest term forgets to refuse: it is on the disk before anybody is told.
+            # Store the largest term before the response, so that older terms stay refused after a crash.
             with open(self.file + ".new", "w") as fresh:
                 json.dump([value, term], fresh)
                 fresh.flush()

@@ -107,7 +107,7 @@ impl FaultKind {
             Self::Demotion => "voters are replicas for a while",
             Self::LinkCut => "links cut, one way or both",
             Self::Isolation => "candidates cut off from several voters",
-            Self::HintFlood => "floods of invented hints",
+            Self::HintFlood => "floods of false release notifications",
         }
     }
 }

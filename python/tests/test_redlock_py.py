@@ -149,7 +149,7 @@ def test_all_programs_write_the_addresses_alike(three: Servers) -> None:
     assert redlock.Redlock(urls).lock("addresses", 1000) and redlock.Redlock(others).lock("addresses of others", 1000)
     assert quorate.compat.Redlock(urls).lock("addresses", 1000)
     # Servers are named in the order of their addresses.
-    with pytest.raises(quorate.OtherVotersError, match="not of this configuration"):
+    with pytest.raises(quorate.OtherVotersError, match="another configuration"):
         quorate.compat.Redlock(others).lock("addresses of others", 1000)
 
 

@@ -38,7 +38,7 @@ Examples:
   quorate wait --config quorate.yaml --timeout 5m
 
   # after a deployment: until this machine's candidate leads
-  quorate wait --config quorate.yaml --self && echo \"we lead\"
+  quorate wait --config quorate.yaml --self && echo leading
 
 Prints the leader's identity and term. Of several elections each must have a leader, and their number is printed. While it waits for a certain leader, says on standard error for which, and who \
 leads instead. Needs no running agent, and proposes nothing.

@@ -97,7 +97,7 @@ pub const KEYS: &[Key] = &[
         "The name of a variable with the password, instead of a file; one line end is taken off").flag("--password-env", "VARIABLE"),
     key("auth.previousPasswordFile", "none", "a readable file, next to a password", |_| None,
         "The password before the last rotation, tried after the present one"),
-    key("tls.caFile", "the public ones", "a readable PEM file", |_| None,
+    key("tls.caFile", "the system's authorities", "a readable PEM file", |_| None,
         "The authorities that may have signed the voters' certificates, or these certificates themselves").flag("--ca-file", "FILE"),
     key("tls.certFile", "none", "a readable PEM file, next to `keyFile`", |_| None,
         "The candidate's certificate, if voters ask for one").flag("--cert-file", "FILE"),

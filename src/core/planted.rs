@@ -18,7 +18,7 @@ macro_rules! bugs {
 }
 
 bugs! {
-    /// Validity counted from when the answer arrived, not from before the question was sent.
+    /// Validity counted from when the response arrived, not from before the request was sent.
     ValidityFromReply,
     /// No margin for clocks that run at different rates.
     NoRateMargin,

@@ -122,7 +122,7 @@ impl VoterErrorKind {
             Self::MaxClients => "no connection left (maxclients); raise maxclients or close idle clients",
             Self::Replica => "it is a replica; a voter must be a primary of its own",
             Self::Mismatch => {
-                "its data is not of this configuration; give the voters, names and version that wrote it, or see \"Change the list of voters\" in docs/voters.md"
+                "its data belongs to another configuration; give the voters, names and version that wrote it, or see \"Change the list of voters\" in docs/voters.md"
             }
             Self::Duplicate => {
                 "the same server as another voter, so neither counts; give each voter a server of its own"

@@ -246,7 +246,7 @@ fn mismatch(scope: &Scope, ours: &str, [format, electorate, voter]: [&str; 3]) -
     } else if electorate == scope.keys.electorate {
         let (theirs, ours) = (shown(voter), &scope.voter);
         format!(
-            "it is that of the voter {theirs}, not of {ours}: are their urls swapped, or both the same server?"
+            "it was written for the voter {theirs}, not {ours}: are their URLs swapped, or both the same server?"
         )
     } else {
         format!(

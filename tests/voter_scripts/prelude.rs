@@ -77,7 +77,7 @@ on_every_server! {
         let before = rig.everything();
         for (names, name, electorate_differs, told) in [
             (["a", "b", "d"].as_slice(), "a", true, ["1 a,b,c", "1 a,b,d"]),
-            (&NAMES, "b", false, ["of the voter a, not of b", "urls swapped"]),
+            (&NAMES, "b", false, ["for the voter a, not b", "URLs swapped"]),
         ] {
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
             let request = VoterRequest { operation: Operation::Observe { proposal: Some(1) }, high_water: None };

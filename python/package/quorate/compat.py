@@ -33,7 +33,7 @@ CannotObtainLock = MultipleRedlockException = QuorateError
 _LEASE_KEY = re.compile(r"quorate:\{([^{}]+)\}:lease")
 _NAMES = "abcdefghi"
 #: Of the cause that a voter is missing: other programs know that server by another name.
-_OTHER_VOTERS = "its data is not of this configuration"
+_OTHER_VOTERS = "its data belongs to another configuration"
 
 
 class Lock(NamedTuple):
