@@ -55,7 +55,7 @@ test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 an
 
 # What a voter does. The tests name the servers that `make test` has: these take their places.
 SERVER_TESTS = cargo test --locked --features planted-bugs \
-    --test voter_connection --test voter_model --test voter_scripts --test voter_upkeep
+    --test voter_connection --test voter_model --test voter_scripts --test voter_admin
 
 .PHONY: test-servers
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them

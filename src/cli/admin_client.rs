@@ -7,7 +7,7 @@ use nix::unistd::gethostname;
 use rustix::process::geteuid;
 
 use super::status::report::{Report, State};
-use super::voters::Voters;
+use super::voters::VoterClients;
 use super::{Exit, output};
 use crate::config::Config;
 use crate::election::steering::{NoteStore, OperatorRequests};
@@ -24,15 +24,15 @@ const LONGEST_NAME: usize = 60;
 /// The voters of an election, for a command.
 pub(super) struct AdminClient {
     pub(super) election: String,
-    pub(super) noticeboard: NoteStore,
-    pub(super) voters: Voters,
+    pub(super) note_store: NoteStore,
+    pub(super) voters: VoterClients,
 }
 
 impl AdminClient {
     pub(super) fn new(config: &Config) -> Self {
-        let mut voters = Voters::new(config);
+        let mut voters = VoterClients::new(config);
         voters.timeout = voters.timeout.max(SHORTEST_TIMEOUT);
-        Self { election: config.election.clone(), noticeboard: voters.noticeboard(), voters }
+        Self { election: config.election.clone(), note_store: voters.note_store(), voters }
     }
 
     /// Who leads, as the voters see it.
@@ -47,7 +47,7 @@ impl AdminClient {
     /// The exit code, if fewer than a quorum of voters can be read.
     pub(super) async fn read_from_quorum(&self) -> Result<OperatorRequests, Exit> {
         let mut wishes = OperatorRequests::default();
-        if self.noticeboard.read(&mut wishes).await {
+        if self.note_store.read(&mut wishes).await {
             return Ok(wishes);
         }
         Err(self.report_no_quorum().await)
@@ -55,7 +55,7 @@ impl AdminClient {
 
     /// Reports that fewer than a quorum of voters can be read, and why.
     pub(super) async fn report_no_quorum(&self) -> Exit {
-        for (name, error) in self.noticeboard.unreadable().await {
+        for (name, error) in self.note_store.unreadable().await {
             output::print_error(&format!("{name}: {error}"));
         }
         output::print_error("fewer than a quorum of voters answer");
@@ -68,14 +68,14 @@ impl AdminClient {
     ///
     /// The exit code, if too few voters store the note. Then `undo` is written: candidates spread what one voter has.
     pub(super) async fn write_to_quorum(&self, note: &Note, undo: Option<&Note>) -> Result<(), Exit> {
-        let missing = self.noticeboard.wish(note).await;
+        let missing = self.note_store.wish(note).await;
         let tell = |(name, error): &(String, VoterError)| output::print_error(&format!("{name}: {error}"));
         missing.iter().for_each(tell);
-        if self.noticeboard.voters() - missing.len() >= self.noticeboard.quorum() {
+        if self.note_store.voters() - missing.len() >= self.note_store.quorum() {
             return Ok(());
         }
         let rest = if let Some(undo) = undo {
-            self.noticeboard.wish(undo).await;
+            self.note_store.wish(undo).await;
             "it was taken back"
         } else {
             "some candidates may not hear of it; try again"

@@ -234,10 +234,10 @@ fn steered(
     closing: CancellationToken,
 ) -> (Switcher, impl Future<Output = ()> + Send + use<>) {
     let (switcher, orders) = steering::switchover_channel();
-    let noticeboard = NoteStore::new(voters.to_vec(), config.timing.core.voter_timeout);
+    let note_store = NoteStore::new(voters.to_vec(), config.timing.core.voter_timeout);
     let preference = Preference { priority: config.priority, failback: config.failback };
     let (leadership, control) = (&election.leadership, &election.control);
-    (switcher, steering::run_steering(noticeboard, leadership, control, preference, orders, closing))
+    (switcher, steering::run_steering(note_store, leadership, control, preference, orders, closing))
 }
 
 fn dependencies(

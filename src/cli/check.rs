@@ -16,7 +16,7 @@ use self::report::CheckReport;
 use super::flags::{ConfigFlags, of_asking};
 use super::output::TableFormat;
 use super::style::Paint;
-use super::voters::Voters;
+use super::voters::VoterClients;
 use super::{Exit, block_on, output};
 use crate::config::Loaded;
 
@@ -54,7 +54,7 @@ quorum of voters answer.";
 
 pub(super) fn execute(loaded: &Loaded, arguments: &CheckArguments) -> anyhow::Result<Exit> {
     let CheckArguments { output, strict, config: _ } = arguments;
-    let voters = Voters::new(&loaded.config);
+    let voters = VoterClients::new(&loaded.config);
     let electorate = voters.all().first().map(|one| one.scope.electorate().to_owned()).unwrap_or_default();
     let examined = block_on(examine::examine(voters))?;
     let verdict = CheckReport::new(loaded, &electorate, &examined);

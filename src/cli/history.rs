@@ -59,7 +59,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::R
 
 async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
     let client = AdminClient::new(config);
-    let Some(mut history) = read_settled_history(&client.noticeboard).await else {
+    let Some(mut history) = read_settled_history(&client.note_store).await else {
         return Ok(client.report_no_quorum().await);
     };
     history.retain(|tenure| arguments.all || tenure.election == client.election);

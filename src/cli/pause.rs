@@ -201,7 +201,7 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
 /// Whether the pause has ended, perhaps by another operator.
 async fn is_over(client: &AdminClient, all: bool) -> bool {
     let mut wishes = OperatorRequests::default();
-    let is_read = client.noticeboard.read(&mut wishes).await;
+    let is_read = client.note_store.read(&mut wishes).await;
     let now = clock::now().at;
     let pause = if all { wishes.pause_of_all(now) } else { wishes.pause(&client.election, now) };
     is_read && pause.is_none()

@@ -86,7 +86,7 @@ async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow
     let order = SwitchoverRequest { to: to.clone(), by: myself(), is_dry_run: *dry_run };
     let leads = leader(&client.poll().await);
     let ttl = config.timing.core.ttl;
-    let plan = match begin_switchover(&client.noticeboard, &client.election, ttl, leads.clone(), &order).await
+    let plan = match begin_switchover(&client.note_store, &client.election, ttl, leads.clone(), &order).await
     {
         Ok(plan) => plan,
         Err(SwitchoverError::NoQuorum) => return Ok(client.report_no_quorum().await),
@@ -163,7 +163,7 @@ async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration)
     let (mut led, mut is_told, mut is_over) = (begun, false, false);
     loop {
         let mut wishes = OperatorRequests::default();
-        let (report, is_read) = tokio::join!(client.poll(), client.noticeboard.read(&mut wishes));
+        let (report, is_read) = tokio::join!(client.poll(), client.note_store.read(&mut wishes));
         let now = clock::now().at;
         match leader(&report) {
             Some(next) if next.term > plan.from.term => return Some(next),
@@ -189,7 +189,7 @@ async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration)
 async fn history_with_gap(client: &AdminClient, next: &Leader) -> Vec<Tenure> {
     let begun = clock::now().at;
     loop {
-        let history = read_history(&client.noticeboard).await.unwrap_or_default();
+        let history = read_history(&client.note_store).await.unwrap_or_default();
         let is_told = gap_before(&history, &client.election, next.term).is_some();
         if is_told || clock::now().at.observer_elapsed(begun) >= GAP_PATIENCE {
             return history;

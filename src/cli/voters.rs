@@ -19,7 +19,7 @@ use crate::voter::{Reply, Scope, Voter, VoterError};
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(6);
 
 /// The voters of an election. Their connections are kept from one request to the next.
-pub(super) struct Voters {
+pub(super) struct VoterClients {
     all: Vec<ScopedVoter>,
     /// How long one request may take.
     pub(super) timeout: Duration,
@@ -51,7 +51,7 @@ fn scope(config: &Config, election: &str, voter: Voter) -> ScopedVoter {
     ScopedVoter { voter, scope }
 }
 
-impl Voters {
+impl VoterClients {
     pub(super) fn new(config: &Config) -> Self {
         let timing = &config.timing.core;
         Self {
@@ -73,7 +73,7 @@ impl Voters {
     }
 
     /// The notes of operators about the election.
-    pub(super) fn noticeboard(&self) -> NoteStore {
+    pub(super) fn note_store(&self) -> NoteStore {
         NoteStore::new(self.all.clone(), self.timeout)
     }
 

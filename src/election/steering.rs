@@ -7,7 +7,7 @@
 mod failbacks;
 mod history;
 mod looking;
-mod noticeboard;
+mod note_store;
 mod obeying;
 mod own;
 mod recording;
@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::failbacks::Failbacks;
 pub use self::history::{Tenure, gap_text};
-pub use self::noticeboard::NoteStore;
+pub use self::note_store::NoteStore;
 pub(crate) use self::obeying::follow_pauses;
 use self::own::Own;
 pub use self::own::Preference;
@@ -63,7 +63,7 @@ const DEAF_TIMEOUTS: u32 = 3;
 const LAST_NOTES: Duration = Duration::from_millis(200);
 
 struct Steering {
-    noticeboard: NoteStore,
+    note_store: NoteStore,
     leadership: ElectionHandle,
     control: CandidateControl,
     /// The status that this candidate shares with the others.
@@ -90,32 +90,27 @@ struct Steering {
 ///
 /// To be called before the election begins, so that nobody leads in a pause.
 pub fn run_steering(
-    noticeboard: NoteStore,
+    note_store: NoteStore,
     leadership: &ElectionHandle,
     control: &CandidateControl,
     preference: Preference,
     orders: SwitchoverRequests,
     closing: CancellationToken,
 ) -> impl Future<Output = ()> + Send + use<> {
-    let own = Own::new(preference, leadership.candidate_info(), noticeboard.timeout());
-    let keeping = recording::keep(noticeboard.clone(), leadership.clone(), closing.clone());
-    let switching = switching::follow(noticeboard.clone(), leadership.clone(), orders, closing.clone());
-    let steering = Steering::new(noticeboard, leadership, control, own);
+    let own = Own::new(preference, leadership.candidate_info(), note_store.timeout());
+    let keeping = recording::keep(note_store.clone(), leadership.clone(), closing.clone());
+    let switching = switching::follow(note_store.clone(), leadership.clone(), orders, closing.clone());
+    let steering = Steering::new(note_store, leadership, control, own);
     async move {
         let ((), (), ()) = tokio::join!(steering.run(closing), keeping, switching);
     }
 }
 
 impl Steering {
-    fn new(
-        noticeboard: NoteStore,
-        leadership: &ElectionHandle,
-        control: &CandidateControl,
-        own: Own,
-    ) -> Self {
-        let first_look = await_first_look(&noticeboard, control);
+    fn new(note_store: NoteStore, leadership: &ElectionHandle, control: &CandidateControl, own: Own) -> Self {
+        let first_look = await_first_look(&note_store, control);
         Self {
-            noticeboard,
+            note_store,
             leadership: leadership.clone(),
             control: control.clone(),
             own,
@@ -135,16 +130,16 @@ impl Steering {
     async fn run(mut self, closing: CancellationToken) {
         let (listener, mut changes) = mpsc::channel(1);
         let (_, mut events) = self.leadership.watch(clock::now().at);
-        self.noticeboard.listen(&listener);
+        self.note_store.listen(&listener);
         tokio::select! {
             biased;
             () = closing.cancelled() => {}
             () = self.follow(&mut changes, &mut events) => {}
         }
-        self.noticeboard.stop_listening(&listener);
+        self.note_store.stop_listening(&listener);
         let farewell = [self.own.candidate.farewell()];
         // If that takes too long, the notes expire.
-        let _ = tokio::time::timeout(LAST_NOTES, self.noticeboard.tell_of_candidates(&farewell)).await;
+        let _ = tokio::time::timeout(LAST_NOTES, self.note_store.tell_of_candidates(&farewell)).await;
     }
 
     /// Never ends.
@@ -161,7 +156,7 @@ impl Steering {
             let is_awaited =
                 self.defers && self.leadership.leader(looked).is_none() || self.asked_back.is_some();
             let interval = match (is_informed, is_awaited) {
-                (false, _) => self.noticeboard.timeout(),
+                (false, _) => self.note_store.timeout(),
                 (true, true) => TICK,
                 (true, false) => interval(self.leadership.candidate_info().ttl),
             };
@@ -302,13 +297,13 @@ fn interval(ttl: Duration) -> Duration {
 }
 
 /// After this time every running candidate has read the notes, even if it gets no notifications.
-fn all_have_looked_after(ttl: Duration, noticeboard: &NoteStore) -> Duration {
-    interval(ttl) + noticeboard.timeout() * DEAF_TIMEOUTS
+fn all_have_looked_after(ttl: Duration, note_store: &NoteStore) -> Duration {
+    interval(ttl) + note_store.timeout() * DEAF_TIMEOUTS
 }
 
 /// Makes a new candidate wait for the notes. The core ends this wait by itself, even if nothing here ever runs.
-fn await_first_look(noticeboard: &NoteStore, control: &CandidateControl) -> Duration {
-    let longest = noticeboard.timeout() * FIRST_LOOK_TIMEOUTS;
+fn await_first_look(note_store: &NoteStore, control: &CandidateControl) -> Duration {
+    let longest = note_store.timeout() * FIRST_LOOK_TIMEOUTS;
     control.defer(longest);
     longest
 }

@@ -211,7 +211,7 @@ impl ElectionBuilder {
         let (cause, heard) = (Arc::clone(&ended), releases.clone());
         // Locks ignore pauses: they are held for a moment, and a pause is no reason to interrupt what they protect.
         let pauses = (!is_lock).then(|| {
-            Box::pin(follow_pauses(releases.noticeboard(longest_question), &election.leadership, &control))
+            Box::pin(follow_pauses(releases.note_store(longest_question), &election.leadership, &control))
         });
         let running = Box::pin(election.run(dependencies));
         let run = async move {

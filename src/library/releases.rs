@@ -38,7 +38,7 @@ impl ReleaseListener {
     }
 
     /// The notes about this election.
-    pub(super) fn noticeboard(&self, voter_timeout: Duration) -> NoteStore {
+    pub(super) fn note_store(&self, voter_timeout: Duration) -> NoteStore {
         NoteStore::new(self.voters.to_vec(), voter_timeout)
     }
 

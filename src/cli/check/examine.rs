@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::cli::status::report::PollResult;
-use crate::cli::voters::Voters;
+use crate::cli::voters::VoterClients;
 use crate::election::ScopedVoter;
 use crate::voter::{Address, Inspection, Survey, VoterError};
 
@@ -47,7 +47,7 @@ impl Examined {
 }
 
 /// The result has the order of the configuration.
-pub(super) async fn examine(mut voters: Voters) -> Vec<Examined> {
+pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let voter_timeout = voters.timeout;
     let patience = PATIENCE.max(voter_timeout);
     voters.timeout = patience;

@@ -11,7 +11,7 @@ use crate::cli::output;
 use crate::cli::status::report::Report;
 use crate::cli::status::seen::AT_ONCE;
 use crate::cli::style::some_of;
-use crate::cli::voters::Voters;
+use crate::cli::voters::VoterClients;
 use crate::clock;
 use crate::config::Config;
 use crate::core::Moment;
@@ -23,7 +23,7 @@ const SILENCE: Duration = Duration::from_secs(2);
 /// An election that has to be free.
 pub(super) struct Awaited {
     election: String,
-    voters: Voters,
+    voters: VoterClients,
     /// Nobody led it when last polled.
     was_free: bool,
 }
@@ -49,7 +49,7 @@ pub(super) async fn awaited(config: &Config, client: &AdminClient, all: bool) ->
     let records = surveys.iter().flat_map(|survey| survey.records());
     let held: BTreeSet<&str> =
         records.filter(|(_, record)| !record.is_released).map(|(election, _)| election).collect();
-    (surveys.len() >= client.noticeboard.quorum())
+    (surveys.len() >= client.note_store.quorum())
         .then(|| held.into_iter().map(|election| Awaited::new(config, client, election)).collect())
 }
 

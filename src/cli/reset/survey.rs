@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::cli::voters::{Response, Voters};
+use crate::cli::voters::{Response, VoterClients};
 use crate::clock;
 use crate::config::Config;
 use crate::voter::{Removal, Survey, Voter};
@@ -26,7 +26,7 @@ const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) type Surveyed = Response<Survey>;
 
 pub(super) struct ResetClient {
-    voters: Voters,
+    voters: VoterClients,
     /// The elections with a record of format 1 at each readable voter. Read once, because that lists all keys of the
     /// server, and present programs create no such record.
     old: Vec<Response<BTreeSet<String>>>,
@@ -35,7 +35,7 @@ pub(super) struct ResetClient {
 
 impl ResetClient {
     pub(super) async fn new(config: &Config) -> Self {
-        let mut voters = Voters::new(config);
+        let mut voters = VoterClients::new(config);
         voters.look_up().await;
         voters.timeout = voters.timeout.max(SHORTEST_TIMEOUT);
         let timeout = voters.timeout;

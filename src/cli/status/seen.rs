@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::report::{CandidateReport, Report};
 use super::table;
 use crate::cli::style::{Mark, Paint, some_of};
-use crate::cli::voters::Voters;
+use crate::cli::voters::VoterClients;
 use crate::clock;
 use crate::config::Config;
 use crate::election::steering::OperatorRequests;
@@ -22,7 +22,7 @@ const LISTED: usize = 20;
 
 /// The elections of a configuration, at its voters.
 pub(in crate::cli) struct ElectionPoller {
-    all: Vec<(String, Voters)>,
+    all: Vec<(String, VoterClients)>,
     is_set: bool,
 }
 
@@ -56,7 +56,7 @@ struct Share {
 
 impl ElectionPoller {
     pub(in crate::cli) fn new(config: &Config) -> Self {
-        let first = Voters::new(config);
+        let first = VoterClients::new(config);
         let names = config.election_set.iter().flat_map(|several| &several.names);
         // The first name is that of `config.election`.
         let others = names.skip(1).map(|name| (name.clone(), first.of(config, name))).collect::<Vec<_>>();
@@ -66,14 +66,14 @@ impl ElectionPoller {
 
     /// Polls all of them.
     pub(in crate::cli) async fn poll(&self) -> StatusReport {
-        let report = async |(name, voters): &(String, Voters)| Report::new(name, &voters.poll().await);
+        let report = async |(name, voters): &(String, VoterClients)| Report::new(name, &voters.poll().await);
         let Some((first, others)) = self.all.split_first() else {
             return StatusReport::Several(SetReport::new(vec![]));
         };
         // The first poll looks up the voters for the others, too. Pauses have one place for all elections.
         let (voters, mut wishes) = (&first.1, OperatorRequests::default());
         let mut first = report(first).await;
-        let notes = voters.noticeboard();
+        let notes = voters.note_store();
         if self.is_set {
             notes.read(&mut wishes).await;
         } else {

@@ -1,6 +1,6 @@
 //! Rules 6, 8 and 9 and the trip-wires: renew, notice the loss, end on time.
 
-mod healing;
+mod readmit;
 
 use std::time::Duration;
 

@@ -3,7 +3,7 @@
 use std::slice;
 use std::time::Duration;
 
-use super::noticeboard::Looked;
+use super::note_store::Looked;
 use super::{CandidateStatus, MISSED, Pause, Steering, all_have_looked_after, interval};
 use crate::clock;
 use crate::core::Moment;
@@ -18,19 +18,19 @@ impl Steering {
     /// whether a quorum of voters has responded.
     pub(super) async fn look(&mut self) -> bool {
         let own = [self.own.note(interval(self.leadership.candidate_info().ttl) * MISSED)];
-        let noticeboard = self.noticeboard.clone();
-        let mut looking = noticeboard.look(&own, false);
+        let note_store = self.note_store.clone();
+        let mut looking = note_store.look(&own, false);
         // Silent voters must not delay what a quorum shows.
-        let is_informed = self.take_in(looking.until(noticeboard.quorum()).await);
+        let is_informed = self.take_in(looking.until(note_store.quorum()).await);
         self.give_notice().await;
         self.steer();
-        let looked = looking.until(noticeboard.voters()).await;
+        let looked = looking.until(note_store.voters()).await;
         self.take_in(looked);
         self.note_refusals(looked);
         // A request may have been written after the first voters responded.
         self.give_notice().await;
         self.steer();
-        noticeboard.spread(&self.wishes, &looked.wishes).await;
+        note_store.spread(&self.wishes, &looked.wishes).await;
         self.end_switchover(is_informed).await;
         is_informed
     }
@@ -42,7 +42,7 @@ impl Steering {
             self.wishes.learn(now, notes);
         }
         self.roster.learn(now, &looked.candidates);
-        let is_informed = looked.responses() >= self.noticeboard.quorum();
+        let is_informed = looked.responses() >= self.note_store.quorum();
         self.uninformed_until.take_if(|until| is_informed || until.is_at_or_before(now));
         is_informed
     }
@@ -50,7 +50,7 @@ impl Steering {
     /// Gives the others time to notice a switchover or a pause before this leader hands over. In a pause no work may
     /// begin elsewhere, so this waits until all others have read the notes, and shows the pause meanwhile.
     async fn give_notice(&mut self) {
-        let (begun, before, noticeboard) = (clock::now().at, self.roster.clone(), self.noticeboard.clone());
+        let (begun, before, note_store) = (clock::now().at, self.roster.clone(), self.note_store.clone());
         let mut has_called = false;
         loop {
             let now = clock::now().at;
@@ -58,7 +58,7 @@ impl Steering {
             let leads = self.leadership.term(now).filter(|term| self.handed_over != Some(*term));
             let pause = self.wishes.pause(election, now);
             let longest = match (&pause, self.switchover(now)) {
-                (Some(_), _) => all_have_looked_after(*ttl, &noticeboard),
+                (Some(_), _) => all_have_looked_after(*ttl, &note_store),
                 (None, Some(_)) => NOTICE,
                 (None, None) => return,
             };
@@ -81,12 +81,12 @@ impl Steering {
                 self.leadership.set_pause(Some(pause));
                 // Makes candidates that had read the notes before this leader write a new one. Only once: this leader
                 // is notified, too, so a call at each read would never end.
-                noticeboard.look(&[], true).until(noticeboard.quorum()).await;
+                note_store.look(&[], true).until(note_store.quorum()).await;
             }
             tokio::time::sleep(NOTICE).await;
             // A request is withdrawn if too few voters have it.
-            let mut looking = noticeboard.look(&[], false);
-            self.take_in(looking.until(noticeboard.quorum()).await);
+            let mut looking = note_store.look(&[], false);
+            self.take_in(looking.until(note_store.quorum()).await);
         }
     }
 
@@ -109,7 +109,7 @@ impl Steering {
             let note = self.wishes.to_end_switchover(now, election);
             self.wishes.learn(now.at, slice::from_ref(&note));
             // Voters that do not take it now get it at the next read.
-            self.noticeboard.wish(&note).await;
+            self.note_store.wish(&note).await;
         }
     }
 

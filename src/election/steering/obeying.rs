@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::noticeboard::NoteStore;
+use super::note_store::NoteStore;
 use super::wishes::OperatorRequests;
 use super::{FIRST_LOOK_TIMEOUTS, await_first_look, interval};
 use crate::clock;
@@ -15,11 +15,11 @@ use crate::election::leadership::ElectionHandle;
 ///
 /// To be called before the election begins, so that nobody leads in a pause.
 pub(crate) fn follow_pauses(
-    noticeboard: NoteStore,
+    note_store: NoteStore,
     leadership: &ElectionHandle,
     control: &CandidateControl,
 ) -> impl Future<Output = ()> + Send + use<> {
-    await_first_look(&noticeboard, control);
+    await_first_look(&note_store, control);
     let (leadership, control) = (leadership.clone(), control.clone());
     async move {
         let interval = interval(leadership.candidate_info().ttl);
@@ -27,7 +27,7 @@ pub(crate) fn follow_pauses(
         let age = interval / 2;
         let (mut wishes, mut tries, mut paused_since) = (OperatorRequests::default(), 0, None);
         loop {
-            let is_informed = noticeboard.read_shared(&mut wishes, age).await;
+            let is_informed = note_store.read_shared(&mut wishes, age).await;
             tries += u32::from(!is_informed);
             let now = clock::now().at;
             let pause = wishes.pause(&leadership.candidate_info().election, now);
@@ -45,7 +45,7 @@ pub(crate) fn follow_pauses(
             } else if is_informed || tries >= FIRST_LOOK_TIMEOUTS {
                 control.defer(Duration::ZERO);
             } else {
-                wait = noticeboard.timeout();
+                wait = note_store.timeout();
             }
             leadership.set_pause(pause.map(|(pause, _)| pause));
             tokio::time::sleep(ends.map_or(wait, |ends| ends.min(wait))).await;

@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::LAST_NOTES;
 use super::history::{Tenure, concluded, gathered, merged};
-use super::noticeboard::NoteStore;
+use super::note_store::NoteStore;
 use crate::clock;
 use crate::core::Moment;
 use crate::election::events::{ElectionEvent, ElectionEventKind, rfc3339};
@@ -29,24 +29,24 @@ const REVIEW: Duration = Duration::from_mins(1);
 const REVIEW_IN_PAUSE: Duration = Duration::from_secs(15);
 
 /// The latest leaderships of a key prefix, oldest first; at most a hundred. `None` if no quorum of voters responds.
-pub async fn read(noticeboard: &NoteStore) -> Option<Vec<Tenure>> {
-    let responses = noticeboard.history(&[]).await;
-    (responses.len() >= noticeboard.quorum()).then(|| merged(responses.iter().map(|(_, notes)| notes)))
+pub async fn read(note_store: &NoteStore) -> Option<Vec<Tenure>> {
+    let responses = note_store.history(&[]).await;
+    (responses.len() >= note_store.quorum()).then(|| merged(responses.iter().map(|(_, notes)| notes)))
 }
 
 /// The same, once a leader that has just ended has had the time to write down why.
-pub async fn read_settled(noticeboard: &NoteStore) -> Option<Vec<Tenure>> {
-    let history = read(noticeboard).await?;
+pub async fn read_settled(note_store: &NoteStore) -> Option<Vec<Tenure>> {
+    let history = read(note_store).await?;
     let wall_us = clock::now().wall_us;
     if !history.iter().any(|tenure| tenure.is_unsettled(wall_us)) {
         return Some(history);
     }
     tokio::time::sleep(READ_DELAY).await;
-    read(noticeboard).await
+    read(note_store).await
 }
 
 /// Records leaderships until `closing` is cancelled.
-pub(super) async fn keep(noticeboard: NoteStore, leadership: ElectionHandle, closing: CancellationToken) {
+pub(super) async fn keep(note_store: NoteStore, leadership: ElectionHandle, closing: CancellationToken) {
     let (_, mut events) = leadership.watch(clock::now().at);
     let mut record = HistoryRecorder::new(leadership);
     let mut due = Some(clock::now().at.plus(READ_DELAY));
@@ -66,7 +66,7 @@ pub(super) async fn keep(noticeboard: NoteStore, leadership: ElectionHandle, clo
             }
             next = async {
                 tokio::time::sleep(left.unwrap_or_default()).await;
-                record.write(&noticeboard).await
+                record.write(&note_store).await
             }, if due.is_some() => {
                 due = next.map(|wait| clock::now().at.plus(wait));
             }
@@ -80,7 +80,7 @@ pub(super) async fn keep(noticeboard: NoteStore, leadership: ElectionHandle, clo
         }
     }
     if !record.unwritten.is_empty() {
-        let _ = tokio::time::timeout(LAST_NOTES, record.write(&noticeboard)).await;
+        let _ = tokio::time::timeout(LAST_NOTES, record.write(&note_store)).await;
     }
 }
 
@@ -141,10 +141,10 @@ impl HistoryRecorder {
     }
 
     /// Writes new notes, and reads those of others. Returns how long to wait before doing so again, if at all.
-    async fn write(&mut self, noticeboard: &NoteStore) -> Option<Duration> {
+    async fn write(&mut self, note_store: &NoteStore) -> Option<Duration> {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
-        let responses = noticeboard.history(&notes).await;
-        if responses.len() < noticeboard.quorum() {
+        let responses = note_store.history(&notes).await;
+        if responses.len() < note_store.quorum() {
             return Some(RETRY);
         }
         let was_elected = std::mem::take(&mut self.unwritten).iter().any(|tenure| tenure.to.is_none());
@@ -156,7 +156,7 @@ impl HistoryRecorder {
         let is_keeper = self.leads.is_some() || self.leadership.pause().is_some();
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && !was_elected {
-            noticeboard.spread_history(&responses, |notes| lost(&self.known, notes)).await;
+            note_store.spread_history(&responses, |notes| lost(&self.known, notes)).await;
         }
         let mut history = concluded(history);
         // The leader before may not have written down yet why it ended.

@@ -8,7 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::all_have_looked_after;
 use super::history::{Tenure, gap_text};
-use super::noticeboard::NoteStore;
+use super::note_store::NoteStore;
 use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
 use super::wishes::{OperatorRequests, REMEMBERED, Switchover};
@@ -145,7 +145,7 @@ impl Switcher {
 
 /// Handles the requests one after the other, until `closing` is cancelled.
 pub(super) async fn follow(
-    noticeboard: NoteStore,
+    note_store: NoteStore,
     leadership: ElectionHandle,
     mut orders: SwitchoverRequests,
     closing: CancellationToken,
@@ -158,10 +158,10 @@ pub(super) async fn follow(
                 biased;
                 // The client is gone, and may assume that the request failed.
                 () = response.closed() => continue,
-                prepared = prepare(&noticeboard, &info.election, info.ttl, leader, &order) => prepared,
+                prepared = prepare(&note_store, &info.election, info.ttl, leader, &order) => prepared,
             };
             let begun = match prepared {
-                Ok((plan, wishes)) => tell(&noticeboard, &info.election, plan, &wishes, &order).await,
+                Ok((plan, wishes)) => tell(&note_store, &info.election, plan, &wishes, &order).await,
                 Err(refusal) => Err(refusal),
             };
             let _ = response.send(begun);
@@ -177,28 +177,28 @@ pub(super) async fn follow(
 ///
 /// Why it is not possible. Then nothing was written, or it was withdrawn.
 pub async fn begin(
-    noticeboard: &NoteStore,
+    note_store: &NoteStore,
     election: &str,
     ttl: Duration,
     leader: Option<Leader>,
     order: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
-    let (plan, wishes) = prepare(noticeboard, election, ttl, leader, order).await?;
-    tell(noticeboard, election, plan, &wishes, order).await
+    let (plan, wishes) = prepare(note_store, election, ttl, leader, order).await?;
+    tell(note_store, election, plan, &wishes, order).await
 }
 
 /// Checks that the candidate is able to lead, and reads the operator requests. Writes none.
 async fn prepare(
-    noticeboard: &NoteStore,
+    note_store: &NoteStore,
     election: &str,
     ttl: Duration,
     leader: Option<Leader>,
     order: &SwitchoverRequest,
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
     let (mut wishes, mut roster) = (OperatorRequests::default(), Roster::default());
-    let mut looking = noticeboard.look(&[], false);
-    let looked = looking.until(noticeboard.voters()).await;
-    if looked.wishes.len() < noticeboard.quorum() {
+    let mut looking = note_store.look(&[], false);
+    let looked = looking.until(note_store.voters()).await;
+    if looked.wishes.len() < note_store.quorum() {
         return Err(SwitchoverError::NoQuorum);
     }
     let now = clock::now().at;
@@ -214,13 +214,13 @@ async fn prepare(
     }
     let candidates: Vec<_> = roster.present(now).collect();
     let mut plan = plan(&candidates, leader, &order.to)?;
-    plan.to = able(response(noticeboard, &plan.to, all_have_looked_after(ttl, noticeboard)).await)?;
+    plan.to = able(response(note_store, &plan.to, all_have_looked_after(ttl, note_store)).await)?;
     Ok((plan, wishes))
 }
 
 /// Writes the request to the voters, unless it is a dry run.
 async fn tell(
-    noticeboard: &NoteStore,
+    note_store: &NoteStore,
     election: &str,
     plan: SwitchoverPlan,
     wishes: &OperatorRequests,
@@ -231,9 +231,9 @@ async fn tell(
         let (to, identity, by) = (to.id.clone(), to.identity.clone(), order.by.clone());
         let switchover = Switchover { to, identity, term: from.term, by };
         let wish = wishes.to_switch(clock::now(), election, &switchover, LASTS);
-        let unwritten = noticeboard.wish(&wish).await;
-        if noticeboard.voters() - unwritten.len() < noticeboard.quorum() {
-            noticeboard.wish(&OperatorRequests::to_undo(&wish)).await;
+        let unwritten = note_store.wish(&wish).await;
+        if note_store.voters() - unwritten.len() < note_store.quorum() {
+            note_store.wish(&OperatorRequests::to_undo(&wish)).await;
             let why = unwritten.first().map(|(name, error)| format!("{name}: {error}"));
             return Err(SwitchoverError::TakenBack(why.unwrap_or_default()));
         }
@@ -242,12 +242,12 @@ async fn tell(
 }
 
 /// The present status of a candidate. The one before may be out of date, or that of a crashed candidate.
-async fn response(noticeboard: &NoteStore, before: &CandidateStatus, patience: Duration) -> CandidateStatus {
+async fn response(note_store: &NoteStore, before: &CandidateStatus, patience: Duration) -> CandidateStatus {
     let (called, mut calls) = (clock::now().at, true);
     while clock::now().at.observer_elapsed(called) < patience {
         let mut roster = Roster::default();
-        let mut looking = noticeboard.look(&[], std::mem::take(&mut calls));
-        roster.learn(called, &looking.until(noticeboard.quorum()).await.candidates);
+        let mut looking = note_store.look(&[], std::mem::take(&mut calls));
+        roster.learn(called, &looking.until(note_store.quorum()).await.candidates);
         let later = |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
         if let Some(candidate) = roster.present(called).find(later) {
             return candidate.clone();
