@@ -1,12 +1,13 @@
-//! From *elected* to the first instruction of the command, compared with the same command without `quorate exec`.
+//! From *elected* to the first instruction of the command, compared with the same command without `quorate exec`; and a
+//! whole job on a new name.
 
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
-use crate::agent::{Agent, Spec, Work};
+use crate::agent::{self, Agent, Spec, Work};
 use crate::figure::{Figure, Line, samples};
 use crate::judge;
 use crate::work::{self, Scratch};
@@ -15,6 +16,8 @@ use crate::work::{self, Scratch};
 const STARTS: (usize, usize) = (200, 10);
 /// What `exec` may take beyond the bare command.
 const AT_MOST_MS: f64 = 10.0;
+/// What a job that does nothing may take, from the start of the program to its end.
+const JOB_AT_MOST_MS: f64 = 100.0;
 
 pub fn measure(urls: &[String]) -> Result<()> {
     let scratch = Scratch::new("exec-start")?;
@@ -45,7 +48,22 @@ pub fn measure(urls: &[String]) -> Result<()> {
         bare.print()?;
         under.print()?;
     }
-    Ok(())
+    let jobs = (0..samples(STARTS.0, STARTS.1)).map(|round| job_on_new_name(urls, round));
+    let jobs =
+        Figure::of("Quorate exec of `true` on a new name, start to end", &jobs.collect::<Result<Vec<_>>>()?)?;
+    judge("exec on a new name, start to end, p50", jobs.p50_ms, JOB_AT_MOST_MS)?;
+    jobs.print()
+}
+
+fn job_on_new_name(urls: &[String], round: usize) -> Result<Duration> {
+    let options = ["--acquire-timeout", "0", "--on-exit", "exit"].map(str::to_owned).to_vec();
+    let work = Work { options, command: vec!["true".to_owned()] };
+    let election = format!("bench-job-{round}");
+    let spec = Spec { election: &election, identity: "job".to_owned(), ttl: None, urls, work: Some(&work) };
+    let began = work::boot()?;
+    let status = agent::command(&agent::program(), &spec, "127.0.0.1:0").stderr(Stdio::null()).status()?;
+    ensure!(status.success(), "the job on a new name has ended with {status}");
+    Ok(work::boot()?.saturating_sub(began))
 }
 
 fn start_bare(file: &Path) -> Result<Duration> {
