@@ -21,7 +21,7 @@ program=$cache/quorate
 mkdir -p "$cache"
 exec 9>"$cache/lock"
 flock 9
-if [ ! -x "$program" ]; then
+if ! sha256sum --check --status "$cache/checksum" 2>/dev/null; then
     printf 'released: building %s, once\n' "$commit" >&2
     source=$(mktemp -d)
     trap 'rm -rf "$source"' EXIT
@@ -32,5 +32,6 @@ if [ ! -x "$program" ]; then
         --no-default-features --features cli --manifest-path "$source/Cargo.toml" >&2
     install -m 755 "$source/target/debug/quorate" "$program.new"
     mv "$program.new" "$program"
+    sha256sum "$program" >"$cache/checksum"
 fi
 printf '%s\n' "$program"
