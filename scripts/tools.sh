@@ -214,7 +214,8 @@ lint() {
 
 compile_actionlint() { # version, folder
     printf 'tools: compiling actionlint %s\n' "$1"
-    GOBIN=$2 GOFLAGS=-modcacherw "$(scripts/cluster/go.sh)" install "github.com/rhysd/actionlint/cmd/actionlint@$1"
+    CGO_ENABLED=0 GOBIN=$2 GOFLAGS=-modcacherw "$(scripts/cluster/go.sh)" install -trimpath -gcflags 'all=-l -dwarf=false' \
+        "github.com/rhysd/actionlint/cmd/actionlint@$1"
 }
 
 network() { have ip || debian iproute2; }
@@ -338,8 +339,8 @@ install_sbom() {
 }
 
 compile_sbom() { # version, folder
-    printf 'tools: compiling cargo-cyclonedx %s, which takes some minutes\n' "$1"
-    cargo install --quiet --locked --root "$2" cargo-cyclonedx --version "$1"
+    printf 'tools: compiling cargo-cyclonedx %s\n' "$1"
+    cargo install --quiet --debug --locked --root "$2" cargo-cyclonedx --version "$1"
 }
 
 # Beside the system's own, so that nothing here starts a service: a package as Debian packs it, unpacked.
