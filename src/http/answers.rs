@@ -101,14 +101,16 @@ async fn readyz(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let (code, sentence) = ready(&endpoints, query.as_deref())?;
+    let (code, sentence) = ready(&endpoints, query.as_deref(), true)?;
     Ok(text_response(code, sentence))
 }
 
-/// Of several elections, it is enough if one can take part, or leads.
+/// Of several elections, it is enough if one can take part, or leads. With `waits_for_work`, a new `exec` is not ready
+/// while its command may still crash at start.
 pub(super) fn ready(
     endpoints: &Endpoints,
     query: Option<&str>,
+    waits_for_work: bool,
 ) -> Result<(StatusCode, String), ErrorResponse> {
     let entries = endpoints.named(query)?;
     let leaderships = || entries.iter().map(|entry| &entry.leadership);
@@ -129,7 +131,9 @@ pub(super) fn ready(
             return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
         }
         (Some("any"), _) | (None, Readiness::Candidate)
-            if is_able && leaderships().all(|leadership| leadership.has_untried_work(now)) =>
+            if waits_for_work
+                && is_able
+                && leaderships().all(|leadership| leadership.has_untried_work(now)) =>
         {
             let sentence =
                 "the command may still crash at start: no leader has been there for a few seconds yet"

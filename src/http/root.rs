@@ -1,6 +1,7 @@
 //! `GET /`: a page for browsers. Programs get the leader's name, as from the leader-elector sidecar of Kubernetes.
 //!
-//! Load balancers without a configured path also use `/`, so the status code is always that of `/readyz`.
+//! Load balancers without a configured path also use `/`, so the status code is that of `/readyz`. But it does not
+//! wait for the command of `exec` to have worked, because that may ask here as it starts.
 
 use axum::Json;
 use axum::extract::{RawQuery, State};
@@ -35,7 +36,7 @@ pub(super) async fn root(
     headers: HeaderMap,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let (code, sentence) = ready(&endpoints, query.as_deref())?;
+    let (code, sentence) = ready(&endpoints, query.as_deref(), false)?;
     if code == StatusCode::BAD_REQUEST {
         return Ok(text_response(code, sentence));
     }

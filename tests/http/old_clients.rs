@@ -41,3 +41,11 @@ fn workers_for_the_leader_elector_sidecar_and_readers_of_the_metric_of_controlle
     eventually("the other leads", || two.leads());
     assert_eq!(asked_by(&two), ["acts", "acts"]);
 }
+
+#[test]
+fn such_a_worker_may_ask_as_soon_as_exec_starts_it() {
+    let voters = Voters::experienced(3, TTL);
+    let work = ["sh", "-c", r#"curl --silent --fail "http://$QUORATE_ADDRESS/" | grep --quiet '"one"'"#];
+    let (code, log) = Launch::exec("one", voters.urls(), TTL, &["--on-exit=exit"], &work).start().ended();
+    assert_eq!(code, Some(0), "{log}");
+}
