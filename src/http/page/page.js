@@ -114,6 +114,7 @@ const showOne = (status) => {
     time(led.from),
     end(led, leader),
     [led.by ? `${led.ended} by ${led.by}` : led.ended ?? '', 'name'],
+    String(led.term),
   ]));
   fill('changes', [...status.lastTransitions].reverse().map((change) => [
     time(change.at),
