@@ -66,7 +66,10 @@ async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<E
     output::print(&match arguments.output {
         OutputFormat::Json => serde_json::to_string_pretty(&history)? + "\n",
         OutputFormat::Text if history.is_empty() => {
-            format!("no leadership is among the last {MOST_NOTES} of this key prefix\n")
+            format!(
+                "no leadership is among the last {MOST_NOTES} of this key prefix\n\
+                 (processes with several elections, and programs that use the library, write no history)\n"
+            )
         }
         OutputFormat::Text => table(&history, &leading(config, &client, &history).await, Paint::of_stdout()),
     })?;

@@ -274,12 +274,12 @@ fn plan(
     let is_called = |name: &str| candidates.iter().filter(|one| one.identity == name).count();
     let leads = from.identity.as_deref().unwrap_or_default();
     let target = match is_called(to) {
-        _ if leads == to => return Err(SwitchoverError::LeadsAlready(to.to_owned())),
+        0 | 1 if leads == to => return Err(SwitchoverError::LeadsAlready(to.to_owned())),
         0 => {
             let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
             names.sort_unstable();
             let known = if names.is_empty() {
-                "none says that it is there".to_owned()
+                "none is known. Processes with several elections, and programs that use the library, cannot be chosen".to_owned()
             } else {
                 format!("there are {}", names.join(", "))
             };
@@ -375,6 +375,7 @@ mod tests {
         assert_eq!(refused(Some("a"), "x"), "no candidate is called x; there are a, b, c, d, d");
         assert_eq!(refused(Some("a"), "c"), "c cannot lead now: it is ill");
         assert_eq!(refused(Some("a"), "d"), "2 candidates are called d; give each its own identity");
+        assert_eq!(refused(Some("d"), "d"), refused(Some("a"), "d"));
         assert!(refused(Some("old"), "b").contains("knows no switchover"));
     }
 }
