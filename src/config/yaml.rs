@@ -48,7 +48,7 @@ pub(crate) fn read(
     values: &mut Values,
     problems: &mut Problems,
 ) -> Result<(), ConfigError> {
-    let mut document = Document { events: Parser::new_from_str(text), path };
+    let mut document = Document { events: Parser::new_from_str(text), text, path };
     match document.root()? {
         (Node::Nothing, _) => Ok(()),
         (Node::Mapping(fields), _) => {
@@ -64,6 +64,7 @@ pub(crate) fn read(
 
 struct Document<'a> {
     events: Parser<'a, StrInput<'a>>,
+    text: &'a str,
     path: &'a Path,
 }
 
@@ -105,7 +106,15 @@ impl<'a> Document<'a> {
         let marker = error.marker();
         let origin =
             Origin::File { path: self.path.to_path_buf(), line: marker.line(), column: marker.col() + 1 };
-        Problem::new("the file", "is not YAML", error.info()).at(&origin)
+        // Text that was copied from a web page has them, and the parser may fail only in the next line.
+        let mut lines = self.text.lines().take(marker.line());
+        let remedy = match lines.position(|line| line.contains('\u{a0}')) {
+            Some(index) => {
+                format!("{}; replace the no-break space in line {} by a space", error.info(), index + 1)
+            }
+            None => error.info().to_string(),
+        };
+        Problem::new("the file", "is not YAML", remedy).at(&origin)
     }
 
     fn origin(&self, span: &Span) -> Origin {

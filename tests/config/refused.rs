@@ -431,6 +431,7 @@ fn yaml_that_is_not_a_plain_mapping_is_refused_with_its_place() {
     let wide = (0..100_000).fold(String::new(), |text, index| text + &format!("k{index}: 1\n"));
     for (text, fragments) in [
         ("a: [1\n", ["quorate.yaml:", "is not YAML"]),
+        ("election:\u{a0}a\nidentity: b\n", ["is not YAML", "no-break space in line 1"]),
         ("- a\n", ["quorate.yaml:1:1", "mapping of keys"]),
         ("election: a\nelection: b\n", ["election (quorate.yaml:2:1)", "given twice"]),
         ("election: &a orders\n", ["quorate.yaml:1:", "anchors, aliases or tags"]),
