@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -20,7 +19,7 @@ use super::answering::{HttpServer, Port, RunningHttpServer, TakenPort};
 use crate::cli::Exit;
 use crate::config::{Config, ElectionSet as Names, read_elections};
 use crate::core::EndReason;
-use crate::election::{CandidateInfo, Directory, Extent, MetricsSink};
+use crate::election::{CandidateInfo, Directory, Extent};
 use crate::gate::Gate;
 use crate::guardian::Stops;
 use crate::library::{Assignment, Balance, ElectionBuilder, Elections, Error, Leadership, Voters};
@@ -46,8 +45,8 @@ pub(super) type Work = Pin<Box<dyn Future<Output = bool> + Send>>;
 pub(super) struct WorkContext {
     /// The address on which HTTP listens.
     pub(super) address: SocketAddr,
-    /// Where metrics are reported.
-    pub(super) metrics_sink: Arc<dyn MetricsSink>,
+    /// The elections of this process. None has been entered yet.
+    pub(super) directory: Directory,
     /// Cancelled to end the process; the work may do so, too.
     pub(super) shutdown: CancellationToken,
 }
@@ -83,11 +82,7 @@ pub(super) fn campaign<W: FnMut(Leadership) -> Work>(
         let server = HttpServer::new(config, info, Extent::Several { is_balanced: names.is_balanced })?;
         let directory = server.directory.clone();
         let Ok(file) = ShownFile::start(config, &directory) else { return Ok(Exit::Configuration) };
-        let work = follow(WorkContext {
-            address,
-            metrics_sink: directory.metrics_sink(),
-            shutdown: shutdown.clone(),
-        })?;
+        let work = follow(WorkContext { address, directory: directory.clone(), shutdown: shutdown.clone() })?;
         let elections = {
             let _inside = campaigning.enter();
             let balance = if names.is_balanced { Balance::Share } else { Balance::None };

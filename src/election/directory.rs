@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
@@ -70,6 +70,8 @@ struct DirectoryState {
     entries: watch::Sender<ElectionEntries>,
     /// Until when this candidate wants no share of the set: `CLOCK_BOOTTIME` in nanoseconds.
     away_until_boot_ns: AtomicU64,
+    /// Whether each election runs a command while it leads.
+    has_work: AtomicBool,
 }
 
 impl Directory {
@@ -85,13 +87,23 @@ impl Directory {
                 metrics_sink: report,
                 entries,
                 away_until_boot_ns,
+                has_work: AtomicBool::new(false),
             }),
         }
+    }
+
+    /// Notes that the elections that enter from now on run a command while they lead.
+    #[cfg(feature = "cli")]
+    pub(crate) fn expect_work(&self) {
+        self.shared.has_work.store(true, Ordering::Relaxed);
     }
 
     /// Adds an election. [`leave`](Self::leave) removes it.
     #[must_use]
     pub fn enter(&self, election: &ElectionTask, switcher: Option<Switcher>) -> Arc<ElectionEntry> {
+        if self.shared.has_work.load(Ordering::Relaxed) {
+            election.leadership.expect_work();
+        }
         let entry = Arc::new(ElectionEntry {
             leadership: election.leadership.clone(),
             verifier: election.verifier.clone(),

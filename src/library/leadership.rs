@@ -126,6 +126,12 @@ impl Leadership {
         self.guard.claim().map(|claim| claim.until)
     }
 
+    /// Notes that the command of `exec` has ended with 0.
+    #[cfg(feature = "cli")]
+    pub(crate) fn work_succeeded(&self) {
+        self.guard.inner.handle.work_succeeded();
+    }
+
     /// Notifies when [`until`](Self::until) may have moved.
     #[cfg(feature = "cli")]
     pub(crate) fn deadline_changes(&self) -> tokio::sync::watch::Receiver<()> {

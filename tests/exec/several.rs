@@ -248,3 +248,17 @@ fn the_process_answers_over_http_for_all_of_its_commands() {
     assert_eq!(agent.end().0, Some(0));
     assert!(!file.exists());
 }
+
+/// `helm install --wait` must fail then. But one broken shard must not stop the rollouts of all.
+#[test]
+fn a_new_process_is_not_ready_before_one_of_its_commands_has_worked() {
+    for remedy in ["exec sleep 600", "exit 0"] {
+        let stage = Stage::new();
+        let line = format!(r#"test -e "$1" && {remedy}; exit 3"#);
+        let agent = stage.launch("one", "shard-{0..1}", &[], &line).start();
+        eventually("they crash", || agent.log().matches("the command failed").count() > 2);
+        eventually("it says so", || agent.ask("/readyz").1.contains("may still crash at start"));
+        fs::write(stage.directory.path().join("shard-1"), "").unwrap();
+        eventually(remedy, || agent.code("/readyz") == 200);
+    }
+}

@@ -76,13 +76,14 @@ pub(super) fn execute(
     let (config, _written_at_the_end) = agent::begin(loaded)?;
     fences::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
     several::campaign(&config, names, TakenPort::Replace, stops, |handles| {
-        let WorkContext { address, metrics_sink: report, shutdown } = handles;
+        let WorkContext { address, directory, shutdown } = handles;
+        directory.expect_work();
         let commands = Arc::new(Commands {
             running: Mutex::default(),
             asked: Mutex::default(),
             drain_timeout: config.timing.drain_timeout,
             address: reachable(address),
-            metrics_sink: report,
+            metrics_sink: directory.metrics_sink(),
             shutdown,
         });
         let forwards = Forwards::new().context("signals cannot be heard")?;
@@ -133,6 +134,9 @@ impl Commands {
             (_, None) => WorkEnd::Exited,
         };
         self.metrics_sink.note(Fact::WorkEnded(how));
+        if ended.as_ref().is_ok_and(ExitStatus::success) {
+            leadership.work_succeeded();
+        }
         let has_stopped = match ended {
             Ok(status) if status.code().is_some() => {
                 tracing::info!(

@@ -46,7 +46,6 @@ impl ElectionHandle {
     }
 
     /// Notes that this candidate runs a command while it leads.
-    #[cfg(feature = "cli")]
     pub(crate) fn expect_work(&self) {
         self.shared.is_work_untried.store(true, Ordering::Relaxed);
     }
