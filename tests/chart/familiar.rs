@@ -72,6 +72,26 @@ fn what_has_a_counterpart_reaches_the_candidates() {
     }
 }
 
+/// The API server refuses two with the same key and action.
+#[test]
+fn a_spread_constraint_replaces_the_same_one_of_the_chart() {
+    let own = json!([
+        {"maxSkew": 2, "topologyKey": "kubernetes.io/hostname", "whenUnsatisfiable": "DoNotSchedule"},
+        {"maxSkew": 2, "topologyKey": "topology.kubernetes.io/zone", "whenUnsatisfiable": "ScheduleAnyway"},
+    ]);
+    let set =
+        format!("--set-json=topologySpreadConstraints={own},bundledVoters.topologySpreadConstraints={own}");
+    for helm in HELMS {
+        let all = in_the_box(helm, &[&set]);
+        for kind in ["Deployment", "StatefulSet"] {
+            let constraints =
+                &object(&all, kind, "")["spec"]["template"]["spec"]["topologySpreadConstraints"];
+            let skews: Vec<_> = constraints.as_array().unwrap().iter().map(|one| &one["maxSkew"]).collect();
+            assert_eq!(skews, [2, 2], "{kind}: {constraints}");
+        }
+    }
+}
+
 /// Work may speak with the API server where no gate does.
 #[test]
 fn the_token_is_mounted_on_request() {

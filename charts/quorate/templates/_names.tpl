@@ -145,6 +145,13 @@ the selector, and labels that the Pods must share besides. */}}
 {{- $affinity | toYaml -}}
 {{- end -}}
 
+{{/* Kubernetes refuses two spread constraints with the same key and action. Takes those of the values, a key and an action. */}}
+{{- define "quorate.hasConstraint" -}}
+{{- range index . 0 -}}
+{{- if and (eq .topologyKey (index $ 1)) (eq .whenUnsatisfiable (index $ 2)) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
 {{/* A spread constraint of the values, which counts the selected Pods unless it says which. Takes it and the selector. */}}
 {{- define "quorate.constraint" -}}
 {{- $constraint := index . 0 -}}

@@ -145,7 +145,7 @@ spec:
       {{- end }}
       topologySpreadConstraints:
         {{- range $key, $whenUnsatisfiable := dict "kubernetes.io/hostname" $hosts "topology.kubernetes.io/zone" .Values.spread.zones }}
-        {{- if ne $whenUnsatisfiable "none" }}
+        {{- if not (or (eq $whenUnsatisfiable "none") (include "quorate.hasConstraint" (list $.Values.topologySpreadConstraints $key $whenUnsatisfiable))) }}
         - maxSkew: 1
           topologyKey: {{ $key }}
           whenUnsatisfiable: {{ $whenUnsatisfiable }}

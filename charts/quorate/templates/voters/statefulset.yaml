@@ -92,12 +92,14 @@ spec:
       # Preferred, not required: a voter that shares a node is better than one that stays Pending.
       affinity: {{- include "quorate.apart" (list $voters.affinity (include "quorate.voter" .) list) | nindent 8 }}
       topologySpreadConstraints:
+        {{- if not (include "quorate.hasConstraint" (list $voters.topologySpreadConstraints "topology.kubernetes.io/zone" "ScheduleAnyway")) }}
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {{- include "quorate.voter" . | nindent 14 }}
+        {{- end }}
         {{- range $voters.topologySpreadConstraints }}
         - {{- include "quorate.constraint" (list . (include "quorate.voter" $)) | nindent 10 }}
         {{- end }}
