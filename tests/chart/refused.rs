@@ -4,6 +4,8 @@ use super::harness::{HELMS, IN_THE_BOX, chart, template};
 
 /// Values besides [`IN_THE_BOX`], and words that the sentence must have.
 const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
+    (&["extraArgs={--election,other}"], &["extraArgs has --election", "set election"]),
+    (&["extraArgs[0]=--ttl=100ms"], &["extraArgs has --ttl", "set timing.ttl"]),
     (&["replicaCont=3"], &["replicaCont"]),
     (&["replicaCount=5", "replicas=0"], &["replicas=0 and replicaCount=5", "remove one"]),
     (

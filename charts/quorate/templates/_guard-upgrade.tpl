@@ -25,7 +25,7 @@
 {{- end -}}
 {{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
 {{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), run quorate reset, then upgrade with votersChanged=iStoppedEverything" . $set) -}}
+{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value" . $set) -}}
 {{- end -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/election" -}}

@@ -15,6 +15,13 @@
 
 {{- define "quorate.guardMode" -}}
 {{- $work := .Values.work -}}
+{{- $guarded := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- range .Values.extraArgs -}}
+{{- $flag := toString . | splitList "=" | first -}}
+{{- with get $guarded $flag -}}
+{{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+{{- end -}}
+{{- end -}}
 {{- if eq .Values.mode "exec" -}}
 {{- if not $work.image.repository -}}
 {{- fail "quorate: mode=exec wraps a container of yours, and work.image.repository is empty: name its image" -}}
