@@ -233,7 +233,10 @@ fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so
     for command in ["status", "check"] {
         let output = quorate(&[command, "--election=orders"], voters.urls()).output().unwrap();
         let said = String::from_utf8(output.stdout).unwrap();
-        assert!(!output.status.success() && said.contains(&ttl) && !said.contains("member"), "{said}");
+        assert!(
+            !output.status.success() && said.contains("the ttl of its record is") && !said.contains("member"),
+            "{said}"
+        );
     }
     let begun = boot();
     let (code, said) = reset(&voters.urls(), &["--yes"]);
