@@ -112,7 +112,7 @@ impl<'a> Document<'a> {
             Some(index) => {
                 format!("{}; replace the no-break space in line {} by a space", error.info(), index + 1)
             }
-            None => error.info().to_string(),
+            None => error.info(),
         };
         Problem::new("the file", "is not YAML", remedy).at(&origin)
     }
