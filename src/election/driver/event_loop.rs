@@ -119,16 +119,18 @@ pub(in crate::election) async fn run<V: VoterPort + ?Sized, W: Work>(
         }
         let wake = driver.next_wake(now);
         let is_ending = driver.shutdown.is_some();
+        let awake = driver.is_racing(now).then(Awake::new).flatten();
         let woken = tokio::select! {
             biased;
             answered = driver.in_flight.next() => Woken::Answered(answered),
             wish = changed(wish) => Woken::Wish(wish),
             reason = stopped(&mut driver.work_state) => Woken::WorkStopped(reason),
             () = shutdown.cancelled(), if !is_ending => Woken::Shutdown,
-            rung = alarm.wait(wake, now) => { rung.map_err(ElectionError::Timer)?; Woken::Alarm }
+            rung = alarm.wait(wake, now), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; Woken::Alarm }
             notification = notifications.next() => Woken::Notified(notification),
             resignation = resignations.next() => Woken::Resign(resignation),
-            () = stay_awake(), if driver.is_racing(now) => continue,
+            // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
+            () = let_others_run(), if awake.is_some() => if now.is_before(wake) { continue } else { Woken::Alarm },
         };
         match woken {
             Woken::Answered(answered) => driver.answered(&answered),
@@ -160,20 +162,26 @@ async fn changed(wishes: &mut Option<watch::Receiver<DesiredState>>) -> DesiredS
     pending().await
 }
 
-/// Lets other tasks and threads run first, and returns. Never returns if another election of this process does the
-/// same: one keeps the processor awake, and several would take it from the servers and from each other.
-async fn stay_awake() {
-    static IS_AWAKE: AtomicBool = AtomicBool::new(false);
-    struct Awake;
-    impl Drop for Awake {
-        fn drop(&mut self) {
-            IS_AWAKE.store(false, Ordering::Relaxed);
-        }
+/// The right to wait without sleeping. One election of a process has it at a time: one keeps the processor awake, and
+/// several would take it from the servers and from each other.
+struct Awake;
+
+static IS_AWAKE: AtomicBool = AtomicBool::new(false);
+
+impl Awake {
+    fn new() -> Option<Self> {
+        if IS_AWAKE.swap(true, Ordering::Relaxed) { None } else { Some(Self) }
     }
-    if IS_AWAKE.swap(true, Ordering::Relaxed) {
-        return pending().await;
+}
+
+impl Drop for Awake {
+    fn drop(&mut self) {
+        IS_AWAKE.store(false, Ordering::Relaxed);
     }
-    let _awake = Awake;
+}
+
+/// Lets other tasks and threads run first, and returns.
+async fn let_others_run() {
     tokio::task::yield_now().await;
     std::thread::yield_now();
 }
