@@ -13,7 +13,7 @@
 //! stored. So it does not matter what its voters remember, and their floor is 0.
 //!
 //! Left to the simulation: resets (they rely on clocks and on the double collect), rolled back memories, replicas,
-//! foreign keys, other names in the same memory, candidates that differ in ttl.
+//! foreign keys, other names in the same memory (except for the terms that they store), candidates that differ in ttl.
 
 mod effects;
 mod explain;
@@ -40,17 +40,25 @@ pub struct Bounds {
     pub amnesias: u8,
     /// Whether leaders ask for, and adopt, more voters than elected them.
     pub heals: bool,
+    /// The largest term that other elections store at the voters; 0 if there are none.
+    pub other_terms: u8,
     /// How many states to search at most.
     pub most_states: usize,
 }
 
 impl Bounds {
     /// This program alone, searched to the end: takes minutes.
-    pub const WHOLE: Self =
-        Self { programs: [Format::Two; 2], amnesias: 2, heals: true, most_states: usize::MAX };
-    /// All that is searched to the end: this program alone, and after and before a released one.
-    pub const ALL: [Self; 3] = [
+    pub const WHOLE: Self = Self {
+        programs: [Format::Two; 2],
+        amnesias: 2,
+        heals: true,
+        other_terms: 0,
+        most_states: usize::MAX,
+    };
+    /// All that is searched to the end: this program alone, next to other elections, and after and before a released one.
+    pub const ALL: [Self; 4] = [
         Self::WHOLE,
+        Self { other_terms: 2, amnesias: 1, ..Self::WHOLE },
         Self { programs: [Format::One, Format::Two], amnesias: 1, ..Self::WHOLE },
         Self { programs: [Format::Two, Format::One], amnesias: 1, ..Self::WHOLE },
     ];
@@ -64,7 +72,8 @@ impl Bounds {
 impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [first, second] = self.programs.map(|format| format as usize + 1);
-        write!(f, "programs of formats {first} and {second}, voters lose data {} times", self.amnesias)
+        write!(f, "programs of formats {first} and {second}, voters lose data {} times", self.amnesias)?;
+        if self.other_terms > 0 { write!(f, ", other elections store terms") } else { Ok(()) }
     }
 }
 

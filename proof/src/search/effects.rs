@@ -13,6 +13,10 @@ impl Rules {
         match step {
             Step::Begins(attempt, asked, proposed_term) => self.begin(state, attempt, asked, proposed_term),
             Step::AsksMore(attempt, voter) => {
+                let counts = self.variant == Variant::StoredTooLate
+                    && state.attempts[attempt].phase == Phase::Granting
+                    && self.has_stored_term(state, voter, attempt);
+                state.attempts[attempt].confirmed |= u8::from(counts) << voter;
                 state.attempts[attempt].grants[voter] = Grant::UnderWay;
                 self.wait_for(state, voter, attempt);
             }
@@ -30,6 +34,9 @@ impl Rules {
             Step::Fails(attempt) | Step::Ends(attempt) => state.attempts[attempt].give_up(),
             Step::ReleaseArrives(attempt, voter) => {
                 self.ask_for(attempt, state, voter, Ask::Release(attempt));
+            }
+            Step::StoresOtherTerm(voter, term) => {
+                self.ask(state, voter, Ask::StoreOtherTerm(term), Format::Two);
             }
             Step::Forgets(voter) => {
                 state.amnesias += 1;
@@ -98,6 +105,7 @@ impl Rules {
         now.phase = Phase::Granting;
         (now.proposed_term, now.after) = (proposed_term, after);
         members(asked).for_each(|voter| now.grants[voter] = Grant::UnderWay);
+        state.attempts[attempt].confirmed = asked & set(|voter| self.has_stored_term(state, voter, attempt));
         members(asked).for_each(|voter| self.wait_for(state, voter, attempt));
     }
 
@@ -141,8 +149,11 @@ impl Rules {
         };
         let term = members(quorum).map(granted).max().unwrap_or_default();
         let agreed = members(quorum).all(|voter| granted(voter) == term);
+        let stored = std::mem::take(&mut now.confirmed) & quorum;
+        let was_stored = term == now.proposed_term
+            && (stored == quorum || (stored != 0 && self.variant == Variant::StoredAtOneVoter));
         (now.electors, now.term) = (quorum, term);
-        if agreed && self.variant == Variant::NoVerify {
+        if agreed && (was_stored || self.variant == Variant::NoVerify) {
             return Self::complete(state, attempt);
         }
         now.phase = if agreed { Phase::Verifying } else { Phase::Raising };

@@ -104,6 +104,9 @@ fn words(before: &State, step: Step, after: &State) -> String {
             format!("{} stops leading term {}", letter(attempt), before.attempts[attempt].term)
         }
         Step::ReleaseArrives(attempt, voter) => format!("{} is released by {}", name(voter), letter(attempt)),
+        Step::StoresOtherTerm(voter, term) => {
+            format!("another election stores term {term} at {}", name(voter))
+        }
         Step::Forgets(voter) => format!("{} LOSES ITS DATA", name(voter)),
         Step::ForgetsOldRecord(voter) => format!("{} LOSES ITS RECORD OF FORMAT 1", name(voter)),
         Step::SeenJoining(voter) => format!("a program of format 1 sees {} joining", name(voter)),

@@ -31,6 +31,8 @@ pub(super) enum Step {
     Fails(AttemptIndex),
     Ends(AttemptIndex),
     ReleaseArrives(AttemptIndex, usize),
+    /// Another election stores this term at the voter.
+    StoresOtherTerm(usize, Term),
     Forgets(usize),
     /// The voter loses the record of format 1, and nothing else.
     ForgetsOldRecord(usize),
@@ -85,6 +87,12 @@ impl Rules {
                 if self.bounds.is_upgrade() {
                     steps.push(Step::ForgetsOldRecord(voter));
                 }
+            }
+            // Once both attempts have begun, such a term could only make floors larger.
+            let may_be_proposed = state.attempts.iter().any(|attempt| attempt.phase == Phase::Idle);
+            if let Some(highest) = self.seen_by_joiner(state, voter).tells.filter(|_| may_be_proposed) {
+                let larger = highest + 1..=self.bounds.other_terms;
+                steps.extend(larger.map(|term| Step::StoresOtherTerm(voter, term)));
             }
             if self.seen_by_joiner(state, voter).record == RecordState::Unseen {
                 steps.push(Step::SeenJoining(voter));
@@ -161,6 +169,8 @@ impl Rules {
                 if self.bounds.heals && term(asked) < largest {
                     steps.push(Step::Begins(attempt, asked, largest + 1));
                 }
+                let of_others = term(asked) + 2..=self.bounds.other_terms;
+                steps.extend(of_others.map(|term| Step::Begins(attempt, asked, term)));
             }
         }
     }
@@ -241,6 +251,14 @@ impl Rules {
             && has_old
             && !others_know_none
             && self.variant != Variant::LostOldRecordIsFree
+    }
+
+    /// Rule 5: whether nobody holds the name at this voter, and any floor that is read from it covers the proposed term.
+    pub(super) fn has_stored_term(&self, state: &State, voter: usize, attempt: AttemptIndex) -> bool {
+        let View { record, tells, is_old, .. } = self.view(state, voter, attempt);
+        matches!(record, RecordState::Free | RecordState::Young)
+            && !is_old
+            && tells.is_some_and(|highest| highest >= state.attempts[attempt].proposed_term)
     }
 
     pub(super) fn holds(&self, state: &State, attempt: AttemptIndex, voter: usize) -> bool {

@@ -54,7 +54,8 @@ pub(super) struct AttemptState {
     /// M; kept after the end of a complete leadership.
     pub(super) term: Term,
     pub(super) was_complete: bool,
-    /// Which of W have confirmed in the present round.
+    /// Which of W have confirmed in the present round. Before that, the voters that had stored the proposed term when
+    /// the attempt began.
     pub(super) confirmed: Bits,
     /// Another candidate has waited for a voter of this attempt, which is then too late to lead.
     pub(super) expired: bool,

@@ -23,6 +23,10 @@ pub enum Variant {
     Whole,
     /// Leading right after the grants, or the raise.
     NoVerify,
+    /// No verification if only one voter of W had stored the term before.
+    StoredAtOneVoter,
+    /// No verification if a voter of W stored the term only after the attempt began.
+    StoredTooLate,
     /// A reseed takes reads that began before the amnesia was seen.
     EarlyReseedReads,
     /// A name is taken at a voter that lost its data without waiting.
@@ -39,8 +43,10 @@ pub enum Variant {
 
 impl Variant {
     /// Those in which the search must find a broken promise.
-    pub const BROKEN: [Self; 7] = [
+    pub const BROKEN: [Self; 9] = [
         Self::NoVerify,
+        Self::StoredAtOneVoter,
+        Self::StoredTooLate,
         Self::EarlyReseedReads,
         Self::NoQuarantine,
         Self::NoWatch,
@@ -55,6 +61,8 @@ impl Variant {
         match self {
             Self::Whole => "all rules",
             Self::NoVerify => "no verify",
+            Self::StoredAtOneVoter => "no verify of a term that only one voter had stored",
+            Self::StoredTooLate => "no verify of a term that was stored after the attempt began",
             Self::EarlyReseedReads => "reseed reads begun too early",
             Self::NoQuarantine => "a free name taken without waiting",
             Self::NoWatch => "granting without watching for O",
@@ -74,6 +82,8 @@ impl Variant {
             Self::NoVerify | Self::EarlyReseedReads | Self::NoQuarantine => {
                 Bounds { amnesias: 1, heals: false, ..two }
             }
+            Self::StoredAtOneVoter => Bounds { amnesias: 1, heals: false, other_terms: 1, ..two },
+            Self::StoredTooLate => Bounds { amnesias: 1, other_terms: 1, ..two },
             Self::LostOldRecordIsFree | Self::TermWithoutClock => {
                 Bounds { amnesias: 1, heals: false, programs: [Format::One, Format::Two], ..two }
             }

@@ -28,7 +28,7 @@ pub(super) type VoterId = u16;
 /// Terms of a search are below this.
 const TERMS: usize = 16;
 /// How many different requests there are.
-const ASKS: usize = 4 + MOST_ATTEMPTS + TERMS + 3 * MOST_ATTEMPTS * TERMS;
+const ASKS: usize = 4 + MOST_ATTEMPTS + 2 * TERMS + 3 * MOST_ATTEMPTS * TERMS;
 
 /// A request to a voter. One that compares a version is sent only if nothing has changed since that was seen: otherwise
 /// it is refused, which is no different from a lost message.
@@ -47,6 +47,8 @@ pub(super) enum Ask {
     Forget,
     /// Not a request: the record of format 1 is deleted, and nothing else.
     ForgetOldRecord,
+    /// Stands for the requests of another election, which store this term.
+    StoreOtherTerm(Term),
 }
 
 impl Ask {
@@ -66,6 +68,7 @@ impl Ask {
             Self::Forget => after + TERMS + MOST_ATTEMPTS + 1,
             Self::ForgetOldRecord => after + TERMS + MOST_ATTEMPTS + 2,
             Self::CountWaiting => after + TERMS + MOST_ATTEMPTS + 3,
+            Self::StoreOtherTerm(term) => after + TERMS + MOST_ATTEMPTS + 4 + usize::from(term),
         }
     }
 }
@@ -227,6 +230,10 @@ fn apply(memory: &mut VoterModel, ask: Ask, seen: Option<RecordVersion>, format:
         }
         (Ask::ForgetOldRecord, _) => {
             memory.drop_old_record(CALLER.election);
+            return VoterResponse::Silent;
+        }
+        (Ask::StoreOtherTerm(term), _) => {
+            memory.store_other_term(term.into());
             return VoterResponse::Silent;
         }
         (Ask::Observe, _) => Operation::Observe { proposal: Some(0) },

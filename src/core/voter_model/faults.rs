@@ -59,6 +59,14 @@ impl VoterModel {
         }
     }
 
+    /// Another election has stored this term, for a search over memories of one election.
+    #[cfg(any(test, feature = "planted-bugs"))]
+    pub fn store_other_term(&mut self, term: crate::core::Term) {
+        if let Some(memory) = &mut self.memory {
+            memory.highest = memory.highest.max(term);
+        }
+    }
+
     /// A classic Redlock client takes the lease key, if it is free.
     pub fn take_foreign(&mut self, election: &str, server: &Server, ttl: Option<Duration>) {
         self.expire(server);
