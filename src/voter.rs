@@ -206,7 +206,8 @@ impl Voter {
         });
         match asked {
             Ok((wire::Understood { response, details, error: failure }, received)) => {
-                lock(&self.shared.known).answered(scope, &response, received, received.leader_elapsed(began));
+                let took = received.leader_elapsed(began);
+                lock(&self.shared.known).answered(scope, &request.operation, &response, received, took);
                 let version = || used.map(|link| link.version().to_owned()).unwrap_or_default();
                 let details = details.map(|details| Details { server_version: version(), ..details });
                 Reply { response, received, details, error: failure }

@@ -36,6 +36,8 @@ counters! {
     AttemptFailed => "failed attempts",
     /// The q grants differed in their terms.
     Raise => "raises",
+    /// A lock was taken by its grants alone, because the voters had stored its term before.
+    StoredTermUsed => "elections without a verifying round",
     /// The verifying round or the raising round failed.
     VerifyFailed => "verifications that failed",
     /// A validity ended before it was extended.

@@ -41,6 +41,8 @@ pub fn storms_until_caught(bug: Bug, seeds: u64) -> Option<u64> {
 pub fn variant(bug: Bug) -> Option<Variant> {
     match bug {
         Bug::NoVerify => Some(Variant::NoVerify),
+        Bug::StoredAtOneVoter => Some(Variant::StoredAtOneVoter),
+        Bug::StoredTooLate => Some(Variant::StoredTooLate),
         Bug::EarlyReseedReads => Some(Variant::EarlyReseedReads),
         Bug::NoQuarantine => Some(Variant::NoQuarantine),
         Bug::QuorumOfHalf => Some(Variant::QuorumOfHalf),

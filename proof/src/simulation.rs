@@ -11,6 +11,7 @@
 mod acting;
 mod balance;
 mod delivery;
+mod earlier_locks;
 mod faults;
 mod limits;
 mod setting;
@@ -464,6 +465,9 @@ impl Simulation {
         let rng = self.rng.fork();
         let mut client = Client::new(self.scenario.protocol, settings, rng);
         if !is_format_1 && self.scenario.fault == Fault::Storm && self.rng.happens(300) {
+            if self.scenario.protocol == Protocol::Quorate && self.rng.happens(700) {
+                self.lock_another_name(host);
+            }
             let now = self.hosts[host].moment(self.now_ns);
             client.expect_free(now, &self.hosts[host].known[..self.scenario.voters]);
         }

@@ -38,6 +38,12 @@ bugs! {
     VersionReset,
     /// Leading right after the grants.
     NoVerify,
+    /// No verification of a term that only one voter had stored before.
+    StoredAtOneVoter,
+    /// No verification of a term that a voter stored after the attempt began.
+    StoredTooLate,
+    /// A stored term is suggested however far it is behind the clock.
+    StoredTermTooOld,
     /// Observing with this candidate's ttl instead of the record's.
     OwnTtlObserved,
     /// T without the ttl hints of records.

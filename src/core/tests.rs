@@ -45,6 +45,7 @@ mod rejoining;
 mod removing;
 mod resetting;
 mod starting;
+mod stored_term;
 mod upgrading;
 mod voter;
 mod waiting_together;

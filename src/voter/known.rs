@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::Scope;
 use crate::clock;
-use crate::core::{ClockReading, HeldRecord, Instance, KnownVoter, Moment, SharedPolls, VoterResponse};
+use crate::core::{
+    ClockReading, HeldRecord, Instance, KnownVoter, Moment, Operation, SharedPolls, VoterResponse,
+};
 
 /// Limits [`VoterCache::held`]. When full, it is emptied; if such a holder crashes, the wait for it begins again.
 const MOST_HELD: usize = 10_000;
@@ -25,6 +27,7 @@ impl VoterCache {
     pub(super) fn answered(
         &mut self,
         scope: &Scope,
+        operation: &Operation,
         response: &VoterResponse,
         received: Moment,
         took: Duration,
@@ -50,6 +53,7 @@ impl VoterCache {
             }
         } else if let Some((_, known)) = &mut self.voter {
             known.round_trip = (known.round_trip * 7 + took) / 8;
+            known.note_grant(operation, response);
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use quorate::core::LONGEST_TTL;
 use quorate::local::LocalServer;
 use quorate::{Election, EndReason, Error, Lock, LockBuilder, Voters};
 
@@ -48,6 +49,30 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
         first.release().await;
         let second = soon(lock(&another, "second").try_take()).await.unwrap();
         assert!(second.term() > term);
+    });
+}
+
+/// A verification would raise the version of the record. On a busy machine a voter may be so late that another one is asked,
+/// which needs the verification, so this has to be seen for one of many locks.
+#[test]
+fn a_lock_that_follows_another_is_taken_by_its_grants_alone_and_its_name_has_growing_terms() {
+    let servers = Servers::experienced(3, LONGEST_TTL);
+    let has_one_version = |name: &str| {
+        let record = |server: &LocalServer| server.command(&["HGET", "quorate:memory", &format!("={name}")]);
+        let records = servers.servers.iter().map(|server| record(server).unwrap());
+        records.filter(|record| record.contains(" quorate:")).all(|record| record.starts_with("1 0 "))
+    };
+    block_on(async {
+        let voters = connect(&servers);
+        for name in (0..100).map(|number| format!("invoice-{number}")) {
+            let lock = taken(voters.lock(&name).ttl(LONGEST_TTL)).await;
+            let (term, is_unverified) = (lock.term(), has_one_version(&name));
+            lock.release().await;
+            if is_unverified {
+                return assert!(taken(voters.lock(&name).ttl(LONGEST_TTL)).await.term() > term);
+            }
+        }
+        panic!("every lock was verified");
     });
 }
 

@@ -110,6 +110,9 @@ impl Simulation {
         if elected.attempt.granted.is_some_and(|(least, most)| least != most) {
             self.coverage.note(Reached::Raise);
         }
+        if elected.attempt.rounds == 0 {
+            self.coverage.note(Reached::StoredTermUsed);
+        }
         self.coverage.note(Reached::Elected);
         if self.hosts[host].election > 0 {
             self.coverage.note(Reached::ElectedElsewhere);

@@ -1,6 +1,7 @@
 //! Rules 3 to 5: grant, raise, verify.
 
 mod granting;
+mod stored_term;
 
 use std::time::Duration;
 
@@ -49,8 +50,10 @@ struct Round {
 #[derive(Debug)]
 pub(super) struct Attempt {
     ballot: Ballot,
-    /// The term that all grants of the attempt propose: larger than any that was seen before.
+    /// The term that all grants of the attempt propose.
     proposed_term: Term,
+    /// Voters that had stored that term before t₀, and whose only grant was sent at t₀.
+    had_stored: VoterSet,
     /// The release that the attempt relies on, if a notification caused it.
     ongoing_release: Option<OngoingRelease>,
     /// t₀: read before the first grant was sent.
@@ -123,9 +126,11 @@ impl Candidate {
             self.dead_ballots.back().copied().filter(|_| self.settings.planted.has(Bug::BallotReused));
         let ballot = reused.unwrap_or(fresh);
         let spared = std::mem::take(&mut self.recently_silent).without(eligible);
+        let proposed_term = self.stored_term(eligible).unwrap_or_else(|| self.next_term());
         let attempt = Attempt {
             ballot,
-            proposed_term: self.next_term(),
+            proposed_term,
+            had_stored: self.having_stored(proposed_term),
             ongoing_release: given_back,
             begun: now,
             step_begun: now,
@@ -151,6 +156,10 @@ impl Candidate {
         self.state = State::Electing(attempt);
         self.may_hold = VoterSet::EMPTY;
         self.ask_for_grants(now);
+        if let State::Electing(attempt) = &mut self.state {
+            // A grant that is sent later may compare what was read later.
+            attempt.had_stored = attempt.had_stored.within(attempt.asked);
+        }
     }
 
     /// The largest term read plus 1, or the Unix time in ms if that is larger: terms then grow even if the voters that
@@ -204,6 +213,7 @@ impl Candidate {
                     }
                 } else {
                     attempt.not_granted.insert(pending.voter);
+                    attempt.had_stored.remove(pending.voter);
                     // Any other reason may pass, and a late duplicate of the grant would then succeed.
                     if let VoterResponse::Refused(Refusal::Changed | Refusal::Joining | Refusal::Released) =
                         response
@@ -237,7 +247,8 @@ impl Candidate {
         attempt.electors = attempt.granted_voters();
         let term = attempt.granted.iter().map(|grant| grant.term).max().unwrap_or_default();
         let agreed = attempt.granted.iter().all(|grant| grant.term == term);
-        if agreed && self.settings.planted.has(Bug::NoVerify) {
+        let State::Electing(attempt) = &self.state else { return };
+        if agreed && (self.was_stored(attempt, term) || self.settings.planted.has(Bug::NoVerify)) {
             let begun = attempt.begun;
             self.become_leader(now, term, begun);
         } else {

@@ -10,8 +10,8 @@ use super::voter_memory::Life;
 use super::{Candidate, State};
 use crate::core::event::VoterIndex;
 use crate::core::record::{
-    ClockReading, GrantTerm, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife,
-    Standing,
+    ClockReading, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion,
+    ServerLife, Standing, VoterResponse,
 };
 use crate::core::time::Moment;
 use crate::core::voter_set::VoterSet;
@@ -85,6 +85,16 @@ impl KnownVoter {
         let reading =
             ClockReading { time_us: observation.time_us, sent: received.minus(round_trip), received };
         Self { memory, waited_since, run, round_trip, reading, held }
+    }
+
+    /// Notes the term that the voter has stored, if this is the grant of a name that was expected to be free.
+    pub fn note_grant(&mut self, operation: &Operation, response: &VoterResponse) {
+        if let Operation::Grant { seen, term: GrantTerm::Free(_), .. } = operation
+            && let VoterResponse::Granted { term, .. } = *response
+            && seen.instance == self.memory.instance
+        {
+            self.memory.highest = self.memory.highest.max(term);
+        }
     }
 
     /// What an observation would show if nobody holds the name.

@@ -1,0 +1,112 @@
+//! A lock needs no verification of a term that its voters had stored before it asked them.
+
+use std::time::Duration;
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
+use super::names::{grant, other_names};
+use super::only_with;
+use crate::core::{
+    Ballot, Bug, Cooldown, Event, GrantTerm, Mutation, Operation, Term, VoterResponse, leader_validity,
+    observer_wait, whole_ms,
+};
+
+const LOCK: &str = "new";
+
+/// Voters that have just had a lock on another name, and its term.
+fn after_a_lock(voters: usize, planted: Mutation) -> (Lab, Term) {
+    let mut lab = Lab::with_leader(voters, 3, planted);
+    let term = lab.terms(0)[0] + whole_ms(TTL / 2);
+    lab.resign(0, Cooldown::ForGood);
+    lab.pass(TTL / 100);
+    lab.crash(0);
+    (0..voters).for_each(|voter| store(&mut lab, "earlier", voter, term));
+    (lab, term)
+}
+
+/// A lock on this name stores the term at the voter, and is released.
+fn store(lab: &mut Lab, name: &str, voter: usize, term: Term) {
+    let seen = lab.observe_about(name, voter).seen;
+    let granted = lab.ask_about(name, voter, grant(term.into(), seen, GrantTerm::Proposed(term)));
+    assert!(matches!(granted, VoterResponse::Granted { .. }), "{granted:?}");
+    lab.ask_about(name, voter, Operation::Release { ballot: Ballot(term.into()) });
+}
+
+fn confirms(lab: &Lab) -> usize {
+    lab.count_asked(Duration::ZERO, |who, _, asked| who == 1 && matches!(asked, Operation::Confirm { .. }))
+}
+
+#[test]
+fn a_lock_after_another_one_is_taken_in_one_round_trip_and_counts_from_when_it_was_asked_for() {
+    let (mut lab, term) = after_a_lock(5, Mutation::none());
+    lab.start_expecting_free(1, LOCK);
+    lab.pass(2 * ONE_WAY);
+    assert_eq!((lab.terms(1), confirms(&lab)), (vec![term], 0));
+    assert_eq!(lab.remaining(1), leader_validity(TTL) - 2 * ONE_WAY);
+    lab.pass(3 * TTL);
+    assert_eq!((lab.leads(1), lab.held_by(1)), (true, 5));
+}
+
+#[test]
+fn a_name_that_had_the_stored_term_gets_a_larger_one_which_is_verified() {
+    let (mut lab, term) = after_a_lock(3, Mutation::none());
+    (0..3).for_each(|voter| store(&mut lab, LOCK, voter, term + 1));
+    lab.start_expecting_free(1, LOCK);
+    lab.pass(4 * ONE_WAY);
+    assert_eq!((lab.terms(1), confirms(&lab)), (vec![term + 2], 2));
+}
+
+/// Voter 0 grants and loses its data. A floor that is read from the two others now does not cover the term.
+#[test]
+fn a_term_is_verified_if_a_voter_had_not_stored_it_when_the_attempt_began() {
+    let leads = |planted, stores_later| {
+        let (mut lab, term) = after_a_lock(3, planted);
+        let [_, other] = other_names();
+        (0..2).for_each(|voter| store(&mut lab, &other, voter, term + 1));
+        lab.participants[1].election = LOCK;
+        lab.get_to_know_voters(1);
+        lab.restart_empty(1);
+        lab.cut(1, [1], Link::Cut);
+        lab.cut(1, [2], Link::OnlyObservationsAnswered);
+        lab.start_with_what_is_known(1);
+        lab.pass(2 * ONE_WAY);
+        lab.restart_empty(0);
+        if stores_later {
+            store(&mut lab, &other, 2, term + 1);
+            lab.tell(1, Event::ReleaseNotification { voter: 2, released: None });
+        }
+        lab.pass(8 * ONE_WAY);
+        lab.deliver_held(1);
+        lab.pass(4 * ONE_WAY);
+        !lab.terms(1).is_empty()
+    };
+    only_with(Bug::StoredAtOneVoter, |planted| leads(planted, false));
+    only_with(Bug::StoredTooLate, |planted| leads(planted, true));
+}
+
+/// An old program has led the name with voters 0 and 1. Voter 0 has lost its data since, and voter 1 is away.
+#[test]
+fn a_stored_term_that_is_far_behind_the_clock_is_not_suggested() {
+    only_with(Bug::StoredTermTooOld, |planted| {
+        let (mut lab, stored) = after_a_lock(3, planted);
+        lab.participants[2].election = LOCK;
+        lab.cut(2, [2], Link::Cut);
+        lab.start_format_1(2);
+        lab.pass_until(3 * TTL, |lab| lab.leads(2));
+        lab.crash(2);
+        lab.restart_empty(0);
+        let instance = match lab.ask_directly(0, Operation::Observe { proposal: Some(1) }) {
+            VoterResponse::Observed(shown) => shown.memory.instance,
+            other => panic!("{other:?}"),
+        };
+        lab.pass(2 * observer_wait(TTL));
+        let (add, waited) = (2 * observer_wait(TTL), Duration::ZERO);
+        lab.ask_directly(0, Operation::Join { instance, floor: Some(stored), add, waited, ttl: TTL });
+        lab.participants[1].election = LOCK;
+        lab.get_to_know_voters(1);
+        lab.participants[1].known[1] = None;
+        lab.cut(1, [1], Link::Cut);
+        lab.start_with_what_is_known(1);
+        lab.pass_until(TTL, |lab| lab.leads(1));
+        lab.terms(1) <= lab.terms(2)
+    });
+}
