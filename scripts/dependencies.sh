@@ -28,6 +28,9 @@ get() {
 put() {
     local ours
     [ ! -e "$mark" ] || [ "$(state)" != "$(cat "$mark")" ] || return 0
+    # cargo's own lock: another build in this checkout must not write while the files are read.
+    exec 8>>"$built/.cargo-lock"
+    flock 8
     mapfile -t ours < <(packages | sed 's/.*-/--exclude=*-/; s/$/*/')
     if scripts/cache.sh put dependencies "$key" "$built" "${ours[@]}" .fingerprint build deps; then
         state >"$mark"
