@@ -43,6 +43,7 @@ pub fn variant(bug: Bug) -> Option<Variant> {
         Bug::NoVerify => Some(Variant::NoVerify),
         Bug::StoredAtOneVoter => Some(Variant::StoredAtOneVoter),
         Bug::StoredTooLate => Some(Variant::StoredTooLate),
+        Bug::LaterGrantUnverified => Some(Variant::LaterGrantUnverified),
         Bug::EarlyReseedReads => Some(Variant::EarlyReseedReads),
         Bug::NoQuarantine => Some(Variant::NoQuarantine),
         Bug::QuorumOfHalf => Some(Variant::QuorumOfHalf),

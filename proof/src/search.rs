@@ -10,7 +10,7 @@
 //! one whose clock has stopped.
 //!
 //! Next to a program of format 1 terms do need the clock: there this program's terms are larger than all that were
-//! stored. So it does not matter what its voters remember, and their floor is 0.
+//! stored. So it does not matter what its voters remember, and their floor is 0. Locks are left to the simulation there.
 //!
 //! Left to the simulation: resets (they rely on clocks and on the double collect), rolled back memories, replicas,
 //! foreign keys, other names in the same memory (except for the terms that they store), candidates that differ in ttl.
@@ -58,7 +58,7 @@ impl Bounds {
     /// All that is searched to the end: this program alone, next to other elections, and after and before a released one.
     pub const ALL: [Self; 4] = [
         Self::WHOLE,
-        Self { other_terms: 2, amnesias: 1, ..Self::WHOLE },
+        Self { other_terms: 2, ..Self::WHOLE },
         Self { programs: [Format::One, Format::Two], amnesias: 1, ..Self::WHOLE },
         Self { programs: [Format::Two, Format::One], amnesias: 1, ..Self::WHOLE },
     ];

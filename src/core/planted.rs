@@ -42,6 +42,8 @@ bugs! {
     StoredAtOneVoter,
     /// No verification of a term that a voter stored after the attempt began.
     StoredTooLate,
+    /// No verification of a stored term although a grant was sent later.
+    LaterGrantUnverified,
     /// A stored term is suggested however far it is behind the clock.
     StoredTermTooOld,
     /// Observing with this candidate's ttl instead of the record's.

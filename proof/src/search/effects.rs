@@ -12,14 +12,7 @@ impl Rules {
     pub(super) fn take(&mut self, state: &mut State, step: Step) -> Option<Invariant> {
         match step {
             Step::Begins(attempt, asked, proposed_term) => self.begin(state, attempt, asked, proposed_term),
-            Step::AsksMore(attempt, voter) => {
-                let counts = self.variant == Variant::StoredTooLate
-                    && state.attempts[attempt].phase == Phase::Granting
-                    && self.has_stored_term(state, voter, attempt);
-                state.attempts[attempt].confirmed |= u8::from(counts) << voter;
-                state.attempts[attempt].grants[voter] = Grant::UnderWay;
-                self.wait_for(state, voter, attempt);
-            }
+            Step::AsksMore(attempt, voter) => self.ask_more(state, attempt, voter),
             Step::GrantArrives(attempt, voter) => self.grant(state, attempt, voter),
             Step::HasQuorum(attempt, quorum) => return self.have_quorum(state, attempt, quorum),
             Step::ConfirmArrives(attempt, voter) => {
@@ -109,6 +102,19 @@ impl Rules {
         members(asked).for_each(|voter| self.wait_for(state, voter, attempt));
     }
 
+    /// After a later grant the attempt has to verify, whatever its voters had stored.
+    fn ask_more(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
+        let has_stored = u8::from(self.has_stored_term(state, voter, attempt)) << voter;
+        let now = &mut state.attempts[attempt];
+        now.confirmed = match self.variant {
+            Variant::StoredTooLate if now.phase == Phase::Granting => now.confirmed | has_stored,
+            Variant::LaterGrantUnverified => now.confirmed,
+            _ => 0,
+        };
+        now.grants[voter] = Grant::UnderWay;
+        self.wait_for(state, voter, attempt);
+    }
+
     /// A candidate that takes a voter from another one has watched it for O; one that takes a voter that lost its data
     /// has waited for as long since then. By then every validity that relies on the voter's last acknowledgement is
     /// over, and so is the time of an attempt that was granted the voter.
@@ -154,7 +160,7 @@ impl Rules {
             && (stored == quorum || (stored != 0 && self.variant == Variant::StoredAtOneVoter));
         (now.electors, now.term) = (quorum, term);
         if agreed && (was_stored || self.variant == Variant::NoVerify) {
-            return Self::complete(state, attempt);
+            return self.complete(state, attempt);
         }
         now.phase = if agreed { Phase::Verifying } else { Phase::Raising };
         None
@@ -166,11 +172,11 @@ impl Rules {
             (now.phase, now.confirmed) = (Phase::Verifying, 0);
             return None;
         }
-        Self::complete(state, attempt)
+        self.complete(state, attempt)
     }
 
     /// The leadership is complete. Terms must be in order even if its validity is already over.
-    fn complete(state: &mut State, attempt: AttemptIndex) -> Option<Invariant> {
+    fn complete(&self, state: &mut State, attempt: AttemptIndex) -> Option<Invariant> {
         let now = &mut state.attempts[attempt];
         let elected = set(|voter| matches!(now.grants[voter], Grant::Granted(_)));
         *now = AttemptState {
@@ -196,6 +202,11 @@ impl Rules {
             if is_other && (earlier.term == now.term || (is_earlier && earlier.term > now.term)) {
                 return Some(Invariant::Order);
             }
+        }
+        let is_refused = state.attempts.iter().any(|other| other.was_complete && other.term > now.term);
+        let kept = set(|voter| self.holds(state, attempt, voter) || now.grants[voter] == Grant::UnderWay);
+        if is_refused && kept.count_ones() >= QUORUM {
+            return Some(Invariant::NoZombie);
         }
         let believers = state.attempts.iter().filter(|attempt| attempt.believes).count();
         (believers > 1).then_some(Invariant::Exclusion)

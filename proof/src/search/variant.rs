@@ -27,6 +27,8 @@ pub enum Variant {
     StoredAtOneVoter,
     /// No verification if a voter of W stored the term only after the attempt began.
     StoredTooLate,
+    /// No verification of a stored term although a grant was sent later.
+    LaterGrantUnverified,
     /// A reseed takes reads that began before the amnesia was seen.
     EarlyReseedReads,
     /// A name is taken at a voter that lost its data without waiting.
@@ -43,10 +45,11 @@ pub enum Variant {
 
 impl Variant {
     /// Those in which the search must find a broken promise.
-    pub const BROKEN: [Self; 9] = [
+    pub const BROKEN: [Self; 10] = [
         Self::NoVerify,
         Self::StoredAtOneVoter,
         Self::StoredTooLate,
+        Self::LaterGrantUnverified,
         Self::EarlyReseedReads,
         Self::NoQuarantine,
         Self::NoWatch,
@@ -63,6 +66,7 @@ impl Variant {
             Self::NoVerify => "no verify",
             Self::StoredAtOneVoter => "no verify of a term that only one voter had stored",
             Self::StoredTooLate => "no verify of a term that was stored after the attempt began",
+            Self::LaterGrantUnverified => "no verify of a stored term after a later grant",
             Self::EarlyReseedReads => "reseed reads begun too early",
             Self::NoQuarantine => "a free name taken without waiting",
             Self::NoWatch => "granting without watching for O",
@@ -83,6 +87,7 @@ impl Variant {
                 Bounds { amnesias: 1, heals: false, ..two }
             }
             Self::StoredAtOneVoter => Bounds { amnesias: 1, heals: false, other_terms: 1, ..two },
+            Self::LaterGrantUnverified => Bounds { amnesias: 0, other_terms: 1, ..two },
             Self::StoredTooLate => Bounds { amnesias: 1, other_terms: 1, ..two },
             Self::LostOldRecordIsFree | Self::TermWithoutClock => {
                 Bounds { amnesias: 1, heals: false, programs: [Format::One, Format::Two], ..two }

@@ -52,7 +52,7 @@ pub(super) struct Attempt {
     ballot: Ballot,
     /// The term that all grants of the attempt propose.
     proposed_term: Term,
-    /// Voters that had stored that term before t₀, and whose only grant was sent at t₀.
+    /// Voters that had stored that term before t₀, and were asked at t₀. None once a grant is sent later.
     had_stored: VoterSet,
     /// The release that the attempt relies on, if a notification caused it.
     ongoing_release: Option<OngoingRelease>,
@@ -127,10 +127,11 @@ impl Candidate {
         let ballot = reused.unwrap_or(fresh);
         let spared = std::mem::take(&mut self.recently_silent).without(eligible);
         let proposed_term = self.stored_term(eligible).unwrap_or_else(|| self.next_term());
+        let had_stored = self.having_stored(proposed_term);
         let attempt = Attempt {
             ballot,
             proposed_term,
-            had_stored: self.having_stored(proposed_term),
+            had_stored: VoterSet::EMPTY,
             ongoing_release: given_back,
             begun: now,
             step_begun: now,
@@ -157,8 +158,7 @@ impl Candidate {
         self.may_hold = VoterSet::EMPTY;
         self.ask_for_grants(now);
         if let State::Electing(attempt) = &mut self.state {
-            // A grant that is sent later may compare what was read later.
-            attempt.had_stored = attempt.had_stored.within(attempt.asked);
+            attempt.had_stored = had_stored.within(attempt.asked);
         }
     }
 
@@ -213,7 +213,6 @@ impl Candidate {
                     }
                 } else {
                     attempt.not_granted.insert(pending.voter);
-                    attempt.had_stored.remove(pending.voter);
                     // Any other reason may pass, and a late duplicate of the grant would then succeed.
                     if let VoterResponse::Refused(Refusal::Changed | Refusal::Joining | Refusal::Released) =
                         response
@@ -339,8 +338,8 @@ impl Candidate {
     }
 
     /// Sends grants to the voters that the attempt did not need, as if sent earlier and delayed: only where the record
-    /// was known before the verification was sent. All of W acknowledged that, so no newer leadership was complete when
-    /// the record was read (the condition of rule 7 for adopting).
+    /// was known at t₁. All of W acknowledged a request of that instant, so no newer leadership was complete when the
+    /// record was read (the condition of rule 7 for adopting).
     fn ask_the_rest(&mut self, now: Moment, asked: VoterSet, verified: Moment, ballot: Ballot, term: Term) {
         let was_known = |&voter: &VoterIndex| {
             self.voters[voter].known_since().is_some_and(|since| since.is_at_or_before(verified))

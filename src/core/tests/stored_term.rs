@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::names::{grant, other_names};
+use super::names::grant;
 use super::only_with;
 use crate::core::{
     Ballot, Bug, Cooldown, Event, GrantTerm, Mutation, Operation, Term, VoterResponse, leader_validity,
@@ -55,32 +55,60 @@ fn a_name_that_had_the_stored_term_gets_a_larger_one_which_is_verified() {
     assert_eq!((lab.terms(1), confirms(&lab)), (vec![term + 2], 2));
 }
 
-/// Voter 0 grants and loses its data. A floor that is read from the two others now does not cover the term.
+/// Voter 0 grants and loses its data. A floor that was read from the two others just then is the earlier term.
 #[test]
-fn a_term_is_verified_if_a_voter_had_not_stored_it_when_the_attempt_began() {
-    let leads = |planted, stores_later| {
-        let (mut lab, term) = after_a_lock(3, planted);
-        let [_, other] = other_names();
-        (0..2).for_each(|voter| store(&mut lab, &other, voter, term + 1));
-        lab.participants[1].election = LOCK;
-        lab.get_to_know_voters(1);
-        lab.restart_empty(1);
-        lab.cut(1, [1], Link::Cut);
-        lab.cut(1, [2], Link::OnlyObservationsAnswered);
-        lab.start_with_what_is_known(1);
+fn no_term_goes_unverified_that_one_of_the_voters_had_not_stored() {
+    only_with(Bug::StoredAtOneVoter, |planted| {
+        let (mut lab, floor) = after_a_lock(3, planted);
+        store(&mut lab, "earlier", 0, floor + 1);
+        lab.cut(1, [1], Link::OnlyObservationsAnswered);
+        lab.start_expecting_free(1, LOCK);
         lab.pass(2 * ONE_WAY);
         lab.restart_empty(0);
-        if stores_later {
-            store(&mut lab, &other, 2, term + 1);
-            lab.tell(1, Event::ReleaseNotification { voter: 2, released: None });
-        }
-        lab.pass(8 * ONE_WAY);
         lab.deliver_held(1);
-        lab.pass(4 * ONE_WAY);
+        lab.terms(1) > vec![floor]
+    });
+}
+
+/// Voter 1 is silent. Voter 0 grants and loses its data, and only then voter 2 stores the term.
+#[test]
+fn a_term_is_verified_if_a_voter_stored_it_after_the_attempt_began() {
+    only_with(Bug::StoredTooLate, |planted| {
+        let (mut lab, term) = after_a_lock(3, planted);
+        (0..2).for_each(|voter| store(&mut lab, "earlier", voter, term + 1));
+        lab.cut(1, [1], Link::Cut);
+        lab.start_expecting_free(1, LOCK);
+        lab.pass(ONE_WAY);
+        lab.restart_empty(0);
+        store(&mut lab, "earlier", 2, term + 1);
+        lab.tell(1, Event::ReleaseNotification { voter: 2, released: None });
+        lab.pass(12 * ONE_WAY);
         !lab.terms(1).is_empty()
-    };
-    only_with(Bug::StoredAtOneVoter, |planted| leads(planted, false));
-    only_with(Bug::StoredTooLate, |planted| leads(planted, true));
+    });
+}
+
+/// The response of voter 1 is delayed. While the clocks of the lock's process are stopped, a newer leader has voters 1
+/// and 2, and releases them. Then the lock asks voter 2, too.
+#[test]
+fn a_lock_that_asks_a_voter_later_keeps_no_quorum_after_a_newer_leader() {
+    only_with(Bug::LaterGrantUnverified, |planted| {
+        let (mut lab, term) = after_a_lock(3, planted);
+        lab.cut(1, [1, 2], Link::OnlyObservationsAnswered);
+        lab.participants[1].election = LOCK;
+        lab.get_to_know_voters(1);
+        // So that voter 2 is polled before it is asked.
+        lab.participants[1].known.iter_mut().flatten().for_each(|known| known.round_trip = 10 * ONE_WAY);
+        lab.start_with_what_is_known(1);
+        lab.pass(ONE_WAY);
+        lab.voters[1].drop_keys();
+        (1..3).for_each(|voter| store(&mut lab, LOCK, voter, term + 1));
+        lab.tell(1, Event::ReleaseNotification { voter: 2, released: None });
+        lab.pass(30 * ONE_WAY);
+        lab.cut(1, [1, 2], Link::Up);
+        lab.deliver_held(1);
+        lab.pass(2 * TTL);
+        lab.leads(1) && lab.terms(1) == [term]
+    });
 }
 
 /// An old program has led the name with voters 0 and 1. Voter 0 has lost its data since, and voter 1 is away.

@@ -132,6 +132,7 @@ pub(in crate::election) async fn run<V: VoterPort + ?Sized, W: Work>(
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
             () = let_others_run(), if awake.is_some() => if now.is_before(wake) { continue } else { Woken::Alarm },
         };
+        drop(awake);
         match woken {
             Woken::Answered(answered) => driver.answered(&answered),
             Woken::WorkStopped(reason) => driver.work_stopped(reason),

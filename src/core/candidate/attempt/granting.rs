@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Attempt;
 use crate::core::candidate::{Candidate, State};
 use crate::core::event::VoterIndex;
+use crate::core::planted::Bug;
 use crate::core::record::{Ballot, GrantTerm, Term};
 use crate::core::time::Moment;
 use crate::core::voter_set::VoterSet;
@@ -120,6 +121,10 @@ impl Candidate {
             attempt.asked.insert(voter);
             attempt.not_granted.remove(voter);
             attempt.denied.remove(voter);
+            // This grant may compare a record that a newer leader has left. Only a verification would show that.
+            if !self.settings.planted.has(Bug::LaterGrantUnverified) {
+                attempt.had_stored = VoterSet::EMPTY;
+            }
         }
         self.voters[voter].forget_notified_release();
         let term = if self.expects_free { GrantTerm::Free(proposed) } else { GrantTerm::Proposed(proposed) };

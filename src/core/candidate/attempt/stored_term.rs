@@ -1,26 +1,28 @@
 //! Rule 5 without a round trip: a term that the voters have already stored for another name needs no verification.
 //!
 //! The verification shows that all of W had the term at one instant, so that every later floor covers it. Floors come
-//! from `:highest`, which all names share. If that was known to be large enough before the grants were sent, and they
-//! succeed in the same instances, then the beginning of the attempt is such an instant.
+//! from `:highest`, which all names share. If `:highest` was large enough before the grants were sent, and they succeed
+//! in the same instances, then the beginning of the attempt is such an instant.
 
 use super::Attempt;
 use crate::core::candidate::Candidate;
 use crate::core::event::VoterIndex;
 use crate::core::planted::Bug;
 use crate::core::record::{RecordLocation, Term};
-use crate::core::time::whole_ms;
 use crate::core::voter_set::VoterSet;
 
+/// How far a suggested term may be behind the clock, in ms. Only the clock keeps terms above those of a lost record of
+/// format 1, and a voter that lost all its data is not free for a ttl: this is half of the shortest.
+const MOST_BEHIND_MS: Term = 500;
+
 impl Candidate {
-    /// The largest term that the voters to be asked first have all stored, unless it is more than half a ttl behind the
-    /// clock. Only the clock keeps terms above those of a lost record of format 1, and a voter that lost its data is
-    /// not free for a whole ttl.
+    /// The largest term that the voters to be asked first have all stored, unless it is too far behind the clock.
     pub(super) fn stored_term(&self, eligible: VoterSet) -> Option<Term> {
-        let first = self.quick_ones_first(eligible).take(self.quorum());
-        let term = first.map(|voter| self.highest_at(voter)).min()??;
-        let is_recent = self.wall_ms.saturating_sub(term) <= whole_ms(self.settings.timing.ttl / 2);
-        (is_recent || self.settings.planted.has(Bug::StoredTermTooOld)).then_some(term)
+        let planted = self.settings.planted;
+        let first = self.quick_ones_first(eligible).take(self.quorum()).map(|voter| self.highest_at(voter));
+        let term = if planted.has(Bug::StoredAtOneVoter) { first.max() } else { first.min() }??;
+        let is_recent = self.wall_ms.saturating_sub(term) <= MOST_BEHIND_MS;
+        (is_recent || planted.has(Bug::StoredTermTooOld)).then_some(term)
     }
 
     /// The voters that are known to have stored this term or a larger one.
