@@ -124,7 +124,8 @@ impl Candidate {
             self.voters[voter].life = Some(Life { instance, since: now, waited, waited_since });
             self.voters[voter].held_before = held.map(Box::new);
         }
-        let free: Vec<_> = known.filter(|(voter, known)| self.is_free(*voter, now, &known.memory)).collect();
+        let (free, young): (Vec<_>, Vec<_>) =
+            known.partition(|(voter, known)| self.is_free(*voter, now, &known.memory));
         if free.len() < self.quorum() {
             return;
         }
@@ -135,6 +136,8 @@ impl Candidate {
             self.note_terms_and_ttl(&observation);
             self.watch(voter, now, &observation);
         }
+        // A lock may be over before the next poll, and a voter rejoins only while candidates see its memory.
+        young.into_iter().for_each(|(voter, _)| self.voters[voter].look_by(now));
         self.expects_free = true;
         // The next instant at which all elections of the process poll. So a process that takes many short locks still
         // notices and helps voters that lost their data.

@@ -77,6 +77,27 @@ fn short_locks_of_a_process_let_a_restarted_voter_vote_again() {
     }
 }
 
+/// Each lock is over after a round trip, long before the next instant at which the process polls.
+#[test]
+fn locks_of_a_moment_with_pauses_between_them_let_a_restarted_voter_vote_again() {
+    let mut lab = Lab::with_leader(3, 2, Mutation::none());
+    lab.crash(0);
+    lab.restart_empty(2);
+    lab.ask_directly(2, Operation::Observe { proposal: Some(1) });
+    lab.give_floor(2, 1);
+    let begun = lab.now();
+    while lab.observe_about("new", 2).standing != Standing::Member {
+        assert!(lab.now() - begun < 3 * TTL);
+        lab.start_expecting_free(1, "new");
+        lab.pass(6 * ONE_WAY);
+        assert!(lab.leads(1));
+        lab.resign(1, Cooldown::ForGood);
+        lab.pass(2 * ONE_WAY);
+        lab.crash(1);
+        lab.pass(TTL / 10);
+    }
+}
+
 #[test]
 fn candidates_of_a_process_wait_together_for_what_a_crashed_holder_left() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
