@@ -4,22 +4,29 @@
 //! cargo run --example lock -- invoice-42 a=redis://localhost:6379 b=redis://localhost:6380 c=redis://localhost:6381
 //! ```
 //!
-//! Start it twice: the second one waits for the first.
+//! Start it twice: the second one waits for the first. On new servers the first lock takes a ttl, 10 s.
 
 use std::error::Error;
+use std::process::ExitCode;
 use std::time::Duration;
 
 use quorate::{Lock, Voters};
 
 #[tokio::main]
-async fn main() -> Result<(), Box<dyn Error>> {
+async fn main() -> ExitCode {
+    let Err(error) = pay_once().await else { return ExitCode::SUCCESS };
+    eprintln!("{error}");
+    ExitCode::FAILURE
+}
+
+async fn pay_once() -> Result<(), Box<dyn Error>> {
     let mut arguments = std::env::args().skip(1);
     let name = arguments.next().ok_or("usage: lock NAME VOTER=URL…")?;
     let urls: Vec<_> = arguments.collect();
     let voters = Voters::new(urls.iter().filter_map(|voter| voter.split_once('=')))?;
 
     let identity = format!("process {}", std::process::id());
-    let lock = match voters.lock(name).identity(identity).wait(Duration::from_secs(5)).take().await {
+    let lock = match voters.lock(name).identity(identity).wait(Duration::from_secs(15)).take().await {
         Ok(lock) => lock,
         Err(error @ quorate::Error::Locked { .. }) => {
             println!("left to somebody else: {error}");
