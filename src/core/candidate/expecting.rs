@@ -87,8 +87,10 @@ impl KnownVoter {
         Self { memory, waited_since, run, round_trip, reading, held }
     }
 
-    /// Notes the term that the voter has stored, if this is the grant of a name that was expected to be free.
-    pub fn note_grant(&mut self, operation: &Operation, response: &VoterResponse) {
+    /// Notes a response to another request than a poll: that the voter lost its data, or the term that it has stored for
+    /// a name that was expected to be free.
+    pub fn note_response(&mut self, operation: &Operation, response: &VoterResponse) {
+        self.memory.has_floor &= *response != VoterResponse::Amnesia;
         if let Operation::Grant { seen, term: GrantTerm::Free(_), .. } = operation
             && let VoterResponse::Granted { term, .. } = *response
             && seen.instance == self.memory.instance

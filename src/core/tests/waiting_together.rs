@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::lab::{Lab, ONE_WAY, TTL};
 use super::only_with;
-use crate::core::{Bug, Cooldown, Mutation, Operation, Standing, VoterModel, observer_wait};
+use crate::core::{Ballot, Bug, Cooldown, Mutation, Operation, Standing, VoterModel, observer_wait};
 
 #[test]
 fn candidates_that_count_the_age_of_a_memory_together_count_no_time_twice() {
@@ -96,6 +96,21 @@ fn locks_of_a_moment_with_pauses_between_them_let_a_restarted_voter_vote_again()
         lab.crash(1);
         lab.pass(TTL / 10);
     }
+}
+
+#[test]
+fn a_lock_polls_a_voter_that_has_told_an_earlier_one_of_its_amnesia() {
+    let mut lab = Lab::with_leader(3, 2, Mutation::none());
+    lab.crash(0);
+    lab.participants[1].election = "new";
+    lab.get_to_know_voters(1);
+    lab.restart_empty(0);
+    let release = Operation::Release { ballot: Ballot(1) };
+    let response = lab.ask_about("new", 0, release);
+    lab.participants[1].known[0].as_mut().unwrap().note_response(&release, &response);
+    lab.start_with_what_is_known(1);
+    lab.pass(ONE_WAY);
+    assert!(!lab.observe(0).memory.has_floor, "a new memory has begun");
 }
 
 #[test]
