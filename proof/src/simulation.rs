@@ -22,8 +22,8 @@ use std::time::Duration;
 
 use crate::client::{Client, Protocol, VoterStore};
 use crate::core::{
-    Ballot, CandidateSettings, Cooldown, Event, Moment, ReleasedRecord, RequestId, ResetPolicy, Term, Timing,
-    VoterModel, VoterRequest, VoterResponse, observer_wait,
+    CandidateSettings, Cooldown, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term,
+    Timing, VoterModel, VoterRequest, VoterResponse, observer_wait,
 };
 use crate::coverage::Coverage;
 use crate::event_queue::EventQueue;
@@ -126,7 +126,8 @@ struct ResponseInTransit {
     life: u32,
     id: RequestId,
     sent_ns: u64,
-    ballot: Option<Ballot>,
+    /// What was requested.
+    operation: Operation,
     voter: usize,
     response: VoterResponse,
     /// The receive time, if it was read in a pause.

@@ -53,7 +53,7 @@ impl VoterCache {
             }
         } else if let Some((_, known)) = &mut self.voter {
             known.round_trip = (known.round_trip * 7 + took) / 8;
-            known.note_response(operation, response);
+            known.note_response(operation, response, received);
         }
     }
 

@@ -51,7 +51,7 @@ impl Simulation {
             life,
             id,
             sent_ns: self.now_ns,
-            ballot: None,
+            operation: Operation::Observe { proposal: None },
             voter,
             response,
             received: None,
@@ -157,7 +157,7 @@ impl Simulation {
         let belief_before = self.hosts[host].belief.map(|belief| belief.until);
         let asking = &mut self.hosts[host];
         if let VoterResponse::Granted { term, .. } = answered.response
-            && asking.ballot == answered.ballot
+            && asking.ballot == ballot_of(&answered.operation)
         {
             let attempt = &mut asking.attempt;
             let (least, most) = attempt.granted.unwrap_or((term, term));
@@ -170,6 +170,10 @@ impl Simulation {
             let known = &mut self.hosts[host].known[answered.voter];
             let held = HeldRecord::after(known.and_then(|known| known.held), observation, received);
             *known = Some(KnownVoter::after(*known, observation, received, round_trip, held));
+        } else if !self.hosts[host].is_format_1
+            && let Some(known) = &mut self.hosts[host].known[answered.voter]
+        {
+            known.note_response(&answered.operation, &answered.response, received);
         }
         self.tell(host, Event::Response { id: answered.id, received, response: answered.response });
         self.count_late(answered, belief_before);
@@ -194,7 +198,7 @@ impl Simulation {
         }
         if host.belief.map(|belief| belief.until) != belief_before {
             self.coverage.note(Reached::LateAnswerUsed);
-        } else if host.ballot != answered.ballot {
+        } else if host.ballot != ballot_of(&answered.operation) {
             self.coverage.note(Reached::LateAnswerRefused);
         }
     }
@@ -250,7 +254,7 @@ impl Simulation {
         };
         self.servers[server].is_member = member_now;
         if let (Some(ballot), VoterResponse::Granted { .. } | VoterResponse::Confirmed { .. }) =
-            (ballot_of(&asked.request), response)
+            (ballot_of(&asked.request.operation), response)
         {
             self.servers[server].granted[name] = Some(ballot);
         }
@@ -314,15 +318,15 @@ fn answered(asked: &RequestInTransit, response: &VoterResponse) -> SimulationEve
         life,
         id,
         sent_ns,
-        ballot: ballot_of(request),
+        operation: request.operation,
         voter,
         response: *response,
         received: None,
     })
 }
 
-fn ballot_of(request: &VoterRequest) -> Option<Ballot> {
-    match request.operation {
+fn ballot_of(operation: &Operation) -> Option<Ballot> {
+    match *operation {
         Operation::Grant { ballot, .. }
         | Operation::Confirm { ballot, .. }
         | Operation::Release { ballot } => Some(ballot),

@@ -38,7 +38,7 @@ impl Simulation {
             let (instance, version) = (shown.memory.instance, shown.memory.removals);
             let seen = RecordVersion { instance, version, holder: None, released: true };
             let grant = Operation::Grant { ballot, ttl: process.ttl, seen, key_did_not_expire: false, term };
-            known.note_response(&grant, &ask(NAME, grant));
+            known.note_response(&grant, &ask(NAME, grant), now.at);
             ask(NAME, Operation::Release { ballot });
             process.known[voter] = Some(known);
         }

@@ -87,15 +87,24 @@ impl KnownVoter {
         Self { memory, waited_since, run, round_trip, reading, held }
     }
 
-    /// Notes a response to another request than a poll: that the voter lost its data, or the term that it has stored for
-    /// a name that was expected to be free.
-    pub fn note_response(&mut self, operation: &Operation, response: &VoterResponse) {
-        self.memory.has_floor &= *response != VoterResponse::Amnesia;
-        if let Operation::Grant { seen, term: GrantTerm::Free(_), .. } = operation
-            && let VoterResponse::Granted { term, .. } = *response
-            && seen.instance == self.memory.instance
-        {
-            self.memory.highest = self.memory.highest.max(term);
+    /// Notes what the response to another request than a poll says about the memory. A short lock may be over before
+    /// a poll would show it.
+    pub fn note_response(&mut self, operation: &Operation, response: &VoterResponse, received: Moment) {
+        let memory = &mut self.memory;
+        match (*operation, *response) {
+            (_, VoterResponse::Amnesia) => memory.has_floor = false,
+            (
+                Operation::Grant { seen, term: GrantTerm::Free(_), .. },
+                VoterResponse::Granted { term, .. },
+            ) if seen.instance == memory.instance => {
+                memory.highest = memory.highest.max(term);
+            }
+            (Operation::Join { instance, floor: None, add, waited, .. }, VoterResponse::Joined)
+                if (instance, waited) == (memory.instance, memory.waited) =>
+            {
+                (memory.waited, self.waited_since) = (waited + add, received);
+            }
+            _ => {}
         }
     }
 
