@@ -89,6 +89,8 @@ pub struct Candidate {
     may_hold: VoterSet,
     /// The voters have not been polled yet: the election is only expected to be free.
     expects_free: bool,
+    /// It goes on with the waiting of earlier candidates of its process, as later ones will.
+    shares_waiting: bool,
     mismatch: Option<Mismatch>,
     foreign_electorate: Option<VoterIndex>,
     halt_told: bool,
@@ -127,6 +129,7 @@ impl Candidate {
             recently_silent: VoterSet::EMPTY,
             may_hold: VoterSet::EMPTY,
             expects_free: false,
+            shares_waiting: false,
             mismatch: None,
             foreign_electorate: None,
             halt_told: false,

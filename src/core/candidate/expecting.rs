@@ -134,6 +134,7 @@ impl Candidate {
             let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, held, .. } = *known;
             self.voters[voter].life = Some(Life { instance, since: now, waited, waited_since });
             self.voters[voter].held_before = held.map(Box::new);
+            self.shares_waiting = true;
         }
         let (free, young): (Vec<_>, Vec<_>) =
             known.partition(|(voter, known)| self.is_free(*voter, now, &known.memory));

@@ -262,8 +262,9 @@ impl Candidate {
     }
 
     /// A process that ends adds the time since its last count or its first poll, so that short-lived ones add up.
+    /// Not so one of many locks of a process: each such count would void the longer one that another process has begun.
     pub(super) fn count_before_the_end(&mut self, now: Moment) {
-        if self.withdrawn && self.mismatch.is_none() {
+        if self.withdrawn && !self.shares_waiting && self.mismatch.is_none() {
             (0..self.voters.len()).for_each(|voter| self.count_waiting(now, voter));
         }
     }

@@ -99,6 +99,20 @@ fn locks_of_a_moment_with_pauses_between_them_let_a_restarted_voter_vote_again()
 }
 
 #[test]
+fn a_lock_that_follows_others_does_not_count_its_own_short_life() {
+    let mut lab = Lab::with_leader(3, 2, Mutation::none());
+    lab.crash(0);
+    lab.restart_empty(2);
+    lab.ask_directly(2, Operation::Observe { proposal: Some(1) });
+    lab.give_floor(2, 1);
+    lab.start_expecting_free(1, "new");
+    lab.pass(TTL / 100);
+    lab.resign(1, Cooldown::ForGood);
+    lab.pass(TTL / 100);
+    assert_eq!(lab.observe(2).memory.waited, Duration::ZERO);
+}
+
+#[test]
 fn a_lock_polls_a_voter_that_has_told_an_earlier_one_of_its_amnesia() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
     lab.crash(0);
