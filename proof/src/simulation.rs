@@ -49,6 +49,10 @@ const STORM_NS: u64 = 120_000 * MS;
 
 /// A future event.
 #[derive(Clone, Copy, Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "responses are the most frequent events, and a box would be allocated for each"
+)]
 enum SimulationEvent {
     RequestArrives(RequestInTransit),
     ResponseArrives(ResponseInTransit),

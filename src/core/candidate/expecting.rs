@@ -149,7 +149,9 @@ impl Candidate {
             self.watch(voter, now, &observation);
         }
         // A lock may be over before the next poll, and a voter rejoins only while candidates see its memory.
-        young.into_iter().for_each(|(voter, _)| self.voters[voter].look_by(now));
+        for (voter, _) in young {
+            self.voters[voter].look_by(now);
+        }
         self.expects_free = true;
         // The next instant at which all elections of the process poll. So a process that takes many short locks still
         // notices and helps voters that lost their data.
