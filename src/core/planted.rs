@@ -114,6 +114,8 @@ bugs! {
     OldRecordIgnored,
     /// A record of format 1 leaves no note in the memory.
     OldRecordNotNoted,
+    /// The note of a record of format 1 keeps its version.
+    NoteNotRenewed,
     /// A name is free although another voter has a record of format 1.
     LostOldRecordIsFree,
     /// Where a program of format 1 finds none of its records, the one that it begins is left as it is.

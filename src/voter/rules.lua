@@ -237,17 +237,19 @@ local function recall(request)
 end
 
 -- As long as a record of format 1 counts, the memory says that somebody unknown holds the election: so the name is not free
--- if that record alone is lost. Its next holder may have twice the ttl.
+-- if that record alone is lost. Its next holder may have twice the ttl. The version grows each time: a candidate may have watched
+-- the note after an earlier loss.
 local function note_old_record(request, record)
   if request.is_lost then
     return
   end
   local before, is_kept = stored(request)
   local ttl = math.min(2 * (record.ttl > 0 and record.ttl or LONGEST_TTL), LONGEST_TTL)
-  if not (is_kept and before.holder == '' and not before.released and before.ttl >= ttl) then
-    put('=' .. request.election, text_of({version = before.version + 1, released = false,
-      term = math.max(before.term, record.term), ttl = ttl, holder = '', who = ''}))
+  if is_kept and before.holder == '' and not before.released then
+    ttl = math.max(ttl, before.ttl)
   end
+  put('=' .. request.election, text_of({version = before.version + 1, released = false,
+    term = math.max(before.term, record.term), ttl = ttl, holder = '', who = ''}))
   -- Without a floor it would look as if an epoch of this memory had been lost.
   if memory[':floor'] then
     raise(':highest', record.term)

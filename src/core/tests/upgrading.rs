@@ -53,6 +53,28 @@ fn where_only_the_record_of_format_1_is_lost_its_holder_is_waited_for() {
     });
 }
 
+/// Candidate 1 sees the note after the first loss and after the second, and nothing in between.
+#[test]
+fn the_note_is_watched_anew_if_the_record_of_format_1_is_lost_again() {
+    only_with(Bug::NoteNotRenewed, |planted| {
+        let mut lab = led_by_format_1(3, planted);
+        lab.start(1);
+        lab.pass(3 * TTL);
+        assert!(lab.voters.iter_mut().all(|voter| voter.drop_old_record(ELECTION)));
+        lab.pass(TTL / 5);
+        lab.cut(1, 0..3, Link::Cut);
+        lab.pass(5 * TTL);
+        assert!(lab.leads(0));
+        lab.start(2);
+        lab.pass(TTL / 5);
+        lab.crash(2);
+        lab.cut(0, 0..3, Link::Cut);
+        assert!(lab.voters.iter_mut().all(|voter| voter.drop_old_record(ELECTION)));
+        lab.cut(1, 0..3, Link::Up);
+        are_there_two_leaders(&mut lab)
+    });
+}
+
 #[test]
 fn a_name_is_not_free_while_another_voter_has_a_record_of_format_1() {
     only_with(Bug::LostOldRecordIsFree, |planted| {

@@ -37,7 +37,8 @@ impl RequestContext<'_> {
     }
 
     /// While a record of format 1 counts, the memory has a note of it: a held record without a holder. So the name is
-    /// not free if the old record alone is lost, and candidates have to watch the note first.
+    /// not free if the old record alone is lost, and candidates have to watch the note first. Its version grows each
+    /// time: a candidate may have watched it after an earlier loss.
     pub(super) fn note_old_record(&mut self) {
         let Some(old) = self.keys.old.as_ref().map(|old| old.record) else { return };
         if self.planted.has(Bug::OldRecordNotNoted) {
@@ -48,12 +49,13 @@ impl RequestContext<'_> {
         let Some(memory) = self.live() else { return };
         let before = self.in_memory(memory);
         let is_noted = memory.records.contains_key(self.caller.election)
-            && (before.holder, before.released) == (None, false)
-            && before.ttl.is_some_and(|noted| noted >= ttl);
+            && (before.holder, before.released) == (None, false);
+        let ttl = before.ttl.filter(|_| is_noted).max(Some(ttl));
+        let stays = is_noted && ttl == before.ttl && self.planted.has(Bug::NoteNotRenewed);
         let (version, term, election) = (before.version + 1, before.term.max(old.term), self.caller.election);
         let Some(memory) = self.live_mut() else { return };
-        if !is_noted {
-            let note = Record { version, released: false, term, ttl: Some(ttl), holder: None };
+        if !stays {
+            let note = Record { version, released: false, term, ttl, holder: None };
             memory.records.insert(election.into(), note);
         }
         // Without a floor, a highest term would look like that of lost data.
