@@ -1,10 +1,12 @@
-"""Validates objects (YAML on standard input) against the schemas of Kubernetes of each version named as argument.
+"""Validates objects against the schemas of Kubernetes of each version named as argument.
 
-Strictly: an unknown field is an error, and so is an unknown kind, except those that --others names.
+Each line of input is a request, {"text": YAML, "others": [KIND, ...]}, and gets a line with the list of its errors.
+Strictly: an unknown field is an error, and so is an unknown kind, except those of "others".
 """
 
-import argparse
 import functools
+import json
+import pickle
 import sys
 
 import kubernetes_validate.utils
@@ -15,23 +17,28 @@ for reading in ["all_versions", "schema_contents"]:
     setattr(kubernetes_validate.utils, reading, functools.cache(getattr(kubernetes_validate.utils, reading)))
 # The reader in C, where there is one.
 Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
+VERSIONS = sys.argv[1:] or sys.exit(__doc__)
 
-parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("--others", action="append", default=[])
-parser.add_argument("versions", nargs="+")
-asked = parser.parse_args()
 
-wrong = 0
-objects = [one for one in yaml.load_all(sys.stdin, Loader) if one]
-for version in asked.versions:
-    for one in objects:
-        name = f"{version} {one.get('kind')}/{one.get('metadata', {}).get('name')}"
-        if one.get("kind") in asked.others:
-            continue
+# Most objects are the same in most renderings.
+@functools.cache
+def errors_of_object(pickled):
+    one, errors = pickle.loads(pickled), []
+    for version in VERSIONS:
         try:
             kubernetes_validate.validate(one, version, strict=True)
         except Exception as refused:  # noqa: BLE001: whatever it is, it is an answer
-            wrong += 1
-            print(f"{name}: {type(refused).__name__} {refused}".splitlines()[0], file=sys.stderr)
-print(f"{len(objects)} objects")
-sys.exit(1 if wrong or not objects else 0)
+            name = f"{version} {one.get('kind')}/{one.get('metadata', {}).get('name')}"
+            errors.append(f"{name}: {type(refused).__name__} {refused}".splitlines()[0])
+    return errors
+
+
+def errors_of_text(text, others):
+    objects = [one for one in yaml.load_all(text, Loader) if one]
+    if not objects:
+        return ["no objects"]
+    return [error for one in objects if one.get("kind") not in others for error in errors_of_object(pickle.dumps(one))]
+
+
+for line in sys.stdin:
+    print(json.dumps(errors_of_text(**json.loads(line))), flush=True)

@@ -2,11 +2,12 @@
 
 use std::ffi::OsStr;
 use std::fs;
-use std::io::Write as _;
+use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
+use std::sync::{LazyLock, Mutex};
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::common::process::outcome;
 
@@ -35,6 +36,10 @@ pub fn tool(name: &str) -> Command {
     assert!(path.exists(), "{} is not there: run scripts/tools.sh chart", path.display());
     let mut command = Command::new(path);
     command.env("PYTHONPATH", package().join(".tools/chart/python"));
+    if HELMS.contains(&name) {
+        // It runs for a tenth of a second, of which collecting garbage would be a third.
+        command.envs([("GOGC", "off"), ("GOMAXPROCS", "1")]);
+    }
     command
 }
 
@@ -110,14 +115,21 @@ pub fn pods(all: &[Value]) -> Vec<(String, &Value)> {
 }
 
 /// Strictly, against every promised version; kinds that are not Kubernetes' own must be named.
-pub fn validate(text: &str, others: &[&str]) -> Result<String, String> {
-    let mut command = tool("python");
-    command.arg(package().join("scripts/chart/validate.py"));
-    command.args(others.iter().map(|kind| format!("--others={kind}"))).args(VERSIONS);
-    let mut child =
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
-    child.stdin.take().unwrap().write_all(text.as_bytes()).unwrap();
-    outcome(child.wait_with_output().unwrap())
+pub fn validate(text: &str, others: &[&str]) -> Result<(), String> {
+    // One process for all tests, because it starts slowly. It ends with its input, when this process ends.
+    static VALIDATOR: LazyLock<Mutex<(ChildStdin, BufReader<ChildStdout>)>> = LazyLock::new(|| {
+        let mut command = tool("python");
+        command.arg(package().join("scripts/chart/validate.py")).args(VERSIONS);
+        let Child { stdin, stdout, .. } =
+            command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        Mutex::new((stdin.unwrap(), BufReader::new(stdout.unwrap())))
+    });
+    let (requests, responses) = &mut *VALIDATOR.lock().unwrap();
+    requests.write_all(format!("{}\n", json!({"text": text, "others": others})).as_bytes()).unwrap();
+    let mut response = String::new();
+    assert!(responses.read_line(&mut response).unwrap() > 0, "scripts/chart/validate.py has ended");
+    let errors: Vec<String> = serde_json::from_str(&response).unwrap();
+    if errors.is_empty() { Ok(()) } else { Err(errors.join("\n")) }
 }
 
 /// The restricted Pod Security Standard, a read-only root (but for `writable`), no token, no limit of processor time.
@@ -135,7 +147,7 @@ pub fn assert_restricted(name: &str, pod: &Value, writable: &[&str]) {
         assert_ne!(effective("runAsUser").as_u64(), Some(0), "{name}");
         assert_eq!(effective("seccompProfile")["type"], "RuntimeDefault", "{name}");
         assert_eq!(own["allowPrivilegeEscalation"], false, "{name}");
-        assert_eq!(own["capabilities"], serde_json::json!({"drop": ["ALL"]}), "{name}");
+        assert_eq!(own["capabilities"], json!({"drop": ["ALL"]}), "{name}");
         let is_writable = writable.iter().any(|writable| container["name"] == *writable);
         assert!(is_writable || own["readOnlyRootFilesystem"] == true, "{name}");
         assert!(container["resources"]["limits"]["cpu"].is_null(), "{name}: throttling loses leases");
