@@ -1,0 +1,174 @@
+#!/usr/bin/env python3
+"""Runs the Rust test programs side by side; cargo would run one after the other.
+
+Programs that mostly wait, for a lease to expire or for a process, run several at a time. Programs that only compute run next
+to them, one at a time and with a lower priority. The output of a program is printed when it ends, and the times at the end.
+"""
+
+import argparse
+import dataclasses
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[1]
+PRODUCT = ["cargo", "test", "--locked", "--features", "planted-bugs"]
+PROOF = ["cargo", "test", "--locked", "--profile", "proof", "--package", "quorate-proof"]
+
+# The tests that do not depend on time, by program, as a pattern for the start of their names. The same holds for the proof and
+# for the examples in the documentation. All other tests count as waiting.
+COMPUTING = {
+    "chart": "(?!examples::|monitored::|python_worker::|voters::|wrapped::)",
+    "cli": "",
+    "config": "",
+    "documents": "",
+    "hostile": "configuration::",
+    "layering": "",
+    "lib": "balance::|core::",
+    "public_api": "",
+    "voter_admin": "a_hundred_thousand_names",
+    "voter_model": "",
+}
+# These take longest, so they begin first.
+LONGEST = ["exec", "demo", "operations", "known_failures", "http", "library", "chart", "hostile", "chaos"]
+# A third of the normal share: tests that wait get the processor first, and a busy machine does not starve the others.
+NICENESS = 5
+
+
+@dataclasses.dataclass
+class Program:
+    """One run of a test program."""
+
+    name: str
+    command: list
+    package: Path
+    is_waiting: bool
+    process: subprocess.Popen = None
+    output: object = None
+    began: float = 0
+    wall_seconds: float = 0
+    cpu_seconds: float = 0
+
+    def start(self, threads):
+        environment = {"RUST_TEST_THREADS": str(threads)}
+        # What tests read of the variables that cargo sets. Cargo itself would compile again if it got them.
+        if self.command[0] != "cargo":
+            environment |= {"CARGO_MANIFEST_DIR": str(self.package), "CARGO_PKG_NAME": "quorate"}
+        self.output = tempfile.TemporaryFile()
+        self.began = time.monotonic()
+        self.process = subprocess.Popen(
+            self.command if self.is_waiting else ["nice", "-n", str(NICENESS), *self.command],
+            cwd=self.package,
+            env=os.environ | environment,
+            stdin=subprocess.DEVNULL,
+            stdout=self.output,
+            stderr=subprocess.STDOUT,
+        )
+
+    def print_output(self, remark=""):
+        self.output.seek(0)
+        print(f"--- {self.name}{remark}\n{self.output.read().decode(errors='replace').strip()}\n", flush=True)
+
+
+def compiled(cargo):
+    """Name, file and package of each test program that this command line compiles."""
+    run = subprocess.run(
+        [*cargo, "--no-run", "--quiet", "--message-format=json-render-diagnostics"], cwd=ROOT, stdout=subprocess.PIPE, check=False
+    )
+    if run.returncode:
+        sys.exit(run.returncode)
+    for message in map(json.loads, run.stdout.splitlines()):
+        if message.get("executable") and message["profile"]["test"]:
+            target = message["target"]
+            name = target["name"] if target["kind"] == ["test"] else target["kind"][0]
+            yield name, message["executable"], Path(message["manifest_path"]).parent
+
+
+def split(name, file, package, arguments):
+    """The tests of one program that wait, and the others."""
+    listed = subprocess.run([file, "--list", "--format=terse"], stdout=subprocess.PIPE, text=True, check=True).stdout
+    tests = [line.removesuffix(": test") for line in listed.splitlines()]
+    computing = {test for test in tests if re.match(COMPUTING[name], test)}
+    for title, own, is_waiting in [(name, set(tests) - computing, True), (f"{name} (computing)", computing, False)]:
+        if own:
+            others = [f"--skip={test}" for test in tests if test not in own]
+            yield Program(title, [file, *others, *arguments], package, is_waiting)
+
+
+def programs(asked):
+    """All that were asked for."""
+    arguments = asked.arguments
+    for name, file, package in compiled(PRODUCT + [f"--test={name}" for name in asked.test]):
+        if name in COMPUTING:
+            yield from split(name, file, package, arguments)
+        else:
+            yield Program(name, [file, *arguments], package, True)
+    if not asked.test and not asked.waiting:
+        yield Program("doc", [*PRODUCT, "--doc", "--", *arguments], ROOT, False)
+        for name, file, package in compiled(PROOF):
+            yield Program(f"proof {name}", [file, *arguments], package, False)
+        yield Program("proof doc", [*PROOF, "--doc", "--", *arguments], ROOT, False)
+
+
+def run_all(queue, asked):
+    """Returns when all have ended. If a signal ends it before, it shows how far the running ones have come."""
+    places = {True: asked.programs, False: 1}
+    threads = {True: asked.threads, False: len(os.sched_getaffinity(0))}
+    running = {}
+    try:
+        while queue or running:
+            for program in list(queue):
+                if places[program.is_waiting]:
+                    places[program.is_waiting] -= 1
+                    queue.remove(program)
+                    program.start(threads[program.is_waiting])
+                    running[program.process.pid] = program
+            pid, status, usage = os.wait4(-1, 0)
+            program = running.pop(pid)
+            places[program.is_waiting] += 1
+            program.process.returncode = os.waitstatus_to_exitcode(status)
+            program.wall_seconds = time.monotonic() - program.began
+            program.cpu_seconds = usage.ru_utime + usage.ru_stime
+            program.print_output()
+    finally:
+        for program in running.values():
+            program.process.terminate()
+            program.print_output(": NOT FINISHED")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--programs", type=int, required=True, help="so many programs that wait run at a time")
+    parser.add_argument("--threads", type=int, required=True, help="so many tests of each of them run at a time")
+    parser.add_argument("--test", action="append", default=[], help="only this program of tests/; may be repeated")
+    parser.add_argument("--waiting", action="store_true", help="only the programs that wait")
+    parser.add_argument("arguments", nargs="*", help="after --: for each program, such as a part of a test's name")
+    asked = parser.parse_args()
+    if min(asked.programs, asked.threads) < 1:
+        parser.error("--programs and --threads must be at least 1")
+    # A shell's background job ignores some of these, and so would all processes of the tests. A handler is not inherited.
+    for ending in [signal.SIGHUP, signal.SIGINT, signal.SIGQUIT, signal.SIGTERM]:
+        signal.signal(ending, lambda number, _: sys.exit(128 + number))
+
+    chosen = [program for program in programs(asked) if program.is_waiting or not asked.waiting]
+    chosen.sort(key=lambda program: LONGEST.index(program.name) if program.name in LONGEST else len(LONGEST))
+    began = time.monotonic()
+    run_all(list(chosen), asked)
+
+    print("  wall    cpu")
+    for program in sorted(chosen, key=lambda program: program.wall_seconds):
+        verdict = "FAILED" if program.process.returncode else "passed"
+        print(f"{program.wall_seconds:4.0f} s {program.cpu_seconds:4.0f} s  {verdict}  {program.name}")
+    failed = ", ".join(program.name for program in chosen if program.process.returncode)
+    cpu_seconds = sum(program.cpu_seconds for program in chosen)
+    print(f"{time.monotonic() - began:4.0f} s {cpu_seconds:4.0f} s  {'FAILED  ' + failed if failed else 'passed  all'}")
+    sys.exit(1 if failed else 0)
+
+
+main()
