@@ -68,7 +68,11 @@ on_every_server! {
         let rig = Rig::new(version);
         let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
         let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, PATIENT).await;
-        for number in 0..1000 {
+        // Each request reads and returns all members, so most of them are put there directly: name, text and end in ms.
+        let end_ms = quorate::clock::now().wall_us / 1000 + 3_600_000;
+        let earlier: Vec<_> = (10..1000).map(|number| (member(number, "1").name, "1", end_ms)).collect();
+        rig.redis(&["SET", "quorate:memory:members:shards", &serde_json::to_string(&earlier).unwrap()]);
+        for number in 0..10 {
             members(Some(&member(number, "1"))).await.unwrap();
         }
         assert_eq!(members(None).await.unwrap().len(), 1000);

@@ -216,7 +216,8 @@ fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so
         let record = format!("7 0 1000 {ttl} quorate:{} {{}}", "a".repeat(32));
         server.command(&["HSET", MEMORY, "=orders", &record, ":told", &ttl]).unwrap();
     }
-    let excluded = candidate("excluded", &voters.urls());
+    // With a long voter timeout: after a timeout in the log, the next error of that voter is logged much later.
+    let excluded = Launch::new("excluded", voters.urls(), TTL * 60).start();
     for name in ["a", "b", "c"] {
         let errors = format!(r#"quorate_voter_errors_total{{kind="malformed",voter="{name}"}}"#);
         eventually("it is counted", || excluded.metric(&errors) >= 1.0);

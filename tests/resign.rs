@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use common::PATIENT;
 use common::candidate::{
-    Agent, Launch, Voters, boot, count, eventually, leader_and_standby, response, since,
+    Agent, Launch, Voters, boot, count, eventually, leader_and_standby, response, since, throughout,
 };
 use common::onlookers::Onlookers;
 
@@ -161,11 +161,10 @@ fn a_standby_that_is_asked_says_who_leads_and_stands_back_too() {
     let (code, out, _) = resign(&["--address", &standby.address.to_string(), "--for=1s"]);
     assert_eq!(code, Some(0), "{out}");
     assert_eq!(leader.end().0, Some(0));
-    let released = boot();
-    while since(released) < TTL {
+    throughout(TTL, || {
         assert!(!standby.leads());
         assert_eq!(standby.status()["phase"], "resigned");
-    }
+    });
     assert_eq!(standby.end().0, Some(0));
 }
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use common::candidate::{
     Agent, Launch, NOWHERE, Voters, ask, boot, count, eventually, has_lease, is_held, leader_and_standby,
-    lines, since,
+    lines, since, throughout,
 };
 use common::process::{Process, quorate};
 use common::{RIGHTS, Version, start};
@@ -357,11 +357,10 @@ fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
     eventually("a leader", || agent.leads());
     let term = agent.status()["term"].clone();
     let idle: Vec<_> = (0..900).map(|_| TcpStream::connect(agent.address).unwrap()).collect();
-    let crowded = boot();
-    while since(crowded) < TTL * 2 {
+    throughout(TTL * 2, || {
         assert_eq!(agent.code("/livez"), 200);
         assert!(agent.leads());
-    }
+    });
     assert_eq!(agent.status()["term"], term);
     drop(idle);
     let (code, log) = agent.end();
@@ -389,10 +388,7 @@ fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
     let mut child = Process(command.stderr(full).spawn().unwrap());
     let leads = || ask(free, "/leaderz").is_ok_and(|(code, _)| code == 200);
     eventually("a leader that cannot log", leads);
-    let elected = boot();
-    while since(elected) < TTL * 2 {
-        assert!(leads());
-    }
+    throughout(TTL * 2, || assert!(leads()));
     child.signal(Signal::SIGTERM);
     eventually("the end", || child.try_wait().unwrap().is_some());
 }

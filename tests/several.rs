@@ -32,7 +32,12 @@ fn led(agent: &Agent) -> Vec<String> {
 
 /// Two candidates that lead three of the six each.
 fn pair(voters: &Voters) -> [Agent; 2] {
-    let agents = ["one", "two"].map(|identity| candidate(identity, voters));
+    pair_with(voters, TTL)
+}
+
+fn pair_with(voters: &Voters, ttl: Duration) -> [Agent; 2] {
+    let agents =
+        ["one", "two"].map(|identity| Launch::new(identity, voters.urls(), ttl).election(SHARDS).start());
     eventually("each leads three", || agents.iter().all(|agent| led(agent).len() == 3));
     agents
 }
@@ -171,8 +176,10 @@ fn watchers_hear_of_all_elections_by_name_and_the_status_file_has_all() {
 #[test]
 fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
     const AWAY: Duration = Duration::from_secs(6);
+    /// The other candidate has a quarter of it to take over, which must be enough on a busy machine.
+    const TTL: Duration = Duration::from_secs(6);
     let voters = Voters::experienced(3, TTL);
-    let [one, two] = pair(&voters);
+    let [one, two] = pair_with(&voters, TTL);
     let moved = led(&one)[0].clone();
     let told = one.resign(&["--election", &moved]);
     assert!(told.contains("is released") && told.contains("two leads 1 of them"), "{told}");

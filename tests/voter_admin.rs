@@ -123,8 +123,11 @@ on_every_server! {
 on_every_server! {
     async fn a_hundred_thousand_names_are_read_and_removed_without_a_long_command(version) {
         let rig = Rig::joined(version).await;
-        let fill = "for i = 1, 100000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";
-        rig.redis(&["EVAL", fill, "1", rig.scope.memory_key()]);
+        let fill = "for i = ARGV[1] + 1, ARGV[1] + 10000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";
+        // In parts, each of which takes less than a command may, also on a busy machine.
+        for before in (0..100_000).step_by(10_000) {
+            rig.redis(&["EVAL", fill, "1", rig.scope.memory_key(), &before.to_string()]);
+        }
         rig.redis(&["CONFIG", "RESETSTAT"]);
         let survey = rig.survey().await;
         assert_eq!(survey.records().count(), 100_000);

@@ -18,7 +18,7 @@ use quorate::voter::{Scope, Voter};
 use serde_json::Value;
 
 use super::process::{Process, said};
-use super::{PATIENT, Version, WHO, settings};
+use super::{PATIENT, Version, WHO, poll_interval, settings};
 
 /// The names of voters, in order.
 pub const LETTERS: [&str; 9] = ["a", "b", "c", "d", "e", "f", "g", "h", "i"];
@@ -50,7 +50,16 @@ pub fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let begun = boot();
     while !condition() {
         assert!(since(begun) < PATIENT * 2, "never: {what}");
-        std::thread::sleep(Duration::from_millis(2));
+        std::thread::sleep(poll_interval(since(begun)));
+    }
+}
+
+/// Runs a check again and again for so long. Without a pause it would take a whole processor.
+pub fn throughout(duration: Duration, mut check: impl FnMut()) {
+    let begun = boot();
+    while since(begun) < duration {
+        check();
+        std::thread::sleep(Duration::from_millis(10));
     }
 }
 
@@ -354,7 +363,7 @@ impl Agent {
                 break status;
             }
             assert!(since(begun) < PATIENT, "it does not end");
-            std::thread::sleep(Duration::from_millis(2));
+            std::thread::sleep(poll_interval(since(begun)));
         };
         if let Some(reader) = self.reader.take() {
             reader.join().unwrap();

@@ -9,7 +9,7 @@ use std::time::Duration;
 use socket2::SockRef;
 
 /// Time between two checks of a waiting connection whether the network is back.
-const LOOK: Duration = Duration::from_millis(2);
+const LOOK: Duration = Duration::from_millis(10);
 
 /// Forwards TCP to a port of this host, until it is dropped.
 pub struct Forwarder {
@@ -22,6 +22,8 @@ struct Shared {
     delay_us: AtomicU64,
     target: AtomicU16,
     is_cut: AtomicBool,
+    /// Whether a cut lets data from the target through.
+    is_one_way: AtomicBool,
     is_over: AtomicBool,
     /// How many packets to the target have been read and not delivered.
     held: AtomicUsize,
@@ -54,6 +56,7 @@ impl Forwarder {
             delay_us: AtomicU64::new(0),
             target: AtomicU16::new(target),
             is_cut: AtomicBool::new(false),
+            is_one_way: AtomicBool::new(false),
             is_over: AtomicBool::new(false),
             held: AtomicUsize::new(0),
             open: Mutex::new(Vec::new()),
@@ -84,6 +87,12 @@ impl Forwarder {
         self.shared.is_cut.store(true, Ordering::SeqCst);
     }
 
+    /// The same for data to the target only: a client gets the responses that are under way, and sends its next request.
+    pub fn cut_requests(&self) {
+        self.shared.is_one_way.store(true, Ordering::SeqCst);
+        self.cut();
+    }
+
     /// Whether data for the target waits until the network is back.
     pub fn holds_something(&self) -> bool {
         self.shared.is_cut.load(Ordering::SeqCst) && self.shared.held.load(Ordering::SeqCst) > 0
@@ -92,6 +101,7 @@ impl Forwarder {
     /// Repairs the network. What was under way arrives now.
     pub fn heal(&self) {
         self.shared.is_cut.store(false, Ordering::SeqCst);
+        self.shared.is_one_way.store(false, Ordering::SeqCst);
     }
 
     /// From now on delays each packet in both directions.
@@ -159,7 +169,9 @@ impl Shared {
         while let Ok(count @ 1..) = from.read(&mut bytes) {
             let is_for_target = usize::from(std::ptr::eq(from, &raw const connection.near));
             self.held.fetch_add(is_for_target, Ordering::SeqCst);
-            self.wait_for_the_network();
+            if is_for_target == 1 || !self.is_one_way.load(Ordering::SeqCst) {
+                self.wait_for_the_network();
+            }
             self.held.fetch_sub(is_for_target, Ordering::SeqCst);
             std::thread::sleep(Duration::from_micros(self.delay_us.load(Ordering::SeqCst)));
             if connection.is_reset.load(Ordering::SeqCst) || to.write_all(&bytes[..count]).is_err() {

@@ -238,12 +238,18 @@ pub fn port_that_says(what: Vec<u8>, is_endless: bool) -> u16 {
     port
 }
 
+/// The time until a condition is checked again. It grows with the wait, because a check costs about a millisecond of
+/// processor time and dozens of tests wait at once. The longest is a tenth of the renew interval of a ttl of 2 s.
+pub fn poll_interval(waited: Duration) -> Duration {
+    (waited / 4).clamp(Duration::from_millis(2), Duration::from_millis(40))
+}
+
 /// Waits for a condition, within twice [`PATIENT`].
 #[expect(clippy::disallowed_methods, reason = "how long a test waits")]
 pub async fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = tokio::time::Instant::now() + PATIENT * 2;
+    let begun = tokio::time::Instant::now();
     while !condition() {
-        assert!(tokio::time::Instant::now() < deadline, "never: {what}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
+        assert!(begun.elapsed() < PATIENT * 2, "never: {what}");
+        tokio::time::sleep(poll_interval(begun.elapsed())).await;
     }
 }

@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use super::candidate::{Agent, ask, body, boot};
 
-/// Time between two rounds of requests to one candidate.
-const PAUSE: Duration = Duration::from_millis(8);
+/// Time between two rounds of requests to one candidate. A round takes some milliseconds of processor time.
+const PAUSE: Duration = Duration::from_millis(20);
 
 /// The requests to which a leader says yes: to the first two until `soft`, to the others until `until`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

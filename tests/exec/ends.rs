@@ -6,7 +6,9 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::Signal;
 
-use crate::common::candidate::{LETTERS, Launch, boot, count, eventually, has_lease, is_held, lines, since};
+use crate::common::candidate::{
+    LETTERS, Launch, boot, count, eventually, has_lease, is_held, lines, since, throughout,
+};
 use crate::common::process::quorate;
 use crate::harness::{Stage, shelters};
 use crate::{ENDLESS, TTL};
@@ -181,10 +183,8 @@ fn whoever_holds_leads_on_without_the_command() {
     let agent = stage.exec("one", &["--on-exit", "hold"], "touch ran");
     stage.settled("ran");
     eventually("the command has ended", || agent.metric("quorate_worker_stops_total{how=\"exited\"}") >= 1.0);
-    let (ended, term) = (boot(), agent.term());
-    while since(ended) < TTL + TTL / 2 {
-        assert!(agent.leads());
-    }
+    let term = agent.term();
+    throughout(TTL + TTL / 2, || assert!(agent.leads()));
     assert_eq!(agent.term(), term);
     assert_eq!(agent.end().0, Some(0));
 }

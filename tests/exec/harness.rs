@@ -12,7 +12,7 @@ use nix::unistd::Pid;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::common::candidate::{Agent, Launch, Voters, children, eventually};
+use crate::common::candidate::{Agent, Launch, Voters, children, eventually, voter_timeout};
 
 /// What keeps the descendants together.
 pub const GROUP: [&str; 2] = ["--pid-namespace", "never"];
@@ -40,7 +40,7 @@ pub fn not_tested(what: &str) {
 pub const GRACE: Duration = Duration::from_millis(500);
 pub const MARGIN: Duration = Duration::from_millis(500);
 /// Longer than the ttl.
-pub const DRAIN: Duration = Duration::from_secs(4);
+pub const DRAIN: Duration = Duration::from_secs(6);
 
 /// Finds the processes of one test, whatever they did to leave their parents.
 const TAG: &str = "TEST_OF_QUORATE";
@@ -93,7 +93,7 @@ impl Stage {
 
     /// More than a voter takes on a busy machine, as far as grace and margin leave room for it.
     fn voter_timeout(&self) -> Duration {
-        (self.ttl * 29 / 50).saturating_sub(GRACE + MARGIN).min(Duration::from_secs(1))
+        (self.ttl * 29 / 50).saturating_sub(GRACE + MARGIN).min(voter_timeout(self.ttl))
     }
 
     pub fn exec(&self, identity: &str, options: &[&str], line: &str) -> Agent {

@@ -23,6 +23,6 @@ mod waits;
 use std::time::Duration;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(3);
 /// Longer than any test waits: who waits for a lease to lapse is found out.
 const ENDLESS: Duration = Duration::from_mins(2);

@@ -7,10 +7,12 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tempfile::TempDir;
 
-use crate::TTL;
-use crate::common::candidate::{Launch, Voters, boot, children, eventually, is_held, since};
+use crate::common::candidate::{Launch, Voters, boot, children, eventually, is_held, since, throughout};
 use crate::common::process::{Process, quorate};
 use crate::harness::{GRACE, MARGIN};
+
+/// Longer than in the other tests: each election has two more processes, which get the deadline from the one that renews.
+const TTL: Duration = Duration::from_secs(4);
 
 /// Keeps a file with its term while it runs, and says so if another one has it.
 const WORK: &str = r#"
@@ -19,7 +21,7 @@ const WORK: &str = r#"
     ls ./*."$1" > /dev/null 2>&1 && echo "$own" >> wrong
     echo "$QUORATE_TERM" > "$own"
     trap 'rm "$own"; exit 0' TERM
-    while :; do sleep 0.02; done"#;
+    while :; do sleep 0.1; done"#;
 
 /// Writes down when it last acted, and does not heed SIGTERM.
 const STUBBORN: &str = r#"mkdir "$1" && cd "$1" && exec python3 "$BEATER""#;
@@ -67,8 +69,6 @@ impl Stage {
         Launch::exec(identity, self.voters.urls(), TTL, options, &work)
             .election(names)
             .environment("QUORATE_TIMING_STOP_GRACE", &format!("{}ms", GRACE.as_millis()))
-            // What grace and margin leave room for.
-            .environment("QUORATE_TIMING_VOTER_TIMEOUT", "160ms")
             .environment("QUORATE_TIMING_FENCE_MARGIN", &format!("{}ms", MARGIN.as_millis()))
             .environment("BEATER", &format!("{}/tests/exec/beater.py", env!("CARGO_MANIFEST_DIR")))
     }
@@ -162,7 +162,7 @@ const RELOADED: &str = r#"
     trap 'rm "$own"; exit 0' TERM
     trap 'test "$1" = shard-1 || { rm "$own"; exit 1; }' HUP
     echo "$QUORATE_TERM" > "$own"
-    while :; do sleep 0.02; done"#;
+    while :; do sleep 0.1; done"#;
 
 #[test]
 fn a_command_that_ends_at_a_reload_is_started_again_and_stops_no_other() {
@@ -189,10 +189,7 @@ fn a_pause_of_all_elections_stops_every_command_and_resume_brings_them_back() {
     };
     all("pause", &["--for=1h"]);
     eventually("none runs", || stage.served("one").is_empty());
-    let stopped = boot();
-    while since(stopped) < TTL {
-        assert!(stage.served("one").is_empty());
-    }
+    throughout(TTL, || assert!(stage.served("one").is_empty()));
     all("resume", &[]);
     eventually("all run again", || stage.served("one").len() == 3);
     assert_eq!(exec.end(), Some(0));

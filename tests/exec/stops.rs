@@ -63,7 +63,7 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
     for shelter in shelters() {
         let stage = Stage::new(TTL);
         // Takes longer than a ttl.
-        let line = "trap 'sleep 3; touch stopped; exit 0' TERM; touch ready; while :; do sleep 0.02; done";
+        let line = "trap 'sleep 4; touch stopped; exit 0' TERM; touch ready; while :; do sleep 0.02; done";
         let first = stage.exec("first", &shelter, line);
         stage.settled("ready");
         let second = stage.exec("second", &[], "test -e stopped && touch well; touch runs; sleep 60");
@@ -86,7 +86,7 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
             if is_released || runs {
                 break;
             }
-            std::thread::sleep(Duration::from_millis(5));
+            std::thread::sleep(Duration::from_millis(10));
         }
         assert!(since(asked) > TTL);
         let (code, log) = first.ended();

@@ -10,9 +10,9 @@ use crate::common::candidate::{Launch, Voters, boot, eventually, since};
 use crate::common::process::quorate;
 
 fn wait(voters: &Voters, arguments: &[&str]) -> Command {
-    let line = ["wait", "--election=orders", "--identity=me", "--ttl=2s"];
+    let line = ["wait", "--election=orders", "--identity=me", "--ttl=3s"];
     let mut command = quorate(&line, voters.urls().into_iter().take(3));
-    command.args(arguments).env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms");
+    command.args(arguments).env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms");
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }

@@ -5,6 +5,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::stat::Mode;
@@ -13,6 +14,9 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::common::candidate::eventually;
+
+/// Each browser has some hundred threads.
+static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
 
 /// A browser with one page; ended with its value.
 pub struct Browser {
@@ -24,16 +28,18 @@ pub struct Browser {
     /// What the browser found wrong with the page: exceptions, refused requests, violations of its policy.
     pub complaints: Vec<Value>,
     _home: TempDir,
+    _alone: MutexGuard<'static, ()>,
 }
 
 impl Browser {
     pub fn open(url: &str) -> Self {
+        let alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
         let home = tempfile::tempdir().unwrap();
         for name in ["commands", "answers"] {
             mkfifo(&home.path().join(name), Mode::S_IRWXU).unwrap();
         }
         // It reads commands from descriptor 3, and answers to 4.
-        let child = Command::new("sh")
+        let child = without_priority("sh")
             .args(["-c", r#"exec "$0" "$@" 3<commands 4>answers"#, "chromium", "--headless", "--no-sandbox"])
             .args([
                 "--remote-debugging-pipe",
@@ -53,8 +59,16 @@ impl Browser {
             .unwrap();
         let commands = OpenOptions::new().write(true).open(home.path().join("commands")).unwrap();
         let responses = BufReader::new(File::open(home.path().join("answers")).unwrap());
-        let mut browser =
-            Self { child, commands, responses, last: 0, page: None, complaints: Vec::new(), _home: home };
+        let mut browser = Self {
+            child,
+            commands,
+            responses,
+            last: 0,
+            page: None,
+            complaints: Vec::new(),
+            _home: home,
+            _alone: alone,
+        };
         let target = browser.tell("Target.createTarget", &json!({"url": "about:blank"}));
         let attach = json!({"targetId": target["targetId"], "flatten": true});
         let session = browser.tell("Target.attachToTarget", &attach);
@@ -142,6 +156,16 @@ impl Browser {
         decoder.stdin.take().unwrap().write_all(shot["data"].as_str().unwrap().as_bytes()).unwrap();
         assert!(decoder.wait().unwrap().success());
     }
+}
+
+/// As root, Chromium raises its own priority, and takes the processors from the candidates of other tests.
+fn without_priority(program: &str) -> Command {
+    if !rustix::process::geteuid().is_root() {
+        return Command::new(program);
+    }
+    let mut command = Command::new("setpriv");
+    command.args(["--bounding-set", "-sys_nice", "--inh-caps", "-sys_nice", program]);
+    command
 }
 
 impl Drop for Browser {

@@ -16,7 +16,7 @@ use crate::common::onlookers::Onlookers;
 fn of_twenty_hand_overs_among_three_standbys_none_waits_for_the_ttl() {
     const HAND_OVERS: usize = 20;
     // Waiting for it takes seconds also on a busy machine.
-    const TTL: Duration = Duration::from_secs(6);
+    const TTL: Duration = Duration::from_secs(20);
     let voters = Voters::experienced(5, TTL);
     let start = |n: usize| Launch::new(&format!("candidate-{n}"), voters.urls(), TTL).start();
     let mut agents: Vec<_> = (0..4).map(start).collect();

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::{TTL, candidate};
-use crate::common::PATIENT;
 use crate::common::candidate::{
     Launch, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, since, voter_timeout,
 };
 use crate::common::onlookers::{Asked, Onlookers};
+use crate::common::{PATIENT, poll_interval};
 
 /// redsync with go-redis's 5 s read timeout and redlock-universal lose a lease that is being renewed.
 #[test]
@@ -34,13 +34,16 @@ fn one_frozen_voter_of_five_costs_the_leader_nothing() {
 #[test]
 fn elections_with_a_hung_voter_do_not_wait_for_it() {
     const ROUNDS: usize = 5;
+    /// So long that a handover on a busy machine takes much less than its voter timeout.
+    const TTL: Duration = Duration::from_secs(40);
+    let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
     let voters = Voters::experienced(5, TTL);
-    let mut leader = candidate("0", &voters.urls());
+    let mut leader = candidate("0", &voters);
     eventually("a leader", || leader.leads());
     voters.stop(4..5);
     let mut took = Vec::new();
     for round in 1..=ROUNDS {
-        let next = candidate(&round.to_string(), &voters.urls());
+        let next = candidate(&round.to_string(), &voters);
         let knows_the_others = || {
             let status = next.status();
             let seen =
@@ -50,6 +53,7 @@ fn elections_with_a_hung_voter_do_not_wait_for_it() {
         let begun = boot();
         while !knows_the_others() {
             assert!(since(begun) < PATIENT, "{}\n{}\n{}", next.status(), leader.log(), next.log());
+            std::thread::sleep(poll_interval(since(begun)));
         }
         let asked = boot();
         leader.signal(nix::sys::signal::Signal::SIGTERM);

@@ -51,7 +51,7 @@ use std::time::Duration;
 use common::candidate::{Agent, Launch};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(3);
 
 fn candidate<U: Display>(identity: &str, urls: &[(&'static str, U)]) -> Agent {
     Launch::new(identity, urls.iter().map(|(name, url)| (name, url)), TTL).start()

@@ -1,7 +1,5 @@
 //! Voters and candidates that are restarted.
 
-use std::time::Duration;
-
 use quorate::core::leader_validity;
 use quorate::local::{LocalServer, RestartData};
 
@@ -14,7 +12,6 @@ use crate::common::onlookers::Onlookers;
 /// Every Redlock library tried: the quorum silently gone at the third restart, told 2 to 46 s later or never.
 #[test]
 fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() {
-    const TTL: Duration = Duration::from_millis(1_500);
     let mut voters = Voters::experienced(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let term = leader.term();
@@ -75,7 +72,6 @@ fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_
 /// Automatic fail-back doubles the outage and flaps: kubeblocks#3213, metallb#800.
 #[test]
 fn a_leader_that_returns_does_not_take_leadership_back() {
-    const TTL: Duration = Duration::from_secs(1);
     let voters = Voters::experienced(3, TTL);
     let start = |identity| Launch::new(identity, voters.urls(), TTL).start();
     let first = start("first");
@@ -95,7 +91,6 @@ fn a_leader_that_returns_does_not_take_leadership_back() {
 /// The policy is for a world that was forgotten: it must neither prevent a first start nor be passed over later.
 #[test]
 fn with_halt_nobody_leads_after_all_voters_forgot_until_an_operator_decides() {
-    const TTL: Duration = Duration::from_secs(2);
     let mut voters = Voters::new(3);
     let start = |identity| {
         let launch = Launch::new(identity, voters.urls(), TTL);

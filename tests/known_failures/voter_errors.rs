@@ -10,7 +10,7 @@ use crate::common::{Version, port_that_says, start};
 use quorate::local::{LocalServer, RestartData};
 
 /// So long that nobody takes a voter for silent that is only slow, because the machine is busy.
-const TTL: Duration = Duration::from_secs(4);
+const TTL: Duration = Duration::from_secs(5);
 /// How long the log is watched for a flood.
 const WATCHED: Duration = Duration::from_secs(3);
 /// A voter whose error comes and goes, or keeps changing its kind, is logged no more often than this.

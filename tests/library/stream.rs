@@ -92,7 +92,7 @@ fn each_message_is_handled_once_and_in_order_whichever_program_is_killed_added_o
 
     // One is killed while its results are on their way.
     stream.write(100);
-    network.cut();
+    network.cut_requests();
     eventually("a result is on its way", || network.holds_something());
     killed.program.process.signal(Signal::SIGKILL);
     let mut added = Consumer::start(&url, &servers);

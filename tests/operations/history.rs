@@ -62,7 +62,7 @@ fn each_leadership_is_told_with_its_end_and_why_it_ended() {
     assert!(table.out.starts_with("ELECTION  TERM") && table.out.lines().count() == 5, "{}", table.out);
 
     assert_eq!(c.end().0, Some(0));
-    let reset = quorate("reset", &voters, &["--yes", "--ttl=2s"]);
+    let reset = quorate("reset", &voters, &["--yes", "--ttl=3s"]);
     assert_eq!(reset.code, Some(0), "{reset:?}");
     eventually("nothing is left", || {
         voters.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0")

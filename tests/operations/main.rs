@@ -21,7 +21,7 @@ use quorate::local::LocalServer;
 use serde_json::Value;
 
 /// Long enough for a busy machine to renew in, short enough to wait for.
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(3);
 
 /// Waiting for it would take seconds also on a busy machine.
 const LONG_TTL: Duration = Duration::from_secs(10);

@@ -4,7 +4,9 @@ use nix::sys::signal::Signal;
 use quorate::local::{LocalServer, RestartData};
 
 use super::{ANN, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate, quorate_without};
-use crate::common::candidate::{Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since};
+use crate::common::candidate::{
+    Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since, throughout,
+};
 use crate::common::forwarder::Forwarder;
 use crate::common::onlookers::Onlookers;
 use crate::common::process;
@@ -72,7 +74,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
 
 /// A job that does not wait: how it ended, and what it logged.
 fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
-    let options = ["--acquire-timeout=0s", "--on-exit=exit", "--listen=127.0.0.1:0", "--ttl=2s"];
+    let options = ["--acquire-timeout=0s", "--on-exit=exit", "--listen=127.0.0.1:0", "--ttl=3s"];
     let output = line("exec", voters, &options).args(["--", "true"]).output().unwrap();
     (output.status.code(), String::from_utf8(output.stderr).unwrap())
 }
@@ -92,11 +94,8 @@ fn a_pause_outlasts_restarts_of_all_candidates_and_of_one_voter_after_the_other(
     assert_eq!(first.end().0, Some(0));
     let second = candidate("second", &voters, TTL);
     eventually("it knows", || second.status()["phase"] == "paused");
-    let begun = boot();
     // Its voters can elect somebody again after a little more than one.
-    while since(begun) < 2 * TTL {
-        assert!(!second.leads());
-    }
+    throughout(2 * TTL, || assert!(!second.leads()));
     assert_eq!(count(&second.log(), "elected"), 0);
     eventually("who waits is told why", || {
         let waited = quorate("wait", &voters, &["--timeout=0"]);

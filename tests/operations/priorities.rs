@@ -4,7 +4,9 @@ use quorate::clock;
 use serde_json::{Value, json};
 
 use super::{LONG_TTL, TTL, knows, quorate};
-use crate::common::candidate::{Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since};
+use crate::common::candidate::{
+    Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since, throughout,
+};
 use crate::common::forwarder::Forwarder;
 use crate::common::onlookers::Onlookers;
 
@@ -51,10 +53,7 @@ fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
     eventually("the other one leads", || low.leads());
     let (term, back) = (low.term(), high());
     knows(&voters, "high");
-    let begun = boot();
-    while since(begun) < 3 * TTL {
-        assert!(low.leads());
-    }
+    throughout(3 * TTL, || assert!(low.leads()));
     assert_eq!((low.term(), count(&low.log(), "handing over")), (term, 0));
     assert_eq!(low.end().0, Some(0));
     eventually("the higher one leads", || back.leads());
@@ -149,10 +148,7 @@ fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
     knows(&voters, "low");
     assert_eq!(quorate("switchover", &voters, &["--to=low"]).code, Some(0));
     let term = low.term();
-    let begun = boot();
-    while since(begun) < 3 * TTL {
-        assert!(low.leads());
-    }
+    throughout(3 * TTL, || assert!(low.leads()));
     assert_eq!(low.term(), term);
     assert_eq!(low.end().0, Some(0));
     eventually("the higher one leads", || high.leads());

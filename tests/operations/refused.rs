@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::{
     LONG_TTL, NOTES, TTL, candidate, has_wishes, knows, led_by, quorate, quorate_with, quorate_without,
 };
-use crate::common::candidate::{Agent, LETTERS, Launch, Voters, boot, eventually, since};
+use crate::common::candidate::{Agent, LETTERS, Launch, Voters, eventually, throughout};
 use crate::common::forwarder::Forwarder;
 
 /// Once a dry run gives one of these reasons, a switchover to this candidate is refused, too.
@@ -166,9 +166,6 @@ fn a_switchover_that_too_few_voters_take_is_taken_back() {
     let term = a.term();
     let refused = quorate_without((2, "set"), "switchover", &voters, &["--to=b"]);
     assert!(refused.code == Some(69) && refused.err.contains("it was taken back"), "{refused:?}");
-    let begun = boot();
-    while since(begun) < TTL {
-        assert!(!b.leads());
-    }
+    throughout(TTL, || assert!(!b.leads()));
     assert_eq!((a.leads(), a.term()), (true, term));
 }

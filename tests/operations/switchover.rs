@@ -6,7 +6,7 @@ use nix::sys::signal::Signal;
 use quorate::local::LocalServer;
 
 use super::{ANN, LONG_TTL, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate};
-use crate::common::candidate::{Agent, Launch, Voters, boot, eventually, lines, since};
+use crate::common::candidate::{Agent, Launch, Voters, boot, eventually, lines, since, throughout};
 use crate::common::onlookers::Onlookers;
 
 #[test]
@@ -128,10 +128,7 @@ fn a_switchover_whose_client_has_gone_does_not_begin() {
     assert_eq!(a.code("/healthz"), 200);
     b.signal(Signal::SIGCONT);
     knows(&voters, "b");
-    let begun = boot();
-    while since(begun) < Duration::from_secs(1) {
-        assert_eq!((a.leads(), a.term()), (true, term));
-    }
+    throughout(Duration::from_secs(1), || assert_eq!((a.leads(), a.term()), (true, term)));
 }
 
 #[test]
