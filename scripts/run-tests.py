@@ -2,7 +2,7 @@
 """Runs the Rust test programs side by side; cargo would run one after the other.
 
 Programs that mostly wait, for a lease to expire or for a process, run several at a time. Programs that only compute run next
-to them, one at a time and with a lower priority. The output of a program is printed when it ends, and the times at the end.
+to them, two at a time and with a lower priority. The output of a program is printed when it ends, and the times at the end.
 """
 
 import argparse
@@ -36,7 +36,8 @@ COMPUTING = {
     "voter_model": "",
 }
 # These take longest, so they begin first.
-LONGEST = ["exec", "demo", "operations", "known_failures", "http", "library", "chart", "hostile", "chaos"]
+LONGEST = ["exec", "demo", "http", "operations", "known_failures", "library", "chart", "several", "fencing", "chaos"]
+LONGEST += ["proof lib", "chart (computing)"]
 # A third of the normal share: tests that wait get the processor first, and a busy machine does not starve the others.
 NICENESS = 5
 
@@ -118,7 +119,7 @@ def programs(asked):
 
 def run_all(queue, asked):
     """Returns when all have ended. If a signal ends it before, it shows how far the running ones have come."""
-    places = {True: asked.programs, False: 1}
+    places = {True: asked.programs, False: 2}
     threads = {True: asked.threads, False: len(os.sched_getaffinity(0))}
     running = {}
     try:

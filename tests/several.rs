@@ -13,7 +13,7 @@ use quorate::clock;
 use serde_json::Value;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(4);
 const SHARDS: &str = "shard-{0..5}";
 
 fn candidate(identity: &str, voters: &Voters) -> Agent {
@@ -32,20 +32,15 @@ fn led(agent: &Agent) -> Vec<String> {
 
 /// Two candidates that lead three of the six each.
 fn pair(voters: &Voters) -> [Agent; 2] {
-    pair_with(voters, TTL)
-}
-
-fn pair_with(voters: &Voters, ttl: Duration) -> [Agent; 2] {
-    let agents =
-        ["one", "two"].map(|identity| Launch::new(identity, voters.urls(), ttl).election(SHARDS).start());
+    let agents = ["one", "two"].map(|identity| candidate(identity, voters));
     eventually("each leads three", || agents.iter().all(|agent| led(agent).len() == 3));
     agents
 }
 
 /// A command about these elections at these voters: the code, and what it printed.
 fn quorate(command: &str, voters: &Voters, more: &[&str]) -> (Option<i32>, String) {
-    let mut line = process::quorate(&[command, "--ttl=2s"], voters.urls());
-    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms").output().unwrap();
+    let mut line = process::quorate(&[command, "--ttl=4s"], voters.urls());
+    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "1s").output().unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(text).unwrap())
 }
@@ -176,10 +171,8 @@ fn watchers_hear_of_all_elections_by_name_and_the_status_file_has_all() {
 #[test]
 fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
     const AWAY: Duration = Duration::from_secs(6);
-    /// The other candidate has a quarter of it to take over, which must be enough on a busy machine.
-    const TTL: Duration = Duration::from_secs(6);
     let voters = Voters::experienced(3, TTL);
-    let [one, two] = pair_with(&voters, TTL);
+    let [one, two] = pair(&voters);
     let moved = led(&one)[0].clone();
     let told = one.resign(&["--election", &moved]);
     assert!(told.contains("is released") && told.contains("two leads 1 of them"), "{told}");

@@ -14,9 +14,9 @@ use serde_json::Value;
 use super::configuration::{assert_mounted, assert_taken};
 use super::harness::{assert_restricted, containers, object, objects, package, pods, tool, validate};
 use crate::common::Version;
-use crate::common::candidate::{Launch, Voters, boot, eventually, since};
+use crate::common::candidate::{Launch, Voters, boot, children, eventually, since};
 
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(3);
 
 fn manifests() -> Vec<PathBuf> {
     let folder = package().join("deploy/examples");
@@ -178,7 +178,7 @@ fn the_voter_s_arguments_and_users_are_what_a_candidate_wants() {
 
 /// The consumer's script, as its container runs it.
 struct Consumer {
-    _script: Running,
+    script: Running,
     told: PathBuf,
 }
 
@@ -196,7 +196,14 @@ impl Consumer {
             .stderr(Stdio::null())
             .spawn()
             .unwrap();
-        Self { _script: Running(script), told }
+        Self { script: Running(script), told }
+    }
+
+    /// Whether it is between two attempts.
+    fn is_sleeping(&self) -> bool {
+        let is_sleep =
+            |pid: &Pid| fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name == "sleep\n");
+        children(Pid::from_raw(self.script.0.id().cast_signed())).iter().any(is_sleep)
     }
 
     fn told(&self) -> String {
@@ -224,6 +231,8 @@ fn the_consumer_takes_orders_while_its_candidate_leads_and_never_after_a_newer_o
         Duration::from_nanos(document["bootDeadlineNs"].as_u64().unwrap())
     };
     eventually("its word is over", || boot() > deadline());
+    // A request that it began in time may arrive late; only a newer term refuses that.
+    eventually("no request is under way", || consumer.is_sleeping());
     order("second");
     let begun = boot();
     while since(begun) < TTL {

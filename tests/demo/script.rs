@@ -119,7 +119,9 @@ fn a_broken_promise_is_told_with_the_logs_and_ends_with_1() {
     let (text, code) = demo.end();
     assert_eq!(code, Some(1), "{text}");
     assert!(text.contains('✘') && text.contains("Not as promised: step 2 of 8"), "{text}");
-    assert!(text.contains("the last that ann logged:") && text.contains("listening address="), "{text}");
+    // Which lines are the last depends on how many timeouts there were.
+    let first_line = text.split_once("the last that ann logged:\n").and_then(|(_, log)| log.lines().next());
+    assert!(first_line.is_some_and(|line| line.contains(" INFO ") || line.contains(" WARN ")), "{text}");
     demo.leaves_nothing();
 }
 

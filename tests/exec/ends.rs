@@ -290,7 +290,7 @@ fn a_candidate_inside_a_command_follows_its_own_file() {
         .collect();
     let voters = voters.concat();
     let file =
-        format!("election: inner\ntiming: {{ttl: 2s}}\nhttp: {{listen: \"127.0.0.1:0\"}}\nvoters:\n{voters}");
+        format!("election: inner\ntiming: {{ttl: 3s}}\nhttp: {{listen: \"127.0.0.1:0\"}}\nvoters:\n{voters}");
     std::fs::write(stage.path("inner.yaml"), file).unwrap();
     let binary = env!("CARGO_BIN_EXE_quorate");
     let line = format!(

@@ -173,7 +173,6 @@ fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
 /// vault-db-injector#88, kube-vip#1747. Stale series after a loss: escalator#129.
 #[test]
 fn after_a_loss_the_series_of_a_leader_are_reset_and_the_candidate_campaigns_again() {
-    const TTL: Duration = Duration::from_secs(1);
     const OF_A_LEADER: [&str; 6] = [
         "quorate_is_leader",
         "quorate_leader_tenure_seconds",

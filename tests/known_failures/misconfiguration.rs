@@ -116,7 +116,7 @@ fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_
 /// Leaders and standbys that differ in ttl by more than two cannot exclude each other through a reset.
 #[test]
 fn a_candidate_whose_ttl_differs_by_more_than_two_is_inert_while_the_leader_lives() {
-    const LONG: Duration = Duration::from_secs(5);
+    const LONG: Duration = Duration::from_secs(7);
     let voters = Voters::experienced(3, TTL);
     let leader = candidate("leader", &voters.urls());
     eventually("all three held", || leader.holds(3));
@@ -126,7 +126,7 @@ fn a_candidate_whose_ttl_differs_by_more_than_two_is_inert_while_the_leader_live
     std::thread::sleep(TTL);
     let told = lines(&misfit.log(), "inert");
     assert_eq!(told.len(), 1, "{told:?}");
-    assert_eq!((told[0]["theirs_ms"].as_u64(), told[0]["ours_ms"].as_u64()), (Some(3_000), Some(5_000)));
+    assert_eq!((told[0]["theirs_ms"].as_u64(), told[0]["ours_ms"].as_u64()), (Some(3_000), Some(7_000)));
     let (code, ready) = misfit.ask("/readyz");
     assert!(code == 200 && ready.contains("inert") && !ready.contains("able to take part"), "{ready}");
     let inert = || misfit.metric("quorate_inert{reason=\"ttl\"}");
