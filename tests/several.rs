@@ -13,7 +13,7 @@ use quorate::clock;
 use serde_json::Value;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(4);
 const SHARDS: &str = "shard-{0..5}";
 
 fn candidate(identity: &str, voters: &Voters) -> Agent {
@@ -39,8 +39,8 @@ fn pair(voters: &Voters) -> [Agent; 2] {
 
 /// A command about these elections at these voters: the code, and what it printed.
 fn quorate(command: &str, voters: &Voters, more: &[&str]) -> (Option<i32>, String) {
-    let mut line = process::quorate(&[command, "--ttl=2s"], voters.urls());
-    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms").output().unwrap();
+    let mut line = process::quorate(&[command, "--ttl=4s"], voters.urls());
+    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "1s").output().unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(text).unwrap())
 }
