@@ -35,8 +35,10 @@ COMPUTING = {
     "voter_admin": "a_hundred_thousand_names",
     "voter_model": "",
 }
+# The demo measures times against limits of its own. They leave room for a busy machine, but not for the other tests as well.
+ALONE = {"demo": "script::every_step"}
 # These take longest, so they begin first.
-LONGEST = ["exec", "demo", "http", "operations", "known_failures", "library", "chart", "several", "fencing", "chaos"]
+LONGEST = ["demo (alone)", "exec", "demo", "http", "operations", "known_failures", "library", "chart", "several", "fencing", "chaos"]
 LONGEST += ["proof lib", "chart (computing)"]
 # A third of the normal share: tests that wait get the processor first, and a busy machine does not starve the others.
 NICENESS = 5
@@ -50,6 +52,8 @@ class Program:
     command: list
     package: Path
     is_waiting: bool
+    # How many of the places for its kind it takes.
+    places: int = 1
     process: subprocess.Popen = None
     output: object = None
     began: float = 0
@@ -91,25 +95,26 @@ def compiled(cargo):
             yield name, message["executable"], Path(message["manifest_path"]).parent
 
 
-def split(name, file, package, arguments):
-    """The tests of one program that wait, and the others."""
+def split(name, file, package, asked):
+    """The tests of one program that only compute, those that wait alone, and the others."""
     listed = subprocess.run([file, "--list", "--format=terse"], stdout=subprocess.PIPE, text=True, check=True).stdout
-    tests = [line.removesuffix(": test") for line in listed.splitlines()]
-    computing = {test for test in tests if re.match(COMPUTING[name], test)}
-    for title, own, is_waiting in [(name, set(tests) - computing, True), (f"{name} (computing)", computing, False)]:
+    tests = {line.removesuffix(": test") for line in listed.splitlines()}
+    computing, alone = ({test for test in tests if name in kind and re.match(kind[name], test)} for kind in [COMPUTING, ALONE])
+    for title, own, is_waiting, places in [
+        (f"{name} (computing)", computing, False, 1),
+        (f"{name} (alone)", alone, True, asked.programs),
+        (name, tests - computing - alone, True, 1),
+    ]:
         if own:
-            others = [f"--skip={test}" for test in tests if test not in own]
-            yield Program(title, [file, *others, *arguments], package, is_waiting)
+            others = [f"--skip={test}" for test in tests - own]
+            yield Program(title, [file, *others, *asked.arguments], package, is_waiting, places)
 
 
 def programs(asked):
     """All that were asked for."""
     arguments = asked.arguments
     for name, file, package in compiled(PRODUCT + [f"--test={name}" for name in asked.test]):
-        if name in COMPUTING:
-            yield from split(name, file, package, arguments)
-        else:
-            yield Program(name, [file, *arguments], package, True)
+        yield from split(name, file, package, asked)
     if not asked.test and not asked.waiting:
         yield Program("doc", [*PRODUCT, "--doc", "--", *arguments], ROOT, False)
         for name, file, package in compiled(PROOF):
@@ -125,14 +130,14 @@ def run_all(queue, asked):
     try:
         while queue or running:
             for program in list(queue):
-                if places[program.is_waiting]:
-                    places[program.is_waiting] -= 1
+                if places[program.is_waiting] >= program.places:
+                    places[program.is_waiting] -= program.places
                     queue.remove(program)
                     program.start(threads[program.is_waiting])
                     running[program.process.pid] = program
             pid, status, usage = os.wait4(-1, 0)
             program = running.pop(pid)
-            places[program.is_waiting] += 1
+            places[program.is_waiting] += program.places
             program.process.returncode = os.waitstatus_to_exitcode(status)
             program.wall_seconds = time.monotonic() - program.began
             program.cpu_seconds = usage.ru_utime + usage.ru_stime
