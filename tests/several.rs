@@ -40,7 +40,7 @@ fn pair(voters: &Voters) -> [Agent; 2] {
 /// A command about these elections at these voters: the code, and what it printed.
 fn quorate(command: &str, voters: &Voters, more: &[&str]) -> (Option<i32>, String) {
     let mut line = process::quorate(&[command, "--ttl=4s"], voters.urls());
-    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "1s").output().unwrap();
+    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "800ms").output().unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(text).unwrap())
 }

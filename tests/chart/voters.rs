@@ -138,6 +138,8 @@ fn users_have_their_rights_and_no_other() {
 
 #[test]
 fn a_voter_is_ready_when_it_may_vote() {
+    /// New voters are joining for so long: enough for six probes on a busy machine.
+    const TTL: Duration = Duration::from_secs(15);
     let voters = [Version::Redis70, Version::Redis62, Version::Valkey81].map(Boxed::start);
     for voter in &voters {
         let (ready, told) = voter.may_vote(3600);

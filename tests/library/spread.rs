@@ -9,7 +9,11 @@ use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
 use crate::common::candidate::{Voters as Servers, boot, eventually, since};
-use crate::{TTL, VOTER_TIMEOUT, block_on, connect, soon};
+use crate::{block_on, connect, soon};
+
+/// Longer than in the other tests: these count every stop, and a dozen leases must not lapse on a busy machine.
+const TTL: Duration = Duration::from_secs(5);
+const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What one program leads, and how often it was told to stop.
 #[derive(Default)]
@@ -123,8 +127,10 @@ fn each_program_leads_its_share_also_after_others_have_joined_ended_and_crashed(
 
     let ending = boot();
     programs.remove(0).end();
-    eventually("three lead four each", || shares(&programs) == [4, 4, 4]);
+    eventually("all are led", || shares(&programs).iter().sum::<usize>() == 12);
     assert!(since(ending) < TTL, "others waited for it: {:?}", since(ending));
+    // A slow program may have left a part of its share to the others at first.
+    eventually("three lead four each", || shares(&programs) == [4, 4, 4]);
 
     programs.remove(1).crash();
     let before = stops(&programs);

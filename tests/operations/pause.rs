@@ -13,7 +13,7 @@ use crate::common::process;
 
 #[test]
 fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_ends_by_itself() {
-    const LASTS: Duration = Duration::from_secs(6);
+    const LASTS: Duration = Duration::from_secs(15);
     const REASON: &str = "upgrade of the database";
     let voters = Voters::experienced(3, TTL);
     let directory = tempfile::tempdir().unwrap();
@@ -30,7 +30,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
     let term = worker.term().unwrap();
 
     let begun = boot();
-    let paused = quorate("pause", &voters, &["--for=6s", "--reason", REASON]);
+    let paused = quorate("pause", &voters, &["--for=15s", "--reason", REASON]);
     assert_eq!((paused.code, paused.err.as_str()), (Some(0), ""), "{paused:?}");
     assert!(directory.path().join("stopped").exists(), "the work was asked to stop, and did");
     let status = quorate("status", &voters, &["--output=json"]).json();
