@@ -33,13 +33,14 @@ fn directed() -> BTreeMap<String, BTreeSet<String>> {
     directed
 }
 
-/// The tests of the core that fail with this bug planted in all of them. Limits of memory and time end a test that runs
+/// Those of these tests that fail with the bug planted in all of them. Limits of memory and time end a test that runs
 /// away because of it.
-fn failing(bug: Bug) -> BTreeSet<String> {
+fn failing(bug: Bug, tests: &BTreeSet<String>) -> BTreeSet<String> {
     let run = Command::new("sh")
         .args(["-c", "ulimit -v 4194304 && exec timeout 300 \"$0\" \"$@\""])
         .arg(std::env::current_exe().unwrap())
-        .args(["product::core", "--test-threads=1"])
+        .arg("--test-threads=1")
+        .args(tests)
         .env("QUORATE_PLANTED", format!("{bug:?}"))
         .output()
         .unwrap();
@@ -63,9 +64,8 @@ fn each_planted_bug_is_caught_as_the_documentation_says() {
     );
     let mut wrong = Vec::new();
     for (bug, words) in Bug::ALL {
-        let failing = failing(*bug);
-        let caught: Vec<_> =
-            directed[&format!("{bug:?}")].intersection(&failing).map(|name| format!("`{name}`")).collect();
+        let failing = failing(*bug, &directed[&format!("{bug:?}")]);
+        let caught: Vec<_> = failing.iter().map(|name| format!("`{name}`")).collect();
         let row = rows.iter().find(|row| row[0] == words.trim());
         let soon = row.and_then(|row| row[2].parse::<u64>().ok()).filter(|&storms| storms <= SOON);
         let storms = match (measured, soon) {
