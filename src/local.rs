@@ -9,13 +9,14 @@ mod directory;
 mod process;
 
 use std::io;
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::Ipv4Addr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
+use tokio::net::TcpSocket;
 
 pub(crate) use self::control::Control;
 pub(crate) use self::directory::TemporaryDirectory;
@@ -28,8 +29,6 @@ const START_LIMIT: Duration = Duration::from_secs(10);
 const CONTROL_LIMIT: Duration = Duration::from_secs(10);
 /// The time between two checks whether a server is up.
 const START_POLL: Duration = Duration::from_millis(3);
-/// Another process may take the port before the server does; five times in a row means another cause.
-const PORT_ATTEMPTS: u32 = 5;
 
 /// How to run a server.
 #[derive(Clone, Debug)]
@@ -103,6 +102,7 @@ pub enum LocalError {
 pub struct LocalServer {
     options: ServerOptions,
     port: u16,
+    _reservation: TcpSocket,
     /// Dropped before the directory that it writes to.
     process: Option<Process>,
     directory: TemporaryDirectory,
@@ -115,17 +115,12 @@ impl LocalServer {
     ///
     /// If the program is missing or ends at once.
     pub fn start(options: ServerOptions) -> Result<Self, LocalError> {
-        let mut server = Self { options, directory: TemporaryDirectory::new()?, port: 0, process: None };
-        let mut attempts = PORT_ATTEMPTS;
-        loop {
-            server.port = free_port()?;
-            attempts -= 1;
-            match server.spawn() {
-                Err(LocalError::Start { log }) if attempts > 0 && log.contains("in use") => {}
-                Err(error) => return Err(error),
-                Ok(()) => return Ok(server),
-            }
-        }
+        let (reservation, port) = reserve_port()
+            .map_err(|source| LocalError::System { what: "cannot find a free port", source })?;
+        let directory = TemporaryDirectory::new()?;
+        let mut server = Self { options, port, _reservation: reservation, process: None, directory };
+        server.spawn()?;
+        Ok(server)
     }
 
     /// The port on 127.0.0.1; the same after every restart.
@@ -311,11 +306,14 @@ impl LocalServer {
     }
 }
 
-fn free_port() -> Result<u16, LocalError> {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
-        .and_then(|listener| listener.local_addr())
-        .map(|address| address.port())
-        .map_err(|source| LocalError::System { what: "cannot find a free port", source })
+/// A socket that is bound and does not listen. The server can listen on its port, and the kernel gives the port to no
+/// other process, also while the server is down.
+fn reserve_port() -> io::Result<(TcpSocket, u16)> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+    let port = socket.local_addr()?.port();
+    Ok((socket, port))
 }
 
 /// From `Redis server v=7.0.15 sha=…`.
