@@ -223,9 +223,10 @@ fn take_what_a_crashed_holder_left(is_one_process: bool) {
             assert!(since(begun) < PATIENCE, "{error}");
         }
     } else {
-        // As many processes one after the other, which know nothing of each other.
+        // As many processes one after the other, which know nothing of each other. On a busy machine one may end
+        // between its grants and its election, like another holder that crashes.
         while let Err(error) = next(&connect(&servers)) {
-            assert!(since(begun) < PATIENCE, "{error}");
+            assert!(since(begun) < 4 * PATIENCE, "{error}");
         }
     }
 }
