@@ -141,6 +141,10 @@ impl Rules {
             Some(term) if now.phase == Phase::Granting => Grant::Granted(term),
             _ => Grant::Refused,
         };
+        if now.phase == Phase::Granting && granted != Some(proposed_term) {
+            // Only the proposed term is known to have been stored.
+            now.confirmed &= !(1 << voter);
+        }
         if granted.is_some() && now.phase == Phase::Leading {
             now.ledger |= 1 << voter;
         }
@@ -156,8 +160,7 @@ impl Rules {
         let term = members(quorum).map(granted).max().unwrap_or_default();
         let agreed = members(quorum).all(|voter| granted(voter) == term);
         let stored = std::mem::take(&mut now.confirmed) & quorum;
-        let was_stored = term == now.proposed_term
-            && (stored == quorum || (stored != 0 && self.variant == Variant::StoredAtOneVoter));
+        let was_stored = stored == quorum || (stored != 0 && self.variant == Variant::StoredAtOneVoter);
         (now.electors, now.term) = (quorum, term);
         if agreed && (was_stored || self.variant == Variant::NoVerify) {
             return self.complete(state, attempt);
