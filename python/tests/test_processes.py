@@ -208,7 +208,7 @@ def connect():
     try:
         voters.lock("tls", wait=2, ttl=60).acquire()
     except quorate.VotersMissingError as error:
-        print(error.missing["a"], flush=True)
+        os.write(1, (error.missing["a"] + "\\n").encode())
 thread = threading.Thread(target=connect)
 thread.start()
 for _ in range(10):
