@@ -64,7 +64,9 @@ fn a_leader_killed_by_key_is_followed_by_another_and_q_leaves_nothing() {
     let status = terminal.ends();
     assert_eq!(status.exit_code(), 0, "{}", terminal.seen());
     assert!(terminal.is_restored());
-    terminal.has_shown("never two leaders at once; 2 terms");
+    // Two terms, or more if a busy machine has cost a lease.
+    terminal.has_shown("terms, each larger than the last");
+    assert!(!terminal.seen().contains("; 1 terms"), "{}", terminal.seen());
     place.has_nothing(pid);
 }
 

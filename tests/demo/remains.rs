@@ -19,7 +19,9 @@ pub struct Place {
 impl Place {
     pub fn alone() -> Self {
         let alone = ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner);
-        Self { directory: tempfile::tempdir().unwrap(), _alone: alone }
+        // In memory, if it can be: the live demo's voters write each change to a file, and a busy disk would stop them all at once.
+        let directory = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).unwrap();
+        Self { directory, _alone: alone }
     }
 
     pub fn path(&self) -> &Path {
