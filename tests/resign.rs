@@ -15,8 +15,8 @@ use common::candidate::{
 };
 use common::onlookers::Onlookers;
 
-/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
-const TTL: Duration = Duration::from_secs(2);
+/// No lease lapses, however busy the machine is, and waiting for one would be seen.
+const TTL: Duration = Duration::from_secs(10);
 
 fn candidate(identity: &str, voters: &Voters) -> Agent {
     Launch::new(identity, voters.urls(), TTL).start()
@@ -53,10 +53,8 @@ fn runtime() -> tokio::runtime::Runtime {
 #[test]
 fn the_next_one_leads_at_once_and_whoever_resigned_stands_back_for_as_long_as_it_was_told() {
     const STAND_BACK: Duration = Duration::from_secs(5);
-    // Waiting for it would take seconds also on a busy machine.
-    const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::experienced(5, TTL);
-    let candidate = |identity| Launch::new(identity, voters.urls(), TTL).start();
+    let candidate = |identity| candidate(identity, &voters);
     let first = candidate("first");
     eventually("all five held", || first.holds(5));
     let others = ["second", "third"].map(candidate);
@@ -71,13 +69,14 @@ fn the_next_one_leads_at_once_and_whoever_resigned_stands_back_for_as_long_as_it
     assert_eq!((code, err.as_str()), (Some(0), ""), "{out}");
     eventually("the next leader", || others.iter().any(Agent::leads));
     assert!(since(asked) < TTL / 2, "{:?}", since(asked));
-    let next = others.iter().find(|other| other.leads()).unwrap();
-    let next_term = next.term().unwrap();
-    let expected = format!(
-        "election orders: term {term} is released; this candidate does not campaign for 5 s\n{} leads term {next_term}, seen after ",
-        next.identity
-    );
-    assert!(out.starts_with(&expected) && out.ends_with(" ms\n") && next_term > term, "{out}");
+    let next_term = others.iter().find(|other| other.leads()).unwrap().term().unwrap();
+    let released =
+        format!("election orders: term {term} is released; this candidate does not campaign for 5 s\n");
+    let (seen, rest) = out.strip_prefix(&released).unwrap().split_once(" leads term ").unwrap();
+    let (seen_term, took) = rest.split_once(", seen after ").unwrap();
+    // It may have seen an attempt with a quorum of grants, whose term was raised afterwards or which then failed.
+    let is_between = (term + 1..=next_term).contains(&seen_term.parse().unwrap());
+    assert!(matches!(seen, "second" | "third") && is_between && took.ends_with(" ms\n"), "{out}");
     let status = first.status();
     assert_eq!((&status["role"], &status["phase"]), (&"standby".into(), &"resigned".into()));
     assert_eq!(first.code("/readyz"), 200, "it is able to take part, and will");
@@ -96,6 +95,7 @@ fn the_next_one_leads_at_once_and_whoever_resigned_stands_back_for_as_long_as_it
 
 #[test]
 fn work_is_stopped_before_the_next_one_leads_and_whoever_asked_is_told_what_it_waits_for() {
+    const TTL: Duration = Duration::from_secs(4);
     let voters = Voters::experienced(3, TTL);
     let directory = tempfile::tempdir().unwrap();
     let exec = |identity: &str, line: &str| {
@@ -104,7 +104,7 @@ fn work_is_stopped_before_the_next_one_leads_and_whoever_asked_is_told_what_it_w
     };
     let has = |name: &str| directory.path().join(name).exists();
     // It takes longer to stop than the lease lasts.
-    let work = "trap 'sleep 3; touch stopped; exit 0' TERM; touch ready; while :; do sleep 0.02; done";
+    let work = "trap 'sleep 5; touch stopped; exit 0' TERM; touch ready; while :; do sleep 0.02; done";
     let first = exec("first", work);
     eventually("the first one works", || has("ready"));
     let second = exec("second", "test -e stopped && touch well; touch works; sleep 60");
@@ -161,7 +161,7 @@ fn a_standby_that_is_asked_says_who_leads_and_stands_back_too() {
     let (code, out, _) = resign(&["--address", &standby.address.to_string(), "--for=1s"]);
     assert_eq!(code, Some(0), "{out}");
     assert_eq!(leader.end().0, Some(0));
-    throughout(TTL, || {
+    throughout(Duration::from_secs(2), || {
         assert!(!standby.leads());
         assert_eq!(standby.status()["phase"], "resigned");
     });
