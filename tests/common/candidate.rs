@@ -379,6 +379,11 @@ impl Agent {
 
 impl Drop for Agent {
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            let log = self.log();
+            let last: Vec<_> = log.lines().skip(log.lines().count().saturating_sub(20)).collect();
+            println!("the last that {} logged:\n{}", self.identity, last.join("\n"));
+        }
         // After its elector has ended, a running guardian ends everything that the elector had started.
         let children =
             if matches!(self.child.try_wait(), Ok(None)) { children(self.pid()) } else { Vec::new() };

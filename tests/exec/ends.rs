@@ -11,11 +11,11 @@ use crate::common::candidate::{
 };
 use crate::common::process::quorate;
 use crate::harness::{Stage, shelters};
-use crate::{ENDLESS, TTL};
+use crate::{ENDLESS, STEADY, TTL};
 
 #[test]
 fn the_command_knows_its_term_and_its_code_is_passed_on() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for shelter in shelters() {
         let options = [&["--on-exit", "exit"], &shelter[..]];
         let agent = stage.exec("one", &options.concat(), "env > environment; exit 7");
@@ -39,7 +39,7 @@ fn the_command_knows_its_term_and_its_code_is_passed_on() {
 
 #[test]
 fn an_end_by_a_signal_is_passed_on_as_shells_do() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for shelter in shelters() {
         let agent = stage.exec("one", &[&["--on-exit", "exit"], &shelter[..]].concat(), "kill -USR1 $$");
         assert_eq!(agent.ended().0, Some(128 + Signal::SIGUSR1 as i32));
@@ -165,7 +165,7 @@ fn a_standby_ends_at_once_when_told_so_well_as_a_service_and_not_well_as_a_job()
 
 #[test]
 fn after_its_end_the_command_runs_again_with_a_new_term_and_a_pause() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let agent = stage.exec("one", &[], "echo $QUORATE_TERM >> terms; exit 3");
     eventually("three runs", || stage.text("terms").lines().count() >= 3);
     let terms: Vec<u64> = stage.text("terms").lines().map(|line| line.parse().unwrap()).collect();
@@ -213,7 +213,7 @@ fn a_loss_ends_who_wants_to_end_then_and_others_campaign_again() {
 
 #[test]
 fn signals_that_mean_nothing_to_us_reach_the_command() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for shelter in shelters() {
         let line = "rm -f got; for name in HUP USR1 USR2 WINCH; do trap \"echo $name >> got\" $name; done; \
                     touch ready; while :; do sleep 0.05; done";
@@ -236,7 +236,7 @@ fn signals_that_mean_nothing_to_us_reach_the_command() {
 
 #[test]
 fn a_command_that_dies_of_a_signal_that_was_handed_on_ends_us_as_well() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for shelter in shelters() {
         let agent = stage.exec("one", &shelter, "touch ready; exec sleep 60");
         stage.settled("ready");
@@ -250,7 +250,7 @@ fn a_command_that_dies_of_a_signal_that_was_handed_on_ends_us_as_well() {
 /// It handled the signal, and ends by itself after the time that it would have had to stop.
 #[test]
 fn a_signal_that_was_handed_on_long_ago_is_not_what_a_command_ends_by() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let line = "echo $QUORATE_TERM >> terms; test -e again && exec sleep 60; trap 'touch heeded' HUP; touch ready; \
                 while test ! -e heeded; do sleep 0.05; done; sleep 2; touch again; exit 129";
     let agent = stage.launch("one", &[], line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "200ms").start();
@@ -322,7 +322,7 @@ fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
 #[test]
 fn a_leader_that_keeps_the_lease_of_a_failed_command_is_not_ready() {
     for option in ["--hold-at-least=10m", "--on-exit=hold"] {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         let agent = stage.exec("one", &[option], "exit 3");
         eventually(option, || {
             let (code, response) = agent.ask("/readyz");
@@ -350,7 +350,7 @@ fn a_candidate_is_not_ready_in_the_pause_after_its_command_failed() {
 
 #[test]
 fn a_command_that_ends_well_or_was_asked_to_is_no_failure() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let well = stage.exec("one", &[], "echo >>runs; exit 0");
     eventually("it runs again", || stage.text("runs").len() >= 2);
     assert_eq!(well.code("/readyz"), 200);

@@ -6,16 +6,16 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use crate::TTL;
 use crate::common::candidate::{children, count, eventually, lines};
 use crate::common::process::Process;
 use crate::harness::{GROUP, Stage, send, shelters};
+use crate::{STEADY, TTL};
 
 /// Each would keep a channel of ours open, or let the work wait for signals in our stead.
 #[test]
 fn the_command_inherits_no_descriptor_of_ours() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         let list = r#"python3 -c 'import os; print([n for n in range(256) if os.path.exists(f"/proc/self/fd/{n}")])'"#;
         let plain = Command::new("sh").args(["-c", &format!("{list}; true")]).output().unwrap();
         let agent = stage.exec("one", &shelter, &format!("{list} > listed; mv listed fds; sleep 60"));
@@ -94,7 +94,7 @@ fn where_parts_of_proc_are_hidden_the_command_gets_no_new_one_unasked() {
 fn how_a_command_ended_is_known_also_where_whoever_started_us_ignores_the_end_of_children() {
     let ignoring = "import os, signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); os.execv(sys.argv[1], sys.argv[1:])";
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         let options = [&shelter[..], &["--on-exit", "exit"]].concat();
         let agent = stage.launch("one", &options, "exit 7").under("python3", &["-c", ignoring]).start();
         assert_eq!(agent.ended().0, Some(7));

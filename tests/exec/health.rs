@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
-use crate::TTL;
+use crate::STEADY;
 use crate::common::candidate::{Agent, count, eventually, lines, logged_us};
 use crate::harness::Stage;
 
@@ -35,7 +35,7 @@ fn falls_ill(stage: &Stage, agent: &Agent, pause_s: i64) {
 
 #[test]
 fn a_check_by_command_that_fails_too_often_in_a_row_makes_its_leader_stand_back_longer_each_time() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let check = format!("test ! -e {} || {{ echo the database is gone >&2; exit 1; }}", stage.file("ill"));
     let options = [&["--health-cmd", &check, "--health-backoff", "1s"], &EAGER[..]].concat();
     let agent = stage.exec("one", &options, "echo $QUORATE_TERM >> terms; exec sleep 60");
@@ -66,7 +66,7 @@ fn responses(ill: PathBuf) -> SocketAddr {
 
 #[test]
 fn a_check_by_http_heeds_the_answer() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let url = format!("http://{}/healthz", responses(stage.path("ill")));
     let options = [&["--health-http", &url, "--health-backoff", "1s"], &EAGER[..]].concat();
     let agent = stage.exec("one", &options, "echo $QUORATE_TERM >> terms; exec sleep 60");
@@ -80,7 +80,7 @@ fn a_check_by_http_heeds_the_answer() {
 
 #[test]
 fn a_check_by_http_that_nobody_answers_is_a_failure() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let url = format!("http://{nobody}/healthz");
     let options = [&["--health-http", &url], &EAGER[..]].concat();
@@ -92,7 +92,7 @@ fn a_check_by_http_that_nobody_answers_is_a_failure() {
 
 #[test]
 fn a_check_that_hangs_is_a_failure_and_is_ended() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let options =
         [&["--health-cmd", "sleep 1000", "--health-timeout", "100ms", "--health-backoff", "30s"], &EAGER[..]]
             .concat();
@@ -109,7 +109,7 @@ fn a_check_that_hangs_is_a_failure_and_is_ended() {
 
 #[test]
 fn failures_at_the_start_do_not_count_until_the_work_was_healthy_once() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let well = stage.file("well");
     let (check, often) = (format!("--health-cmd=test -e {well}"), "--health-interval=50ms");
     let options = [&check, often, "--health-failures=1", "--health-start-period=60s", "--health-backoff=30s"];
@@ -128,7 +128,7 @@ fn failures_at_the_start_do_not_count_until_the_work_was_healthy_once() {
 /// Its time-out is longer than the drain, which it must not use up.
 #[test]
 fn a_check_that_hangs_keeps_nobody_who_is_to_end() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let check = format!("trap '' TERM; touch {}; sleep 1000", stage.file("checking"));
     let options = [&["--health-cmd", &check, "--health-timeout", "1h"], &EAGER[..]].concat();
     let launch = stage.launch("one", &options, "exec sleep 60");
@@ -142,7 +142,7 @@ fn a_check_that_hangs_keeps_nobody_who_is_to_end() {
 
 #[test]
 fn a_check_finds_the_environment_of_the_command_and_is_in_no_more_hurry_than_it() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let check = format!("echo $QUORATE_TERM $(nice) > {}", stage.file("check"));
     let options = [&["--health-cmd", &check], &EAGER[..]].concat();
     let agent = stage.exec("one", &options, "echo $QUORATE_TERM $(nice) > work; exec sleep 60");

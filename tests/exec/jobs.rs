@@ -9,13 +9,13 @@ use quorate::local::RestartData;
 use crate::common::candidate::{Agent, Voters, count, eventually};
 use crate::common::process::said;
 use crate::harness::Stage;
-use crate::{ENDLESS, TTL};
+use crate::{ENDLESS, STEADY, TTL};
 
 const CRONTAB: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--hold-at-least", "5s"];
 
 #[test]
 fn a_short_job_of_several_crontabs_runs_once_and_again_the_next_time() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for nights in 1..=2 {
         let first = stage.exec("first", &CRONTAB, "echo ran >> runs; exit 7");
         eventually("it has ended", || count(&first.log(), "command ended") == 1);
@@ -82,7 +82,7 @@ fn a_lease_that_is_kept_for_longer_is_released_at_a_stop() {
 
 #[test]
 fn a_command_that_took_long_enough_is_not_waited_for() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let options = ["--on-exit", "exit", "--hold-at-least", "300ms"];
     let (code, log) = stage.exec("one", &options, "sleep 0.3").ended();
     assert_eq!((code, count(&log, "keeping the lease")), (Some(0), 0), "{log}");

@@ -3,9 +3,9 @@
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 
-use crate::TTL;
 use crate::common::candidate::{Agent, children, count, eventually, lines};
 use crate::harness::{GROUP, Stage, elector, send, shelters};
+use crate::{STEADY, TTL};
 
 /// Work that takes its time to end, and says when it has. The shell would tell of a `sleep` that is signalled as well.
 const DRAINS: &str = "exec 2>/dev/null; trap 'sleep 0.5; touch drained; exit 0' TERM; touch ready; \
@@ -36,7 +36,7 @@ fn ended_well(stage: &Stage, agent: Agent) {
 /// As systemd and Heroku do.
 #[test]
 fn a_stop_that_every_process_gets_counts_once() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for shelter in shelters() {
         for is_guardian_first in [true, false] {
             let agent = stage.exec("one", &shelter, DRAINS);
@@ -57,7 +57,7 @@ fn a_stop_that_every_process_gets_counts_once() {
 /// `timeout` signals its child, and then the group that both are in.
 #[test]
 fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for _ in 0..5 {
         let agent = stage.launch("one", &GROUP, DRAINS).under("timeout", &["600"]).start();
         stage.settled("ready");
@@ -69,7 +69,7 @@ fn a_stop_that_a_wrapper_sends_to_its_child_and_to_its_group_counts_once() {
 /// A script may start it while it ignores signals, and shells let their background jobs ignore SIGINT and SIGQUIT.
 #[test]
 fn sigterm_ends_it_and_the_command_also_if_the_parent_ignores_signals_and_others_stay_ignored() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let ignoring = ["-c", "trap '' TERM INT HUP QUIT; exec \"$@\"", "sh"];
     for shelter in shelters() {
         for stop_signal in ["TERM", "INT"] {

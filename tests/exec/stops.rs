@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use crate::TTL;
 use crate::common::candidate::{Launch, boot, count, eventually, is_held, lines, since};
 use crate::harness::{DRAIN, FAMILY, GRACE, MARGIN, Stage, beater, send, shelters};
+use crate::{STEADY, TTL};
 
 /// etcdctl lock (etcd#10811), consul#2022, #1155, nginx-gateway-fabric#1130: the child, or its process tree, outlived
 /// the lock.
@@ -100,7 +100,7 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
 #[test]
 fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         let agent = stage
             .launch("one", &shelter, &beater("family"))
             .environment("QUORATE_TIMING_DRAIN_TIMEOUT", "700ms")
@@ -123,7 +123,7 @@ fn work_below_a_shell_gets_the_whole_time_to_stop_and_the_signal_that_the_shell_
     assert!(GRACE * 3 < DRAIN);
     for shelter in shelters() {
         for (signal, name) in [(Signal::SIGTERM, "TERM"), (Signal::SIGQUIT, "QUIT")] {
-            let stage = Stage::new(TTL);
+            let stage = Stage::new(STEADY);
             // A shell cannot say which signal it got, unless each has a trap of its own.
             let worker = "trap 'sleep 1.5; echo TERM > finished; exit 0' TERM; \
                           trap 'sleep 1.5; echo QUIT > finished; exit 0' QUIT; \
@@ -165,7 +165,7 @@ fn a_renewal_after_soft_does_not_bring_leadership_back() {
 #[test]
 fn what_a_command_leaves_behind_is_ended_before_the_lease_is_released() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         let line = "setsid sh -c 'trap \"\" TERM; touch left; while :; do sleep 0.05; done' & \
                     while ! test -e left; do sleep 0.01; done";
         let agent = stage.exec("one", &[&["--on-exit", "exit"], &shelter[..]].concat(), line);

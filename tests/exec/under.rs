@@ -4,7 +4,7 @@ use std::process::{Command, Output};
 
 use nix::sys::signal::Signal;
 
-use crate::TTL;
+use crate::STEADY;
 use crate::common::candidate::{children, count, eventually, lines};
 use crate::harness::{GROUP, NAMESPACE, Stage, send, shelters};
 
@@ -14,7 +14,7 @@ const ENTRY_POINT: [&str; 4] = ["--pid", "--mount-proc", "--fork", "setsid"];
 /// nginx and php-fpm have SIGQUIT as their image's STOPSIGNAL, haproxy has SIGUSR1. They end with 0.
 #[test]
 fn a_command_that_its_images_stop_signal_has_ended_is_not_run_again() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for shelter in shelters() {
         let signals = [(Signal::SIGQUIT, "QUIT"), (Signal::SIGUSR1, "USR1"), (Signal::SIGWINCH, "WINCH")];
         for (signal, name) in signals {
@@ -40,7 +40,7 @@ fn the_entry_point_of_a_container_ends_at_its_images_stop_signal_and_other_stand
     if shelters().len() < 2 {
         return;
     }
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let leader = stage.exec("leader", &[], "touch runs; sleep 60");
     stage.settled("runs");
     let standby = stage.exec("standby", &[], "true");
@@ -63,7 +63,7 @@ fn numbers_of_processes_differ_from_run_to_run_in_every_new_namespace() {
     if shelters().len() < 2 {
         return;
     }
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let read_only = "mount --bind /proc/sys /proc/sys && mount -o remount,bind,ro /proc/sys && exec \"$@\"";
     let in_container = [&ENTRY_POINT[..3], &["sh", "-c", read_only, "sh"]].concat();
     for (place, shelter, under) in [
@@ -100,7 +100,7 @@ os.execv(sys.argv[1], sys.argv[1:])
 
 #[test]
 fn a_service_that_is_killed_for_making_a_namespace_makes_none() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let launch = stage.launch("one", &["--on-exit", "exit"], "exit 7").under("python3", &["-c", FILTERED]);
     assert_eq!(launch.start().ended().0, Some(7));
 }
