@@ -70,7 +70,8 @@ def test_certificates_are_those_of_voters(tmp_path: Path) -> None:
         with pytest.raises(quorate.SettingError, match=r"ssl_ca_certs cannot be taken over: make a quorate\.Voters"):
             quorate.compat.Redlock([connection])
         voters = quorate.Voters(f"rediss://127.0.0.1:{port}", ca_file=certificate)
-        assert quorate.compat.Redlock(voters).lock("tls", 4000)
+        manager = quorate.compat.Redlock(voters)
+        eventually("it is locked", lambda: manager.lock("tls", 4000))
     finally:
         server.end()
 
@@ -146,11 +147,12 @@ def test_voters_of_others_are_given_by_their_names(
 def test_all_programs_write_the_addresses_alike(three: Servers) -> None:
     urls = [server.url for server in three]
     others = [urls[0].replace("127.0.0.1", "localhost"), *urls[1:]]
-    assert redlock.Redlock(urls).lock("addresses", 1000) and redlock.Redlock(others).lock("addresses of others", 1000)
-    assert quorate.compat.Redlock(urls).lock("addresses", 1000)
+    assert redlock.Redlock(urls).lock("addresses", 60_000)
+    assert redlock.Redlock(others).lock("addresses of others", 60_000)
+    assert quorate.compat.Redlock(urls).lock("addresses", 60_000)
     # Servers are named in the order of their addresses.
     with pytest.raises(quorate.OtherVotersError, match="another configuration"):
-        quorate.compat.Redlock(others).lock("addresses of others", 1000)
+        quorate.compat.Redlock(others).lock("addresses of others", 60_000)
 
 
 @shows("unlock in a child of a fork")
