@@ -31,7 +31,7 @@ BUILT = target/$(patsubst dev,debug,$(PROFILE))
 .PHONY: help
 help: ## say what there is (this)
 	@printf 'Quorate elects one leader by a majority of independent Redis servers.\n\n'
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@printf '\nNew here? "make demo" builds it and shows it working; then read README.md.\n'
 	@printf 'One test: make test TESTS=part_of_its_name\n'
 
@@ -86,6 +86,9 @@ PYTHON = $(call python_with,python-tests,python-tests/python)
 # The oldest Python that the package is for, where there is one.
 OLDEST = $(call python_with,python-39/packages,python-39/bin/python)
 PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS),-k '$(TESTS)')
+NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'
+# Not empty: `make test-python` neither installs the package from its source nor tries the oldest Python.
+QUICK ?=
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
@@ -106,10 +109,20 @@ test-python: wheel ## the Python package: types, style, tests with real servers 
 	cd python && ../.tools/python-tests/bin/ruff format --check && ../.tools/python-tests/bin/ruff check
 	cd python && export PYTHONPATH=$(CURDIR)/.tools/python-tests && ../.tools/python-tests/python -m mypy && \
 	    ../.tools/python-tests/python -m mypy --python-version 3.9 package
-	scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST)
+	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 scripts/run-tests.py
+	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy scripts/run-tests.py
+	scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(if $(QUICK),$(NOT_FROM_SOURCE))
 	@# The source makes the same wheel there.
-	[ ! -e .tools/python-39 ] || scripts/bounded.sh $(TEST_LIMIT) env $(OLDEST) $(PYTEST) \
-	    --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'
+	[ -n '$(QUICK)' ] || [ ! -e .tools/python-39 ] || scripts/bounded.sh $(TEST_LIMIT) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
+
+.PHONY: test-python-busy
+test-python-busy: PROFILE = dev
+test-python-busy: WHEELS = target/python
+test-python-busy: wheel ## its tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
+	@scripts/tools.sh servers neighbours
+	cargo build --locked
+	$(UNPACK)
+	scripts/busy.sh '$(RUNS)' scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(NOT_FROM_SOURCE)
 
 .PHONY: test-gates
 test-gates: ## what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)

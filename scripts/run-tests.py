@@ -15,7 +15,9 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
+from typing import IO
 
 ROOT = Path(__file__).resolve().parents[1]
 PRODUCT = ["cargo", "test", "--locked", "--features", "planted-bugs"]
@@ -49,23 +51,22 @@ class Program:
     """One run of a test program."""
 
     name: str
-    command: list
+    command: list[str]
     package: Path
     is_waiting: bool
     # How many of the places for its kind it takes.
     places: int = 1
-    process: subprocess.Popen = None
-    output: object = None
+    process: subprocess.Popen[bytes] = dataclasses.field(init=False)
+    output: IO[bytes] = dataclasses.field(default_factory=tempfile.TemporaryFile)
     began: float = 0
     wall_seconds: float = 0
     cpu_seconds: float = 0
 
-    def start(self, threads):
+    def start(self, threads: int) -> None:
         environment = {"RUST_TEST_THREADS": str(threads)}
         # What tests read of the variables that cargo sets. Cargo itself would compile again if it got them.
         if self.command[0] != "cargo":
             environment |= {"CARGO_MANIFEST_DIR": str(self.package), "CARGO_PKG_NAME": "quorate"}
-        self.output = tempfile.TemporaryFile()
         self.began = time.monotonic()
         self.process = subprocess.Popen(
             self.command if self.is_waiting else ["nice", "-n", str(NICENESS), *self.command],
@@ -76,12 +77,12 @@ class Program:
             stderr=subprocess.STDOUT,
         )
 
-    def print_output(self, remark=""):
+    def print_output(self, remark: str = "") -> None:
         self.output.seek(0)
         print(f"--- {self.name}{remark}\n{self.output.read().decode(errors='replace').strip()}\n", flush=True)
 
 
-def compiled(cargo):
+def compiled(cargo: list[str]) -> Iterator[tuple[str, str, Path]]:
     """Name, file and package of each test program that this command line compiles."""
     run = subprocess.run(
         [*cargo, "--no-run", "--quiet", "--message-format=json-render-diagnostics"], cwd=ROOT, stdout=subprocess.PIPE, check=False
@@ -95,7 +96,7 @@ def compiled(cargo):
             yield name, message["executable"], Path(message["manifest_path"]).parent
 
 
-def split(name, file, package, asked):
+def split(name: str, file: str, package: Path, asked: argparse.Namespace) -> Iterator[Program]:
     """The tests of one program that only compute, those that wait alone, and the others."""
     listed = subprocess.run([file, "--list", "--format=terse"], stdout=subprocess.PIPE, text=True, check=True).stdout
     tests = {line.removesuffix(": test") for line in listed.splitlines()}
@@ -110,7 +111,7 @@ def split(name, file, package, asked):
             yield Program(title, [file, *others, *asked.arguments], package, is_waiting, places)
 
 
-def programs(asked):
+def programs(asked: argparse.Namespace) -> Iterator[Program]:
     """All that were asked for."""
     arguments = asked.arguments
     for name, file, package in compiled(PRODUCT + [f"--test={name}" for name in asked.test]):
@@ -122,11 +123,11 @@ def programs(asked):
         yield Program("proof doc", [*PROOF, "--doc", "--", *arguments], ROOT, False)
 
 
-def run_all(queue, asked):
+def run_all(queue: list[Program], asked: argparse.Namespace) -> None:
     """Returns when all have ended. If a signal ends it before, it shows how far the running ones have come."""
     places = {True: asked.programs, False: 2}
     threads = {True: asked.threads, False: len(os.sched_getaffinity(0))}
-    running = {}
+    running: dict[int, Program] = {}
     try:
         while queue or running:
             for program in list(queue):
@@ -148,7 +149,7 @@ def run_all(queue, asked):
             program.print_output(": NOT FINISHED")
 
 
-def main():
+def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--programs", type=int, required=True, help="so many programs that wait run at a time")
     parser.add_argument("--threads", type=int, required=True, help="so many tests of each of them run at a time")
