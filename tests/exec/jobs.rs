@@ -15,7 +15,8 @@ const CRONTAB: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--ho
 
 #[test]
 fn a_short_job_of_several_crontabs_runs_once_and_again_the_next_time() {
-    let stage = Stage::new(STEADY);
+    // Shorter than the hold, so the lease has to be renewed meanwhile.
+    let stage = Stage::new(TTL);
     for nights in 1..=2 {
         let first = stage.exec("first", &CRONTAB, "echo ran >> runs; exit 7");
         eventually("it has ended", || count(&first.log(), "command ended") == 1);

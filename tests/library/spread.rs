@@ -128,7 +128,8 @@ fn each_program_leads_its_share_also_after_others_have_joined_ended_and_crashed(
     let ending = boot();
     programs.remove(0).end();
     eventually("all are led", || shares(&programs).iter().sum::<usize>() == 12);
-    assert!(since(ending) < TTL, "others waited for it: {:?}", since(ending));
+    // A lease that was not released would lapse a ttl after its last renewal, which is at most a fifth of one ago.
+    assert!(since(ending) < TTL * 4 / 5, "others waited for it: {:?}", since(ending));
     // A slow program may have left a part of its share to the others at first.
     eventually("three lead four each", || shares(&programs) == [4, 4, 4]);
 
