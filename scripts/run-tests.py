@@ -46,7 +46,7 @@ LONGEST += ["proof lib", "chart (computing)"]
 NICENESS = 5
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(eq=False)
 class Program:
     """One run of a test program."""
 
@@ -107,6 +107,9 @@ def split(name: str, file: str, package: Path, asked: argparse.Namespace) -> Ite
         (name, tests - computing - alone, True, 1),
     ]:
         if own:
+            # A test is skipped if its name contains the word, so it would run in no part.
+            if lost := [test for test in own if any(other in test for other in tests - own)]:
+                sys.exit(f"{lost[0]} contains the name of another test of {name}: rename one of them")
             others = [f"--skip={test}" for test in tests - own]
             yield Program(title, [file, *others, *asked.arguments], package, is_waiting, places)
 
