@@ -71,10 +71,10 @@ test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1,
 	@scripts/tools.sh rust servers newer
 	cargo test --locked --features planted-bugs $(SERVER_TESTS) --no-run
 	shopt -s nullglob; \
-	for server in $(CURDIR)/.tools/newer/redis-*/bin/redis-server; do \
+	for server in $(CURDIR)/.tools/redis-server-*/bin/redis-server; do \
 	    QUORATE_TEST_REDIS_70=$$server $(RUN_TESTS) $(SERVER_TESTS) -- --skip redis_6_2 --skip valkey_8_1; \
 	done; \
-	for server in $(CURDIR)/.tools/newer/valkey-*/bin/valkey-server; do \
+	for server in $(CURDIR)/.tools/valkey-server-*/bin/valkey-server; do \
 	    QUORATE_TEST_VALKEY_81=$$server $(RUN_TESTS) $(SERVER_TESTS) -- valkey_8_1; \
 	done
 

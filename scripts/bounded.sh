@@ -11,9 +11,13 @@ shift
 set -m
 timeout --kill-after=10s "$limit" "$@" </dev/null &
 child=$!
-trap 'kill -TERM "$child"' INT TERM
-status=0
-wait "$child" || status=$?
+trap 'kill -TERM "$child"' HUP INT TERM
+# A signal ends the wait before the command has ended.
+while :; do
+    status=0
+    wait "$child" || status=$?
+    kill -0 "$child" 2>/dev/null || break
+done
 if [ "$status" -eq 124 ] || [ "$status" -eq 137 ]; then
     printf 'not finished within %s: %s\n' "$limit" "$*" >&2
 fi

@@ -88,7 +88,7 @@ rust() {
     # rustup installs the toolchain on first use, except where it has been told not to.
     cargo --version >/dev/null 2>&1 || rustup toolchain install "$channel" --profile minimal --component rustfmt,clippy
     have cc || debian gcc libc6-dev
-    one_at_a_time scripts/dependencies.sh get
+    [ -d target/debug ] || one_at_a_time scripts/dependencies.sh get
 }
 
 version_of() { "$1" --version 2>/dev/null | sed -n 's/.* v=\([0-9.]*\).*/\1/p'; }
@@ -160,19 +160,21 @@ servers() {
 
 # Debian has one version only. Without these the tests say that they leave them out.
 newer() {
-    local server folder
+    local server
     if ! have micromamba; then
         printf 'tools: no micromamba, which would install newer servers: make test-servers does nothing\n' >&2
         return
     fi
     for server in redis-server=7.2.11 redis-server=7.4.7 redis-server=8.8.0 valkey-server=9.1.0; do
-        folder=$tools/newer/${server/=/-}
-        [ ! -d "$folder" ] || continue
-        printf 'tools: fetching %s\n' "$server"
-        rm -rf "$folder.new"
-        micromamba create --quiet --yes --prefix "$folder.new" --channel conda-forge "$server"
-        mv "$folder.new" "$folder"
+        [ -e "$tools/${server/=/-}/installed" ] || cached "${server/=/-}" "$server" fetch_newer "$server"
     done
+}
+
+fetch_newer() { # package=version, folder
+    printf 'tools: fetching %s\n' "$1"
+    rmdir "$2"
+    micromamba create --quiet --yes --prefix "$2" --channel conda-forge "$1"
+    touch "$2/installed"
 }
 
 # Python packages whose hashes are pinned, into a directory of their own. The one that is only there as source is
