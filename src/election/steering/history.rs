@@ -137,6 +137,11 @@ pub(super) fn gathered<'a>(responses: impl IntoIterator<Item = &'a Vec<Note>>) -
     known.into_values().collect()
 }
 
+/// Whether the leader has written its end into this note.
+pub(super) fn has_end(note: &Note) -> bool {
+    Tenure::read(note).is_some_and(|tenure| tenure.to.is_some())
+}
+
 /// For how long nobody led, for people.
 #[must_use]
 pub fn gap_text(ms: f64) -> String {

@@ -6,7 +6,7 @@ use tokio::sync::broadcast::error::TryRecvError;
 use tokio_util::sync::CancellationToken;
 
 use super::LAST_NOTES;
-use super::history::{Tenure, concluded, gathered, merged};
+use super::history::{Tenure, concluded, gathered, has_end, merged};
 use super::note_store::NoteStore;
 use crate::clock;
 use crate::core::Moment;
@@ -178,11 +178,15 @@ impl HistoryRecorder {
     }
 }
 
-/// The known notes that a voter with these notes has lost. None if it has no room: it may have dropped them itself.
+/// The known notes that a voter with these notes lacks, or has without their end. None if it has no room: it may have
+/// dropped them itself.
 fn lost(known: &[Note], notes: &[Note]) -> Vec<Note> {
-    let is_there = |note: &Note| notes.iter().any(|present| present.name == note.name);
-    let lacking: Vec<_> = known.iter().filter(|note| !is_there(note)).cloned().collect();
-    if notes.len() + lacking.len() <= MOST_NOTES { lacking } else { Vec::new() }
+    let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
+    let absent = known.iter().filter(|note| present(note).is_none()).count();
+    // A candidate that had not read the end yet may have given the voter its note first.
+    let is_lacking = |note: &&Note| present(note).is_none_or(|present| has_end(note) && !has_end(present));
+    let has_room = notes.len() + absent <= MOST_NOTES;
+    known.iter().filter(is_lacking).filter(|_| has_room).cloned().collect()
 }
 
 #[cfg(test)]
@@ -230,5 +234,13 @@ mod tests {
         assert_eq!(lost(&known, &notes(59..60)), notes(0..59));
         assert!(lost(&known, &known).is_empty());
         assert!(lost(&known, &notes(30..130)).is_empty(), "it has dropped them");
+    }
+
+    #[test]
+    fn an_end_is_given_to_a_voter_that_got_the_leadership_back_from_somebody_who_knew_none() {
+        let open = Tenure { term: 7, ..Tenure::default() };
+        let ended = [Tenure { to: Some(String::new()), ..open.clone() }.note()];
+        assert_eq!(lost(&ended, &[open.note()]), ended);
+        assert!(lost(&[open.note()], &ended).is_empty() && lost(&ended, &ended).is_empty());
     }
 }
