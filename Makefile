@@ -7,7 +7,7 @@ SHELL := /bin/bash
 # One bound for the whole suite, so that a hung test is an answer and not a wait.
 TEST_LIMIT ?= 30m
 # So many test programs at a time, and so many tests of each: most of them wait, for a lease to lapse or for another process.
-TEST_PROGRAMS ?= 3
+TEST_PROGRAMS ?= 2
 TEST_THREADS ?= 6
 # How often `make test-busy` runs the tests.
 RUNS ?= 1

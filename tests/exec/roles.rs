@@ -71,6 +71,9 @@ fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_prom
         if demote == "false" {
             stage.voters.stop(0..2);
             stage.ended_in_time(&one, &["command"]);
+            // Else it may be elected again, once its command has been started again.
+            eventually("it has lost", || count(&one.log(), "lost") == 1);
+            one.resign(&["--for=1m"]);
             stage.voters.resume(0..2);
         } else {
             one.signal(Signal::SIGTERM);
@@ -85,7 +88,7 @@ fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_prom
         if demote == "false" {
             assert_eq!(count(&log, "the demotion failed: killing the command"), 1, "{log}");
             eventually("it is started again", || stage.last_act("command") > at);
-            assert!(one.sees("two"));
+            eventually("it sees the other", || one.sees("two"));
         } else {
             let (code, log) = one.ended();
             assert_eq!(
