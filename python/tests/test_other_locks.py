@@ -174,7 +174,7 @@ def test_who_waits_in_vain_is_told(one: Servers) -> None:
         assert redlock().acquire(blocking=False) is False
         with pytest.raises(pottery.QuorumNotAchieved), redlock(context_manager_timeout=0.2):
             pass
-        for wait in (0.2, 0):
+        for wait in (3, 0):
             with pytest.raises(quorate.TakenError, match="held by first"), one.voters().lock("in vain", wait=wait):
                 pass
 

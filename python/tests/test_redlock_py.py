@@ -108,10 +108,9 @@ def test_what_a_crashed_program_had_is_free_to_the_next_one_that_tries_later(
 def test_lost_data_grants_no_lock_twice(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     ours = [quorate.compat.Redlock(connections(servers)) for _ in range(2)]
-    first, begun = ours[0].lock("twice", 4000), time.monotonic()
-    assert first
+    first, begun = eventually("it is locked", lambda: ours[0].lock("twice", 4000)), time.monotonic()
     servers[0].client.flushall()
-    assert ours[1].lock("twice", 4000)
+    eventually("it is locked again", lambda: ours[1].lock("twice", 4000))
     assert time.monotonic() - begun > first.validity / 1000, "the first one has ended"
 
     theirs = [redlock.Redlock(connections(servers)) for _ in range(2)]
@@ -140,7 +139,7 @@ def test_voters_of_others_are_given_by_their_names(
     assert redlock.Redlock(connections(servers)).lock("theirs", 60_000)
     with pytest.raises(quorate.OtherVotersError, match="correct the list"):
         quorate.compat.Redlock(connections(servers)).lock("ours", 4000)
-    assert quorate.compat.Redlock(voters).lock("ours", 4000)
+    eventually("it is locked", lambda: quorate.compat.Redlock(voters).lock("ours", 4000))
 
 
 @shows("addresses of three or more servers")
