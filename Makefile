@@ -52,8 +52,9 @@ RUN_TESTS = scripts/bounded.sh $(TEST_LIMIT) scripts/run-tests.py --programs $(T
 .PHONY: test
 test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 and Valkey 8.1
 	@scripts/tools.sh rust servers neighbours resources chart network browser
-	cargo test --locked --features planted-bugs --no-run
-	cargo test --locked --profile proof --package quorate-proof --no-run
+	@# Side by side: each keeps only one processor busy for a while.
+	cargo test --locked --profile proof --package quorate-proof --no-run & \
+	    cargo test --locked --features planted-bugs --no-run; wait $$!
 	@scripts/dependencies.sh put
 	$(RUN_TESTS) -- $(TESTS)
 
