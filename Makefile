@@ -34,6 +34,7 @@ help: ## say what there is (this)
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@printf '\nNew here? "make demo" builds it and shows it working; then read README.md.\n'
 	@printf 'One test: make test TESTS=part_of_its_name\n'
+	@printf 'All that a change has to pass: .ci/run\n'
 
 .PHONY: demo
 demo: ## elections, crashes and recoveries on five Redis servers of its own, measured
@@ -59,7 +60,7 @@ test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 an
 	$(RUN_TESTS) -- $(TESTS)
 
 .PHONY: test-busy
-test-busy: ## those of them that involve time or processes, next to four busy processes (RUNS=10, TESTS=part_of_a_name)
+test-busy: ## the Rust tests that involve time or processes, next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 	@scripts/tools.sh rust servers neighbours resources chart network browser
 	cargo test --locked --features planted-bugs --no-run
 	scripts/busy.sh '$(RUNS)' $(RUN_TESTS) --waiting -- $(TESTS)
@@ -119,7 +120,7 @@ test-python: wheel ## the Python package: types, style, tests with real servers 
 .PHONY: test-python-busy
 test-python-busy: PROFILE = dev
 test-python-busy: WHEELS = target/python
-test-python-busy: wheel ## its tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
+test-python-busy: wheel ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 	@scripts/tools.sh servers neighbours
 	cargo build --locked
 	$(UNPACK)

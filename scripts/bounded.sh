@@ -3,6 +3,10 @@
 #
 # usage: scripts/bounded.sh LIMIT COMMAND…      LIMIT as timeout(1) takes it: 90s, 30m
 set -euo pipefail
+[ $# -ge 2 ] || {
+    sed -n 's/^# usage/usage/p' "$0" >&2
+    exit 2
+}
 limit=$1
 shift
 
@@ -18,7 +22,8 @@ while :; do
     wait "$child" || status=$?
     kill -0 "$child" 2>/dev/null || break
 done
-if [ "$status" -eq 124 ] || [ "$status" -eq 137 ]; then
-    printf 'not finished within %s: %s\n' "$limit" "$*" >&2
-fi
+case $status in
+    124) printf 'not finished within %s: %s\n' "$limit" "$*" >&2 ;;
+    137) printf 'killed, or not finished within %s: %s\n' "$limit" "$*" >&2 ;;
+esac
 exit "$status"

@@ -3,6 +3,10 @@
 #
 # usage: scripts/busy.sh RUNS COMMAND…
 set -euo pipefail
+[ $# -ge 2 ] || {
+    sed -n 's/^# usage/usage/p' "$0" >&2
+    exit 2
+}
 runs=$1
 shift
 [[ $runs =~ ^[1-9][0-9]*$ ]] || {

@@ -25,8 +25,8 @@ checksum() { sha256sum | cut -d ' ' -f 1; }
 get() { # name, key, folder
     local entry
     for entry in "$entries/$1/$2-"*.tar; do
-        # None at all, or removed by another checkout.
-        [ -e "$entry" ] || continue
+        # None at all, removed by another checkout, or another user's.
+        [ -r "$entry" ] || continue
         if [ "$entry" != "$entries/$1/$2-$(checksum <"$entry").tar" ]; then
             say "the entry for $1 is damaged: removed"
             rm -f "$entry"

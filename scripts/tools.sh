@@ -173,7 +173,7 @@ newer() {
 fetch_newer() { # package=version, folder
     printf 'tools: fetching %s\n' "$1"
     rmdir "$2"
-    micromamba create --quiet --yes --prefix "$2" --channel conda-forge "$1"
+    micromamba create --always-copy --quiet --yes --prefix "$2" --channel conda-forge "$1"
     touch "$2/installed"
 }
 
@@ -304,7 +304,7 @@ oldest() {
 
 fetch_oldest() { # version, folder
     printf 'tools: fetching Python %s\n' "$1"
-    micromamba create --quiet --yes --prefix "$2" --channel conda-forge "python=$1" pip
+    micromamba create --always-copy --quiet --yes --prefix "$2" --channel conda-forge "python=$1" pip
     install_pinned "$2/bin/python" scripts/python-39.txt "what runs the package's tests there" "$2/packages"
 }
 
@@ -322,7 +322,7 @@ wrappers() {
 
 fetch_consul() { # version, folder
     printf 'tools: fetching Consul %s\n' "$1"
-    micromamba create --quiet --yes --prefix "$2" --channel conda-forge "consul=$1"
+    micromamba create --always-copy --quiet --yes --prefix "$2" --channel conda-forge "consul=$1"
 }
 
 # CI begins to compile it long before a stage needs it, which then waits here.
