@@ -93,7 +93,7 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
     ] {
         assert!(metrics.lines().any(|found| found == line), "{line} is missing in\n{metrics}");
     }
-    assert!(one.metric("quorate_renewals_total{result=\"extended\"}") > 0.0);
+    eventually("a renewal is counted", || one.metric("quorate_renewals_total{result=\"extended\"}") > 0.0);
     for agent in [one, two] {
         assert_eq!(agent.end().0, Some(0));
     }

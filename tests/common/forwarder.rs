@@ -3,13 +3,18 @@
 use std::io::{Read, Write};
 use std::net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, AtomicUsize, Ordering};
+use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use socket2::SockRef;
 
+use super::candidate::boot;
+
 /// Time between two checks of a waiting connection whether the network is back.
 const LOOK: Duration = Duration::from_millis(10);
+/// How many packets may be on their way in one direction before the sender has to wait.
+const MOST_UNDER_WAY: usize = 64;
 
 /// Forwards TCP to a port of this host, until it is dropped.
 pub struct Forwarder {
@@ -28,6 +33,11 @@ struct Shared {
     /// How many packets to the target have been read and not delivered.
     held: AtomicUsize,
     open: Mutex<Vec<Arc<Connection>>>,
+}
+
+struct Packet {
+    due: Duration,
+    bytes: Vec<u8>,
 }
 
 struct Connection {
@@ -162,9 +172,17 @@ impl Shared {
         self.copy(&connection.far, &connection.near, &connection);
     }
 
-    fn copy(&self, mut from: &TcpStream, mut to: &TcpStream, connection: &Connection) {
-        // Small packets must not wait for each other.
-        let _ = to.set_nodelay(true);
+    /// Packets are under way side by side, so that the delay of one does not add to that of the next.
+    fn copy(&self, from: &TcpStream, to: &TcpStream, connection: &Connection) {
+        let (send, under_way) = sync_channel(MOST_UNDER_WAY);
+        std::thread::scope(|scope| {
+            scope.spawn(|| connection.deliver(under_way, to));
+            self.take(from, connection, send);
+        });
+    }
+
+    #[expect(clippy::needless_pass_by_value, reason = "the end of the sender ends the delivery")]
+    fn take(&self, mut from: &TcpStream, connection: &Connection, send: SyncSender<Packet>) {
         let mut bytes = [0; 4096];
         while let Ok(count @ 1..) = from.read(&mut bytes) {
             let is_for_target = usize::from(std::ptr::eq(from, &raw const connection.near));
@@ -173,16 +191,27 @@ impl Shared {
                 self.wait_for_the_network();
             }
             self.held.fetch_sub(is_for_target, Ordering::SeqCst);
-            std::thread::sleep(Duration::from_micros(self.delay_us.load(Ordering::SeqCst)));
-            if connection.is_reset.load(Ordering::SeqCst) || to.write_all(&bytes[..count]).is_err() {
+            let due = boot() + Duration::from_micros(self.delay_us.load(Ordering::SeqCst));
+            if send.send(Packet { due, bytes: bytes[..count].to_vec() }).is_err() {
                 break;
             }
         }
-        connection.close(connection.is_reset.load(Ordering::SeqCst));
     }
 }
 
 impl Connection {
+    fn deliver(&self, under_way: Receiver<Packet>, mut to: &TcpStream) {
+        // Small packets must not wait for each other.
+        let _ = to.set_nodelay(true);
+        for Packet { due, bytes } in under_way {
+            std::thread::sleep(due.saturating_sub(boot()));
+            if self.is_reset.load(Ordering::SeqCst) || to.write_all(&bytes).is_err() {
+                break;
+            }
+        }
+        self.close(self.is_reset.load(Ordering::SeqCst));
+    }
+
     /// Wakes up readers. A socket that does not linger is reset when its last user drops it, unless it was shut down
     /// before.
     fn close(&self, with_reset: bool) {

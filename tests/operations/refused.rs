@@ -39,7 +39,7 @@ fn a_candidate_that_is_too_far_from_the_voters_is_refused_until_it_is_nearer() {
         }
     };
     knows(&voters, "far");
-    // There and back it takes more than half of the 1000 ms that a voter has, and less than all also for two requests at once.
+    // There and back it takes more than half of the 1000 ms that a voter has, and far less than all.
     delay(260);
     // On a busy machine it may lose a connection, and is too far to open another in time. Then it is not known any more.
     let reasons =
