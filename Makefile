@@ -9,7 +9,7 @@ TEST_LIMIT ?= 30m
 # So many test programs at a time, and so many tests of each: most of them wait, for a lease to lapse or for another process.
 TEST_PROGRAMS ?= 2
 TEST_THREADS ?= 6
-# How often `make test-busy` runs the tests.
+# How often `make test-busy` and `make test-python-busy` run the tests.
 RUNS ?= 1
 # The same on a cluster, where a test has some ten pods.
 CLUSTER_THREADS ?= 3
@@ -49,13 +49,13 @@ demo-live: ## the same live, and you break it: keys kill, stop and restart leade
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo
 
 RUN_TESTS = scripts/bounded.sh $(TEST_LIMIT) scripts/run-tests.py --programs $(TEST_PROGRAMS) --threads $(TEST_THREADS)
+BUSY = scripts/busy.sh '$(RUNS)'
 
 .PHONY: test
 test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 and Valkey 8.1
 	@scripts/tools.sh rust servers neighbours resources chart network browser
-	@# Side by side: each keeps only one processor busy for a while.
-	cargo test --locked --profile proof --package quorate-proof --no-run & \
-	    cargo test --locked --features planted-bugs --no-run; wait $$!
+	cargo test --locked --features planted-bugs --no-run
+	cargo test --locked --profile proof --package quorate-proof --no-run
 	@scripts/dependencies.sh put
 	$(RUN_TESTS) -- $(TESTS)
 
@@ -63,7 +63,7 @@ test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 an
 test-busy: ## the Rust tests that involve time or processes, next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 	@scripts/tools.sh rust servers neighbours resources chart network browser
 	cargo test --locked --features planted-bugs --no-run
-	scripts/busy.sh '$(RUNS)' $(RUN_TESTS) --waiting -- $(TESTS)
+	$(BUSY) $(RUN_TESTS) --waiting -- $(TESTS)
 
 # What a voter does. The tests name the servers that `make test` has: these take their places.
 SERVER_TESTS = --test voter_connection --test voter_model --test voter_scripts --test voter_admin
@@ -91,6 +91,8 @@ PYTEST = -m pytest --config-file python/pyproject.toml python/tests $(if $(TESTS
 NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[its source]'
 # Not empty: `make test-python` neither installs the package from its source nor tries the oldest Python.
 QUICK ?=
+# A command that runs the tests.
+AROUND =
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
@@ -113,18 +115,14 @@ test-python: wheel ## the Python package: types, style, tests with real servers 
 	    ../.tools/python-tests/python -m mypy --python-version 3.9 package
 	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 scripts/run-tests.py
 	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy scripts/run-tests.py
-	scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(if $(QUICK),$(NOT_FROM_SOURCE))
+	$(AROUND) scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(if $(QUICK),$(NOT_FROM_SOURCE))
 	@# The source makes the same wheel there.
 	[ -n '$(QUICK)' ] || [ ! -e .tools/python-39 ] || scripts/bounded.sh $(TEST_LIMIT) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
 
 .PHONY: test-python-busy
-test-python-busy: PROFILE = dev
-test-python-busy: WHEELS = target/python
-test-python-busy: wheel ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
-	@scripts/tools.sh servers neighbours
-	cargo build --locked
-	$(UNPACK)
-	scripts/busy.sh '$(RUNS)' scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(NOT_FROM_SOURCE)
+test-python-busy: QUICK = yes
+test-python-busy: AROUND = $(BUSY)
+test-python-busy: test-python ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 
 .PHONY: test-gates
 test-gates: ## what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)

@@ -156,7 +156,7 @@ impl HistoryRecorder {
         let is_keeper = self.leads.is_some() || self.leadership.pause().is_some();
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && !was_elected {
-            note_store.spread_history(&responses, |notes| lost(&self.known, notes)).await;
+            note_store.spread_history(&responses, |notes| lacking(&self.known, notes)).await;
         }
         let mut history = concluded(history);
         // The leader before may not have written down yet why it ended.
@@ -180,13 +180,15 @@ impl HistoryRecorder {
 
 /// The known notes that a voter with these notes lacks, or has without their end. None if it has no room: it may have
 /// dropped them itself.
-fn lost(known: &[Note], notes: &[Note]) -> Vec<Note> {
+fn lacking(known: &[Note], notes: &[Note]) -> Vec<Note> {
     let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
     let absent = known.iter().filter(|note| present(note).is_none()).count();
+    if notes.len() + absent > MOST_NOTES {
+        return Vec::new();
+    }
     // A candidate that had not read the end yet may have given the voter its note first.
     let is_lacking = |note: &&Note| present(note).is_none_or(|present| has_end(note) && !has_end(present));
-    let has_room = notes.len() + absent <= MOST_NOTES;
-    known.iter().filter(is_lacking).filter(|_| has_room).cloned().collect()
+    known.iter().filter(is_lacking).cloned().collect()
 }
 
 #[cfg(test)]
@@ -231,16 +233,16 @@ mod tests {
             terms.map(|term| Tenure { term, ..Tenure::default() }.note()).collect()
         };
         let known = notes(0..60);
-        assert_eq!(lost(&known, &notes(59..60)), notes(0..59));
-        assert!(lost(&known, &known).is_empty());
-        assert!(lost(&known, &notes(30..130)).is_empty(), "it has dropped them");
+        assert_eq!(lacking(&known, &notes(59..60)), notes(0..59));
+        assert!(lacking(&known, &known).is_empty());
+        assert!(lacking(&known, &notes(30..130)).is_empty(), "it has dropped them");
     }
 
     #[test]
     fn an_end_is_given_to_a_voter_that_got_the_leadership_back_from_somebody_who_knew_none() {
         let open = Tenure { term: 7, ..Tenure::default() };
         let ended = [Tenure { to: Some(String::new()), ..open.clone() }.note()];
-        assert_eq!(lost(&ended, &[open.note()]), ended);
-        assert!(lost(&[open.note()], &ended).is_empty() && lost(&ended, &ended).is_empty());
+        assert_eq!(lacking(&ended, &[open.note()]), ended);
+        assert!(lacking(&[open.note()], &ended).is_empty() && lacking(&ended, &ended).is_empty());
     }
 }
