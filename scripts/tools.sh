@@ -86,7 +86,8 @@ rust() {
     channel=$(sed -n 's/^channel = "\(.*\)"/\1/p' rust-toolchain.toml)
     have rustup || die "Quorate is built with Rust $channel, which rustup installs: get rustup from https://rustup.rs, then run make again"
     # rustup installs the toolchain on first use, except where it has been told not to.
-    cargo --version >/dev/null 2>&1 || rustup toolchain install "$channel" --profile minimal --component rustfmt,clippy
+    cargo --version >/dev/null 2>&1 ||
+        rustup toolchain install "$channel" --no-self-update --profile minimal --component rustfmt,clippy
     have cc || debian gcc libc6-dev
     [ -d target/debug ] || one_at_a_time scripts/dependencies.sh get
 }
