@@ -1,12 +1,13 @@
 //! The live demo in a real terminal, with real servers, candidates and keys.
 
 use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::remains::Place;
-use crate::terminal::Terminal;
+use crate::terminal::{LIMIT, Terminal, run_and_close};
 
 /// Who leads, as the screen shows it.
 fn leader(seen: &str) -> Option<String> {
@@ -90,7 +91,7 @@ fn a_stopped_leader_is_deposed_and_knows_it_when_it_goes_on() {
 }
 
 #[test]
-fn sigterm_and_a_lost_terminal_restore_it_and_leave_nothing() {
+fn sigterm_and_sighup_restore_the_terminal_and_leave_nothing() {
     for ending in [Signal::SIGTERM, Signal::SIGHUP] {
         let place = Place::alone();
         let (mut terminal, _) = begun(&place);
@@ -99,6 +100,24 @@ fn sigterm_and_a_lost_terminal_restore_it_and_leave_nothing() {
         assert!(terminal.is_restored(), "{ending}");
         place.has_nothing(terminal.child.process_id().unwrap());
     }
+}
+
+#[test]
+fn a_closed_terminal_ends_it_and_leaves_nothing() {
+    let place = Place::alone();
+    let mut demo = run_and_close(place.path());
+    let pid = demo.process_id().unwrap();
+    let deadline = Instant::now() + LIMIT;
+    while demo.try_wait().unwrap().is_none() {
+        if Instant::now() > deadline {
+            demo.kill().unwrap();
+            panic!("it goes on without a terminal");
+        }
+        // As the shell does in which it was typed.
+        kill(Pid::from_raw(pid.try_into().unwrap()), Signal::SIGHUP).unwrap();
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    place.has_nothing(pid);
 }
 
 #[test]

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use portable_pty::{Child, CommandBuilder, ExitStatus, MasterPty, PtySize, native_pty_system};
 
 /// An election takes three seconds, a start less than one; on a busy machine all of it takes longer.
-const LIMIT: Duration = Duration::from_mins(1);
+pub const LIMIT: Duration = Duration::from_mins(1);
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
 pub struct Terminal {
@@ -25,12 +25,8 @@ impl Terminal {
     /// Runs the demo in a terminal of this size, with its files below a directory.
     pub fn run(columns: u16, rows: u16, directory: &Path) -> Self {
         let pair = native_pty_system().openpty(size(columns, rows)).unwrap();
-        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_quorate"));
-        command.arg("demo");
-        command.env("TMPDIR", directory);
-        command.env("TERM", "xterm-256color");
         let modes = modes(pair.master.as_ref());
-        let child = pair.slave.spawn_command(command).unwrap();
+        let child = pair.slave.spawn_command(demo(directory)).unwrap();
         let screen = Arc::new(Mutex::new(vt100::Parser::new(cells(rows), cells(columns), 0)));
         let (mut output, seen) = (pair.master.try_clone_reader().unwrap(), Arc::clone(&screen));
         std::thread::spawn(move || {
@@ -114,6 +110,31 @@ impl Drop for Terminal {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
+}
+
+/// Runs the demo until it waits for a key, then closes its terminal as one closes a window.
+pub fn run_and_close(directory: &Path) -> Box<dyn Child + Send + Sync> {
+    let pair = native_pty_system().openpty(size(80, 24)).unwrap();
+    let child = pair.slave.spawn_command(demo(directory)).unwrap();
+    drop(pair.slave);
+    let mut output = pair.master.try_clone_reader().unwrap();
+    let mut screen = vt100::Parser::new(cells(24), cells(80), 0);
+    let mut bytes = [0; 4096];
+    while !screen.screen().contents().contains("Any key begins") {
+        let Ok(count @ 1..) = output.read(&mut bytes) else {
+            panic!("it ended too early:\n{}", screen.screen().contents());
+        };
+        screen.process(&bytes[..count]);
+    }
+    child
+}
+
+fn demo(directory: &Path) -> CommandBuilder {
+    let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_quorate"));
+    command.arg("demo");
+    command.env("TMPDIR", directory);
+    command.env("TERM", "xterm-256color");
+    command
 }
 
 fn size(cols: u16, rows: u16) -> PtySize {

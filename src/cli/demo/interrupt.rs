@@ -13,7 +13,7 @@ pub(super) struct Interrupt(Arc<AtomicBool>);
 
 impl Interrupt {
     /// Listens for SIGINT, SIGTERM and SIGHUP for the rest of the process. `farewell` is called before a second signal
-    /// ends the process.
+    /// other than SIGHUP ends the process.
     ///
     /// # Errors
     ///
@@ -46,7 +46,8 @@ async fn follow([mut int, mut term, mut hangup]: [Signal; 3], told: &AtomicBool,
             _ = term.recv() => SignalKind::terminate().as_raw_value(),
             _ = hangup.recv() => SignalKind::hangup().as_raw_value(),
         };
-        if told.swap(true, Ordering::Relaxed) {
+        // A terminal that closes may send two hangups, the shell's and the kernel's: nobody is impatient.
+        if told.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
             farewell();
             // Servers and candidates are killed by their watchers.
             std::process::exit(128 + number);

@@ -68,7 +68,7 @@ fn play(
     let palette = Palette { is_coloured: Paint::of_stdout() == Paint::Colours };
     while !interrupt.has_come() {
         screen.draw(|frame| draw(frame, model, now(), palette))?;
-        for key in screen::keys(FRAME)? {
+        for key in screen.keys(FRAME)? {
             match model.press(key, now()) {
                 Reaction::Nothing => {}
                 Reaction::Carry(order) => processes.carry(order),

@@ -4,7 +4,10 @@
 //! return, a second one calls [`restore`] before it ends the process.
 
 use std::io::{self, stdout};
+use std::iter::once;
+use std::mem::ManuallyDrop;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::time::Duration;
 
 use ratatui::crossterm::cursor::Show;
@@ -18,7 +21,11 @@ const KEYS_AT_ONCE: usize = 32;
 static IS_OURS: AtomicBool = AtomicBool::new(false);
 
 #[derive(Debug)]
-pub(super) struct Screen(DefaultTerminal);
+pub(super) struct Screen {
+    /// [`restore`] does what dropping it would, and does not panic if the terminal is gone.
+    terminal: ManuallyDrop<DefaultTerminal>,
+    keys: Receiver<KeyEvent>,
+}
 
 impl Screen {
     /// # Errors
@@ -26,14 +33,31 @@ impl Screen {
     /// There is no terminal; its state is unchanged.
     pub(super) fn enter() -> io::Result<Self> {
         IS_OURS.store(true, Ordering::SeqCst);
-        ratatui::try_init().map(Self).inspect_err(|_| restore())
+        let terminal = ratatui::try_init().inspect_err(|_| restore())?;
+        let (tell, keys) = sync_channel(KEYS_AT_ONCE);
+        let screen = Self { terminal: ManuallyDrop::new(terminal), keys };
+        std::thread::Builder::new().name("demo-keys".to_owned()).spawn(move || read_keys(&tell))?;
+        Ok(screen)
     }
 
     /// # Errors
     ///
     /// The terminal is gone.
     pub(super) fn draw(&mut self, draw: impl FnOnce(&mut Frame)) -> io::Result<()> {
-        self.0.draw(draw).map(|_| ())
+        self.terminal.draw(draw).map(|_| ())
+    }
+
+    /// Waits for keys up to the limit, and returns them.
+    ///
+    /// # Errors
+    ///
+    /// The terminal cannot be read.
+    pub(super) fn keys(&self, limit: Duration) -> io::Result<Vec<KeyEvent>> {
+        match self.keys.recv_timeout(limit) {
+            Ok(first) => Ok(once(first).chain(self.keys.try_iter()).take(KEYS_AT_ONCE).collect()),
+            Err(RecvTimeoutError::Timeout) => Ok(Vec::new()),
+            Err(RecvTimeoutError::Disconnected) => Err(io::Error::other("the terminal cannot be read")),
+        }
     }
 }
 
@@ -43,21 +67,15 @@ impl Drop for Screen {
     }
 }
 
-/// Waits for keys up to the limit, and returns them. A change of the terminal's size ends the wait, too.
-///
-/// # Errors
-///
-/// The terminal is gone.
-pub(super) fn keys(limit: Duration) -> io::Result<Vec<KeyEvent>> {
-    let mut keys = Vec::new();
-    let mut limit = limit;
-    while keys.len() < KEYS_AT_ONCE && event::poll(limit)? {
-        if let Event::Key(key) = event::read()? {
-            keys.push(key);
+/// In a thread of its own, because `event::read` never returns once the terminal is closed.
+fn read_keys(tell: &SyncSender<KeyEvent>) {
+    while let Ok(event) = event::read() {
+        if let Event::Key(key) = event
+            && tell.send(key).is_err()
+        {
+            return;
         }
-        limit = Duration::ZERO;
     }
-    Ok(keys)
 }
 
 /// Restores the terminal, if the demo has taken it over.
