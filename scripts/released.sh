@@ -16,7 +16,7 @@ commit=$(commit_of "$1") || {
     printf 'released: %s is not in this checkout: clone the repository with its history\n' "$1" >&2
     exit 3
 }
-cache=${XDG_CACHE_HOME:-$HOME/.cache}/quorate/released/$commit
+cache=${XDG_CACHE_HOME:-$HOME/.cache}/quorate/$(uname -m)/released/$commit
 program=$cache/quorate
 mkdir -p "$cache"
 exec 9>"$cache/lock"

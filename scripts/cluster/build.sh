@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the programs of a Kubernetes from Go modules, or takes them out of the cache: .tools/cluster/VERSION-KEY, and
-# .tools/cluster/bin leads there. The key is what is pinned, so that a changed pin is another folder. Seven minutes of two
-# cores where there is neither.
+# .tools/cluster/bin leads there. The key is what is pinned and how it is built, so that a change is another folder. Seven minutes
+# of two cores where there is neither.
 #
 # usage: scripts/cluster/build.sh
 set -euo pipefail
@@ -9,9 +9,6 @@ cd "$(dirname "$0")/../.."
 
 PROGRAMS=$PWD/scripts/cluster/programs
 KUBERNETES=$(sed -n 's/^[a-z[:blank:]]*k8s.io\/kubernetes \(v[^ ]*\).*/\1/p' "$PROGRAMS/go.mod")
-KEY=$(cat "$PROGRAMS"/go.mod "$PROGRAMS"/go.sum "$PROGRAMS"/dns/main.go scripts/cluster/pause.c | sha256sum)
-KEY=$KUBERNETES-${KEY:0:12}
-FOLDER=$PWD/.tools/cluster/$KEY
 
 say() { printf 'cluster: %s\n' "$*"; }
 
@@ -50,6 +47,10 @@ build() { # folder
     cc -static -Os -s -o "$1/pause" scripts/cluster/pause.c
     say "built Kubernetes in $((SECONDS - began)) s"
 }
+
+KEY=$(declare -f stamp build | cat - "$PROGRAMS"/{go.mod,go.sum,dns/main.go} scripts/cluster/pause.c | sha256sum)
+KEY=$KUBERNETES-${KEY:0:12}
+FOLDER=$PWD/.tools/cluster/$KEY
 
 # One build at a time; the next one finds everything there.
 mkdir -p .tools/cluster
