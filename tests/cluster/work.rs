@@ -210,11 +210,11 @@ fn nothing_acts_late(strike: Strike) {
     // The old one would act now, if it could.
     std::thread::sleep(Duration::from_secs(3));
     println!("measured: {strike:?}: the next one was seen to act after {took:.1?}");
-    // A freezer of version 1 lets all go at once: what was about to be sent may be, before its sender is killed
-    // (docs/exec.md). A resource that compares terms refuses it.
-    let at_the_thaw = matches!(strike, Strike::Freeze) && Path::new(FREEZER_V1).is_dir();
+    // The container has no PID namespace for the command. Its one child, which was held with the guardian, may send its one act
+    // before it is killed (docs/exec.md, "What can survive"). A resource that compares terms refuses it.
+    let were_all_held = matches!(strike, Strike::Freeze | Strike::StopAll);
     let late = team.late();
-    assert!(late.len() <= usize::from(at_the_thaw), "{strike:?}: {late:?}");
+    assert!(late.len() <= usize::from(were_all_held), "{strike:?}: {late:?}");
 }
 
 #[test]
@@ -229,7 +229,7 @@ fn exec_whose_elector_is_killed_or_stopped_acts_no_more() {
 }
 
 #[test]
-fn exec_whose_container_is_frozen_or_stopped_past_its_ttl_acts_no_more() {
+fn exec_whose_container_is_frozen_or_stopped_past_its_ttl_acts_at_most_once_more() {
     nothing_acts_late(Strike::Freeze);
     nothing_acts_late(Strike::StopAll);
 }
