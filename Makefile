@@ -328,3 +328,4 @@ clean: ## remove what was built (not the servers in .tools)
 .PHONY: clean-cache
 clean-cache: ## remove what is kept for all checkouts: compiled dependencies, servers, a Kubernetes
 	scripts/cache.sh clean
+	rm -f target/debug/cached
