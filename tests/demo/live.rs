@@ -67,7 +67,6 @@ fn a_leader_killed_by_key_is_followed_by_another_and_q_leaves_nothing() {
     assert!(terminal.is_restored());
     // Two terms, or more if a busy machine has cost a lease.
     terminal.has_shown("terms, each larger than the last");
-    assert!(!terminal.seen().contains("; 1 terms"), "{}", terminal.seen());
     place.has_nothing(pid);
 }
 

@@ -97,9 +97,10 @@ fn conclude(model: &Model) -> anyhow::Result<Exit> {
         return Ok(Exit::Failed);
     }
     let (responses, terms) = (model.leaderships.total(), model.leaderships.reigns.len());
+    let order = if terms > 1 { format!("; {terms} terms, each larger than the last") } else { String::new() };
     output::print(&format!(
-        "{responses} answers, never two leaders at once; {terms} terms, each larger than the last.\nServers, candidates and \
-         their files are gone. Yours next: `quorate run --help`.\n"
+        "{responses} answers, never two leaders at once{order}.\nServers, candidates and their files are gone. Yours next: \
+         `quorate run --help`.\n"
     ))?;
     Ok(Exit::Success)
 }
