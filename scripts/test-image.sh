@@ -60,7 +60,8 @@ ctr=(ctr --address /run/containerd.sock --namespace k8s.io images)
 "${ctr[@]}" remove --sync "$image"
 # What `kind load image-archive` does on each node.
 "${ctr[@]}" import --all-platforms --digests --snapshotter native - <"$archive"
-"${ctr[@]}" list --quiet | grep --quiet --line-regexp "$image" || die "containerd has no $image"
+listed=$("${ctr[@]}" list --quiet)
+grep --quiet --line-regexp "$image" <<<"$listed" || die "containerd has no $image, but: $listed"
 
 daemon docker dockerd --data-root "$scratch/docker" --host unix:///run/docker.sock --containerd /run/containerd.sock \
     --bridge none --iptables=false --ip6tables=false --ip-forward=false --storage-driver vfs
