@@ -126,7 +126,7 @@ impl Voter {
             shared: Arc::new(ConnectedVoter {
                 settings,
                 route: Route::default(),
-                state: Mutex::new(ConnectionState::Idle),
+                state: Mutex::default(),
                 listeners: Mutex::default(),
                 failed_subscriptions: Mutex::default(),
                 unreadable: Mutex::default(),
@@ -204,6 +204,12 @@ impl Voter {
             }
             Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
         });
+        if let Some(link) = &used {
+            let error = asked.as_ref().map_or_else(Some, |(understood, _)| understood.error.as_ref());
+            if let Some(kind) = error.map(|error| error.kind).or_else(|| self.shared.subscription_error()) {
+                self.shared.note_error(link, kind, timeout);
+            }
+        }
         match asked {
             Ok((wire::Understood { response, details, error: failure }, received)) => {
                 let took = received.leader_elapsed(began);

@@ -155,12 +155,13 @@ impl Voter {
         let of_each = elections.iter().flat_map(|name| [scope.key(name, "record"), scope.key(name, "lease")]);
         let keys: Vec<String> = [scope.memory_key().to_owned()].into_iter().chain(of_each).collect();
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-        let fields = self
-            .with_connection(timeout, async |link| link.run_admin(script, &keys, arguments).await)
-            .await?;
-        match fields.first().map(String::as_str) {
-            Some("replica") => Err(VoterError::new(VoterErrorKind::Replica)),
-            _ => Ok(fields),
-        }
+        self.with_connection(timeout, async |link| {
+            let fields = link.run_admin(script, &keys, arguments).await?;
+            match fields.first().map(String::as_str) {
+                Some("replica") => Err(VoterError::new(VoterErrorKind::Replica)),
+                _ => Ok(fields),
+            }
+        })
+        .await
     }
 }

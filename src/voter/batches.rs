@@ -4,8 +4,8 @@
 //! made its request, and all go together. So does any other request while a command is under way, because many elections
 //! may be asking; else it is sent at once. If [`REQUESTS_AT_ONCE`] commands are under way, requests wait until one of those
 //! is answered. A request whose caller has given up is not sent. Requests keep their order, because a release should not
-//! arrive before the grant that it undoes. Only if the server has lost the scripts, a command that has to be repeated may
-//! be overtaken. Then a candidate that is gone holds this voter until its lease ends.
+//! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts, or if
+//! the connection is replaced meanwhile. Then a candidate that is gone holds this voter until its lease ends.
 //!
 //! If the user has no right to the keys of one election, the server refuses the whole command. Its requests are then
 //! sent again, one by one, before all that wait; except for grants whose release was requested meanwhile.

@@ -94,6 +94,11 @@ impl ConnectedVoter {
         }
     }
 
+    /// Why a subscription has failed, if one has. Only a new connection tries it again.
+    pub(super) fn subscription_error(&self) -> Option<VoterErrorKind> {
+        lock(&self.failed_subscriptions).values().next().map(|error| error.kind)
+    }
+
     /// Subscribes on a connection, and notes which channels the server refused.
     pub(super) async fn subscribe(&self, link: &Arc<VoterConnection>, channels: &[String]) {
         if channels.is_empty() {

@@ -32,6 +32,8 @@ struct Shared {
     is_over: AtomicBool,
     /// How many packets to the target have been read and not delivered.
     held: AtomicUsize,
+    /// How many connections have been made to this address.
+    accepted: AtomicUsize,
     open: Mutex<Vec<Arc<Connection>>>,
 }
 
@@ -69,6 +71,7 @@ impl Forwarder {
             is_one_way: AtomicBool::new(false),
             is_over: AtomicBool::new(false),
             held: AtomicUsize::new(0),
+            accepted: AtomicUsize::new(0),
             open: Mutex::new(Vec::new()),
         });
         let accepting = Arc::clone(&shared);
@@ -77,6 +80,7 @@ impl Forwarder {
                 if accepting.is_over.load(Ordering::SeqCst) {
                     return;
                 }
+                accepting.accepted.fetch_add(1, Ordering::SeqCst);
                 let shared = Arc::clone(&accepting);
                 std::thread::spawn(move || shared.serve(stream));
             }
@@ -127,8 +131,18 @@ impl Forwarder {
 
     /// Moves the address to another server, and closes the open connections.
     pub fn redirect(&self, target: u16) {
-        self.shared.target.store(target, Ordering::SeqCst);
+        self.redirect_new_connections(target);
         self.shared.close(false);
+    }
+
+    /// Moves the address to another server as a name service or a load balancer does: open connections stay as they are.
+    pub fn redirect_new_connections(&self, target: u16) {
+        self.shared.target.store(target, Ordering::SeqCst);
+    }
+
+    /// How many connections have been made to this address.
+    pub fn accepted(&self) -> usize {
+        self.shared.accepted.load(Ordering::SeqCst)
     }
 }
 
@@ -165,7 +179,7 @@ impl Shared {
             open.push(Arc::clone(&connection));
         }
         if self.target.load(Ordering::SeqCst) != target || self.is_over.load(Ordering::SeqCst) {
-            self.close(false);
+            connection.close(false);
         }
         let (upwards, both) = (Arc::clone(self), Arc::clone(&connection));
         std::thread::spawn(move || upwards.copy(&both.near, &both.far, &both));

@@ -9,6 +9,7 @@ mod access;
 mod busy;
 mod mocked;
 mod reach;
+mod replaced;
 mod servers;
 mod tls;
 

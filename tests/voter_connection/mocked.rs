@@ -54,14 +54,14 @@ async fn a_server_that_cannot_vote_is_named() {
 async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_connection() {
     let mock = Mock::new(|connection, words| match words[0].as_str() {
         "SUBSCRIBE" | "EVALSHA" if connection == 0 => None,
-        "EVALSHA" => Some(bulk("replica")),
+        "EVALSHA" => Some(bulk("amnesia")),
         _ => like_redis(words, &[], ""),
     });
     let voter = Voter::new(settings(&mock.url()));
     let (tell, _hints) = mpsc::channel(1);
     voter.listen(&scope(), tell);
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
-    assert_eq!(look(&voter, SHORT).await.response, VoterResponse::Replica);
+    assert_eq!(look(&voter, SHORT).await.response, VoterResponse::Amnesia);
     eventually("the first connection is closed", || mock.open() == 1).await;
     assert_eq!(voter.warnings(&scope()), Warnings::default());
 }
@@ -79,7 +79,7 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
         if words[0] == "SUBSCRIBE" {
             noted.lock().unwrap().extend(words[1..].iter().map(|channel| (connection, channel.clone())));
         }
-        if words[0] == "EVALSHA" { Some(bulk("replica")) } else { like_redis(words, &[], "") }
+        if words[0] == "EVALSHA" { Some(bulk("amnesia")) } else { like_redis(words, &[], "") }
     });
     let voter = Voter::new(settings(&mock.url()));
     let (stays, ends) = (scope(), Scope::new("quorate", "ends", ["a"], "a"));
@@ -87,7 +87,7 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
     voter.listen(&stays, tell.clone());
     voter.listen(&ends, tell.clone());
     // Opening a connection, and confirming a subscription on it, may take twice as long.
-    assert_eq!(look(&voter, SHORT * 5).await.response, VoterResponse::Replica);
+    assert_eq!(look(&voter, SHORT * 5).await.response, VoterResponse::Amnesia);
     let is_subscribed = |connection, scope: &Scope| {
         let channel = (connection, scope.hint_channel().to_owned());
         subscribed.lock().unwrap().contains(&channel)
@@ -96,7 +96,7 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
     voter.stop_listening(&ends, &tell);
     eventually("it hangs", || is_hanging.load(Ordering::SeqCst)).await;
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
-    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Replica);
+    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Amnesia);
     eventually("the other one is subscribed again", || is_subscribed(1, &stays)).await;
     eventually("nobody waits for the first connection any more", || mock.open() == 1).await;
     assert!(!is_subscribed(1, &ends));
@@ -129,12 +129,12 @@ async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
         asked.push(kinds.join(" "));
         match asked.len() {
             2 => None,
-            3 => Some(format!("-NOPERM No permissions to access a key\r\n{}", bulk("replica"))),
-            _ => Some(bulk("replica")),
+            3 => Some(format!("-NOPERM No permissions to access a key\r\n{}", bulk("amnesia"))),
+            _ => Some(bulk("amnesia")),
         }
     });
     let voter = Voter::new(settings(&mock.url()));
-    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Replica);
+    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Amnesia);
     let seen = RecordVersion { instance: INSTANCE, holder: None, version: 0, released: true };
     let gives_up_and_releases = async {
         tokio::select! {
@@ -147,7 +147,7 @@ async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
     // In this order.
     let (looked, released, granted) =
         tokio::join!(biased; look(&voter, PATIENT), gives_up_and_releases, grant);
-    assert_eq!((looked.response, released), (VoterResponse::Replica, VoterResponse::Replica));
+    assert_eq!((looked.response, released), (VoterResponse::Amnesia, VoterResponse::Amnesia));
     assert_eq!(granted.error.unwrap().kind, VoterErrorKind::NoPerm);
     assert_eq!(asked.lock().unwrap()[1..], ["observe observe grant", "release", "observe"]);
 }
@@ -176,12 +176,12 @@ async fn a_grant_and_its_release_in_their_order() {
         asked.extend(kinds.cloned());
         match asked.len() {
             2..5 => None,
-            5 => Some(bulk("replica").repeat(4)),
-            _ => Some(bulk("replica")),
+            5 => Some(bulk("amnesia").repeat(4)),
+            _ => Some(bulk("amnesia")),
         }
     });
     let voter = Voter::new(settings(&mock.url()));
-    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Replica);
+    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Amnesia);
     let seen = RecordVersion { instance: INSTANCE, holder: None, version: 0, released: true };
     let look_and_release = async {
         look(&voter, PATIENT).await;
@@ -192,7 +192,7 @@ async fn a_grant_and_its_release_in_their_order() {
     // In this order.
     let (_, released, _, _, granted) =
         tokio::join!(biased; look(), look_and_release, look(), look(), late_grant);
-    assert_eq!((released, granted), (VoterResponse::Replica, VoterResponse::Replica));
+    assert_eq!((released, granted), (VoterResponse::Amnesia, VoterResponse::Amnesia));
     assert_eq!(asked.lock().unwrap()[5..], ["grant", "release"]);
 }
 

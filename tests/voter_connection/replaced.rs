@@ -1,0 +1,198 @@
+//! A connection on which errors last is replaced: its address may lead to another server by now. The forwarder leaves
+//! open connections as they are, as a name service or a load balancer does.
+
+use std::time::{Duration, Instant};
+
+use quorate::core::{GrantTerm, Operation, VoterRequest, VoterResponse};
+use quorate::local::LocalServer;
+use quorate::voter::{Scope, Voter, VoterErrorKind};
+use tokio::sync::mpsc;
+
+use super::{answered, look};
+use crate::common::candidate;
+use crate::common::failover::{World, follow};
+use crate::common::forwarder::Forwarder;
+use crate::common::{PATIENT, RIGHTS, Rig, Version, WHO, eventually, grant, scope, settings, start};
+use crate::on_every_server;
+
+const BETWEEN_REQUESTS: Duration = Duration::from_millis(20);
+
+/// Repeats a request, as a candidate does, until it is true.
+async fn repeat_until(what: &str, is_done: impl AsyncFn() -> bool) {
+    let begun = Instant::now();
+    while !is_done().await {
+        assert!(begun.elapsed() < PATIENT * 2, "never: {what}");
+        tokio::time::sleep(BETWEEN_REQUESTS).await;
+    }
+}
+
+fn subscribers(server: &LocalServer) -> usize {
+    let counted = server.command(&["PUBSUB", "NUMSUB", scope().hint_channel()]).unwrap();
+    counted.lines().last().unwrap().parse().unwrap()
+}
+
+fn with_user(version: Version, rights: &str) -> LocalServer {
+    start(version.options().line(format!("user quorate on >secret {rights}")))
+}
+
+fn as_user(address: &Forwarder) -> Voter {
+    Voter::new(settings(&address.url().replace("://", "://quorate:secret@")))
+}
+
+/// `spoil` makes the old server give one of these errors. Then the address moves.
+async fn the_voter_follows_its_address(
+    version: Version,
+    kinds: &[VoterErrorKind],
+    spoil: impl FnOnce(&LocalServer, &LocalServer),
+) {
+    let (old, new) = (with_user(version, RIGHTS), with_user(version, RIGHTS));
+    let address = Forwarder::to(old.port());
+    let voter = as_user(&address);
+    let (tell, mut notifications) = mpsc::channel(1);
+    voter.listen(&scope(), tell);
+    assert!(answered(&look(&voter, PATIENT).await));
+    eventually("it is subscribed", || subscribers(&old) == 1).await;
+
+    spoil(&old, &new);
+    let error = look(&voter, PATIENT).await.error.unwrap();
+    assert!(kinds.contains(&error.kind), "{error}");
+    address.redirect_new_connections(new.port());
+    repeat_until("the new server answers", async || answered(&look(&voter, PATIENT).await)).await;
+
+    eventually("it is subscribed at the new server", || subscribers(&new) == 1).await;
+    new.command(&["PUBLISH", scope().hint_channel(), "released"]).unwrap();
+    tokio::time::timeout(PATIENT, notifications.recv()).await.unwrap().unwrap();
+    eventually("the old connection is closed", || subscribers(&old) == 0).await;
+}
+
+const NO_PRIMARY: [VoterErrorKind; 2] = [VoterErrorKind::Replica, VoterErrorKind::ReadOnly];
+
+on_every_server! {
+    async fn a_demoted_primary_is_left(version) {
+        the_voter_follows_its_address(version, &NO_PRIMARY, follow).await;
+    }
+}
+
+on_every_server! {
+    async fn a_replica_without_its_primary_is_left(version) {
+        let primary = version.start();
+        primary.suspend().unwrap();
+        the_voter_follows_its_address(version, &NO_PRIMARY, |old, _| {
+            old.command(&["CONFIG", "SET", "replica-serve-stale-data", "no"]).unwrap();
+            old.replicate(Some(&primary)).unwrap();
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn a_server_that_has_revoked_a_right_is_left() {
+    the_voter_follows_its_address(Version::Redis70, &[VoterErrorKind::NoPerm], |old, _| {
+        old.command(&["ACL", "SETUSER", "quorate", "-evalsha"]).unwrap();
+    })
+    .await;
+}
+
+/// As Redis 6.2 does when its memory is full.
+#[tokio::test]
+async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
+    let (mut old, new) = (Rig::joined(Version::Redis62).await, Rig::joined(Version::Redis62).await);
+    let address = Forwarder::to(old.server.port());
+    old.voter = Voter::new(settings(&address.url()));
+    old.observe().await;
+    old.redis(&["CONFIG", "SET", "maxmemory", "1"]);
+    address.redirect_new_connections(new.server.port());
+    repeat_until("the new server grants", async || {
+        let seen = old.observe().await.seen;
+        let reply = old.put(grant(1, GrantTerm::Proposed(0), seen), None).await;
+        matches!(reply.response, VoterResponse::Granted { .. })
+    })
+    .await;
+    assert!(!new.lease().is_empty());
+}
+
+#[tokio::test]
+async fn commands_that_are_no_part_of_an_election_leave_a_demoted_primary_too() {
+    let (old, new) = (Version::Redis70.start(), Version::Redis70.start());
+    let address = Forwarder::to(old.port());
+    let voter = Voter::new(settings(&address.url()));
+    let is_answered = async || voter.members(&scope(), "group", None, PATIENT).await.is_ok();
+    assert!(is_answered().await);
+    follow(&old, &new);
+    assert!(!is_answered().await);
+    address.redirect_new_connections(new.port());
+    repeat_until("the new server answers", is_answered).await;
+}
+
+#[tokio::test]
+async fn a_refused_subscription_is_tried_again() {
+    let server = with_user(Version::Redis70, &RIGHTS.replace("&quorate:*", ""));
+    let address = Forwarder::to(server.port());
+    let voter = as_user(&address);
+    let (tell, _notifications) = mpsc::channel(1);
+    voter.listen(&scope(), tell);
+    assert!(answered(&look(&voter, PATIENT).await));
+    eventually("it is refused", || voter.warnings(&scope()).subscription.is_some()).await;
+    server.command(&["ACL", "SETUSER", "quorate", "&quorate:*"]).unwrap();
+    repeat_until("it is subscribed", async || {
+        assert!(answered(&look(&voter, PATIENT).await));
+        voter.warnings(&scope()).subscription.is_none()
+    })
+    .await;
+    assert_eq!((subscribers(&server), address.accepted()), (1, 2));
+}
+
+#[tokio::test]
+async fn an_error_that_never_ends_costs_one_connection_a_second() {
+    let (replica, primary) = (Version::Redis70.start(), Version::Redis70.start());
+    follow(&replica, &primary);
+    let address = Forwarder::to(replica.port());
+    let (voter, begun) = (Voter::new(settings(&address.url())), Instant::now());
+    repeat_until("it has connected four times", async || {
+        assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Replica);
+        address.accepted() >= 4
+    })
+    .await;
+    assert!(begun.elapsed() >= Duration::from_secs(3), "{:?}", begun.elapsed());
+}
+
+/// The server takes no new connection, so only the one that is open can serve the other election.
+#[tokio::test]
+async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
+    let rights = RIGHTS.replace("~quorate:*", "~quorate:memory ~quorate:{orders}*");
+    let server = with_user(Version::Redis70, &rights);
+    let address = Forwarder::to(server.port());
+    let (voter, begun) = (as_user(&address), Instant::now());
+    assert!(answered(&look(&voter, PATIENT).await));
+    server.command(&["ACL", "SETUSER", "quorate", "<secret"]).unwrap();
+    let forbidden = Scope::new("quorate", "forbidden", ["a"], "a");
+    let request = VoterRequest { operation: Operation::Observe { proposal: None }, high_water: None };
+    repeat_until("it has tried another connection", async || {
+        let has_tried = address.accepted() > 1;
+        let error = voter.ask(&forbidden, &request, WHO, PATIENT).await.error.unwrap();
+        assert_eq!(error.kind, VoterErrorKind::NoPerm, "{error}");
+        assert!(answered(&look(&voter, PATIENT).await));
+        has_tried
+    })
+    .await;
+    assert!(begun.elapsed() >= Duration::from_secs(10), "{:?}", begun.elapsed());
+    assert!(answered(&look(&voter, PATIENT).await));
+}
+
+#[test]
+fn a_running_candidate_leads_again_after_a_planned_failover_behind_one_address() {
+    let world = World::new(1, 1, Duration::from_secs(2));
+    let launch = world.launch("running").environment("QUORATE_ALLOW_SINGLE_VOTER", "true");
+    let running = launch.start();
+    candidate::eventually("it leads", || running.leads());
+    let (old, new) = (&world.voters.servers[0], &world.replicas[0]);
+    old.command(&["FAILOVER"]).unwrap();
+    candidate::eventually("the servers have changed roles", || {
+        let has =
+            |server: &LocalServer, line| server.command(&["INFO", "replication"]).unwrap().contains(line);
+        has(new, "role:master") && has(old, "master_failover_state:no-failover")
+    });
+    candidate::eventually("its lease has ended", || !running.leads());
+    world.addresses[0].redirect_new_connections(new.port());
+    candidate::eventually("it leads again", || running.leads());
+}
