@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import inspect
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -10,6 +11,7 @@ from types import ModuleType
 import pytest
 import quorate
 import quorate.compat
+import redis
 import redlock
 from conftest import PATIENCE, Program, Servers, connections
 
@@ -114,3 +116,39 @@ def test_arguments_of_redis_py_become_a_url(connection: dict[str, object], url: 
 def test_a_user_without_a_password_is_refused() -> None:
     with pytest.raises(quorate.SettingError, match="username needs a password"):
         quorate.compat.Redlock([{"username": "a"}])
+
+
+class Tunnel(redis.Connection):
+    """A kind of connection that finds its server by itself."""
+
+
+# None of these tests takes a lock, so nothing is connected.
+@pytest.mark.parametrize(
+    ("connection", "message"),
+    [
+        ({"url": "redis://redis-a"}, "no argument 'url'"),
+        ({"host": "redis-a", "prot": 6380}, "no argument 'prot'"),
+        ({"HOST": "redis-a"}, "no argument 'HOST'"),
+        ({"host": None}, "host of a server is empty"),
+        ({"host": ""}, "host of a server is empty"),
+        ({"host": "redis-a", "port": None}, "port of a server is empty"),
+        ({"host": "redis-a", "credential_provider": object()}, "credential_provider cannot be taken over"),
+        (redis.Redis(connection_pool=redis.ConnectionPool(connection_class=Tunnel)), "Tunnel names no host"),
+        (("redis-a", 6379), "not tuple"),
+        (b"redis://redis-a", "not bytes"),
+        (None, "not NoneType"),
+    ],
+)
+def test_what_names_no_server_for_certain_is_refused(connection: object, message: str) -> None:
+    with pytest.raises(quorate.SettingError, match=message):
+        quorate.compat.Redlock([connection])
+
+
+def test_a_pool_in_a_dictionary_names_the_server() -> None:
+    pool = redis.ConnectionPool(host="redis-a", port=6380, db=2)
+    assert quorate.compat._url({"connection_pool": pool}) == "redis://redis-a:6380/2"
+
+
+def test_every_argument_of_redis_py_is_known() -> None:
+    arguments = dict.fromkeys(inspect.signature(redis.Redis).parameters)
+    assert quorate.compat._url({**arguments, "host": "redis-a", "port": 6380}) == "redis://redis-a:6380/0"

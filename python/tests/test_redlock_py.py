@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import time
 from collections.abc import Callable
@@ -11,6 +12,8 @@ from types import ModuleType
 import pytest
 import quorate
 import quorate.compat
+import redis
+import redis.sentinel
 import redlock
 from conftest import PATIENCE, Program, Server, Servers, connections, eventually, free_port, shows
 
@@ -37,6 +40,38 @@ def test_an_even_number_of_servers_is_refused(three: Servers) -> None:
     theirs.unlock(theirs.lock("two servers", 60_000))
     with pytest.raises(quorate.SettingError, match="must be 1, 3, 5, 7 or 9"):
         quorate.compat.Redlock(connections(two))
+
+
+@shows("a client of Sentinel, or another one without a fixed address")
+def test_a_client_of_sentinel_is_refused(one: Servers, tmp_path: Path) -> None:
+    settings, port = tmp_path / "sentinel.conf", free_port()
+    settings.write_text(
+        f"port {port}\nbind 127.0.0.1\ndir {tmp_path}\nsentinel monitor shop 127.0.0.1 {one[0].port} 1\n"
+    )
+    binary = os.environ.get("QUORATE_TEST_REDIS_70", "redis-server")
+    with subprocess.Popen([binary, str(settings), "--sentinel"], stdout=subprocess.PIPE, text=True) as process:
+        try:
+            assert process.stdout is not None and any("+monitor" in line for line in process.stdout)
+            sentinel = redis.sentinel.Sentinel([("127.0.0.1", port)])  # type: ignore[no-untyped-call]
+            client = sentinel.master_for("shop")  # type: ignore[no-untyped-call]
+            assert redlock.Redlock([client]).lock("sentinel", 60_000)
+            for connection in (client, {"connection_pool": client.connection_pool}):
+                with pytest.raises(quorate.SettingError, match="Sentinel cannot be taken over: give an address that"):
+                    quorate.compat.Redlock([connection])
+            with pytest.raises(quorate.SettingError, match="not Sentinel"):
+                quorate.compat.Redlock([sentinel])
+        finally:
+            process.kill()
+
+
+@shows("a dictionary with a key that redis-py does not know")
+def test_a_misspelt_dictionary_is_refused(one: Servers) -> None:
+    connection = {"hots": "127.0.0.1", "port": one[0].port, "pasword": "s3cret"}
+    with pytest.raises(Warning, match="hots"):
+        redlock.Redlock([connection])
+    with pytest.raises(quorate.SettingError, match="redis-py has no argument 'hots', 'pasword'") as refused:
+        quorate.compat.Redlock([connection])
+    assert "s3cret" not in str(refused.value)
 
 
 @shows("the password for a Unix socket")
