@@ -2,6 +2,7 @@
 
 use std::pin::Pin;
 use std::ptr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -18,7 +19,7 @@ use crate::logs::Record;
 use crate::pending::Pending;
 use crate::runtime::Service;
 
-/// One term. Released by `release`, or in the background when the last reference is gone.
+/// One term. Released by `release`, or in the background when the last reference is gone, unless it `needs_release`.
 ///
 /// That happens in native code, because a Ctrl-C that arrives while Python runs a `__del__` is lost.
 #[pyclass(frozen)]
@@ -26,6 +27,8 @@ pub struct Lease {
     shared: ProcessLocal<Arc<Shared>>,
     /// Whether it was passed to Python.
     is_shown: bool,
+    /// Whether the program's work may go on without a reference to it, as after `if voters.lock(name).acquire():`.
+    needs_release: AtomicBool,
     /// The name of the lock or the election.
     #[pyo3(get)]
     name: String,
@@ -86,6 +89,19 @@ impl Shared {
         }
     }
 
+    /// Keeps the lease without a reference, until it is released or lost. Nobody learns of a loss, so the work gets all
+    /// the time that remains.
+    fn keep(self: &Arc<Self>) {
+        let Some(leadership) = self.ask(Clone::clone) else { return };
+        let kept = Arc::clone(self);
+        self.service.runtime.spawn(async move {
+            leadership.wait().await;
+            drop(leadership);
+            tokio::time::sleep(kept.ask(Leadership::remaining).unwrap_or_default()).await;
+            drop(kept);
+        });
+    }
+
     /// Releases the lease in the background, even if the returned future is dropped.
     fn release(&self, is_at_once: bool) -> impl Future<Output = ()> + use<> {
         let releasing = self.take().map(|held| self.service.release(held.release(is_at_once)));
@@ -108,16 +124,11 @@ impl Lease {
         Self::new(Held { leadership, lock: None, keeping: None, timer: None }, service)
     }
 
-    /// The same lease, for one more reader. It is released when none is left.
-    pub fn again(&self) -> Self {
-        Self { shared: self.shared.clone(), is_shown: false, name: self.name.clone(), term: self.term }
-    }
-
     fn new(held: Held, service: &'static Service) -> Self {
         let (name, term) = (held.leadership.election().to_owned(), held.leadership.term());
         let shared = Arc::new(Shared { held: Mutex::new(Some(held)), service });
         service.leases().insert(Arc::as_ptr(&shared).addr(), Arc::downgrade(&shared));
-        Self { shared: ProcessLocal::new(shared), is_shown: false, name, term }
+        Self { shared: ProcessLocal::new(shared), is_shown: false, needs_release: false.into(), name, term }
     }
 
     /// Passes the result of an attempt to Python.
@@ -150,6 +161,17 @@ impl Lease {
 
 #[pymethods]
 impl Lease {
+    /// The same lease, for one more reader. It is released when none is left.
+    pub fn again(&self) -> Self {
+        let (shared, name) = (self.shared.clone(), self.name.clone());
+        Self { shared, is_shown: false, needs_release: false.into(), name, term: self.term }
+    }
+
+    /// Sets whether it stays held when the last reference is gone.
+    fn set_needs_release(&self, needs_release: bool) {
+        self.needs_release.store(needs_release, Ordering::SeqCst);
+    }
+
     /// Whether this process has obtained it, released or not: false in a child of a fork.
     pub fn is_ours(&self) -> bool {
         self.shared.get().is_some()
@@ -229,12 +251,19 @@ impl Lease {
 impl Drop for Lease {
     fn drop(&mut self) {
         let Some(shared) = self.shared.get().filter(|_| self.is_shown) else { return };
-        if shared.held().as_ref().is_some_and(|held| held.timer.is_none()) {
-            let (name, term) = (&self.name, self.term);
-            shared.service.queue.log(Record::warning(format!(
-                "'{name}' (term {term}) was released because nothing refers to its lease: use `with`, or keep it until release()"
-            )));
+        if shared.held().as_ref().is_none_or(|held| held.timer.is_some()) {
+            return;
         }
+        let outcome = if self.needs_release.load(Ordering::SeqCst) && self.may_work() {
+            shared.keep();
+            "stays locked until this program ends,"
+        } else {
+            "was released"
+        };
+        let (name, term) = (&self.name, self.term);
+        shared.service.queue.log(Record::warning(format!(
+            "'{name}' (term {term}) {outcome} because nothing refers to its lease: use `with`, or keep it until release()"
+        )));
     }
 }
 

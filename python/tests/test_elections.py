@@ -44,7 +44,7 @@ def test_one_leads_and_the_next_one_follows_at_once(voters: quorate.Voters) -> N
 def test_a_limit_is_one_also_while_another_thread_campaigns(voters: quorate.Voters) -> None:
     election = voters.election("busy")
     with voters.lock("busy") as lease:
-        threading.Thread(target=election.campaign, daemon=True).start()
+        threading.Thread(target=lambda: election.campaign().release(), daemon=True).start()
         eventually("the other thread campaigns", election.leader)
         for wait in (0, 0.5):
             begun = time.monotonic()

@@ -170,14 +170,6 @@ def test_a_block_may_be_left_by_another_thread(voters: quorate.Voters) -> None:
         lock.__exit__(None, None, None)
 
 
-def test_a_lease_that_nobody_keeps_is_released_with_a_warning(
-    voters: quorate.Voters, caplog: pytest.LogCaptureFixture
-) -> None:
-    voters.lock("ignored").acquire()
-    eventually("a warning", lambda: "keep it until release()" in caplog.text)
-    voters.lock("ignored", wait=5).acquire().release()
-
-
 def test_a_short_job_keeps_its_lock_until_the_others_have_come(voters: quorate.Voters) -> None:
     lock = voters.lock("short job", wait=15, only_if_free=True, hold_at_least=1.5)
 

@@ -106,6 +106,16 @@ def test_acquire_and_release(one: Servers) -> None:
     assert not lease
 
 
+@shows("`if client.lock(name, timeout=30).acquire():` without `release()`")
+def test_a_lock_without_a_release_stays_locked(one: Servers) -> None:
+    client = one[0].client
+    if client.lock("no release", timeout=30).acquire():
+        assert 0 < client.pttl("no release") <= 30_000
+    if one.voters().lock("no release").acquire():
+        with pytest.raises(quorate.TakenError):
+            one.voters().lock("no release", wait=1).acquire()
+
+
 def test_with_asyncio_both_are_an_async_with(one: Servers) -> None:
     async def main() -> None:
         client = redis.asyncio.Redis(port=one[0].port)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import weakref
 from collections.abc import AsyncIterator, Iterator
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
@@ -41,6 +42,8 @@ class Election(_native.ElectionBlock):
 
     def __init__(self, native: _native.Election) -> None:
         self._native = native
+        # What `campaign` has returned last, and the means to release it once the program has dropped it.
+        self._last: tuple[weakref.ref[Lease], _native.Lease] | None = None
 
     def __bool__(self) -> NoReturn:
         """Else `if election:` would do the work on every host."""
@@ -49,13 +52,25 @@ class Election(_native.ElectionBlock):
     def campaign(self, wait: Duration | None = None) -> Lease:
         """Waits until this process is elected. Past `wait` it raises a `NotAcquiredError`, which says who leads.
 
-        0 is one try. Each thread that campaigns needs an election of its own.
+        0 is one try. Each thread that campaigns needs an election of its own. A leadership that nothing refers to
+        stays until the next campaign of this object, or until the program ends.
         """
-        return Lease(finish(self._native.campaign(limit("wait", wait))))
+        lease = self._campaign(wait)
+        self._last = weakref.ref(lease), lease._native.again()
+        lease._native.set_needs_release(True)
+        return lease
+
+    def _campaign(self, wait: Duration | None = None) -> Lease:
+        limit_ms = limit("wait", wait)
+        if self._last is not None:
+            returned, native = self._last
+            if returned() is None and native.is_kept():
+                finish(native.release())
+        return Lease(finish(self._native.campaign(limit_ms)))
 
     def __iter__(self) -> Iterator[Lease]:
         while True:
-            lease = self.campaign()
+            lease = self._campaign()
             try:
                 yield lease
                 # A child of a fork that goes on with its parent's loop is told so here.

@@ -60,6 +60,8 @@ class _AnyLease:
         if self._has_block or not self._native.is_kept():
             raise NotHeldError("this lease has been released, or has a `with` block already: acquire the next one")
         self._has_block = True
+        # The work ends with the block, also if its event loop is closed inside of it.
+        self._native.set_needs_release(False)
 
     def __reduce__(self) -> tuple[object, ...]:
         raise TypeError("a lease belongs to the process that has it: pass on its term")

@@ -45,11 +45,14 @@ class Lock(_native.LockBlock):
     def acquire(self) -> Lease:
         """Waits for the lock and returns its lease. The caller releases either of them.
 
+        Without a release the name stays locked until the program ends, even if nothing refers to the lease.
+
         >>> lock = voters.lock("nightly")
         >>> lease = lock.acquire()
         >>> lock.release()                         # in the same thread; in any thread: lease.release()
         """
         self._acquired.lease = lease = self._obtain()
+        lease._native.set_needs_release(True)
         return lease
 
     def _obtain(self) -> Lease:
@@ -80,6 +83,7 @@ class Lock(_native.LockBlock):
     async def _acquire(self) -> AsyncLease:
         while not (lease := AsyncLease(await finish_async(self._begin()), is_lock=True)):
             await lease.release()
+        lease._native.set_needs_release(True)
         return lease
 
     async def __aenter__(self) -> AsyncLease:
