@@ -48,11 +48,13 @@ until_true() { # what, command…
 
 has_worked() { [ "$(wc -l <"$worked")" -eq "$1" ]; }
 
-# What systemd makes of the unit: its variables, and its command for this instance.
+# What systemd makes of the unit: its variables, and its command for the instance orders-writer.
 service() { # log
     local command
     command=$(sed -n 's/^ExecStart=//p' "$root/usr/lib/systemd/system/quorate@.service")
-    exec chroot "$root" sh -c "set -a; . /etc/quorate/orders.env; exec ${command//%I/orders}" >"$scratch/$1.log" 2>&1
+    command=${command//%i/orders-writer}
+    command=${command//%I/orders/writer}
+    exec chroot "$root" sh -c "set -a; . /etc/quorate/orders-writer.env; exec $command" >"$scratch/$1.log" 2>&1
 }
 
 (cd "$dist" && sha256sum --check --quiet SHA256SUMS)
@@ -80,15 +82,16 @@ timing: {ttl: 2s}
 YAML
 cat >"$root/usr/bin/orders-worker" <<'WORKER'
 #!/bin/sh
-echo "$QUORATE_TERM $1" >>/var/worked
+echo "$QUORATE_TERM $QUORATE_ELECTION $1" >>/var/worked
 exec sleep 1000
 WORKER
 chmod 755 "$root/usr/bin/orders-worker"
-printf 'COMMAND="orders-worker incoming"\n' >"$root/etc/quorate/orders.env"
+printf 'COMMAND="orders-worker incoming"\n' >"$root/etc/quorate/orders-writer.env"
 
 service first &
 first=$!
 until_true 'the first machine runs the worker' has_worked 1
+grep -q ' orders-writer incoming$' "$worked" || die "the election is not named after the instance: $(cat "$worked")"
 service second &
 second=$!
 until_true 'the second machine sees who leads' grep -qs 'leader changed' "$scratch/second.log"

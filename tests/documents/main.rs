@@ -183,3 +183,15 @@ fn every_line_of_the_systemd_unit_that_docs_hosts_explains_is_in_it() {
         assert!(unit.lines().any(|found| found == line), "{line} is not in the unit");
     }
 }
+
+/// systemd.unit(5): `%i` is what stands between `@` and `.service`; `%I` is that unescaped, with `/` for each `-`.
+#[test]
+fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign() {
+    let unit = fs::read_to_string(package().join("deploy/quorate@.service")).unwrap();
+    let unit = unit.replace("%i", "orders-writer").replace("%I", "orders/writer");
+    for setting in ["Description=", "EnvironmentFile=", "ExecStart="] {
+        let line = unit.lines().find(|line| line.starts_with(setting)).unwrap();
+        assert!(line.contains("orders-writer"), "{line}");
+    }
+    assert!(unit.contains(" --election=orders-writer "), "{unit}");
+}
