@@ -99,7 +99,7 @@ tls:
 ## @param bundledVoters.image.digest Its digest, `sha256:…`; stronger than the tag
 ## @param bundledVoters.image.pullPolicy When the image is pulled
 ## @param bundledVoters.image.program The prefix of the programs in the image: `valkey` or `redis`
-## @param bundledVoters.existingSecret A Secret with `password` and `previousPassword`; empty: the chart makes one. What only renders (`helm template`, Argo CD) would make new ones each time: name one there
+## @param bundledVoters.existingSecret A Secret with the keys `password` and `previousPassword`, of which the second may be empty. Without a name the chart makes one. What only renders (`helm template`, Argo CD) would make new ones each time: name one there
 ## @param bundledVoters.passwordRotation A larger number makes a new password and keeps the old one as the previous one; the voters restart one by one and accept both (docs/kubernetes.md). In a Secret of your own, first move the password to `previousPassword` and put the new one in its place
 ## @param bundledVoters.resources.requests.cpu What each server asks for
 ## @param bundledVoters.resources.requests.memory What each server asks for

@@ -193,18 +193,63 @@ data:
   start.sh: |
     #!/bin/sh
     # Starts a voter: a server of its own that has no data across a restart (an amnesia either way) and evicts nothing.
-    # PROGRAM: valkey or redis. SECRETS: a directory with password and previousPassword. KEY_PREFIX: of the elections. PORT.
+    # PROGRAM: valkey or redis. SECRETS: a directory with password and, if there is one, previousPassword. KEY_PREFIX: of the elections.
+    # PORT. No message has any part of a password.
     set -eu
+    
+    # Sets $password to what candidates read from this key of the Secret (src/files.rs): the text without a byte-order mark and without
+    # one line end. It is empty if the key is empty or missing. Fails, with the reason in $problem, if the key holds no usable password.
+    read_password() { # key
+        password=
+        [ -e "$SECRETS/$1" ] || return 0
+        problem='cannot be read'
+        # A shell drops NUL bytes, and line ends at the end of a command's output.
+        nuls=$(tr -dc '\000' <"$SECRETS/$1" | tr '\000' 0)
+        password=$(tr -d '\000' <"$SECRETS/$1" && echo .) || return 1
+        password=${password%.}
+        problem='has NUL bytes or is in UTF-16'
+        [ -z "$nuls" ] || return 1
+        case $password in "$(printf '\377\376')"* | "$(printf '\376\377')"*) return 1 ;; esac
+        password=${password#"$(printf '\357\273\277')"}
+        password=${password%'
+    '}
+        password=${password%"$(printf '\r')"}
+        # A server takes no longer argument from a client that has not logged in.
+        problem='is longer than 16384 bytes'
+        [ "${#password}" -le 16384 ] || return 1
+        problem='has nothing but blanks and line ends'
+        case $password in '' | *[![:space:]]*) ;; *) return 1 ;; esac
+    }
+    # Bytes, not characters.
+    LC_ALL=C
+    # The probe reads this file for the function above.
+    case $0 in *may-vote.sh) return ;; esac
+    
+    refuse() { # reason, remedy
+        echo "the voter does not start: $1; $2" >&2
+        exit 1
+    }
+    # Prints the ACL rule for the password of this key, if it has one. It is a hash: an ACL file has no quoting, so the server would take
+    # parts of the password for rules, and print them.
+    rule_for() { # key
+        read_password "$1" || refuse "the key $1 of the Secret $problem" 'write the password into it in UTF-8, and nothing else'
+        [ -n "$password" ] || return 0
+        sum=$(printf %s "$password" | sha256sum) || refuse 'sha256sum has failed' 'use an image that has this program'
+        echo "#${sum%% *}"
+    }
+    present=$(rule_for password)
+    [ -n "$present" ] || refuse 'the key password of the Secret is empty or missing' 'write a password into it'
+    previous=$(rule_for previousPassword)
+    
     acl=/tmp/users.acl
     rights='+evalsha +script|load +hget +hmget +hset +hdel +hscan +persist +set +get +del +unlink +pttl +pexpire +time +info +publish +subscribe +unsubscribe +ping +hello +select +scan +pubsub|numsub'
     umask 077
     {
         printf 'user default off\n'
-        printf 'user quorate on >%s >%s ~%s:* resetchannels &%s:* %s\n' "$(cat "$SECRETS/password")" \
-            "$(cat "$SECRETS/previousPassword")" "$KEY_PREFIX" "$KEY_PREFIX" "$rights"
+        printf 'user quorate on %s ~%s:* resetchannels &%s:* %s\n' "$present${previous:+ $previous}" "$KEY_PREFIX" "$KEY_PREFIX" "$rights"
         # For the probe: it may read the memory and records of format 1, and write nothing.
-        printf 'user probe on >%s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
-            "$(cat "$SECRETS/password")" "$KEY_PREFIX" "$KEY_PREFIX"
+        printf 'user probe on %s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
+            "$present" "$KEY_PREFIX" "$KEY_PREFIX"
     } >"$acl"
     # Without the last option a voter counts as having lost its data an hour after a backup.
     exec "$PROGRAM-server" --port "$PORT" --bind '*' '-::*' --protected-mode no --aclfile "$acl" --dir /tmp \
@@ -217,11 +262,20 @@ data:
     # PROGRAM, SECRETS, KEY_PREFIX, PORT as in start.sh; FORGOTTEN_AFTER: in so many seconds the lease of any former leader has ended.
     # VOTER_HOST: of another voter, to ask that one. With the argument `unused` it ends with 0 when no candidate is connected.
     set -eu
-    REDISCLI_AUTH=$(cat "$SECRETS/password")
-    export REDISCLI_AUTH
+    # shellcheck source=charts/quorate/files/voter-start.sh
+    . "${0%may-vote.sh}start.sh"
     ask() { "$PROGRAM-cli" -h "${VOTER_HOST:-127.0.0.1}" -p "$PORT" --user probe --no-auth-warning "$@"; }
+    response='the Secret has no usable password'
+    logs_in_with() { # key
+        read_password "$1" && [ -n "$password" ] || return 1
+        export REDISCLI_AUTH="$password"
+        response=$(ask ping 2>&1) && [ "$response" = PONG ]
+    }
     # After a rotation, until its restart, the server has the password that is now the previous one.
-    [ "$(ask ping 2>&1)" = PONG ] || REDISCLI_AUTH=$(cat "$SECRETS/previousPassword")
+    if ! logs_in_with password && ! logs_in_with previousPassword; then
+        echo "cannot log in: $response"
+        exit 1
+    fi
     
     while IFS=: read -r name value; do
         case $name in
@@ -533,7 +587,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: c1118c19196c2caf949000dc6d645c36860bcf51c887d1ec8b8c147103ad8aed
+        quorate.dev/configuration: 5df9ff8963892d3329df5e3fb778be78da9047e4624ceb79310cdc86b16c04f1
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:

@@ -8,7 +8,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 folder=target/cluster-images
-tools=(--program sh --program bash --program cat --program sed --program tr --program sleep --program wget)
+tools=(--program sh --program bash --program cat --program sed --program tr --program sha256sum --program sleep --program wget)
 
 image() { # archive, name, more
     python3 scripts/image.py --out "$folder/$1.tar" --name "$2" "${@:3}"

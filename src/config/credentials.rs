@@ -76,11 +76,17 @@ impl AuthSection<'_> {
     }
 
     fn password_in_file(&self, entry: &SourcedValue) -> Result<Option<PasswordSource>, Problem> {
-        self.password_file("auth.passwordFile", entry).map(|path| Some(PasswordSource::File(path)))
+        let path = self.password_file("auth.passwordFile", entry, files::read_password)?;
+        Ok(Some(PasswordSource::File(path)))
     }
 
-    fn password_file(&self, key: &str, entry: &SourcedValue) -> Result<PathBuf, Problem> {
-        let checked = checked_file(&self.name(key), entry, files::read_password);
+    fn password_file<T>(
+        &self,
+        key: &str,
+        entry: &SourcedValue,
+        read: fn(&Path) -> Result<T, FileError>,
+    ) -> Result<PathBuf, Problem> {
+        let checked = checked_file(&self.name(key), entry, read);
         // A word without a slash may be the password itself.
         checked.map_err(|problem| if entry.value.contains('/') { problem } else { problem.without_value() })
     }
@@ -104,8 +110,14 @@ impl AuthSection<'_> {
     pub(super) fn auth(&self, problems: &mut Problems) -> Option<Credentials> {
         let password = problems.note(self.password());
         let previous = self.entry("auth.previousPasswordFile");
-        let previous =
-            previous.map(|entry| self.password_file("auth.previousPasswordFile", entry)).transpose();
+        // Empty before the first rotation, and after the old password was revoked.
+        let may_be_empty = |path: &Path| match files::read_password(path) {
+            Ok(_) | Err(FileError::Empty) => Ok(()),
+            Err(error) => Err(error),
+        };
+        let previous = previous
+            .map(|entry| self.password_file("auth.previousPasswordFile", entry, may_be_empty))
+            .transpose();
         let previous = problems.note(previous);
         let username = problems.note(self.text(
             "auth.username",

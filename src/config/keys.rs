@@ -96,7 +96,7 @@ pub const KEYS: &[Key] = &[
     key("auth.passwordEnv", "none", "a variable of `A-Z 0-9 _` that is set", |_| None,
         "The name of a variable with the password, instead of a file; one line end is taken off").flag("--password-env", "VARIABLE"),
     key("auth.previousPasswordFile", "none", "a readable file, next to a password", |_| None,
-        "The password before the last rotation, tried after the present one"),
+        "The password before the last rotation, tried after the present one. An empty file means none"),
     key("tls.caFile", "the system's authorities", "a readable PEM file", |_| None,
         "The authorities that may have signed the voters' certificates, or these certificates themselves").flag("--ca-file", "FILE"),
     key("tls.certFile", "none", "a readable PEM file, next to `keyFile`", |_| None,

@@ -19,6 +19,11 @@ use crate::common::candidate::{Launch, NOWHERE, eventually};
 /// Long enough to see that voters are joining, on a busy machine.
 const TTL: Duration = Duration::from_secs(5);
 
+const SERVERS: [Version; 3] = [Version::Redis62, Version::Redis70, Version::Valkey81];
+
+/// What a key of the Secret holds, if the key exists.
+type Key<'a> = Option<&'a [u8]>;
+
 /// A voter as its Pod starts it.
 struct Boxed {
     folder: TempDir,
@@ -29,6 +34,13 @@ struct Boxed {
 
 impl Boxed {
     fn start(version: Version) -> Self {
+        let voter = Self::launch(version, Some(b"sesame"), Some(b"abracadabra"));
+        eventually("it answers", || voter.cli("quorate", "sesame", &["ping"]) == "PONG");
+        voter
+    }
+
+    /// With these keys in the Secret. Does not wait for the server.
+    fn launch(version: Version, password: Key, previous: Key) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let program = if version == Version::Valkey81 { "valkey" } else { "redis" };
         let programs = folder.path().join("bin");
@@ -38,13 +50,49 @@ impl Boxed {
         symlink(own, programs.join(format!("{program}-server"))).unwrap();
         // One client speaks to all of them.
         symlink(which("redis-cli"), programs.join(format!("{program}-cli"))).unwrap();
-        fs::write(folder.path().join("password"), "sesame").unwrap();
-        fs::write(folder.path().join("previousPassword"), "abracadabra").unwrap();
+        for (key, content) in [("password", password), ("previousPassword", previous)] {
+            if let Some(content) = content {
+                fs::write(folder.path().join(key), content).unwrap();
+            }
+        }
         let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        let server = script(&folder, port, program, "voter-start.sh").spawn().unwrap();
-        let voter = Self { folder, port, server, program };
-        eventually("it answers", || voter.cli("quorate", "sesame", &["ping"]) == "PONG");
-        voter
+        let log = fs::File::create(folder.path().join("log")).unwrap();
+        let mut start = script(&folder, port, program, "voter-start.sh");
+        let server = start.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
+        Self { folder, port, server, program }
+    }
+
+    /// Waits until it listens or has ended, and returns which.
+    fn has_started(&mut self) -> bool {
+        let mut has_ended = false;
+        eventually("it listens or ends", || {
+            has_ended = self.server.try_wait().unwrap().is_some();
+            has_ended || self.log().contains("Ready to accept connections")
+        });
+        !has_ended
+    }
+
+    fn log(&self) -> String {
+        String::from_utf8_lossy(&fs::read(self.folder.path().join("log")).unwrap()).into_owned()
+    }
+
+    fn accepts(&self, user: &str, password: &str) -> bool {
+        let client = redis::Client::open(format!("redis://127.0.0.1:{}", self.port)).unwrap();
+        let mut connection = client.get_connection().unwrap();
+        redis::cmd("AUTH").arg(user).arg(password).exec(&mut connection).is_ok()
+    }
+
+    /// Waits until a candidate that mounts the same Secret has logged in.
+    fn is_reached_by_a_candidate(&self) {
+        let file = |key: &str| self.folder.path().join(key).display().to_string();
+        let own = format!("redis://127.0.0.1:{}", self.port);
+        let agent = Launch::new("candidate", [("a", own)], TTL)
+            .flag("--allow-single-voter", "true")
+            .environment("QUORATE_AUTH_USERNAME", "quorate")
+            .environment("QUORATE_AUTH_PASSWORD_FILE", &file("password"))
+            .environment("QUORATE_AUTH_PREVIOUS_PASSWORD_FILE", &file("previousPassword"))
+            .start();
+        eventually("the candidate has logged in", || agent.metric(r#"quorate_voter_up{voter="a"}"#) > 0.0);
     }
 
     fn cli(&self, user: &str, password: &str, command: &[&str]) -> String {
@@ -103,7 +151,7 @@ fn which(program: &str) -> std::path::PathBuf {
 
 #[test]
 fn users_have_their_rights_and_no_other() {
-    for version in [Version::Redis62, Version::Redis70, Version::Valkey81] {
+    for version in SERVERS {
         let voter = Boxed::start(version);
         // A backup or a replica would make the voter count as having lost its data.
         for user in ["quorate", "probe"] {
@@ -133,6 +181,93 @@ fn users_have_their_rights_and_no_other() {
             voter.cli("probe", "sesame", &["get", "quorate:{x}:lease"]).contains("NOPERM"),
             "{version:?}"
         );
+    }
+}
+
+#[test]
+fn a_previous_password_that_is_empty_or_missing_is_none() {
+    let nothing: [Key; 5] = [None, Some(b""), Some(b"\n"), Some(b"\r\n"), Some(b"\xEF\xBB\xBF")];
+    for (version, previous) in SERVERS.into_iter().flat_map(|version| nothing.map(|key| (version, key))) {
+        let mut voter = Boxed::launch(version, Some(b"sesame"), previous);
+        assert!(voter.has_started(), "{version:?} {previous:?}: {}", voter.log());
+        for user in ["quorate", "probe"] {
+            assert!(voter.accepts(user, "sesame"), "{version:?} {previous:?}: {user}");
+            for wrong in ["", "\n", "\r", "\u{FEFF}"] {
+                assert!(!voter.accepts(user, wrong), "{version:?} {previous:?}: {user} has {wrong:?}");
+            }
+        }
+        assert_eq!(voter.may_vote(0), (true, String::new()));
+        if previous.is_some() {
+            voter.is_reached_by_a_candidate();
+        }
+    }
+}
+
+#[test]
+fn voter_probe_and_candidate_read_the_same_password() {
+    let long = "sesame".repeat(2000);
+    let cases = [
+        ("sesame\n", "sesame"),
+        ("sesame\r\n", "sesame"),
+        ("sesame\n\n", "sesame\n"),
+        ("\u{FEFF}sesame", "sesame"),
+        (" open sesame\t ", " open sesame\t "),
+        ("sesame nopass", "sesame nopass"),
+        ("sesame\nsecond line", "sesame\nsecond line"),
+        (r#"-n "sesame' \n\x41 %s $HOME `id` *.\"#, r#"-n "sesame' \n\x41 %s $HOME `id` *.\"#),
+        ("sesame-Сезам-é", "sesame-Сезам-é"),
+        (long.as_str(), long.as_str()),
+    ];
+    for (version, (content, password)) in
+        SERVERS.into_iter().flat_map(|version| cases.map(|case| (version, case)))
+    {
+        let mut voter = Boxed::launch(version, Some(content.as_bytes()), Some(b"abra cadabra\r\n"));
+        assert!(voter.has_started(), "{version:?} {content:?}: {}", voter.log());
+        assert!(voter.accepts("quorate", "abra cadabra"), "{version:?}");
+        for user in ["quorate", "probe"] {
+            for tried in [password, content, "", "sesame", "open", "abra"] {
+                let is_accepted = voter.accepts(user, tried);
+                assert_eq!(is_accepted, tried == password, "{version:?} {content:?}: {user} with {tried:?}");
+            }
+        }
+        assert_eq!(voter.may_vote(0), (true, String::new()), "{version:?} {content:?}");
+        // A rotation, before the voter's restart.
+        fs::write(voter.folder.path().join("previousPassword"), content).unwrap();
+        fs::write(voter.folder.path().join("password"), "next").unwrap();
+        assert_eq!(voter.may_vote(0), (true, String::new()), "{version:?} {content:?}");
+        voter.is_reached_by_a_candidate();
+        assert!(!voter.log().contains("sesame") && !voter.log().contains("cadabra"), "{}", voter.log());
+    }
+}
+
+#[test]
+fn a_voter_without_a_usable_password_does_not_start_and_names_the_key() {
+    let refused = |password: Key, previous: Key, reason: &str| {
+        let mut voter = Boxed::launch(Version::Valkey81, password, previous);
+        assert!(!voter.has_started(), "{password:?} {previous:?}");
+        let log = voter.log();
+        assert!(
+            log.contains(reason) && log.lines().count() == 1 && !log.contains("sesame"),
+            "{reason}: {log}"
+        );
+        assert_eq!(voter.server.wait().unwrap().code(), Some(1));
+    };
+    let nothing: [Key; 4] = [None, Some(b""), Some(b"\n"), Some(b"\r\n")];
+    for password in nothing {
+        refused(password, Some(b"sesame"), "the key password of the Secret is empty or missing");
+    }
+    let long = "sesame".repeat(3000);
+    let unusable: [(&[u8], &str); 6] = [
+        (b" ", "has nothing but blanks"),
+        (b"\t\n\n", "has nothing but blanks"),
+        (b"\0", "has NUL bytes"),
+        (b"sesame\0more", "has NUL bytes"),
+        (b"\xFF\xFEsesame", "has NUL bytes or is in UTF-16"),
+        (long.as_bytes(), "is longer than 16384 bytes"),
+    ];
+    for (content, reason) in unusable {
+        refused(Some(content), Some(b"sesame"), &format!("the key password of the Secret {reason}"));
+        refused(Some(b"sesame"), Some(content), &format!("the key previousPassword of the Secret {reason}"));
     }
 }
 
@@ -316,7 +451,9 @@ fn a_voter_is_asked_with_the_previous_password_until_it_restarts_with_the_new_on
     fs::write(voter.folder.path().join("password"), "open").unwrap();
     assert_eq!(voter.may_vote(0), (true, String::new()));
     fs::write(voter.folder.path().join("previousPassword"), "forgotten").unwrap();
-    assert!(!voter.may_vote(0).0);
+    let (ready, told) = voter.may_vote(0);
+    assert!(!ready && told.contains("cannot log in") && told.contains("WRONGPASS"), "{told}");
+    assert!(!told.contains("forgotten") && !told.contains("open"), "{told}");
 }
 
 /// The wait of a voter that knows nothing is longer than anybody's belief.

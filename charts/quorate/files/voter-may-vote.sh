@@ -4,11 +4,20 @@
 # PROGRAM, SECRETS, KEY_PREFIX, PORT as in start.sh; FORGOTTEN_AFTER: in so many seconds the lease of any former leader has ended.
 # VOTER_HOST: of another voter, to ask that one. With the argument `unused` it ends with 0 when no candidate is connected.
 set -eu
-REDISCLI_AUTH=$(cat "$SECRETS/password")
-export REDISCLI_AUTH
+# shellcheck source=charts/quorate/files/voter-start.sh
+. "${0%may-vote.sh}start.sh"
 ask() { "$PROGRAM-cli" -h "${VOTER_HOST:-127.0.0.1}" -p "$PORT" --user probe --no-auth-warning "$@"; }
+response='the Secret has no usable password'
+logs_in_with() { # key
+    read_password "$1" && [ -n "$password" ] || return 1
+    export REDISCLI_AUTH="$password"
+    response=$(ask ping 2>&1) && [ "$response" = PONG ]
+}
 # After a rotation, until its restart, the server has the password that is now the previous one.
-[ "$(ask ping 2>&1)" = PONG ] || REDISCLI_AUTH=$(cat "$SECRETS/previousPassword")
+if ! logs_in_with password && ! logs_in_with previousPassword; then
+    echo "cannot log in: $response"
+    exit 1
+fi
 
 while IFS=: read -r name value; do
     case $name in
