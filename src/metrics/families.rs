@@ -44,6 +44,7 @@ families! {
     leader_tenure: GaugeVec = gauge("leader_tenure_seconds", "How long this candidate has led without interruption; 0 on a standby", &[]);
     validity_remaining: GaugeVec = gauge("validity_remaining_seconds", "What is left of this candidate's lease; 0 on a standby", &[]);
     ttl: GaugeVec = gauge("ttl_seconds", "The configured ttl", &[]);
+    start: GaugeVec = gauge("start_timestamp_seconds", "When this process started, with its counters at 0, in seconds since 1970", &[]);
     term: GaugeVec = gauge("term", "The term of the leader that this candidate knows, itself included; 0: none", &[]);
     observed_leader: GaugeVec = gauge("observed_leader", "1 while this candidate leads or sees a live leader anywhere, else 0", &[]);
     set_size: GaugeVec = gauge("set_size", "The number of elections that this candidate takes part in", &[]);

@@ -1,8 +1,11 @@
 //! The series of one election, or of a set together. They are looked up once, so that counting cannot fail.
 
+use std::time::Duration;
+
 use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec};
 
 use super::families::Families;
+use crate::clock;
 use crate::core::{EndReason, Now, ResetKind, VoterIndex};
 use crate::election::{
     AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, Fact, ForeignKey, GateErrorKind,
@@ -68,6 +71,7 @@ impl Series {
         let by =
             |family: &IntCounterVec, value: &str| family.get_metric_with_label_values(&[election, value]);
         gauge(&families.ttl)?.set(info.ttl.as_secs_f64());
+        gauge(&families.start)?.set(Duration::from_micros(clock::now().wall_us).as_secs_f64());
         gauge(&families.voters)?.set(small(info.voters.len()));
         gauge(&families.quorum)?.set(small(info.quorum()));
         Ok(Self {

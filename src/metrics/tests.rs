@@ -70,7 +70,8 @@ fn the_documented_families_are_those_that_a_standby_exports_from_the_start() {
 fn every_series_but_the_facts_of_configuration_begins_at_zero() {
     let (metrics, elections) = one();
     let text = metrics.render(&elections).unwrap();
-    let facts = ["ttl_seconds", "voters{", "quorum", "build_info", "set_size", "set_leaderless{"];
+    let facts =
+        ["ttl_seconds", "start_timestamp", "voters{", "quorum", "build_info", "set_size", "set_leaderless{"];
     for line in text.lines().filter(|line| !line.starts_with('#')) {
         let is_fact = facts.iter().any(|fact| line.starts_with(&format!("quorate_{fact}")));
         assert!(is_fact || line.ends_with(" 0"), "{line}");
