@@ -75,3 +75,77 @@ tests:
             exp_annotations:
               summary: No candidate is scraped.
               description: There are no metrics of election l, so no other alert of this group can fire.
+
+  # Processes that restart and pods that come and go, in the form of alerts-restarts.yaml.
+  - name: the only candidate of a set restarts every minute and wins all again
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x30'}
+      - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '64x30'}
+      - {series: 'quorate_start_timestamp_seconds{namespace="n",election="l",pod="a"}', values: '0x3 55x3 115x3 175x3 235x14'}
+    promql_expr_test:
+      - expr: &fired 'group by (alertname) (count_over_time(ALERTS{alertstate="firing",alertname!="QuorateMetricsAbsent"}[2h]))'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="QuorateLeaseChurn"}', value: 1}
+
+  - name: an installation of a set and a rollout are no churn
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="x"}', values: '_x8 64x20'}
+      - {series: 'quorate_elections_total{namespace="n",election="l",pod="a",result="won"}', values: '64x9 stale'}
+      - {series: 'quorate_elections_total{namespace="n",election="l",pod="b",result="won"}', values: '32x11 stale'}
+      - {series: 'quorate_elections_total{namespace="n",election="l",pod="c",result="won"}', values: '21x13 stale'}
+      - {series: 'quorate_elections_total{namespace="n",election="l",pod="x",result="won"}', values: '_x8 16 21x20'}
+      - {series: 'quorate_elections_total{namespace="n",election="l",pod="y",result="won"}', values: '_x10 16 21x20'}
+      - {series: 'quorate_elections_total{namespace="n",election="l",pod="z",result="won"}', values: '_x12 16 21x20'}
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 6m
+        exp_samples: []
+
+  - name: all candidates of a set restart before they have counted a minute without a leader
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_leaderless_seconds{namespace="n",election="l",pod="a"}', values: '0 15 30 stale _x8 0 15 30 stale _x8 0 15 30 stale _x8 0 15 30 stale _x8'}
+      - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="a"}', values: '64 64 64 stale _x8 64 64 64 stale _x8 64 64 64 stale _x8 64 64 64 stale _x8'}
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoLeader"}', value: 1}
+
+  - name: new candidates of a set see no leaders at first
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="a"}', values: '64 64 0x60 stale'}
+      - {series: 'quorate_set_leaderless{namespace="n",election="l",pod="b"}', values: '_x60 64 3 0x60'}
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 30m
+        exp_samples: []
+
+  - name: in a long rollout each pod is still listed after its replacement has taken over
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x20'}
+      - {series: 'quorate_set_led{namespace="n",election="l",pod="a"}', values: '64x5 stale'}
+      - {series: 'quorate_set_led{namespace="n",election="l",pod="b"}', values: '_x3 64x5 stale'}
+      - {series: 'quorate_set_led{namespace="n",election="l",pod="c"}', values: '_x6 64x5 stale'}
+      - {series: 'quorate_set_led{namespace="n",election="l",pod="d"}', values: '_x9 64x5 stale'}
+      - {series: 'quorate_set_led{namespace="n",election="l",pod="e"}', values: '_x12 64x5 stale'}
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 5m
+        exp_samples: []
+
+  - name: the only standby of a set comes up for half a minute every three minutes
+    interval: 15s
+    input_series:
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="a"}', values: '64x80'}
+      - {series: 'quorate_set_size{namespace="n",election="l",pod="b"}', values: '64 64 stale _x9 64 64 stale _x9 64 64 stale _x9 64 64 stale _x9 64 64 stale _x9 64 64 stale _x9 64 64 stale _x9'}
+    promql_expr_test:
+      - expr: *fired
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuorateNoStandby"}', value: 1}

@@ -40,6 +40,11 @@ fn promtool_runs_every_case() {
     assert_tested(&spec(&[]));
 }
 
+#[test]
+fn promtool_runs_the_cases_of_restarts_and_of_pods_that_come_and_go() {
+    assert_tested_by("alerts-restarts.yaml", &spec(&[]));
+}
+
 const SEVERAL: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
 
 #[test]

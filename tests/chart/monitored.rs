@@ -110,6 +110,32 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     }
 }
 
+/// The container of a new pod restarts: the same target, whose counter of victories is never above 1.
+#[test]
+fn a_crash_loop_of_a_new_pod_is_churn() {
+    /// Four victories are churn. Two processes within one step of the rule may count as one.
+    const MOST_KILLS: usize = 10;
+    let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
+    let voters = Voters::experienced(3, TTL);
+    let launch = || Launch::new("orders-1", voters.urls(), TTL);
+    let mut pod = launch().start();
+    let address = pod.address;
+    monitoring.scrape(&[("orders-1", address)]);
+    for kills in 0.. {
+        eventually("it leads", || pod.leads());
+        let start = pod.metric("quorate_start_timestamp_seconds");
+        let query = format!("quorate_is_leader == 1 and quorate_start_timestamp_seconds == {start}");
+        eventually("Prometheus has seen it", || !monitoring.query(&query).is_empty());
+        if monitoring.fired().iter().any(|alert| alert == "QuorateLeaseChurn") {
+            assert!(kills >= 3, "after {kills} kills");
+            break;
+        }
+        assert!(kills < MOST_KILLS, "no alert");
+        pod.crash();
+        pod = launch().listen(&address.to_string()).start();
+    }
+}
+
 /// Lets more happen, so that every row has something to show, and draws the dashboard.
 fn draw(monitoring: &Monitoring, deployment: &mut Deployment, begun: Duration, picture: &Path) {
     deployment.voters.stop(2..3);
