@@ -452,6 +452,7 @@ fn kind_of(response: VoterResponse) -> String {
 fn distorted(mut seen: RecordVersion, choice: u8) -> RecordVersion {
     match choice % 16 {
         0 => seen.version += 1,
+        1 | 2 => seen.released = true,
         3 => seen.instance.proposal += 1,
         _ => {}
     }

@@ -44,6 +44,8 @@ bugs! {
     StoredTooLate,
     /// No verification of a stored term although a grant was sent later.
     LaterGrantUnverified,
+    /// No verification of a stored term at voters that did not know the ttl.
+    StoredTermWithoutTtl,
     /// A stored term is suggested however far it is behind the clock.
     StoredTermTooOld,
     /// Observing with this candidate's ttl instead of the record's.
@@ -90,6 +92,8 @@ bugs! {
     AnyHolderRecalled,
     /// A grant compares the life of a memory, and not the version.
     VersionNotCompared,
+    /// A grant that relies on a release takes a record that is still held.
+    ReleaseNotChecked,
     /// A candidate suggests terms without regard to the clock.
     TermWithoutClock,
     /// A released record is removed from a memory that is younger than its ttl.

@@ -360,6 +360,9 @@ function operations.grant(request, record, key, ballot, ttl, mode, term, instanc
     local is_version_seen = version == record.version
     if mode == 'free' then
       is_version_seen = record.place == 'nowhere' and version >= record.version
+    elseif mode == 'released' then
+      -- A release notification may name the version of a record that is still held.
+      is_version_seen = is_version_seen and record.released
     end
     if instance ~= record.instance or not is_version_seen then
       return 'refused\tchanged'

@@ -26,7 +26,8 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
             args.show(ballot);
             args.ms(ttl);
             let (mode, term) = match term {
-                GrantTerm::Proposed(term) => ("hint", term),
+                GrantTerm::Proposed(term) if seen.released => ("released", term),
+                GrantTerm::Proposed(term) => ("watched", term),
                 GrantTerm::Free(term) => ("free", term),
                 GrantTerm::Adopt(term) => ("adopt", term),
             };

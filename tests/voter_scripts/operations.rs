@@ -140,6 +140,17 @@ on_every_server! {
 }
 
 on_every_server! {
+    async fn a_grant_that_relies_on_a_release_is_refused_by_a_held_record_without_its_lease_key(version) {
+        let rig = Rig::joined(version).await;
+        let seen = rig.taken_by(1).await.seen;
+        rig.redis(&["DEL", rig.scope.lease_key()]);
+        let notified = RecordVersion { released: true, ..seen };
+        assert_eq!(rig.grant(2, 0, notified).await, VoterResponse::Refused(Refusal::Changed));
+        assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
+    }
+}
+
+on_every_server! {
     async fn a_repeated_grant_renews_and_one_after_its_release_is_refused(version) {
         let rig = Rig::joined(version).await;
         let seen = rig.observe().await.seen;

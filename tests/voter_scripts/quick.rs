@@ -30,7 +30,7 @@ on_every_server! {
         let ask = |kind, own: &[&str]| rig.redis(&[&words(kind)[..], own].concat());
         let mut seen = "0".to_owned();
         // For a name whose group has never had one, and after another one.
-        for (digit, mode) in [("1", "hint"), ("2", "hint"), ("3", "adopt")] {
+        for (digit, mode) in [("1", "released"), ("2", "released"), ("3", "adopt")] {
             let ballot = format!("quorate:{}", digit.repeat(32));
             let granted = ask("grant", &[&ballot, "10000", mode, "99999", &instance, &seen, "0", "{}"]);
             let term = granted.strip_prefix("granted\t").and_then(|rest| rest.split('\t').next()).unwrap();

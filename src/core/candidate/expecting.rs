@@ -94,10 +94,11 @@ impl KnownVoter {
         match (*operation, *response) {
             (_, VoterResponse::Amnesia) => memory.has_floor = false,
             (
-                Operation::Grant { seen, term: GrantTerm::Free(_), .. },
+                Operation::Grant { seen, ttl, term: GrantTerm::Free(_), .. },
                 VoterResponse::Granted { term, .. },
             ) if seen.instance == memory.instance => {
                 memory.highest = memory.highest.max(term);
+                memory.longest_ttl = memory.longest_ttl.max(ttl);
             }
             (Operation::Join { instance, floor: None, add, waited, .. }, VoterResponse::Joined)
                 if (instance, waited) == (memory.instance, memory.waited) =>

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use super::lab::{Lab, Link, ONE_WAY, TTL};
-use crate::core::{Ballot, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, VoterResponse};
+use super::only_with;
+use crate::core::{
+    Ballot, Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, VoterResponse,
+};
 
 /// The notification that the voter would publish if its holder released it now.
 fn invented(lab: &mut Lab, voter: usize) -> Event {
@@ -44,6 +47,25 @@ fn an_invented_hint_costs_an_attempt_and_never_the_leadership() {
     assert_eq!(lab.terms(0), [term]);
     let grants = lab.count_asked(since, |who, _, op| who == 1 && matches!(op, Operation::Grant { .. }));
     assert!((1..=100).contains(&grants), "believed now and then, not each time: {grants} grants in a second");
+}
+
+/// The leader has renewed since the standby's last poll, and is cut off. The servers have evicted its lease keys.
+#[test]
+fn a_false_notification_of_the_present_version_takes_no_voter_whose_lease_key_is_gone() {
+    only_with(Bug::ReleaseNotChecked, |planted| {
+        let mut lab = Lab::with_standby(3, planted);
+        lab.tell(0, Event::Verify { request: 1 });
+        lab.pass(2 * ONE_WAY);
+        lab.cut(0, 0..3, Link::Cut);
+        for voter in 0..3 {
+            lab.voters[voter].drop_keys();
+            let released =
+                Some(ReleasedRecord { holder: Ballot(9), version: lab.observe(voter).seen.version });
+            lab.tell(1, Event::ReleaseNotification { voter, released });
+        }
+        lab.pass(TTL / 100);
+        lab.leaders() == [0, 1]
+    });
 }
 
 #[test]

@@ -88,7 +88,12 @@ impl Lab {
 
     /// Starts a candidate that expects its election to be free, with what its process knows by now.
     pub fn start_with_what_is_known(&mut self, participant: usize) {
-        self.make(participant, self.settings());
+        self.start_lock_with_ttl(participant, TTL);
+    }
+
+    /// The same with another ttl.
+    pub fn start_lock_with_ttl(&mut self, participant: usize, ttl: Duration) {
+        self.make(participant, CandidateSettings { timing: Timing::of_ttl(ttl), ..self.settings() });
         let now = self.moment(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];
         candidate.as_mut().unwrap().expect_free(now, known);

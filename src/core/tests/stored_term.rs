@@ -70,6 +70,32 @@ fn no_term_goes_unverified_that_one_of_the_voters_had_not_stored() {
     });
 }
 
+/// Voter 0 grants and loses its data. What it is told then was read before the grant reached voter 1: the shorter ttl.
+#[test]
+fn a_stored_term_is_verified_if_the_voters_did_not_know_the_ttl() {
+    only_with(Bug::StoredTermWithoutTtl, |planted| {
+        let (mut lab, _) = after_a_lock(3, planted);
+        let age = |lab: &mut Lab, voter| {
+            let memory = lab.observe(voter).memory;
+            let (instance, waited) = (memory.instance, memory.waited);
+            lab.ask_directly(
+                voter,
+                Operation::Join { instance, floor: None, add: 2 * TTL, waited, ttl: TTL },
+            );
+        };
+        (0..3).for_each(|voter| age(&mut lab, voter));
+        lab.cut(1, [1], Link::OnlyObservationsAnswered);
+        lab.cut(1, [2], Link::Cut);
+        lab.participants[1].election = LOCK;
+        lab.get_to_know_voters(1);
+        lab.start_lock_with_ttl(1, 2 * TTL);
+        lab.pass(2 * ONE_WAY);
+        lab.restart_empty(0);
+        lab.deliver_held(1);
+        lab.leads(1)
+    });
+}
+
 /// Voter 1 is silent. Voter 0 grants and loses its data, and only then voter 2 stores the term.
 #[test]
 fn a_term_is_verified_if_a_voter_stored_it_after_the_attempt_began() {

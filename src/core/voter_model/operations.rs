@@ -69,7 +69,12 @@ impl RequestContext<'_> {
             }
             GrantTerm::Proposed(_) | GrantTerm::Adopt(_) => seen.version == record.version,
         } || self.planted.has(Bug::VersionNotCompared);
-        if seen.instance != instance || !is_version_seen {
+        // A release notification may name the version of a record that is still held.
+        let is_release_false = matches!(term, GrantTerm::Proposed(_))
+            && seen.released
+            && !record.released
+            && !self.planted.has(Bug::ReleaseNotChecked);
+        if seen.instance != instance || !is_version_seen || is_release_false {
             return VoterResponse::Refused(Refusal::Changed);
         }
         match self.keys.lease_key(self.server, FORMAT) {

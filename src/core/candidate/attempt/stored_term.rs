@@ -1,8 +1,9 @@
 //! Rule 5 without a round trip: a term that the voters have already stored for another name needs no verification.
 //!
-//! The verification shows that all of W had the term at one instant, so that every later floor covers it. Floors come
-//! from `:highest`, which all names share. If `:highest` was large enough before the grants were sent, and they succeed
-//! in the same instances, then the beginning of the attempt is such an instant.
+//! The verification shows that all of W had the term and the ttl at one instant, so that every later floor covers the
+//! term, and every later wait the ttl. These come from `:highest` and `:told`, which all names share. If both were large
+//! enough before the grants were sent, and the grants succeed in the same instances, then the beginning of the attempt is
+//! such an instant.
 
 use super::Attempt;
 use crate::core::candidate::Candidate;
@@ -30,12 +31,15 @@ impl Candidate {
         (0..self.voters.len()).filter(|&voter| self.highest_at(voter) >= Some(term)).collect()
     }
 
-    /// `:highest` of a voter, if a grant would compare the observation that showed it, and expect no record.
+    /// `:highest` of a voter, if a grant would compare the observation that showed it, and expect no record; and if the
+    /// voter knew this candidate's ttl.
     fn highest_at(&self, voter: VoterIndex) -> Option<Term> {
         let watched = &self.voters[voter];
         let shown = &watched.record.as_ref()?.observation;
         let is_compared = self.expects_free && watched.notified_release.is_none();
-        (is_compared && shown.location == RecordLocation::Nowhere && shown.memory.has_floor)
+        let knows_ttl = shown.memory.longest_ttl >= self.settings.timing.ttl
+            || self.settings.planted.has(Bug::StoredTermWithoutTtl);
+        (is_compared && knows_ttl && shown.location == RecordLocation::Nowhere && shown.memory.has_floor)
             .then_some(shown.memory.highest)
     }
 
