@@ -42,9 +42,10 @@ pub(super) struct ExecArguments {
     #[arg(long, value_enum, default_value_t = WhenExited::Release)]
     on_exit: WhenExited,
     /// After leadership was lost: campaign again, or end with 75. A leader that was killed because it could not run in
-    /// time ends with 75 anyway
-    #[arg(long, value_enum, default_value_t = WhenLost::Restandby)]
-    on_lost: WhenLost,
+    /// time ends with 75 anyway [default: restandby; with --acquire-timeout and --on-exit exit: exit, also after a
+    /// handover, so that a job never begins twice]
+    #[arg(long, value_enum)]
+    on_lost: Option<WhenLost>,
     /// Give up with 75 if another candidate leads after this time [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
     acquire_timeout: Option<Duration>,
@@ -268,6 +269,7 @@ fn plan(
     address: Option<SocketAddr>,
 ) -> CommandPlan {
     let ExecArguments { stop_signal, on_exit, on_lost, acquire_timeout, health, .. } = arguments;
+    let is_job = acquire_timeout.is_some() && *on_exit == WhenExited::Exit;
     let environment = vec![
         ("QUORATE_ELECTION", Some(config.election.clone().into())),
         ("QUORATE_IDENTITY", Some(config.identity.clone().into())),
@@ -290,8 +292,9 @@ fn plan(
             WhenExited::Hold => OnExit::Hold,
         },
         on_lost: match on_lost {
-            WhenLost::Restandby => OnLost::Restandby,
-            WhenLost::Exit => OnLost::Exit,
+            None | Some(WhenLost::Exit) if is_job => OnLost::ExitJob,
+            None | Some(WhenLost::Restandby) => OnLost::Restandby,
+            Some(WhenLost::Exit) => OnLost::Exit,
         },
         acquire: acquire_timeout.map_or(Acquire::Forever, Acquire::Within),
         roles: arguments.roles.roles(),

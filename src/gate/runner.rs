@@ -34,7 +34,7 @@ use super::signal_forwarding::{Forwards, stops_standby};
 use super::{Backoff, Gate, GateCommand, ORDERS_WAITING, thread, threaded};
 use crate::clock;
 use crate::core::{Cooldown, EndReason, Term, whole_ms};
-use crate::election::{Alarm, ElectionHandle, MetricsSink, Resigner};
+use crate::election::{Alarm, ElectionHandle, MetricsSink, Resigner, end_word};
 use crate::guardian::{DeadlineSender, Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 use leading::CommandExit;
@@ -67,6 +67,8 @@ pub enum OnLost {
     Restandby,
     /// End the process.
     Exit,
+    /// End the process, also after a handover: the command is a job, which must not begin twice.
+    ExitJob,
 }
 
 /// Variables by name; `None` removes the variable.
@@ -123,7 +125,7 @@ pub enum ExecOutcome {
         /// Whether a quorum of voters answered. If not, waiting longer would not have helped.
         had_quorum: bool,
     },
-    /// Leadership was lost, and `--on-lost` or the watchdog ends the process then.
+    /// Leadership was lost, and `--on-lost` or the watchdog ends the process then; or a handover has stopped a job.
     Lost,
 }
 
@@ -274,6 +276,11 @@ impl Runner {
             },
             Some(EndReason::Resigned) if self.shutdown.is_cancelled() => {
                 self.end(ExecOutcome::Command(ending.ended));
+            }
+            Some(reason) if self.plan.on_lost == OnLost::ExitJob => {
+                tracing::warn!(%election, reason = end_word(reason),
+                    "the job was stopped because leadership ended, and may be incomplete; not starting it again");
+                self.end(ExecOutcome::Lost);
             }
             Some(EndReason::Resigned) => {}
             Some(_) if self.plan.on_lost == OnLost::Exit => self.end(ExecOutcome::Lost),

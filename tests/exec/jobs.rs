@@ -100,3 +100,41 @@ fn a_lease_that_is_lost_while_it_is_kept_ends_exec_if_that_was_wanted() {
     stage.voters.resume(0..2);
     assert_eq!(code, Some(75), "{log}");
 }
+
+/// Ends with 0 when it is asked to stop, as many programs do.
+const LONG_JOB: &str = "trap 'exit 0' TERM; echo begun >> runs; while :; do sleep 0.05; done";
+
+#[test]
+fn one_start_of_a_job_never_begins_it_twice_whatever_ends_its_leadership() {
+    for cause in ["quorum", "resign", "health"] {
+        let stage = Stage::new(TTL);
+        let check = format!("--health-cmd=test ! -e {}", stage.file("ill"));
+        let health = [&check, "--health-interval=100ms", "--health-start-period=0", "--health-backoff=100ms"];
+        let job = stage.exec("one", &[&CRONTAB[..], &health].concat(), LONG_JOB);
+        stage.settled("runs");
+        match cause {
+            "quorum" => {
+                stage.voters.stop(0..2);
+                eventually("the job is stopped", || count(&job.log(), "command ended") > 0);
+                stage.voters.resume(0..2);
+            }
+            // The process may end before it responds.
+            "resign" => drop(ureq::post(format!("http://{}/resign?forMs=1000", job.address)).send_empty()),
+            _ => std::fs::write(stage.path("ill"), "").unwrap(),
+        }
+        let (code, log) = job.ended();
+        assert_eq!((code, count(&log, "the job was stopped")), (Some(75), 1), "{cause}: {log}");
+        assert_eq!(stage.text("runs"), "begun\n", "{cause}");
+    }
+}
+
+#[test]
+fn a_job_begins_again_after_a_loss_if_that_was_chosen() {
+    let stage = Stage::new(TTL);
+    let job = stage.exec("one", &["--acquire-timeout=1m", "--on-exit=exit", "--on-lost=restandby"], LONG_JOB);
+    stage.settled("runs");
+    stage.voters.stop(0..2);
+    eventually("the job is stopped", || count(&job.log(), "command ended") == 1);
+    stage.voters.resume(0..2);
+    eventually("it begins again", || stage.text("runs").lines().count() == 2);
+}

@@ -36,7 +36,7 @@ pub(super) fn refusal(config: &Config, arguments: &ExecArguments) -> Option<&'st
             "--on-exit: for several elections only release is possible",
         ),
         (
-            arguments.on_lost != WhenLost::Restandby,
+            arguments.on_lost == Some(WhenLost::Exit),
             "--on-lost: for several elections only restandby is possible",
         ),
         (
