@@ -63,6 +63,8 @@ def main():
         except urllib.error.HTTPError as refusal:
             sys.exit(refusal.read().decode())
         except OSError as problem:
+            if role == "demote" and isinstance(getattr(problem, "reason", None), ConnectionRefusedError):
+                return  # The server has crashed, or has not been started yet: nothing signs.
             if role == "demote":  # Quorate kills the server now.
                 sys.exit(f"the server does not answer: {problem}")
             time.sleep(0.1)  # The server has only just been started. Quorate ends this if it takes too long.

@@ -8,6 +8,7 @@
 //! The thread lives as long as the process, because the kernel kills the command when the thread that started it ends.
 
 mod acquire;
+mod cleanup;
 mod keeping;
 mod leading;
 mod lease;

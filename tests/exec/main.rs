@@ -5,6 +5,7 @@
 mod common;
 
 mod backups;
+mod demotions;
 mod ends;
 mod fence;
 mod files;

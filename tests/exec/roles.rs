@@ -23,7 +23,7 @@ fn start(stage: &Stage, identity: &str, options: &[&str], demote: &str, node: &s
     stage.exec(identity, &[&["--promote", &promote, "--demote", &demote], options].concat(), node)
 }
 
-const DEMOTE: &str = "rm promoted.$QUORATE_IDENTITY";
+const DEMOTE: &str = "rm -f promoted.$QUORATE_IDENTITY";
 
 fn promoted(stage: &Stage, identity: &str) -> Option<u64> {
     stage.text(&format!("promoted.{identity}")).trim().parse().ok()
@@ -158,7 +158,7 @@ fn a_promoted_command_is_dead_before_another_is_promoted_if_quorate_is_frozen() 
 fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
     for (promote, options) in [("exit 3", &[][..]), ("sleep 1000", &["--promote-timeout", "200ms"])] {
         let stage = Stage::new(TTL);
-        let demote = format!("touch {}", stage.file("demoted"));
+        let demote = format!("test $QUORATE_TERM = 0 || touch {}", stage.file("demoted"));
         let one = stage.exec("one", &[&["--promote", promote, "--demote", &demote], options].concat(), NODE);
         eventually("it hands over", || count(&one.log(), "the promotion failed: handing over") > 0);
         stage.settled("demoted");

@@ -13,8 +13,9 @@ fn a_signer_refuses_a_promotion_that_arrives_after_its_demotion() {
         command.args([role, &port.to_string()]).stderr(Stdio::null());
         command
     };
-    let _server = Process(signer("serve").spawn().unwrap());
     let is_done = |role: &str, term: &str| signer(role).env("QUORATE_TERM", term).status().unwrap().success();
+    assert!(is_done("demote", "0"), "`exec` demotes before it starts the server");
+    let _server = Process(signer("serve").spawn().unwrap());
     let signs = || ureq::post(format!("http://127.0.0.1:{port}/sign")).send("block").is_ok();
     assert!(is_done("promote", "5"), "it waits for a server that has only just been started");
     assert!(signs());

@@ -14,7 +14,7 @@ pub(super) struct RoleFlags {
     #[arg(long, requires = "demote", value_name = "LINE")]
     promote: Option<String>,
     /// Run this with sh -c when leadership ends; unless it ends with 0 in time, the command is killed before anybody else can
-    /// lead
+    /// lead. Also runs without the command: after it has crashed, and at the start with the term 0
     #[arg(long, requires = "promote", value_name = "LINE")]
     demote: Option<String>,
     /// A promotion that takes longer has failed

@@ -3,6 +3,7 @@
 use std::pin::Pin;
 use std::time::Duration;
 
+use super::cleanup::{Cleanup, NO_TERM};
 use super::leading::CommandExit;
 use super::roles::{PromotedTerm, Roles};
 use super::work::{ProcessTree, SWEEP_PAUSE};
@@ -30,6 +31,8 @@ struct PromotableProcess {
     /// When the drain timeout ends, once this candidate was asked to end.
     last: Option<Moment>,
     acting: Option<PromotedTerm>,
+    /// Only while there is no `work`.
+    cleanup: Option<Cleanup>,
     has_election: bool,
 }
 
@@ -44,6 +47,7 @@ impl Runner {
             limit: None,
             last: None,
             acting: None,
+            cleanup: self.begin_cleanup(roles, NO_TERM, None),
             has_election: true,
         };
         loop {
@@ -52,10 +56,13 @@ impl Runner {
             if let Some(work) = &mut node.work {
                 work.record_exit(now.at);
                 if !any_left {
-                    self.promotable_ended(&mut node);
+                    self.promotable_ended(&mut node, roles);
                 }
             }
-            if node.work.is_none() && !node.has_election {
+            if let Some(cleanup) = node.cleanup.take_if(|cleanup| self.poll_cleanup(cleanup, now.at)) {
+                self.after_cleanup(&mut node, roles, cleanup.elected);
+            }
+            if node.work.is_none() && node.cleanup.is_none() && !node.has_election {
                 return;
             }
             self.update_promotable(&mut node, roles, now);
@@ -89,6 +96,9 @@ impl Runner {
             let end = self.apply_command(&mut acting.lease, order);
             return acting.end_by(end);
         }
+        if let Some(cleanup) = &mut node.cleanup {
+            return cleanup.apply_command(order);
+        }
         match order {
             // `Close` follows at once.
             Some(GateCommand::Open(_)) if self.shutdown.is_cancelled() => {}
@@ -96,6 +106,16 @@ impl Runner {
             // The election may have ended.
             Some(GateCommand::Close(_, done)) => drop(done.send(())),
             None => {}
+        }
+    }
+
+    /// Promotes the command if this candidate was elected during the demotion.
+    fn after_cleanup(&mut self, node: &mut PromotableProcess, roles: &Roles, elected: Option<Term>) {
+        let Some(term) = elected.filter(|_| !self.shutdown.is_cancelled()) else { return };
+        self.lead_promotable(node, roles, term);
+        if node.acting.is_none() {
+            // `soft` has passed meanwhile. A late renewal would leave a leader whose command is never promoted.
+            self.resigner.resign(Cooldown::For(Duration::ZERO));
         }
     }
 
@@ -135,7 +155,7 @@ impl Runner {
         let Task { drain_timeout, stop_grace, stop_signal, .. } = self.plan.task;
         if self.shutdown.is_cancelled() || !node.has_election {
             node.last.get_or_insert_with(|| now.at.plus(drain_timeout));
-        } else if node.work.is_none() && !now.at.is_before(node.next_start) {
+        } else if node.work.is_none() && node.cleanup.is_none() && !now.at.is_before(node.next_start) {
             self.start_promotable(node);
         }
         if let Some(mut acting) = node.acting.take() {
@@ -147,7 +167,9 @@ impl Runner {
             }
         }
         let Some(work) = &mut node.work else { return };
-        if node.limit.is_none() && work.end.is_some() {
+        // A demotion is a descendant, too. It must not be stopped with the processes that the command left behind.
+        let is_demoting = node.acting.as_ref().is_some_and(PromotedTerm::is_demoting);
+        if node.limit.is_none() && work.end.is_some() && !is_demoting {
             node.limit = Some(now.at.plus(work.left_to_stop(drain_timeout).unwrap_or(stop_grace)));
         } else if let (None, None, Some(last)) = (node.limit, &node.acting, node.last) {
             tracing::info!(election = %self.leadership.candidate_info().election, "stopping the command");
@@ -155,11 +177,13 @@ impl Runner {
             // A demotion may have used up most of the drain timeout.
             node.limit = Some(last.latest(now.at.plus(stop_grace)));
         }
-        if node.limit.is_some() {
+        if node.limit.is_some() || work.end.is_some() {
             // A health check that hangs would count as a process that is left.
             node.unhealthy = Box::pin(std::future::pending());
         }
-        work.ask_leftovers(stop_signal);
+        if !is_demoting {
+            work.ask_leftovers(stop_signal);
+        }
         let limits = [node.limit, node.acting.as_ref().and_then(PromotedTerm::limit)];
         if limits.into_iter().flatten().any(|limit| !now.at.is_before(limit)) {
             work.kill(now.at, node.acting.as_ref().map_or(PATIENCE, |acting| acting.lease.patience()));
@@ -185,7 +209,7 @@ impl Runner {
     }
 
     /// All processes have ended. Decides what follows before reporting "closed", because the election may end then.
-    fn promotable_ended(&mut self, node: &mut PromotableProcess) {
+    fn promotable_ended(&mut self, node: &mut PromotableProcess, roles: &Roles) {
         let Some(work) = node.work.take() else { return };
         node.limit = None;
         node.unhealthy = Box::pin(std::future::pending());
@@ -206,8 +230,14 @@ impl Runner {
                 self.resigner.resign(Cooldown::For(pause));
             }
         }
-        if let Some(acting) = acting {
-            acting.tell_closed();
+        let Some(mut acting) = acting else { return };
+        if !acting.was_demoted() {
+            node.cleanup = self.begin_cleanup(roles, acting.lease.term, node.last);
+        }
+        match &mut node.cleanup {
+            // The next leader does not wait for a second attempt.
+            Some(cleanup) if !acting.is_refused() => cleanup.closing = Some(acting.lease.closing),
+            Some(_) | None => acting.tell_closed(),
         }
     }
 
@@ -230,7 +260,8 @@ impl PromotableProcess {
         let start = Some(self.next_start).filter(|start| self.work.is_none() && now.is_before(*start));
         let sweep = self.work.as_ref().filter(|work| work.was_killed()).map(|_| now.plus(SWEEP_PAUSE));
         let acting = self.acting.as_ref().map(|acting| acting.wake(roles));
-        let next = [start, self.limit, acting].into_iter().flatten();
+        let cleanup = self.cleanup.as_ref().map(|cleanup| cleanup.limit);
+        let next = [start, self.limit, acting, cleanup].into_iter().flatten();
         // The limits of a killed process have passed already.
         sweep.unwrap_or_else(|| next.fold(now.plus(IDLE), Moment::earliest))
     }

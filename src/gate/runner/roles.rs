@@ -3,7 +3,7 @@
 //! Promise: the process is promoted only before `soft`, and demoted when leadership ends. The gate reports "closed"
 //! only after the demotion has succeeded, or when no process is left. The process is killed if its demotion has not
 //! succeeded by `hard`, or by the end of the drain timeout. The fence is up from before the promotion until then, as
-//! around a command that runs only while leading.
+//! around a command that runs only while leading. If the process ends without a demotion, `cleanup` takes over.
 
 use std::ffi::OsString;
 use std::io;
@@ -43,6 +43,8 @@ pub(super) struct PromotedTerm {
     end: Option<(EndReason, Limit)>,
     /// The demotion has failed, or has not ended in time.
     is_refused: bool,
+    /// The demotion has succeeded after the process had ended.
+    is_demoted: bool,
 }
 
 struct RoleCommand {
@@ -62,7 +64,13 @@ impl Runner {
         let started =
             self.fence.raise(&lease.claim, now).and_then(|()| self.errand(&roles.promote, term, true));
         match started {
-            Ok(errand) => Some(PromotedTerm { lease, errand: Some(errand), end: None, is_refused: false }),
+            Ok(errand) => Some(PromotedTerm {
+                lease,
+                errand: Some(errand),
+                end: None,
+                is_refused: false,
+                is_demoted: false,
+            }),
             Err(error) => {
                 tracing::error!(%election, term, %error, "the promotion cannot be started: handing over");
                 self.lower_fence();
@@ -73,13 +81,17 @@ impl Runner {
         }
     }
 
-    /// Starts a promotion or demotion. It runs outside of the process's PID namespace, and dies with this program.
     fn errand(&self, line: &str, term: Term, promotes: bool) -> io::Result<RoleCommand> {
+        Ok(RoleCommand { child: self.start_line(line, term)?, begun: clock::now().at, promotes })
+    }
+
+    /// Starts a promotion or demotion. It runs outside of the process's PID namespace, and dies with this program.
+    pub(super) fn start_line(&self, line: &str, term: Term) -> io::Result<Child> {
         let command = ["sh", "-c", line].map(OsString::from).to_vec();
         let mut command = work_command(Isolation::Group, &Task { command, ..self.plan.task.clone() });
         command.process_group(0).stdin(Stdio::null());
         set_environment(&mut command, &self.environment(Some(term)));
-        Ok(RoleCommand { child: self.children.starter().start(command)?, begun: clock::now().at, promotes })
+        self.children.starter().start(command)
     }
 
     /// Carries on with a term. Returns whether the process has confirmed that it no longer acts for the term.
@@ -104,7 +116,7 @@ impl Runner {
                 }
                 let is_over =
                     !errand.promotes && acting.limit().is_some_and(|limit| !now.at.is_before(limit));
-                if is_over && !has_ended && !std::mem::replace(&mut acting.is_refused, true) {
+                if is_over && !std::mem::replace(&mut acting.is_refused, true) {
                     tracing::error!(election = %self.leadership.candidate_info().election, term = acting.lease.term,
                         "the demotion has not ended in time: killing the command");
                 }
@@ -114,7 +126,7 @@ impl Runner {
             acting.errand = None;
             match (promotes, ended.code) {
                 // Processes that it has started may be left, and will be killed.
-                _ if has_ended => {}
+                (promotes, code) if has_ended => acting.is_demoted = !promotes && code == 0,
                 (false, 0) => return true,
                 (false, code) => {
                     tracing::error!(election = %self.leadership.candidate_info().election, term = acting.lease.term, code,
@@ -177,6 +189,22 @@ impl PromotedTerm {
             (Some((reason, before)), Some((_, limit))) => Some((reason, before.and(limit))),
             (before, end) => before.or(end),
         };
+    }
+
+    pub(super) fn is_demoting(&self) -> bool {
+        self.errand.as_ref().is_some_and(|errand| !errand.promotes)
+    }
+
+    /// Whether a demotion has failed, or has not ended in time.
+    pub(super) fn is_refused(&self) -> bool {
+        self.is_refused
+    }
+
+    /// Whether a demotion has succeeded, once no process is left.
+    pub(super) fn was_demoted(&mut self) -> bool {
+        let demotion = self.errand.as_mut().filter(|errand| !errand.promotes);
+        let ended = demotion.and_then(|errand| errand.child.ended.try_recv().ok());
+        self.is_demoted || ended.is_some_and(|ended| ended.code == 0)
     }
 
     pub(super) fn reason(&self) -> Option<EndReason> {
