@@ -1,10 +1,11 @@
 //! Gates: what opens and closes with a leadership, such as the command of `exec` and the status file.
 //!
-//! Promise: a lease is released only after every gate has closed. A gate learns of `soft` and of renewals from
-//! [`ElectionHandle`](crate::election::ElectionHandle), and keeps its deadlines without the election's task.
+//! Promise: a lease is released only after every gate has closed, and expires if a gate takes too long (`closing`). A
+//! gate learns of `soft` and of renewals from [`ElectionHandle`], and keeps its deadlines without the election's task.
 
 mod backoff;
 mod children;
+mod closing;
 pub mod fence;
 pub mod health;
 pub mod runner;
@@ -13,6 +14,8 @@ pub mod status_file;
 pub(crate) mod thread;
 
 pub(crate) use self::backoff::Backoff;
+pub(crate) use self::closing::Closing;
+pub use self::closing::GateKind;
 pub(crate) use self::signal_forwarding::{Forwards, may_stop_command, stops_standby};
 
 use std::time::Duration;
@@ -20,10 +23,13 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use crate::core::{EndReason, Term};
-use crate::election::{BoxFuture, Work};
+use crate::election::{BoxFuture, ElectionHandle, Work};
 
 /// Something that opens and closes with a leadership.
 pub trait Gate: Send + 'static {
+    /// What this gate controls.
+    fn kind(&self) -> GateKind;
+
     /// This candidate leads from now on. Must not block.
     fn open(&mut self, term: Term);
 
@@ -34,21 +40,23 @@ pub trait Gate: Send + 'static {
 }
 
 /// All gates of a candidate, as the work of its election.
-pub struct Gates(pub Vec<Box<dyn Gate>>);
+pub struct Gates {
+    /// The gates.
+    pub gates: Vec<Box<dyn Gate>>,
+    /// The leadership that they follow.
+    pub leadership: ElectionHandle,
+    /// How long they may take to close.
+    pub drain_timeout: Duration,
+}
 
 impl Work for Gates {
     fn start(&mut self, term: Term) {
-        self.0.iter_mut().for_each(|gate| gate.open(term));
+        self.gates.iter_mut().for_each(|gate| gate.open(term));
     }
 
     fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let closing: Vec<_> = self.0.iter_mut().map(|gate| gate.close(reason)).collect();
-        Box::pin(async move {
-            // All gates are closing already; this waits for each.
-            for closed in closing {
-                closed.await;
-            }
-        })
+        let closing = Closing(self.gates.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
+        Box::pin(closing.wait(self.leadership.clone(), reason, self.drain_timeout))
     }
 }
 
@@ -71,18 +79,24 @@ pub(crate) const ORDERS_WAITING: usize = 2;
 /// The election's half of a gate that runs in a thread of its own. `send` hands a command to the thread, and may fail
 /// only if that has ended or hangs. `close` waits until the gate is closed, for at most `longest`.
 pub(crate) fn threaded(
+    kind: GateKind,
     send: impl FnMut(GateCommand) + Send + 'static,
     longest: Option<Duration>,
 ) -> Box<dyn Gate> {
-    Box::new(ThreadedGate { send, longest })
+    Box::new(ThreadedGate { kind, send, longest })
 }
 
 struct ThreadedGate<S> {
+    kind: GateKind,
     send: S,
     longest: Option<Duration>,
 }
 
 impl<S: FnMut(GateCommand) + Send + 'static> Gate for ThreadedGate<S> {
+    fn kind(&self) -> GateKind {
+        self.kind
+    }
+
     fn open(&mut self, term: Term) {
         (self.send)(GateCommand::Open(term));
     }

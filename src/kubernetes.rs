@@ -29,7 +29,7 @@ use crate::clock;
 use crate::config::{GateSettings, PodInfo};
 use crate::core::Term;
 use crate::election::{Alarm, ElectionHandle, MetricsSink};
-use crate::gate::{Gate, GateCommand, ORDERS_WAITING, thread, threaded};
+use crate::gate::{Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
 use events::EventRecorder;
 use follow::{DesiredObject, Publisher, Tries, follow, hold_back, until_settled};
 use mirror::Mirror;
@@ -90,7 +90,7 @@ pub fn start(
         let _ = said.send(());
     })?;
     // The objects are hints: an outdated one is no reason to keep the lease.
-    let gate = threaded(move |order| drop(orders.try_send(order)), Some(close_limit));
+    let gate = threaded(GateKind::Kubernetes, move |order| drop(orders.try_send(order)), Some(close_limit));
     Ok(Started { gate, metrics_sink: witness, ended })
 }
 

@@ -131,6 +131,12 @@ pub fn signal_descendants(signal: Signal) -> io::Result<Signalled> {
     Ok(signalled)
 }
 
+/// Whether every descendant can be found, and may be killed.
+#[must_use]
+pub fn can_kill_descendants() -> bool {
+    descendants().is_ok_and(|found| found.into_iter().all(|pid| kill(pid, None) != Err(Errno::EPERM)))
+}
+
 /// All descendants of this process, with their numbers in its PID namespace. Includes zombies, because other threads of
 /// a zombie may still run.
 ///

@@ -126,7 +126,9 @@ async fn run(
         gates.push(gate);
         ended
     });
-    let dependencies = dependencies(voters, Gates(gates), report, shutdown.clone());
+    let gates =
+        Gates { gates, leadership: election.leadership.clone(), drain_timeout: config.timing.drain_timeout };
+    let dependencies = dependencies(voters, gates, report, shutdown.clone());
     let steered = tokio::spawn(steered);
     // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.
     let mut campaigning = tokio::spawn(election.run(dependencies));

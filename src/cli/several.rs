@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::time::Duration;
 
 use anyhow::Context;
@@ -20,7 +20,7 @@ use crate::cli::Exit;
 use crate::config::{Config, ElectionSet as Names, read_elections};
 use crate::core::EndReason;
 use crate::election::{CandidateInfo, Directory, Extent};
-use crate::gate::Gate;
+use crate::gate::{Closing, Gate, GateKind};
 use crate::guardian::Stops;
 use crate::library::{Assignment, Balance, ElectionBuilder, Elections, Error, Leadership, Voters};
 use crate::processes;
@@ -28,6 +28,8 @@ use crate::voter::Voter;
 
 /// Time between two checks whether the file of names has changed.
 const FILE_PAUSE: Duration = Duration::from_secs(2);
+/// Time between two checks, while the process ends, whether the lease of a stuck gate has expired.
+const STUCK_PAUSE: Duration = Duration::from_millis(250);
 
 /// What is impossible for several elections, as a sentence.
 pub(super) fn refusal(config: &Config) -> Option<&'static str> {
@@ -95,7 +97,8 @@ pub(super) fn campaign<W: FnMut(Leadership) -> Work>(
         let answering = server.begin(config, port)?;
         tracing::info!(elections = names.names.len(), "taking part in several elections");
         let names = NameFile { path: names.file, names: names.names, error: None };
-        Several { elections, names, answering, file, directory }.run(work, shutdown).await
+        let drain_timeout = config.timing.drain_timeout;
+        Several { elections, names, answering, file, directory, drain_timeout }.run(work, shutdown).await
     });
     campaigning.shutdown_background();
     main.shutdown_background();
@@ -109,6 +112,7 @@ struct Several {
     answering: RunningHttpServer,
     file: ShownFile,
     directory: Directory,
+    drain_timeout: Duration,
 }
 
 impl Several {
@@ -118,6 +122,7 @@ impl Several {
         shutdown: CancellationToken,
     ) -> anyhow::Result<Exit> {
         let mut working = JoinSet::new();
+        let mut reading = JoinSet::new();
         let mut look = tokio::time::interval(FILE_PAUSE);
         let broken = loop {
             tokio::select! {
@@ -131,7 +136,7 @@ impl Several {
                     Ok(Assignment::Lead(leadership)) => {
                         let shown = self.file.gate(leadership.election());
                         let work = work(leadership.clone());
-                        working.spawn(lead(leadership, work, shown));
+                        working.spawn(lead(leadership, work, shown, self.drain_timeout, shutdown.clone()));
                     }
                     // The work learns this from the leadership.
                     Ok(_) => {}
@@ -139,7 +144,11 @@ impl Several {
                     Err(error) => tracing::error!(%error, "taking no part in one of the elections"),
                 },
                 Some(_) = working.join_next() => {}
-                _ = look.tick() => self.names.read(&self.elections),
+                Some(Ok(read)) = reading.join_next() => self.names.apply(read, &self.elections),
+                // On another thread: a file system that hangs must not stop this one, on which the work depends.
+                _ = look.tick(), if reading.is_empty() => if let Some(path) = self.names.path.clone() {
+                    reading.spawn_blocking(move || read_elections(&path).map_err(|error| error.to_string()));
+                },
             }
         };
         self.directory.all().iter().for_each(|entry| entry.leadership.drain());
@@ -156,29 +165,43 @@ impl Several {
 }
 
 /// Runs the work of a leadership until nothing of it is left, and releases the lease.
-async fn lead(leadership: Leadership, work: Work, mut shown: Option<Box<dyn Gate>>) {
-    let mut work = pin!(work);
+async fn lead(
+    leadership: Leadership,
+    mut work: Work,
+    mut shown: Option<Box<dyn Gate>>,
+    drain_timeout: Duration,
+    shutdown: CancellationToken,
+) {
     if let Some(shown) = &mut shown {
         shown.open(leadership.term());
     }
-    let (ended, reason) = tokio::select! {
+    let (mut has_stopped, reason) = tokio::select! {
         biased;
         has_stopped = &mut work => (Some(has_stopped), EndReason::Resigned),
         reason = leadership.wait() => (None, reason),
     };
     // The file stops saying "leader" as soon as the work has to stop.
-    let hidden = async {
-        if let Some(mut shown) = shown {
-            shown.close(reason).await;
+    let mut closing = Closing(Vec::new());
+    if let Some(mut shown) = shown {
+        closing.0.push((shown.kind(), shown.close(reason)));
+    }
+    if has_stopped.is_none() {
+        closing.0.push((GateKind::Command, Box::pin(async { has_stopped = Some(work.await) })));
+    }
+    let handle = leadership.handle();
+    // A stuck gate must not keep the process from ending, once the lease has expired.
+    let is_given_up = async {
+        shutdown.cancelled().await;
+        while !handle.is_stuck() || leadership.holds() {
+            tokio::time::sleep(STUCK_PAUSE).await;
         }
     };
-    let stopped = async {
-        match ended {
-            Some(has_stopped) => has_stopped,
-            None => work.await,
-        }
-    };
-    if let ((), true) = tokio::join!(hidden, stopped) {
+    tokio::select! {
+        biased;
+        () = closing.wait(handle.clone(), reason, drain_timeout) => {}
+        () = is_given_up => return,
+    }
+    if has_stopped == Some(true) {
         leadership.resign().await;
     }
 }
@@ -192,11 +215,10 @@ struct NameFile {
 }
 
 impl NameFile {
-    /// Reads the names again. The same error is logged once, and the earlier names stay in force.
-    fn read(&mut self, elections: &Elections) {
+    /// Applies the names that were read. The same error is logged once, and the earlier names stay in force.
+    fn apply(&mut self, read: Result<BTreeSet<String>, String>, elections: &Elections) {
         let Some(path) = &self.path else { return };
         let file = path.display();
-        let read = read_elections(path).map_err(|error| error.to_string());
         let taken = read
             .and_then(|names| elections.set_names(&names).map(|()| names).map_err(|error| error.to_string()));
         let before = std::mem::replace(&mut self.error, taken.as_ref().err().cloned());

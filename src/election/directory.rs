@@ -191,10 +191,11 @@ impl Directory {
         away
     }
 
-    /// Whether this candidate wants no share of the set at `now`.
+    /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, or is stuck in one.
     #[must_use]
     pub fn is_away(&self, now: Moment) -> bool {
         now.boot_ns() < self.shared.away_until_boot_ns.load(Ordering::Relaxed)
+            || self.shared.entries.borrow().values().any(|entry| entry.leadership.is_stuck())
     }
 }
 

@@ -40,6 +40,8 @@ struct HandleState {
     able: AtomicBool,
     /// The process is ending.
     draining: AtomicBool,
+    /// The work of a leadership has ended, and a gate has not closed in time.
+    stuck: AtomicBool,
     /// Until when the work is not tried again here, because it failed: `CLOCK_BOOTTIME` in nanoseconds.
     failed_until_boot_ns: AtomicU64,
     /// The last term whose command failed, or 0. Its lease may be kept after that.
@@ -178,6 +180,7 @@ impl ElectionHandle {
             stepped_boot_ns: AtomicU64::new(now.at.boot_ns()),
             able: AtomicBool::new(false),
             draining: AtomicBool::new(false),
+            stuck: AtomicBool::new(false),
             failed_until_boot_ns: AtomicU64::new(0),
             failed_term: AtomicU64::new(0),
             is_work_untried: AtomicBool::new(false),

@@ -32,13 +32,14 @@ use super::children::Children;
 use super::fence::{Fence, Watchdog};
 use super::health::Check;
 use super::signal_forwarding::{Forwards, stops_standby};
-use super::{Backoff, Gate, GateCommand, ORDERS_WAITING, thread, threaded};
+use super::{Backoff, Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
 use crate::clock;
-use crate::core::{Cooldown, EndReason, Term, whole_ms};
+use crate::core::{Cooldown, EndReason, Moment, Term, whole_ms};
 use crate::election::{Alarm, ElectionHandle, MetricsSink, Resigner, end_word};
 use crate::guardian::{DeadlineSender, Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 use leading::CommandExit;
+use work::ProcessTree;
 
 pub use super::signal_forwarding::HANDED_ON;
 pub use acquire::Acquire;
@@ -145,7 +146,7 @@ pub fn start(
     let (decided, outcome) = oneshot::channel();
     let begin = move || Runner::new(plan, context, deadline_sender, receiver, decided);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;
-    Ok((threaded(move |order| drop(orders.try_send(order)), None), outcome))
+    Ok((threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None), outcome))
 }
 
 fn set_environment(command: &mut Command, environment: &Environment) {
@@ -296,6 +297,13 @@ impl Runner {
     fn hand_over_failed(&self, pause: Duration) {
         self.leadership.work_failed(clock::now().at.plus(pause));
         self.resigner.resign(Cooldown::For(pause));
+    }
+
+    /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.
+    fn resign_if_stuck(&self, work: &mut ProcessTree, now: Moment) {
+        if work.becomes_stuck(now) {
+            self.resigner.resign(Cooldown::For(Duration::ZERO));
+        }
     }
 
     fn end_without_command(&mut self, signal: Signal) {

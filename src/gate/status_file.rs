@@ -16,7 +16,7 @@ use futures_util::stream::{self, BoxStream, StreamExt};
 use serde::Serialize;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
-use super::{Gate, GateCommand, thread, threaded};
+use super::{Gate, GateCommand, GateKind, thread, threaded};
 use crate::core::{Moment, Now, Term};
 use crate::election::{Alarm, Claim, Directory, ElectionEntry, ElectionHandle, Leader, Phase, Role};
 use crate::{clock, files};
@@ -78,7 +78,7 @@ impl StatusFile {
     #[must_use]
     pub fn gate(&self, election: &str) -> Box<dyn Gate> {
         let (election, orders) = (election.to_owned(), self.0.clone());
-        threaded(move |order| drop(orders.send((election.clone(), order))), None)
+        threaded(GateKind::StatusFile, move |order| drop(orders.send((election.clone(), order))), None)
     }
 }
 

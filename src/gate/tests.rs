@@ -6,6 +6,8 @@ use std::task::{Context, Waker};
 use tokio::sync::mpsc;
 
 use super::*;
+use crate::clock;
+use crate::election::CandidateInfo;
 
 /// Closes when the other end of `done` says so.
 struct Slow {
@@ -15,6 +17,10 @@ struct Slow {
 }
 
 impl Gate for Slow {
+    fn kind(&self) -> GateKind {
+        GateKind::StatusFile
+    }
+
     fn open(&mut self, term: Term) {
         self.told.lock().unwrap().push(format!("{} opens {term}", self.name));
     }
@@ -29,8 +35,17 @@ fn is_ready(pending: &mut BoxFuture<()>) -> bool {
     pending.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready()
 }
 
-#[test]
-fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
+fn work_of(gates: Vec<Box<dyn Gate>>) -> Gates {
+    let info = CandidateInfo::example("orders", Duration::from_secs(10));
+    Gates {
+        gates,
+        leadership: ElectionHandle::new(info, clock::now()),
+        drain_timeout: Duration::from_secs(30),
+    }
+}
+
+#[tokio::test]
+async fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
     let told = Arc::new(Mutex::new(Vec::new()));
     let (ends, gates): (Vec<_>, Vec<Box<dyn Gate>>) = ["a", "b"]
         .into_iter()
@@ -39,7 +54,7 @@ fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
             (end, Box::new(Slow { name, told: Arc::clone(&told), done: Some(done) }) as Box<dyn Gate>)
         })
         .unzip();
-    let mut work = Gates(gates);
+    let mut work = work_of(gates);
     work.start(7);
     let mut stopping = work.stop(EndReason::Lost);
     assert_eq!(*told.lock().unwrap(), ["a opens 7", "b opens 7", "a closes Lost", "b closes Lost"]);
@@ -50,9 +65,9 @@ fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
     assert!(is_ready(&mut stopping));
 }
 
-#[test]
-fn without_gates_there_is_nothing_to_wait_for() {
-    let mut work = Gates(Vec::new());
+#[tokio::test]
+async fn without_gates_there_is_nothing_to_wait_for() {
+    let mut work = work_of(Vec::new());
     work.start(7);
     assert!(is_ready(&mut work.stop(EndReason::Resigned)));
 }
@@ -60,11 +75,11 @@ fn without_gates_there_is_nothing_to_wait_for() {
 #[test]
 fn a_gate_whose_thread_is_gone_has_proven_nothing() {
     let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
-    let mut remote = threaded(move |order| drop(orders.try_send(order)), None);
+    let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
     drop(receiver);
     assert!(!is_ready(&mut remote.close(EndReason::Resigned)));
     let (orders, mut receiver) = mpsc::channel(ORDERS_WAITING);
-    let mut remote = threaded(move |order| drop(orders.try_send(order)), None);
+    let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
     let mut stopping = remote.close(EndReason::Resigned);
     drop(receiver.try_recv().unwrap());
     assert!(!is_ready(&mut stopping), "dropped is not done");

@@ -89,7 +89,11 @@ pub(super) fn text_response(code: StatusCode, sentence: impl Into<String>) -> Re
 
 async fn livez(State(endpoints): State<Endpoints>) -> Response {
     let now = clock::now().at;
-    if endpoints.directory.all().iter().all(|entry| entry.leadership.is_alive(now)) {
+    let entries = endpoints.directory.all();
+    if entries.iter().any(|entry| entry.leadership.is_stuck()) {
+        let sentence = "stuck: a leadership has not ended within timing.drainTimeout; the log has the cause";
+        text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
+    } else if entries.iter().all(|entry| entry.leadership.is_alive(now)) {
         text_response(StatusCode::OK, "alive")
     } else {
         let sentence = "the election has not run for a ttl, or still leads when it must have stopped";

@@ -126,6 +126,12 @@ impl Leadership {
         self.guard.claim().map(|claim| claim.until)
     }
 
+    /// The state of its election.
+    #[cfg(feature = "cli")]
+    pub(crate) fn handle(&self) -> crate::election::ElectionHandle {
+        self.guard.inner.handle.clone()
+    }
+
     /// Notes that the command of `exec` has ended with 0.
     #[cfg(feature = "cli")]
     pub(crate) fn work_succeeded(&self) {

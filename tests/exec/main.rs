@@ -18,6 +18,7 @@ mod roles;
 mod several;
 mod signalled;
 mod stops;
+mod stuck;
 mod under;
 mod waits;
 

@@ -23,6 +23,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     /// Carries out an action. Returns the operation if it is a request to a voter.
     pub(super) fn act(&mut self, now: Now, action: &Action) -> Option<OperationKind> {
         match *action {
+            // The lease has to expire (protocol.md rule 10). For the core these requests are lost.
+            Action::Ask {
+                request: VoterRequest { operation: Operation::Confirm { .. } | Operation::Grant { .. }, .. },
+                ..
+            } if self.leadership.is_stuck() => {}
             Action::Ask { id, voter, ref request } => {
                 return Some(self.ask(now, id, voter, request));
             }

@@ -10,10 +10,10 @@ use crate::core::Moment;
 const STEADY_AFTER: Duration = Duration::from_secs(3);
 
 impl ElectionHandle {
-    /// Whether this candidate can take part: a quorum of voters has responded once, and the process is not ending.
+    /// Whether this candidate can take part: a quorum of voters has responded once, and it is neither ending nor stuck.
     #[must_use]
     pub fn is_able(&self) -> bool {
-        self.shared.able.load(Ordering::Relaxed) && !self.shared.draining.load(Ordering::Relaxed)
+        self.shared.able.load(Ordering::Relaxed) && !self.is_ending() && !self.is_stuck()
     }
 
     /// Whether the process is ending.
@@ -24,6 +24,17 @@ impl ElectionHandle {
 
     pub(crate) fn drain(&self) {
         self.shared.draining.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the work of a leadership has ended, and a gate has not closed in time. The lease is not renewed then.
+    #[must_use]
+    pub fn is_stuck(&self) -> bool {
+        self.shared.stuck.load(Ordering::Relaxed)
+    }
+
+    #[cfg(feature = "cli")]
+    pub(crate) fn set_stuck(&self, is_stuck: bool) {
+        self.shared.stuck.store(is_stuck, Ordering::Relaxed);
     }
 
     /// Whether its work has failed, and is not tried again here yet.

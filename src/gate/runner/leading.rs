@@ -7,16 +7,14 @@ use std::time::Duration;
 use super::lease::Lease;
 use super::stopping::Limit;
 use super::work::{ProcessTree, SWEEP_PAUSE};
-use super::{GateCommand, Runner, set_environment};
+use super::{GateCommand, OnExit, Runner, set_environment};
 use crate::clock;
 use crate::core::{EndReason, Moment, Term, whole_ms};
 use crate::election::{Fact, WorkEnd, end_word};
+use crate::gate::closing::SETTLE_TIME;
 use crate::gate::health::Check;
 use crate::guardian::{Isolation, Task, work_command};
 use crate::processes::ProcessExit;
-
-/// Work that is killed when its time to stop is over ends within this time.
-const KILL_TIME: Duration = Duration::from_secs(1);
 
 pub(super) struct CommandExit {
     pub(super) ended: ProcessExit,
@@ -133,6 +131,11 @@ impl Runner {
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
             leading.work.kill(now.at, leading.lease.patience());
         }
+        let is_kept = self.plan.on_exit == OnExit::Hold
+            || now.at.is_before(leading.work.begun.plus(self.plan.hold_at_least));
+        if leading.reason.is_none() && !is_kept {
+            self.resign_if_stuck(&mut leading.work, now.at);
+        }
     }
 
     /// Asks the command to stop, unless it has ended or was asked before. A later reason can only shorten the time.
@@ -194,7 +197,7 @@ impl Runner {
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
         tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
             "command ended, with all its processes");
-        let was_signalled = work.left_to_stop(self.plan.task.drain_timeout + KILL_TIME).is_some();
+        let was_signalled = work.left_to_stop(self.plan.task.drain_timeout + SETTLE_TIME).is_some();
         if reason.is_none() && !was_signalled && ended.code != 0 {
             self.metrics_sink.note(Fact::WorkFailed { code: ended.code });
             tracing::warn!(%election, term, code = ended.code, "the command failed");

@@ -188,6 +188,9 @@ impl Runner {
         if limits.into_iter().flatten().any(|limit| !now.at.is_before(limit)) {
             work.kill(now.at, node.acting.as_ref().map_or(PATIENCE, |acting| acting.lease.patience()));
         }
+        if node.acting.is_some() {
+            self.resign_if_stuck(work, now.at);
+        }
     }
 
     fn start_promotable(&mut self, node: &mut PromotableProcess) {

@@ -9,12 +9,14 @@ use tokio::sync::oneshot;
 
 use crate::core::{Moment, Term};
 use crate::gate::children::Child;
+use crate::gate::closing::SETTLE_TIME;
 use crate::gate::signal_forwarding::may_stop_command;
 use crate::processes::{self, ProcessExit};
 
 /// Between two searches for killed descendants that are alive. One that is forked during a search is found by the next.
 pub(super) const SWEEP_PAUSE: Duration = Duration::from_millis(5);
 
+#[expect(clippy::struct_excessive_bools, reason = "each marks an independent step that is taken once")]
 pub(super) struct ProcessTree {
     /// For logs; `None`: the command runs on every candidate.
     pub(super) term: Option<Term>,
@@ -26,6 +28,7 @@ pub(super) struct ProcessTree {
     ended_at: Moment,
     asked_leftovers: bool,
     killed: Option<Moment>,
+    is_stuck: bool,
     told_stubborn: bool,
     told_refused: bool,
     /// The last forwarded signal that may have asked the command to stop, and when.
@@ -43,6 +46,7 @@ impl ProcessTree {
             ended_at: now,
             asked_leftovers: false,
             killed: None,
+            is_stuck: false,
             told_stubborn: false,
             told_refused: false,
             forwarded: None,
@@ -58,6 +62,12 @@ impl ProcessTree {
 
     pub(super) fn was_killed(&self) -> bool {
         self.killed.is_some()
+    }
+
+    /// True once: when the command has ended, and processes that it left behind have not exited after their kill.
+    pub(super) fn becomes_stuck(&mut self, now: Moment) -> bool {
+        let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > SETTLE_TIME);
+        self.end.is_some() && is_late && !std::mem::replace(&mut self.is_stuck, true)
     }
 
     pub(super) fn ask_to_stop(&mut self, stop_signal: Signal) {

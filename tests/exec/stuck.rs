@@ -1,0 +1,174 @@
+//! Gates that do not close: once the work has ended, none holds the lease for longer than the drain timeout.
+
+use std::fs;
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
+
+use crate::TTL;
+use crate::common::candidate::{Agent, Launch, boot, count, eventually, lines, throughout};
+use crate::common::wall_clock::compiled;
+use crate::freezer::{Freezer, Version};
+use crate::harness::{GROUP, NAMESPACE, Stage, not_tested, send, shelters};
+
+static HUNG_FILES: LazyLock<PathBuf> = LazyLock::new(|| compiled("hung_files"));
+
+const DRAIN_TIMEOUT: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
+const SET: &str = "shard-{0..1}";
+/// Runs until the test creates the file `end`.
+const WORK: &str = "touch ready.$QUORATE_ELECTION; until test -e end; do sleep 0.05; done";
+
+fn run(stage: &Stage, identity: &str) -> Launch {
+    Launch::new(identity, stage.voters.urls(), TTL)
+        .flag("--status-file", &stage.file(&format!("status.{identity}")))
+}
+
+fn start(launch: Launch) -> Agent {
+    launch.environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).environment(DRAIN_TIMEOUT, "1s").start()
+}
+
+fn hang(stage: &Stage, file: &str) {
+    fs::write(stage.path(&format!("{file}.hangs")), "").unwrap();
+}
+
+fn recover(stage: &Stage, file: &str) {
+    fs::remove_file(stage.path(&format!("{file}.hangs"))).unwrap();
+}
+
+/// Does not wait for the handover.
+fn resign(agent: &Agent) {
+    let url = format!("http://{}/resign?forMs=1000", agent.address);
+    // The response comes late, or never.
+    std::thread::spawn(move || drop(ureq::post(url).send_empty()));
+}
+
+fn leads_set(agent: &Agent) -> bool {
+    ["shard-0", "shard-1"].iter().all(|name| agent.code(&format!("/leaderz?election={name}")) == 200)
+}
+
+/// Checks that the agent reports this cause, and has released nothing.
+fn is_stuck(agent: &Agent, cause: &str) {
+    eventually("it is logged", || count(&agent.log(), "stuck") > 0);
+    let log = agent.log();
+    assert!(lines(&log, "stuck")[0]["cause"].as_str().unwrap().contains(cause), "{log}");
+    let (code, response) = agent.ask("/livez");
+    assert!(code == 503 && response.contains("timing.drainTimeout"), "{response}");
+    assert_eq!(count(&log, "releasing"), 0, "{log}");
+}
+
+#[test]
+fn a_hung_status_file_lets_the_lease_expire_and_its_candidate_returns_with_the_file_system() {
+    for is_exec in [false, true] {
+        let stage = Stage::new(TTL);
+        let one = start(if is_exec { stage.launch("one", &[], WORK) } else { run(&stage, "one") });
+        eventually("the file says that it leads", || stage.until("one").is_some());
+        let two = run(&stage, "two").start();
+        eventually("it is seen", || two.sees("one"));
+        hang(&stage, "status.one");
+        if is_exec {
+            fs::write(stage.path("end"), "").unwrap();
+        } else {
+            resign(&one);
+        }
+        eventually("the other leads", || two.leads());
+        assert!(stage.until("one").unwrap() < boot(), "the file still says leader");
+        is_stuck(&one, "statusFile");
+        assert_eq!(one.code("/readyz"), 503);
+        assert_eq!(two.end().0, Some(0));
+        throughout(TTL / 3, || assert_eq!(count(&one.log(), "elected"), 1, "it campaigns"));
+        recover(&stage, "status.one");
+        eventually("it leads again", || count(&one.log(), "elected") > 1);
+        assert_eq!((one.code("/livez"), count(&one.log(), "no longer stuck")), (200, 1));
+    }
+}
+
+#[test]
+fn a_hung_status_file_lets_the_leases_of_a_set_expire_and_does_not_keep_the_process_from_ending() {
+    for is_exec in [false, true] {
+        let stage = Stage::new(TTL);
+        let one =
+            start(if is_exec { stage.launch("one", &[], WORK) } else { run(&stage, "one") }.election(SET));
+        eventually("it leads both", || stage.text("status.one").matches(r#""role":"leader""#).count() == 2);
+        hang(&stage, "status.one");
+        if is_exec {
+            fs::write(stage.path("end"), "").unwrap();
+        } else {
+            resign(&one);
+        }
+        let two = run(&stage, "two").election(SET).start();
+        eventually("the other leads both", || leads_set(&two));
+        is_stuck(&one, "statusFile");
+        throughout(TTL * 2, || assert_eq!(count(&two.log(), "handing over"), 0, "to a stuck candidate"));
+        let (code, log) = one.end();
+        assert_eq!(code, Some(0), "{log}");
+    }
+}
+
+#[test]
+fn a_status_file_that_is_slow_for_less_than_the_drain_timeout_only_delays_the_release() {
+    let stage = Stage::new(TTL);
+    let one = run(&stage, "one").environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).start();
+    eventually("the file says that it leads", || stage.until("one").is_some());
+    hang(&stage, "status.one");
+    one.signal(Signal::SIGTERM);
+    throughout(TTL * 3 / 2, || assert!(one.term().is_some() && one.code("/livez") == 200));
+    recover(&stage, "status.one");
+    let (code, log) = one.ended();
+    assert_eq!((code, count(&log, "released"), count(&log, "stuck")), (Some(0), 1, 0), "{log}");
+}
+
+#[test]
+fn a_hung_election_file_does_not_stop_the_commands_of_a_set() {
+    let stage = Stage::new(TTL);
+    fs::write(stage.path("names"), "shard-0\n").unwrap();
+    let launch = stage.launch("one", &["--election-file", &stage.file("names")], WORK);
+    let one = start(launch.without("--election=orders"));
+    stage.settled("ready.shard-0");
+    hang(&stage, "names");
+    throughout(TTL * 2, || assert_eq!(count(&one.log(), "stopping the work"), 0));
+    let (code, log) = one.end();
+    assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
+}
+
+/// A freezer of version 1 keeps SIGKILL back, as a file system that hangs does.
+#[test]
+fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
+    let Some(freezer) = Freezer::new(Version::V1, "stuck") else { return };
+    let stage = Stage::new(TTL);
+    let line = format!("sleep 1000 & echo $! > left; {WORK}");
+    let one = start(stage.launch("one", &GROUP, &line).environment("QUORATE_WATCHDOG", "none"));
+    // Dropped before the agent, which waits for the frozen process.
+    let freezer = freezer;
+    stage.settled("ready.orders");
+    freezer.add(Pid::from_raw(stage.text("left").trim().parse().unwrap()));
+    freezer.freeze();
+    let two = run(&stage, "two").start();
+    fs::write(stage.path("end"), "").unwrap();
+    eventually("the other leads", || two.leads());
+    is_stuck(&one, "processes of the command");
+    freezer.thaw();
+    eventually("it is alive again", || one.code("/livez") == 200);
+}
+
+#[test]
+fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
+    if !shelters().contains(&NAMESPACE) {
+        return not_tested("a command of another user: run as root");
+    }
+    let stage = Stage::new(TTL);
+    let line = "exec setpriv --reuid 65534 --regid 65534 --clear-groups sleep 60";
+    let launch = stage.launch("one", &GROUP, line).environment(DRAIN_TIMEOUT, "0s");
+    let one = launch.under("setpriv", &["--bounding-set", "-kill", "--inh-caps", "-kill"]).start();
+    eventually("it is another user's", || {
+        stage.work("one").iter().any(|work| work.line.starts_with("sleep"))
+    });
+    resign(&one);
+    eventually("the kill is refused", || count(&one.log(), "no permission to signal") == 1);
+    throughout(TTL + Duration::from_secs(2), || assert!(one.term().is_some()));
+    stage.work("one").into_iter().for_each(|process| send(process.pid, Signal::SIGKILL));
+    eventually("it releases", || count(&one.log(), "released") == 1);
+    assert_eq!(count(&one.log(), "stuck"), 0);
+}
