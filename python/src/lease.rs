@@ -98,7 +98,8 @@ impl Shared {
             leadership.wait().await;
             drop(leadership);
             tokio::time::sleep(kept.ask(Leadership::remaining).unwrap_or_default()).await;
-            drop(kept);
+            // Its election may still refer to it.
+            drop(kept.release(true));
         });
     }
 
@@ -254,10 +255,15 @@ impl Drop for Lease {
         if shared.held().as_ref().is_none_or(|held| held.timer.is_some()) {
             return;
         }
-        let outcome = if self.needs_release.load(Ordering::SeqCst) && self.may_work() {
+        let needs_release = self.needs_release.load(Ordering::SeqCst);
+        let outcome = if needs_release && self.may_work() {
             shared.keep();
             "stays locked until this program ends,"
         } else {
+            if needs_release {
+                // Its election may still refer to it.
+                drop(shared.release(true));
+            }
             "was released"
         };
         let (name, term) = (&self.name, self.term);

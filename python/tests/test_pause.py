@@ -61,6 +61,19 @@ def test_a_pause_ends_a_leadership_and_a_campaign_names_it(election: quorate.Ele
         assert resume.wait(PATIENCE) == 0
 
 
+def test_a_leadership_that_is_dropped_after_its_end_is_released(election: quorate.Election, operator: Operator) -> None:
+    leadership = election.campaign()
+    pause = operator("pause", "--for=1h")
+    assert leadership.wait(PATIENCE) == "released"
+    del leadership
+    assert pause.wait(PATIENCE) == 0
+
+
+def test_a_pause_ends_a_leadership_that_nothing_refers_to(election: quorate.Election, operator: Operator) -> None:
+    assert election.campaign()
+    assert operator("pause", "--for=1h").wait(PATIENCE) == 0
+
+
 def test_the_background_does_not_lead_in_a_pause(election: quorate.Election, operator: Operator) -> None:
     with election:
         eventually("it leads", lambda: election.leadership)
