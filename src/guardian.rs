@@ -20,13 +20,14 @@ mod role;
 mod stops;
 mod supervise;
 
+use std::fs::File;
 use std::io;
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::process::CommandExt;
 
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal};
-use nix::unistd::{Pid, getppid};
+use nix::unistd::{Pid, close, getppid};
 use rustix::io::{FdFlags, fcntl_setfd};
 
 use self::deadline::Deadline;
@@ -51,13 +52,13 @@ pub mod code {
 }
 
 /// Starts the elector with the same command line, and guards it. Returns how the elector ended, once all processes that
-/// it had started have ended. `stops` are the signals that end the elector in an orderly way. Must be called before
-/// there is a second thread.
+/// it had started have ended. `stops` are the signals that end the elector in an orderly way. `led` is left to the
+/// elector. Must be called before there is a second thread.
 ///
 /// # Errors
 ///
 /// The system refuses a process or a descriptor.
-pub fn guard(stops: &[Signal]) -> io::Result<ProcessExit> {
+pub fn guard(stops: &[Signal], led: Option<&ParentLease>) -> io::Result<ProcessExit> {
     name_this(c"quorate-guard");
     if numbers::have_just_begun() {
         numbers::begin_anywhere();
@@ -75,6 +76,9 @@ pub fn guard(stops: &[Signal]) -> io::Result<ProcessExit> {
     // Not in the terminal's group: Ctrl-C reaches only the guardian, which forwards it once.
     let elector = elector.process_group(0).spawn()?;
     drop((pipe, stops_pipe));
+    if let Some(led) = led {
+        led.close();
+    }
     // Not before the start: the elector raises the priority itself, and only of the threads that need it.
     let _ = processes::raise_priority();
     let elector = pid_of(&elector);
@@ -108,6 +112,14 @@ pub fn begin_elector(
     let mut stops = Stops::begin(stops)?;
     stops.inherit(guarded.stops);
     Ok((DeadlineSender::inherit(guarded.pipe), stops))
+}
+
+/// Takes over the writing end of an inherited pipe, so that no child inherits it. Needs `/proc`.
+fn inherit_writer(descriptor: RawFd) -> io::Result<File> {
+    let own = File::options().write(true).open(format!("/proc/self/fd/{descriptor}"));
+    // Fails only if the descriptor does not exist.
+    let _ = close(descriptor);
+    own
 }
 
 /// Sets the name that `ps` shows.

@@ -201,7 +201,7 @@ pub(super) fn execute(
             // The parent process writes it.
             loaded.config.status_file = None;
         }
-        return fences::guard(&loaded.config, &stops());
+        return fences::guard(&loaded.config, &stops(), arguments.led.as_ref());
     }
     if let Some(led) = &arguments.led {
         return follow::execute(loaded, arguments, led, supervision);

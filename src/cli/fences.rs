@@ -46,9 +46,13 @@ impl Supervision {
 
 /// Runs the same command line in a child, which these signals end cleanly. Returns its exit code, when nothing of it is
 /// left.
-pub(super) fn guard(config: &Config, stops: &[Signal]) -> anyhow::Result<Exit> {
+pub(super) fn guard(
+    config: &Config,
+    stops: &[Signal],
+    led: Option<&guardian::ParentLease>,
+) -> anyhow::Result<Exit> {
     telemetry::begin_without_threads(config.log)?;
-    let ended = guardian::guard(stops).context("cannot start the elector process")?;
+    let ended = guardian::guard(stops, led).context("cannot start the elector process")?;
     if ended.signal != Some(Signal::SIGKILL) {
         return Ok(Exit::Command(ended.code));
     }

@@ -68,7 +68,7 @@ pub(super) fn execute(
         return take_part(loaded, names, kind, supervision);
     }
     if kind == Watchdog::Kill && supervision.is_alone() {
-        return fences::guard(&loaded.config, &stops());
+        return fences::guard(&loaded.config, &stops(), None);
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;

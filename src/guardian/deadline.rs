@@ -16,7 +16,6 @@ use std::time::Duration;
 use nix::sys::time::TimeSpec;
 use nix::sys::timer::{Expiration, TimerSetTimeFlags};
 use nix::sys::timerfd::{ClockId, TimerFd, TimerFlags};
-use nix::unistd::close;
 use rustix::io::ioctl_fionbio;
 
 const BYTES: usize = size_of::<u64>();
@@ -100,9 +99,7 @@ impl DeadlineSender {
     /// Takes over the descriptor that [`Deadline::new`] left to be inherited, so that no other child inherits it.
     /// Without `/proc`, nothing is sent. Must be called before there is a second thread.
     pub(super) fn inherit(descriptor: RawFd) -> Self {
-        let own = File::options().write(true).open(format!("/proc/self/fd/{descriptor}"));
-        // Fails only if the descriptor does not exist.
-        let _ = close(descriptor);
+        let own = super::inherit_writer(descriptor);
         let pipe = own.and_then(|pipe| ioctl_fionbio(&pipe, true).map(|()| pipe).map_err(io::Error::from));
         Self { pipe: pipe.ok(), told: 0 }
     }

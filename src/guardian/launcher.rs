@@ -1,6 +1,7 @@
 //! The launcher: makes sure that the kernel kills the work together with its parent, then becomes the work.
 
 use std::io::{self, Write};
+use std::os::fd::{AsRawFd, RawFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::mpsc;
@@ -12,11 +13,12 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::{Pid, getppid};
+use rustix::io::{FdFlags, fcntl_setfd, ioctl_fionbio};
 
 use super::numbers;
 use super::role::{Isolation, Task, init_command, work_command};
 use super::supervise::Supervisor;
-use super::{code, name_this, pid_of};
+use super::{code, inherit_writer, name_this, pid_of};
 use crate::processes;
 
 /// A hidden role of this program.
@@ -35,6 +37,8 @@ pub enum LauncherRole {
     Init {
         /// The process whose death kills this one, numbered as in `/proc`.
         keeper: Pid,
+        /// Inherited, to send the exit code to the keeper.
+        pipe: RawFd,
         /// The command.
         task: Task,
     },
@@ -47,7 +51,7 @@ impl LauncherRole {
         let played = match self {
             Self::Work { parent, isolation: Isolation::Group, task } => become_command(*parent, task),
             Self::Work { parent, isolation: Isolation::Namespace, task } => keep(*parent, task),
-            Self::Init { keeper, task } => begin_namespace(*keeper, task),
+            Self::Init { keeper, pipe, task } => begin_namespace(*keeper, *pipe, task),
         };
         played.unwrap_or_else(|error| {
             complain(&error.to_string());
@@ -105,17 +109,22 @@ fn keep(parent: Pid, task: &Task) -> io::Result<u8> {
     let relay = Supervisor::begin()?;
     let own = processes::own_in_proc()?;
     leave_namespaces()?;
-    let init = init_command(own, task).spawn()?;
-    Ok(relay.until_ended(pid_of(&init)).code)
+    // This process keeps both ends, so the pipe is readable only if there is a code.
+    let (exit_code, inherited) = io::pipe()?;
+    ioctl_fionbio(&exit_code, true)?;
+    fcntl_setfd(&inherited, FdFlags::empty())?;
+    let init = init_command(own, inherited.as_raw_fd(), task).spawn()?;
+    Ok(relay.until_exit_code(pid_of(&init), &exit_code))
 }
 
 /// PID 1. When the command has ended, the processes that it left behind are asked to stop, too. The kernel kills those
 /// that take too long, together with this process.
 #[expect(clippy::disallowed_methods, reason = "no validity rests on it")]
-fn begin_namespace(keeper: Pid, task: &Task) -> io::Result<u8> {
+fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     name_this(c"quorate-init");
     // A namespace cannot see the parent of its PID 1, but the /proc of the keeper can, and is still mounted.
     die_with(keeper, || processes::parent_in_proc().map(Pid::from_raw))?;
+    let exit_code = inherit_writer(pipe);
     mount_proc()?;
     numbers::begin_anywhere();
     let relay = Supervisor::begin()?;
@@ -136,7 +145,11 @@ fn begin_namespace(keeper: Pid, task: &Task) -> io::Result<u8> {
         // Fails if no process is left.
         let _ = kill(Pid::from_raw(-1), signal);
     }
-    relay.until_none_left(left.unwrap_or(task.stop_grace));
+    if !relay.until_none_left(left.unwrap_or(task.stop_grace)) {
+        // PID 1 cannot be reaped before all others have exited, which may be never. The elector has to learn that the
+        // command has ended, so the keeper ends first. If this fails, the keeper waits for this process.
+        let _ = exit_code.and_then(|mut pipe| pipe.write_all(&[ended.code]));
+    }
     Ok(ended.code)
 }
 

@@ -3,6 +3,7 @@
 //! The process that takes part in the elections runs its own command line again for each election that it leads. This
 //! child has a guardian, an elector and a command, with all their protections, but its elector does not campaign: it
 //! learns about the lease through an inherited pipe. When the guardian has ended, no process of the command is left.
+//! If the pipe is closed before that, the command has ended, and processes that it left behind do not exit.
 
 use std::env;
 use std::ffi::OsString;
@@ -49,9 +50,14 @@ impl ParentLease {
         let path = format!("/proc/self/fd/{}", self.pipe);
         // Otherwise this would block if the parent is gone.
         let pipe = File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open(path);
+        self.close();
+        pipe
+    }
+
+    /// Closes the inherited descriptor. Must be called at most once.
+    pub(super) fn close(&self) {
         // Fails only if the descriptor does not exist.
         let _ = close(self.pipe);
-        pipe
     }
 }
 

@@ -77,7 +77,11 @@ impl ProcessRole {
                     task: Task::parse(rest)?,
                 }))
             }
-            INIT => Some(Self::Launcher(LauncherRole::Init { keeper: parent()?, task: Task::parse(rest)? })),
+            INIT => {
+                let [pipe, rest @ ..] = rest else { return None };
+                let pipe = pipe.to_str()?.parse().ok()?;
+                Some(Self::Launcher(LauncherRole::Init { keeper: parent()?, pipe, task: Task::parse(rest)? }))
+            }
             _ => None,
         }
     }
@@ -145,10 +149,10 @@ pub fn work_command(isolation: Isolation, task: &Task) -> Command {
     command
 }
 
-/// PID 1 of a new namespace. `keeper` is this process, numbered as in `/proc`.
-pub(super) fn init_command(keeper: i32, task: &Task) -> Command {
+/// PID 1 of a new namespace, which inherits `pipe`. `keeper` is this process, numbered as in `/proc`.
+pub(super) fn init_command(keeper: i32, pipe: RawFd, task: &Task) -> Command {
     let mut command = this_program();
-    command.args([INIT, &keeper.to_string()]).args(task.words());
+    command.args([INIT, &keeper.to_string(), &pipe.to_string()]).args(task.words());
     command
 }
 
@@ -178,8 +182,8 @@ mod tests {
             ProcessRole::of(words(&work_command(Isolation::Namespace, &task))),
             ProcessRole::Launcher(stage)
         );
-        let stage = LauncherRole::Init { keeper: Pid::from_raw(7), task: task.clone() };
-        assert_eq!(ProcessRole::of(words(&init_command(7, &task))), ProcessRole::Launcher(stage));
+        let stage = LauncherRole::Init { keeper: Pid::from_raw(7), pipe: 9, task: task.clone() };
+        assert_eq!(ProcessRole::of(words(&init_command(7, 9, &task))), ProcessRole::Launcher(stage));
         let ProcessRole::Elector(guarded, line) = ProcessRole::of(words(&elector_command(9, 11))) else {
             panic!("no elector")
         };

@@ -4,8 +4,8 @@
 //! signals that are neither blocked nor handled. Children inherit the mask: each role clears it first.
 
 use std::cell::Cell;
-use std::io;
-use std::os::fd::AsFd;
+use std::io::{self, PipeReader, Read};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
@@ -64,12 +64,23 @@ impl Supervisor {
         Ok(Self { signals, parent: getppid(), sweeps: Cell::default(), told_refused: Cell::default() })
     }
 
-    /// Forwards signals to the child until it has ended.
-    pub(super) fn until_ended(&self, child: Pid) -> ProcessExit {
-        self.until_ended_or(child, None, |received| {
-            // The child may be ending.
-            let _ = kill(child, received.signal);
-        })
+    /// Forwards signals to the only child until it has ended, or has sent its exit code. The pipe must not block.
+    pub(super) fn until_exit_code(&self, child: Pid, mut pipe: &PipeReader) -> u8 {
+        let mut code = [0];
+        loop {
+            match processes::reap() {
+                Reaped::One(_, ended) | Reaped::Unnamed(ended) => return ended.code,
+                // Impossible: the child is reaped only here.
+                Reaped::NoneLeft => return ProcessExit::unknown().code,
+                Reaped::StillThere if pipe.read_exact(&mut code).is_ok() => return code[0],
+                Reaped::StillThere => {
+                    if let Some(received) = self.next_to_hand_on([pipe.as_fd()]) {
+                        // The child may be ending.
+                        let _ = kill(child, received.signal);
+                    }
+                }
+            }
+        }
     }
 
     /// Passes signals to `hand_on` until the child has ended. Once the deadline has passed, kills every descendant.
@@ -89,8 +100,8 @@ impl Supervisor {
                 Reaped::NoneLeft => return ProcessExit::unknown(),
                 Reaped::StillThere if is_over => self.sweep(),
                 Reaped::StillThere => {
-                    let heard = self.next(PollTimeout::NONE, deadline.as_deref());
-                    if let Some(received) = heard.filter(|heard| !NOT_HANDED_ON.contains(&heard.signal)) {
+                    let others = deadline.as_deref().into_iter().flat_map(Deadline::descriptors);
+                    if let Some(received) = self.next_to_hand_on(others) {
                         hand_on(received);
                     }
                 }
@@ -98,13 +109,17 @@ impl Supervisor {
         }
     }
 
-    /// Waits until no child is left, but no longer than the limit. Kills nothing.
+    /// Waits until no child is left, but no longer than the limit, and returns whether none is. Kills nothing.
     #[expect(clippy::disallowed_methods, reason = "no validity rests on it")]
-    pub(super) fn until_none_left(&self, limit: Duration) {
+    pub(super) fn until_none_left(&self, limit: Duration) -> bool {
         let begun = Instant::now();
-        while processes::reap() != Reaped::NoneLeft && begun.elapsed() < limit {
+        while processes::reap() != Reaped::NoneLeft {
+            if begun.elapsed() >= limit {
+                return false;
+            }
             self.next(PollTimeout::from(SWEEP_PAUSE_MS), None);
         }
+        true
     }
 
     /// Kills every descendant and waits until none is left.
@@ -136,9 +151,16 @@ impl Supervisor {
         self.next(PollTimeout::from(pause_ms), None);
     }
 
-    /// The next signal within the limit. Returns `None` earlier if there is news of the deadline.
-    fn next(&self, limit: PollTimeout, deadline: Option<&Deadline>) -> Option<Received> {
-        let others = deadline.into_iter().flat_map(Deadline::descriptors);
+    fn next_to_hand_on<'a>(&'a self, others: impl IntoIterator<Item = BorrowedFd<'a>>) -> Option<Received> {
+        self.next(PollTimeout::NONE, others).filter(|heard| !NOT_HANDED_ON.contains(&heard.signal))
+    }
+
+    /// The next signal within the limit. Returns `None` earlier if one of the other descriptors is readable.
+    fn next<'a>(
+        &'a self,
+        limit: PollTimeout,
+        others: impl IntoIterator<Item = BorrowedFd<'a>>,
+    ) -> Option<Received> {
         let all = std::iter::once(self.signals.as_fd()).chain(others);
         let mut ready: Vec<_> = all.map(|descriptor| PollFd::new(descriptor, PollFlags::POLLIN)).collect();
         // An interruption counts as a timeout: the caller checks everything again.

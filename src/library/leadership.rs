@@ -132,6 +132,12 @@ impl Leadership {
         self.guard.inner.handle.clone()
     }
 
+    /// Lets [`wait`](Self::wait) return, without saying that the work has stopped.
+    #[cfg(feature = "cli")]
+    pub(crate) fn begin_handover(&self) {
+        self.guard.inner.give_up(self.guard.term);
+    }
+
     /// Notes that the command of `exec` has ended with 0.
     #[cfg(feature = "cli")]
     pub(crate) fn work_succeeded(&self) {

@@ -6,7 +6,6 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use nix::unistd::Pid;
 
 use crate::TTL;
 use crate::common::candidate::{Agent, Launch, boot, count, eventually, lines, throughout};
@@ -134,23 +133,53 @@ fn a_hung_election_file_does_not_stop_the_commands_of_a_set() {
 }
 
 /// A freezer of version 1 keeps SIGKILL back, as a file system that hangs does.
-#[test]
-fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
-    let Some(freezer) = Freezer::new(Version::V1, "stuck") else { return };
+fn leaves_a_process_that_does_not_exit(name: &str, shelter: [&str; 2], is_set: bool) {
+    let Some(freezer) = Freezer::new(Version::V1, name) else { return };
     let stage = Stage::new(TTL);
-    let line = format!("sleep 1000 & echo $! > left; {WORK}");
-    let one = start(stage.launch("one", &GROUP, &line).environment("QUORATE_WATCHDOG", "none"));
+    let launch = stage.launch("one", &shelter, &format!("sleep 1000 & {WORK}"));
+    // With one election the fence would kill the process that answers `/livez`.
+    let one =
+        start(if is_set { launch.election(SET) } else { launch.environment("QUORATE_WATCHDOG", "none") });
     // Dropped before the agent, which waits for the frozen process.
     let freezer = freezer;
-    stage.settled("ready.orders");
-    freezer.add(Pid::from_raw(stage.text("left").trim().parse().unwrap()));
+    let left = || stage.work("one").into_iter().filter(|work| work.line.starts_with("sleep 1000"));
+    eventually("each command has a child", || left().count() == if is_set { 2 } else { 1 });
+    left().for_each(|work| freezer.add(work.pid));
     freezer.freeze();
-    let two = run(&stage, "two").start();
     fs::write(stage.path("end"), "").unwrap();
-    eventually("the other leads", || two.leads());
     is_stuck(&one, "processes of the command");
+    let two = if is_set { run(&stage, "two").election(SET) } else { run(&stage, "two") }.start();
+    eventually("the other leads", || if is_set { leads_set(&two) } else { two.leads() });
+    assert_eq!(count(&one.log(), "releasing"), 0);
     freezer.thaw();
     eventually("it is alive again", || one.code("/livez") == 200);
+}
+
+#[test]
+fn a_killed_process_that_does_not_exit_lets_the_lease_expire() {
+    for shelter in shelters() {
+        leaves_a_process_that_does_not_exit("stuck", shelter, false);
+    }
+}
+
+#[test]
+fn killed_processes_that_do_not_exit_let_the_leases_of_a_set_expire() {
+    for shelter in shelters() {
+        leaves_a_process_that_does_not_exit("stuck-set", shelter, true);
+    }
+}
+
+#[test]
+fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed() {
+    let stage = Stage::new(TTL);
+    for shelter in shelters() {
+        let options = [&shelter[..], &["--on-exit", "exit"]].concat();
+        let line = format!("trap '' TERM; sleep 1000 & {WORK}; rm end; exit 7");
+        let one = stage.launch("one", &options, &line).start();
+        fs::write(stage.path("end"), "").unwrap();
+        let (code, log) = one.ended();
+        assert_eq!((code, count(&log, "released"), count(&log, "stuck")), (Some(7), 1, 0), "{log}");
+    }
 }
 
 #[test]

@@ -187,16 +187,19 @@ impl Commands {
         drop(inherited);
         let number = guardian.id().and_then(|id| i32::try_from(id).ok()).unwrap_or_default();
         lock(&self.running).insert(number);
+        let mut has_ended = false;
         let ended = loop {
             tokio::select! {
                 biased;
                 ended = guardian.wait() => break ended,
-                why = leadership.wait(), if reason.is_none() => {
+                why = leadership.wait(), if reason.is_none() && !has_ended => {
                     *reason = Some(why);
                     teller.tell(LeaseUpdate::Stop(why));
                 }
-                _ = moves.changed() => if let Some(until) = leadership.until() {
-                    teller.tell(LeaseUpdate::Until(until));
+                _ = moves.changed() => if leadership.until().is_some_and(|until| !teller.tell(LeaseUpdate::Until(until))) {
+                    // From now on the drain timeout limits the wait for the guardian.
+                    has_ended = true;
+                    leadership.begin_handover();
                 },
             }
         };

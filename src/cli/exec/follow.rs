@@ -82,11 +82,11 @@ impl Follower {
     /// Returns how the command ended, once all its processes have.
     async fn follow(
         mut self,
-        mut lease: LeaseReceiver,
+        lease: LeaseReceiver,
         mut wishes: crate::election::ResignRequests,
         mut stops: StopListener,
     ) -> anyhow::Result<ExecOutcome> {
-        let (mut is_heard, mut is_stopped) = (true, false);
+        let (mut lease, mut is_stopped) = (Some(lease), false);
         loop {
             tokio::select! {
                 biased;
@@ -94,7 +94,7 @@ impl Follower {
                     Ok(outcome) => return Ok(outcome),
                     Err(_) => bail!("the thread of the command broke"),
                 },
-                word = lease.next(), if is_heard => match word {
+                word = next_update(&mut lease) => match word {
                     Some(LeaseUpdate::Lead(term, until)) => {
                         self.leadership.elected(clock::now(), term, until, ElectionReason::Vacant);
                         self.gate.iter_mut().for_each(|gate| gate.open(term));
@@ -102,11 +102,17 @@ impl Follower {
                     Some(LeaseUpdate::Until(until)) => drop(self.leadership.extended(clock::now(), until)),
                     Some(LeaseUpdate::Stop(reason)) => self.stop(reason),
                     None => {
-                        is_heard = false;
+                        lease = None;
                         self.stop(EndReason::Lost);
                     }
                 },
-                reason = wishes.next() => self.stop(reason),
+                reason = wishes.next() => {
+                    // Killed processes may never exit. The closed pipe tells the parent not to wait for them.
+                    if reason == EndReason::Resigned {
+                        lease = None;
+                    }
+                    self.stop(reason);
+                }
                 signal = stops.next() => {
                     if std::mem::replace(&mut is_stopped, true) {
                         std::process::exit(128 + signal as i32);
@@ -133,6 +139,13 @@ impl Follower {
         }
         self.closed = Some(gate.close(reason));
         self.leadership.give_up(clock::now(), reason);
+    }
+}
+
+async fn next_update(lease: &mut Option<LeaseReceiver>) -> Option<LeaseUpdate> {
+    match lease {
+        Some(lease) => lease.next().await,
+        None => std::future::pending().await,
     }
 }
 

@@ -55,8 +55,9 @@ impl LeaseSender {
     }
 
     /// Never waits. If the pipe is full, a suspended reader misses a renewal, and stops the command too early.
-    pub(super) fn tell(&self, word: LeaseUpdate) {
-        let _ = (&self.0).write(word.line().as_bytes());
+    /// Returns whether the other end is still open.
+    pub(super) fn tell(&self, word: LeaseUpdate) -> bool {
+        !(&self.0).write(word.line().as_bytes()).is_err_and(|error| error.kind() == io::ErrorKind::BrokenPipe)
     }
 }
 

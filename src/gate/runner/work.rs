@@ -142,7 +142,7 @@ impl ProcessTree {
             tracing::error!(
                 term = self.term,
                 processes = killed.found,
-                "killed processes have not exited yet; keeping the lease until they do"
+                "killed processes have not exited yet; the lease is not released until they do"
             );
         }
     }
