@@ -229,17 +229,25 @@ data:
         echo "the voter does not start: $1; $2" >&2
         exit 1
     }
+    # Whether $password is valid UTF-8. The image may have no iconv, so each class of bytes becomes a letter or digit, and sed removes the
+    # sequences of RFC 3629, section 4.
+    is_utf8() {
+        [ -z "$(printf %s "$password" | tr '\001-\177' a | tr '\200-\217' 1 | tr '\220-\237' 2 | tr '\240-\277' 3 |
+            tr '\340\355\360\364' EDFG | tr '\302-\337' B | tr '\341-\357' C | tr '\361-\363' H | tr '\300-\377' x |
+            sed -E 's/a|(B|E3|D[12]|C[123]|(F[23]|G1|H[123])[123])[123]//g')" ]
+    }
     # Prints the ACL rule for the password of this key, if it has one. It is a hash: an ACL file has no quoting, so the server would take
     # parts of the password for rules, and print them.
-    rule_for() { # key
-        read_password "$1" || refuse "the key $1 of the Secret $problem" 'write the password into it in UTF-8, and nothing else'
+    rule_for() { # key, remedy
+        read_password "$1" || refuse "the key $1 of the Secret $problem" "$2"
+        is_utf8 || refuse "the key $1 of the Secret is not text in UTF-8" "$2"
         [ -n "$password" ] || return 0
         sum=$(printf %s "$password" | sha256sum) || refuse 'sha256sum has failed' 'use an image that has this program'
         echo "#${sum%% *}"
     }
-    present=$(rule_for password)
+    present=$(rule_for password 'write the password into it in UTF-8, and nothing else')
     [ -n "$present" ] || refuse 'the key password of the Secret is empty or missing' 'write a password into it'
-    previous=$(rule_for previousPassword)
+    previous=$(rule_for previousPassword 'leave it empty, or write the previous password into it in UTF-8, and nothing else')
     
     acl=/tmp/users.acl
     rights='+evalsha +script|load +hget +hmget +hset +hdel +hscan +persist +set +get +del +unlink +pttl +pexpire +time +info +publish +subscribe +unsubscribe +ping +hello +select +scan +pubsub|numsub'
@@ -587,7 +595,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: 5df9ff8963892d3329df5e3fb778be78da9047e4624ceb79310cdc86b16c04f1
+        quorate.dev/configuration: 245f6101c4cc4064cb56495449fb2fdf63cb4ef95e1754a7359d0ac63560ded8
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:

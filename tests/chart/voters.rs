@@ -215,7 +215,7 @@ fn voter_probe_and_candidate_read_the_same_password() {
         ("sesame nopass", "sesame nopass"),
         ("sesame\nsecond line", "sesame\nsecond line"),
         (r#"-n "sesame' \n\x41 %s $HOME `id` *.\"#, r#"-n "sesame' \n\x41 %s $HOME `id` *.\"#),
-        ("sesame-Сезам-é", "sesame-Сезам-é"),
+        ("sesame-Сезам-é-अ-한-€-🔑", "sesame-Сезам-é-अ-한-€-🔑"),
         (long.as_str(), long.as_str()),
     ];
     for (version, (content, password)) in
@@ -257,18 +257,24 @@ fn a_voter_without_a_usable_password_does_not_start_and_names_the_key() {
         refused(password, Some(b"sesame"), "the key password of the Secret is empty or missing");
     }
     let long = "sesame".repeat(3000);
-    let unusable: [(&[u8], &str); 6] = [
+    let unusable: [(&[u8], &str); 11] = [
         (b" ", "has nothing but blanks"),
         (b"\t\n\n", "has nothing but blanks"),
         (b"\0", "has NUL bytes"),
         (b"sesame\0more", "has NUL bytes"),
         (b"\xFF\xFEsesame", "has NUL bytes or is in UTF-16"),
+        (b"sesame caf\xE9", "is not text in UTF-8"),
+        (b"sesame\x80", "is not text in UTF-8"),
+        (b"sesame\xC0\xAF", "is not text in UTF-8"),
+        (b"sesame\xED\xA0\x80", "is not text in UTF-8"),
+        (b"sesame\xF4\x90\x80\x80", "is not text in UTF-8"),
         (long.as_bytes(), "is longer than 16384 bytes"),
     ];
     for (content, reason) in unusable {
         refused(Some(content), Some(b"sesame"), &format!("the key password of the Secret {reason}"));
         refused(Some(b"sesame"), Some(content), &format!("the key previousPassword of the Secret {reason}"));
     }
+    refused(Some(b"sesame"), Some(b" "), "; leave it empty, or write the previous password");
 }
 
 #[test]
