@@ -115,9 +115,14 @@ async fn run(
     let report = directory.metrics_sink();
     let cluster = cluster(config, &leadership, Arc::clone(&report))?;
     let report = cluster.as_ref().map_or(report, |cluster| Arc::clone(&cluster.report));
-    let resigner = election.resigner.clone();
-    let context =
-        RunnerContext { leadership, resigner, metrics_sink: Arc::clone(&report), shutdown: shutdown.clone() };
+    let (resigner, control) = (election.resigner.clone(), Some(election.control.clone()));
+    let context = RunnerContext {
+        leadership,
+        resigner,
+        control,
+        metrics_sink: Arc::clone(&report),
+        shutdown: shutdown.clone(),
+    };
     let AgentExtension { mut gates, mut beside, outlasts } = follow(AgentContext { context, address })?;
     let Ok(file) = ShownFile::start(config, &directory) else { return Ok(Exit::Configuration) };
     gates.extend(file.gate(&config.election));

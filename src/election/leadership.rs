@@ -42,6 +42,8 @@ struct HandleState {
     draining: AtomicBool,
     /// The work of a leadership has ended, and a gate has not closed in time.
     stuck: AtomicBool,
+    /// It does not campaign, because its work could not begin yet.
+    preparing: AtomicBool,
     /// Until when the work is not tried again here, because it failed: `CLOCK_BOOTTIME` in nanoseconds.
     failed_until_boot_ns: AtomicU64,
     /// The last term whose command failed, or 0. Its lease may be kept after that.
@@ -111,7 +113,7 @@ impl ElectionHandle {
     /// Why this candidate is inert, if it is.
     #[must_use]
     pub fn inert_reason(&self) -> Option<InertReason> {
-        self.observations().inert_reason
+        self.observations().inert_reason.or_else(|| self.is_stuck().then_some(InertReason::Stuck))
     }
 
     /// What this candidate is doing at `now`.
@@ -181,6 +183,7 @@ impl ElectionHandle {
             able: AtomicBool::new(false),
             draining: AtomicBool::new(false),
             stuck: AtomicBool::new(false),
+            preparing: AtomicBool::new(false),
             failed_until_boot_ns: AtomicU64::new(0),
             failed_term: AtomicU64::new(0),
             is_work_untried: AtomicBool::new(false),

@@ -85,6 +85,8 @@ words! {
         Ttl = "ttl",
         /// A majority of voters lost its data, and `onEpochReset` is `halt`.
         Halted = "halted",
+        /// A gate of its last leadership has not closed in time.
+        Stuck = "stuck",
     }
 }
 
@@ -97,6 +99,7 @@ impl InertReason {
             Self::Format => "a voter's record has the format of another version",
             Self::Ttl => "timing.ttl differs from the leader's ttl by more than a factor of two",
             Self::Halted => "a majority of voters lost their data, and onEpochReset is halt",
+            Self::Stuck => "it is stuck, because a leadership has not ended in time; its log has the cause",
         }
     }
 }

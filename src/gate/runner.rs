@@ -35,7 +35,7 @@ use super::signal_forwarding::{Forwards, stops_standby};
 use super::{Backoff, Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
 use crate::clock;
 use crate::core::{Cooldown, EndReason, Moment, Term, whole_ms};
-use crate::election::{Alarm, ElectionHandle, MetricsSink, Resigner, end_word};
+use crate::election::{Alarm, CandidateControl, ElectionHandle, MetricsSink, Resigner, end_word};
 use crate::guardian::{DeadlineSender, Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 use leading::CommandExit;
@@ -109,6 +109,8 @@ pub struct RunnerContext {
     pub leadership: ElectionHandle,
     /// Hands leadership over.
     pub resigner: Resigner,
+    /// Says whether to campaign; `None` if another process runs the election.
+    pub control: Option<CandidateControl>,
     /// Counts events.
     pub metrics_sink: Arc<dyn MetricsSink>,
     /// Cancelled when the process must end. The runner cancels it, too.
@@ -142,6 +144,10 @@ pub fn start(
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     context.leadership.expect_work();
+    if plan.roles.is_some() {
+        // Here, because the election may begin before the thread has started the first demotion.
+        cleanup::set_preparing(&context.leadership, context.control.as_ref(), true);
+    }
     let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
     let (decided, outcome) = oneshot::channel();
     let begin = move || Runner::new(plan, context, deadline_sender, receiver, decided);
@@ -162,6 +168,7 @@ struct Runner {
     plan: CommandPlan,
     leadership: ElectionHandle,
     resigner: Resigner,
+    control: Option<CandidateControl>,
     metrics_sink: Arc<dyn MetricsSink>,
     shutdown: CancellationToken,
     orders: mpsc::Receiver<GateCommand>,
@@ -185,7 +192,7 @@ impl Runner {
         orders: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
-        let RunnerContext { leadership, resigner, metrics_sink: report, shutdown } = context;
+        let RunnerContext { leadership, resigner, control, metrics_sink: report, shutdown } = context;
         let (shortest, longest) = PAUSES_AFTER_EXIT;
         Ok(Self {
             children: Children::new()?,
@@ -199,6 +206,7 @@ impl Runner {
             plan,
             leadership,
             resigner,
+            control,
             metrics_sink: report,
             shutdown,
             orders,

@@ -124,13 +124,39 @@ fn an_exec_that_was_killed_demotes_when_it_starts_again_before_its_command_runs(
 }
 
 #[test]
-fn a_candidate_that_is_elected_during_the_demotion_at_its_start_is_promoted_after_it_even_if_it_fails() {
+fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails() {
     let stage = Stage::new(TTL);
     let one = start(&stage, "one", &[], "until test -e go; do sleep 0.05; done; exit 3");
-    eventually("it is elected", || one.leads());
-    throughout(TTL / 6, || assert!(steps(&stage).is_empty()));
+    let two = start(&stage, "two", &[], "true");
+    step(&stage, "two promoted");
+    two.end();
+    throughout(TTL / 3, || assert!(count(&one.log(), "elected") == 0 && one.code("/readyz") == 503));
     fs::write(stage.path("go"), "").unwrap();
     step(&stage, "one promoted");
     eventually("the failure is logged", || count(&one.log(), "--demote failed") == 1);
-    assert_eq!(count(&one.log(), "elected"), 1);
+}
+
+#[test]
+fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
+    let stage = Stage::new(TTL);
+    let wait = "touch repeats; until test -e go; do sleep 0.05; done";
+    let first = format!("test $QUORATE_TERM = 0 || {{ mkdir failed 2>/dev/null && exit 1; {wait}; }}");
+    let promote = note(&stage, "promoted");
+    let demote = format!("cd {}; {first}", stage.file(""));
+    let launch = stage.launch("one", &["--promote", &promote, "--demote", &demote], "exec sleep 1000");
+    let one = launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1m").start();
+    step(&stage, "one promoted");
+    one.resign(&["--for", "1s"]);
+    stage.settled("repeats");
+    throughout(TTL, || assert_eq!(count(&one.log(), "elected"), 1));
+    fs::write(stage.path("go"), "").unwrap();
+    eventually("it is promoted again", || steps(&stage).len() == 2);
+}
+
+#[test]
+fn a_demotion_whose_program_is_missing_is_logged_as_that() {
+    let stage = Stage::new(TTL);
+    let one = start(&stage, "one", &[], "exec ./missing 2>/dev/null");
+    step(&stage, "one promoted");
+    assert_eq!(count(&one.log(), "--demote failed because sh cannot find"), 1, "{}", one.log());
 }

@@ -50,6 +50,7 @@ pub(super) fn execute(
         let context = RunnerContext {
             leadership: leadership.clone(),
             resigner,
+            control: None,
             metrics_sink: Arc::new(()),
             shutdown: shutdown.clone(),
         };

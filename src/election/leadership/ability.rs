@@ -10,10 +10,14 @@ use crate::core::Moment;
 const STEADY_AFTER: Duration = Duration::from_secs(3);
 
 impl ElectionHandle {
-    /// Whether this candidate can take part: a quorum of voters has responded once, and it is neither ending nor stuck.
+    /// Whether this candidate can take part: a quorum of voters has responded once, and it is not ending, stuck or
+    /// preparing.
     #[must_use]
     pub fn is_able(&self) -> bool {
-        self.shared.able.load(Ordering::Relaxed) && !self.is_ending() && !self.is_stuck()
+        self.shared.able.load(Ordering::Relaxed)
+            && !self.is_ending()
+            && !self.is_stuck()
+            && !self.is_preparing()
     }
 
     /// Whether the process is ending.
@@ -35,6 +39,16 @@ impl ElectionHandle {
     #[cfg(feature = "cli")]
     pub(crate) fn set_stuck(&self, is_stuck: bool) {
         self.shared.stuck.store(is_stuck, Ordering::Relaxed);
+    }
+
+    /// Whether it does not campaign because its work could not begin yet.
+    pub(crate) fn is_preparing(&self) -> bool {
+        self.shared.preparing.load(Ordering::Relaxed)
+    }
+
+    #[cfg(feature = "cli")]
+    pub(crate) fn set_preparing(&self, is_preparing: bool) {
+        self.shared.preparing.store(is_preparing, Ordering::Relaxed);
     }
 
     /// Whether its work has failed, and is not tried again here yet.

@@ -89,10 +89,8 @@ impl Own {
         if leadership.has_failed_work(now.at) {
             return Some("its work failed there, and is not tried again yet");
         }
-        if leadership.is_stuck() {
-            return Some(
-                "its last leadership has not ended within timing.drainTimeout; its log has the cause",
-            );
+        if leadership.is_preparing() {
+            return Some("its --demote is still running");
         }
         if leadership.is_ending() {
             return Some("it is being stopped");

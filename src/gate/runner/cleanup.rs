@@ -3,8 +3,8 @@
 //! A promotion may leave something on the host that outlives the command, such as a floating address. A killed `exec`
 //! cannot demote, and the next one cannot know that, so every `exec` begins with a demotion.
 //!
-//! Promise: the command is neither started nor promoted while this demotion runs. A failure is only logged, because
-//! there is no process left to kill.
+//! Promise: the command is neither started nor promoted while this demotion runs, and the candidate does not campaign.
+//! A failure is only logged, because there is no process left to kill.
 
 use nix::sys::signal::{Signal, killpg};
 use tokio::sync::oneshot;
@@ -13,10 +13,28 @@ use super::roles::Roles;
 use super::{GateCommand, Runner};
 use crate::clock;
 use crate::core::{Moment, Term};
+use crate::election::{CandidateControl, ElectionHandle};
 use crate::gate::children::Child;
 
 /// `QUORATE_TERM` of the demotion at the start: smaller than every real term.
 pub(super) const NO_TERM: Term = 0;
+
+/// The exit codes of `sh` for a program that it may not execute, and for one that it does not find.
+const NOT_RUN: [u8; 2] = [126, 127];
+
+/// Stops campaigning for the time of a demotion, or campaigns again.
+pub(super) fn set_preparing(
+    leadership: &ElectionHandle,
+    control: Option<&CandidateControl>,
+    is_preparing: bool,
+) {
+    leadership.set_preparing(is_preparing);
+    match control {
+        Some(control) if is_preparing => control.stop_campaigning(),
+        Some(control) => control.campaign(),
+        None => {}
+    }
+}
 
 /// A demotion that runs without the command.
 pub(super) struct Cleanup {
@@ -26,7 +44,7 @@ pub(super) struct Cleanup {
     pub(super) limit: Moment,
     /// Where to report "closed" afterwards; `None`: no lease waits for this demotion.
     pub(super) closing: Option<Vec<oneshot::Sender<()>>>,
-    /// A term that was won meanwhile.
+    /// A term that was won meanwhile, by an attempt that was under way already.
     pub(super) elected: Option<Term>,
 }
 
@@ -45,6 +63,10 @@ impl Cleanup {
 }
 
 impl Runner {
+    pub(super) fn set_preparing(&self, is_preparing: bool) {
+        set_preparing(&self.leadership, self.control.as_ref(), is_preparing);
+    }
+
     /// Starts the demotion. `last` is the end of the drain timeout, if that has begun already.
     pub(super) fn begin_cleanup(&self, roles: &Roles, term: Term, last: Option<Moment>) -> Option<Cleanup> {
         let (election, task) = (&self.leadership.candidate_info().election, &self.plan.task);
@@ -70,6 +92,9 @@ impl Runner {
         let (election, term) = (&self.leadership.candidate_info().election, cleanup.term);
         match cleanup.child.ended.try_recv().map(|ended| ended.code) {
             Ok(0) => tracing::info!(%election, term, "--demote has succeeded"),
+            Ok(code) if NOT_RUN.contains(&code) => tracing::warn!(%election, term, code,
+                "--demote failed because sh cannot find or execute a program in it: check its path and permissions, and \
+                 that nothing of a promotion is left on this host"),
             Ok(code) => tracing::warn!(%election, term, code,
                 "--demote failed while the command was not running: check that nothing of a promotion is left on this \
                  host, and let --demote end with 0 if there is nothing to undo"),

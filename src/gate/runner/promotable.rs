@@ -50,6 +50,7 @@ impl Runner {
             cleanup: self.begin_cleanup(roles, NO_TERM, None),
             has_election: true,
         };
+        self.set_preparing(node.cleanup.is_some());
         loop {
             let any_left = self.children.reap();
             let now = clock::now();
@@ -109,8 +110,9 @@ impl Runner {
         }
     }
 
-    /// Promotes the command if this candidate was elected during the demotion.
+    /// Campaigns again. Promotes the command if this candidate was elected during the demotion.
     fn after_cleanup(&mut self, node: &mut PromotableProcess, roles: &Roles, elected: Option<Term>) {
+        self.set_preparing(false);
         let Some(term) = elected.filter(|_| !self.shutdown.is_cancelled()) else { return };
         self.lead_promotable(node, roles, term);
         if node.acting.is_none() {
@@ -240,7 +242,11 @@ impl Runner {
         match &mut node.cleanup {
             // The next leader does not wait for a second attempt.
             Some(cleanup) if !acting.is_refused() => cleanup.closing = Some(acting.lease.closing),
-            Some(_) | None => acting.tell_closed(),
+            Some(_) => {
+                self.set_preparing(true);
+                acting.tell_closed();
+            }
+            None => acting.tell_closed(),
         }
     }
 
