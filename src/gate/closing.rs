@@ -27,6 +27,8 @@ pub enum GateKind {
     Command,
     /// The status file.
     StatusFile,
+    /// A status file whose deadline has passed during the leadership.
+    LapsedStatusFile,
     /// The objects that show the leader in Kubernetes.
     Kubernetes,
 }
@@ -39,6 +41,9 @@ impl GateKind {
                 "processes of the command have not exited: check the file systems and devices that they use"
             }
             Self::StatusFile => "writing statusFile hangs: put it on a local file system, such as /run",
+            Self::LapsedStatusFile => {
+                "writing statusFile hangs or fails: put it on a local file system with free space, such as /run"
+            }
             Self::Kubernetes => "updating Kubernetes objects hangs: restart this candidate",
         }
     }
@@ -63,8 +68,12 @@ impl Closing<'_> {
         let _ = timeout(to_stop, self.closed(|kind| kind == GateKind::Command)).await;
         loop {
             let left = drain_timeout.saturating_sub(waited()).max(SETTLE_TIME);
-            if timeout(left, self.closed(|_| true)).await.is_ok() {
-                return;
+            if timeout(left, self.closed(|kind| kind != GateKind::LapsedStatusFile)).await.is_ok() {
+                // A lapsed file gets no drain timeout: its worker has stopped already.
+                if timeout(SETTLE_TIME, self.closed(|_| true)).await.is_ok() {
+                    return;
+                }
+                break;
             }
             if !self.may_still_work() {
                 break;
@@ -74,7 +83,7 @@ impl Closing<'_> {
         let (election, waited_ms) = (&info.election, whole_ms(waited()));
         for (kind, _) in &self.0 {
             tracing::error!(%election, waited_ms, cause = kind.cause(),
-                "stuck: the leadership has not ended within timing.drainTimeout; letting the lease expire, and not \
+                "stuck: the leadership has not ended in time; letting the lease expire, and not \
                  campaigning until the cause is gone");
         }
         self.closed(|_| true).await;

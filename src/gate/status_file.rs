@@ -3,7 +3,9 @@
 //! Promise: a reader always sees a whole document. While `role` is `leader`, nobody else leads before `bootDeadlineNs`
 //! of `CLOCK_BOOTTIME`. A lease is released only after the file no longer says `leader`. The file of a killed process
 //! says so for ever: only the deadline shows that its lease is over. A failed write is repeated until it succeeds, and a
-//! file that somebody removed is written again.
+//! file that somebody removed is written again. A leader whose file lapses hands over (`lapse`).
+
+mod lapse;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,8 +16,9 @@ use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, StreamExt};
 use serde::Serialize;
-use tokio::sync::{broadcast, mpsc, oneshot};
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
 
+use self::lapse::{Shown, WatchedGate};
 use super::{Gate, GateCommand, GateKind, thread, threaded};
 use crate::core::{Moment, Now, Term};
 use crate::election::{Alarm, Claim, Directory, ElectionEntry, ElectionHandle, Leader, Phase, Role};
@@ -51,7 +54,11 @@ struct StatusDocuments {
 }
 
 /// The file. A thread of its own keeps it up to date until this and all its gates are dropped, and then removes it.
-pub struct StatusFile(mpsc::UnboundedSender<(String, GateCommand)>);
+pub struct StatusFile {
+    orders: mpsc::UnboundedSender<(String, GateCommand)>,
+    directory: Directory,
+    shown: watch::Receiver<Shown>,
+}
 
 impl StatusFile {
     /// Writes the file. The receiver completes when the file has been removed.
@@ -64,21 +71,24 @@ impl StatusFile {
         let (orders, receiver) = mpsc::unbounded_channel();
         let (removed, is_removed) = oneshot::channel();
         let changes = directory.follow(changes).boxed();
-        let mut writer = Writer::new(path, directory);
+        let mut writer = Writer::new(path, directory.clone());
+        let shown = writer.shown.subscribe();
         writer.write()?;
         thread::start("quorate-file", Alarm::new, move |runtime, alarm| {
             runtime.block_on(writer.keep(receiver, changes, alarm));
             // The receiver may be gone.
             let _ = removed.send(());
         })?;
-        Ok((Self(orders), is_removed))
+        Ok((Self { orders, directory, shown }, is_removed))
     }
 
-    /// The gate that shows the leadership of this election.
+    /// The gate that shows the leadership of this election. It must be opened within a runtime.
     #[must_use]
     pub fn gate(&self, election: &str) -> Box<dyn Gate> {
-        let (election, orders) = (election.to_owned(), self.0.clone());
-        threaded(GateKind::StatusFile, move |order| drop(orders.send((election.clone(), order))), None)
+        let (name, orders) = (election.to_owned(), self.orders.clone());
+        let writer =
+            threaded(GateKind::StatusFile, move |order| drop(orders.send((name.clone(), order))), None);
+        Box::new(WatchedGate::new(writer, election.to_owned(), self.directory.clone(), self.shown.clone()))
     }
 }
 
@@ -103,12 +113,27 @@ struct Writer {
     open: BTreeMap<String, Option<Moment>>,
     /// The text of the file; empty if unknown.
     written: String,
-    is_broken: bool,
+    shown: watch::Sender<Shown>,
 }
 
 impl Writer {
     fn new(path: PathBuf, directory: Directory) -> Self {
-        Self { path, directory, open: BTreeMap::new(), written: String::new(), is_broken: false }
+        Self {
+            path,
+            directory,
+            open: BTreeMap::new(),
+            written: String::new(),
+            shown: watch::Sender::default(),
+        }
+    }
+
+    fn is_broken(&self) -> bool {
+        self.shown.borrow().is_broken
+    }
+
+    /// Notes whether the last write has failed. Returns whether that is a change.
+    fn set_broken(&self, is_broken: bool) -> bool {
+        self.shown.send_if_modified(|shown| std::mem::replace(&mut shown.is_broken, is_broken) != is_broken)
     }
 
     async fn keep(
@@ -139,7 +164,7 @@ impl Writer {
                     }
                 }
                 rung = alarm.wait(soft.unwrap_or(now), now), if soft.is_some() => drop(rung),
-                () = tokio::time::sleep(if self.is_broken { RETRY_PAUSE } else { LOOK_PAUSE }) => {}
+                () = tokio::time::sleep(if self.is_broken() { RETRY_PAUSE } else { LOOK_PAUSE }) => {}
             }
             self.update();
             (has_changed, written_at) = (false, clock::now().at);
@@ -179,14 +204,14 @@ impl Writer {
     fn update(&mut self) {
         match self.write() {
             Ok(()) => {
-                if std::mem::take(&mut self.is_broken) {
+                if self.set_broken(false) {
                     tracing::info!(file = %self.path.display(), "the status file is written again");
                 }
             }
             Err(error) => {
                 // The folder may be gone, and the file with it.
                 self.written.clear();
-                if !std::mem::replace(&mut self.is_broken, true) {
+                if self.set_broken(true) {
                     tracing::error!(file = %self.path.display(), %error, "the status file cannot be written");
                 }
             }
@@ -198,7 +223,7 @@ impl Writer {
         self.update();
         let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
         let is_clean =
-            !self.is_broken || fs::remove_file(&self.path).map_or_else(|error| is_gone(&error), |()| true);
+            !self.is_broken() || fs::remove_file(&self.path).map_or_else(|error| is_gone(&error), |()| true);
         let promised = closing.iter().filter_map(|(promised, _)| *promised).reduce(Moment::latest);
         while let Some(promised) = promised.filter(|_| !is_clean) {
             let now = clock::now().at;
@@ -214,13 +239,13 @@ impl Writer {
 
     fn write(&mut self) -> io::Result<()> {
         let now = clock::now();
-        let (mut documents, mut promises) = (Vec::new(), Vec::new());
+        let (mut documents, mut promises) = (Vec::new(), BTreeMap::new());
         for entry in self.directory.all() {
             let leadership = &entry.leadership;
             let is_open = self.open.contains_key(&leadership.candidate_info().election);
             let claim = leadership.claim().filter(|claim| is_open && claim.holds(now.at));
             let document = StatusDocument::new(leadership, claim.as_deref(), is_open, now);
-            promises.extend(claim.map(|claim| (document.election.clone(), Some(claim.until))));
+            promises.extend(claim.map(|claim| (document.election.clone(), claim.until)));
             documents.push(document);
         }
         let text = if self.directory.is_set() {
@@ -232,9 +257,10 @@ impl Writer {
         if text == self.written && self.path.exists() {
             return Ok(());
         }
-        self.open.extend(promises);
+        self.open.extend(promises.iter().map(|(election, until)| (election.clone(), Some(*until))));
         files::replace(&self.path, |file| file.write_all(text.as_bytes()))?;
         self.written = text;
+        self.shown.send_modify(|shown| shown.deadlines = promises);
         Ok(())
     }
 }
@@ -289,12 +315,12 @@ mod tests {
         let now = clock::now();
         leadership.elected(now, 7, now.at.plus(Duration::from_secs(10)), ElectionReason::Vacant);
         file.update();
-        assert!(file.is_broken);
+        assert!(file.is_broken());
         // The text is again the one that was written last.
         leadership.withdraw(clock::now(), EndReason::Resigned);
         fs::create_dir(&place).unwrap();
         file.update();
-        assert_eq!((file.is_broken, file.path.exists()), (false, true));
+        assert_eq!((file.is_broken(), file.path.exists()), (false, true));
         fs::remove_file(&file.path).unwrap();
         file.update();
         assert!(file.path.exists(), "nothing has changed, but the file is gone");

@@ -91,7 +91,7 @@ async fn livez(State(endpoints): State<Endpoints>) -> Response {
     let now = clock::now().at;
     let entries = endpoints.directory.all();
     if entries.iter().any(|entry| entry.leadership.is_stuck()) {
-        let sentence = "stuck: a leadership has not ended within timing.drainTimeout; the log has the cause";
+        let sentence = "stuck: a leadership has not ended in time; the log has the cause";
         text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
     } else if entries.iter().all(|entry| entry.leadership.is_alive(now)) {
         text_response(StatusCode::OK, "alive")

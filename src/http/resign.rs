@@ -31,6 +31,8 @@ const STAND_BACK: Duration = Duration::from_secs(30);
 const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 /// How long a request waits for the work to stop, before the response says that it is still running.
 const PATIENCE: Duration = Duration::from_mins(1);
+/// Time between two checks whether the lease of a stuck candidate has expired.
+const STUCK_PAUSE: Duration = Duration::from_millis(100);
 /// The limit for reading the token's file: the file system may hang.
 const READING_LIMIT: Duration = Duration::from_secs(5);
 /// The time between two refusals that are logged.
@@ -115,18 +117,48 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
     })
 }
 
-/// Responds when the work has stopped and the voters have acknowledged the release, or after [`PATIENCE`].
+/// How a leadership that was resigned has ended.
+#[derive(PartialEq, Eq)]
+enum Ending {
+    Released,
+    /// This candidate is stuck.
+    Expired,
+    /// The election's task is gone.
+    WithAgent,
+}
+
+async fn ending(entry: &ElectionEntry, term: Term) -> Ending {
+    let (mut progress, leadership) = (entry.progress.clone(), &entry.leadership);
+    let expired = async {
+        while !leadership.is_stuck() || leadership.term(clock::now().at) == Some(term) {
+            tokio::time::sleep(STUCK_PAUSE).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        settled = progress.wait_for(|progress| progress.settled >= term) => {
+            if settled.is_ok() { Ending::Released } else { Ending::WithAgent }
+        }
+        () = expired => Ending::Expired,
+    }
+}
+
+/// Responds when the work has stopped and the voters have acknowledged the release, when the lease of a stuck candidate
+/// has expired, or after [`PATIENCE`].
 async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, seconds: f64) -> Response {
     let (what, whose) = match term {
         Some(term) => (format!("term {term} is"), "its"),
         None => (format!("{} elections are", led.len()), "their"),
     };
-    let settled = led.into_iter().map(async |(entry, term)| {
-        let mut progress = entry.progress.clone();
-        progress.wait_for(|progress| progress.settled >= term).await.is_ok()
-    });
-    match tokio::time::timeout(PATIENCE, join_all(settled)).await {
-        Ok(settled) if settled.contains(&false) => {
+    let endings = led.into_iter().map(async |(entry, term)| ending(&entry, term).await);
+    match tokio::time::timeout(PATIENCE, join_all(endings)).await {
+        Ok(endings) if endings.contains(&Ending::Expired) => {
+            let sentence = format!(
+                "{what} over: this candidate is stuck, so {whose} lease had to expire; the log has the cause"
+            );
+            text_response(StatusCode::OK, sentence)
+        }
+        Ok(endings) if endings.contains(&Ending::WithAgent) => {
             text_response(StatusCode::OK, format!("{what} over, because this agent is ending"))
         }
         Ok(_) => {

@@ -48,14 +48,20 @@ fn leads_set(agent: &Agent) -> bool {
     ["shard-0", "shard-1"].iter().all(|name| agent.code(&format!("/leaderz?election={name}")) == 200)
 }
 
+fn shows_stuck(agent: &Agent) -> bool {
+    let metrics = agent.ask("/metrics").1;
+    metrics.lines().any(|line| line.starts_with("quorate_inert{") && line.ends_with(r#"reason="stuck"} 1"#))
+}
+
 /// Checks that the agent reports this cause, and has released nothing.
 fn is_stuck(agent: &Agent, cause: &str) {
     eventually("it is logged", || count(&agent.log(), "stuck") > 0);
     let log = agent.log();
     assert!(lines(&log, "stuck")[0]["cause"].as_str().unwrap().contains(cause), "{log}");
     let (code, response) = agent.ask("/livez");
-    assert!(code == 503 && response.contains("timing.drainTimeout"), "{response}");
+    assert!(code == 503 && response.contains("stuck"), "{response}");
     assert_eq!(count(&log, "releasing"), 0, "{log}");
+    assert!(shows_stuck(agent), "no alert would fire");
 }
 
 #[test]
@@ -102,8 +108,71 @@ fn a_hung_status_file_lets_the_leases_of_a_set_expire_and_does_not_keep_the_proc
         is_stuck(&one, "statusFile");
         throughout(TTL * 2, || assert_eq!(count(&two.log(), "handing over"), 0, "to a stuck candidate"));
         let (code, log) = one.end();
-        assert_eq!(code, Some(0), "{log}");
+        assert_eq!((code, count(&log, "in jeopardy")), (Some(0), 0), "{log}");
     }
+}
+
+/// A leader with a drain timeout so long that waiting for it would be seen.
+fn patient(launch: Launch) -> Agent {
+    launch.environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).environment(DRAIN_TIMEOUT, "10m").start()
+}
+
+#[test]
+fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_again() {
+    for fault in ["status.one.hangs", "status.one.full"] {
+        let stage = Stage::new(TTL);
+        let one = patient(run(&stage, "one"));
+        eventually("the file says that it leads", || stage.until("one").is_some());
+        let two = run(&stage, "two").start();
+        fs::write(stage.path(fault), "").unwrap();
+        eventually("the other leads", || two.leads());
+        is_stuck(&one, "statusFile hangs or fails");
+        assert_eq!(count(&one.log(), "handing over: the deadline in the status file"), 1);
+        assert_eq!(two.end().0, Some(0));
+        throughout(TTL * 3 / 2, || assert_eq!(count(&one.log(), "elected"), 1, "it campaigns"));
+        fs::remove_file(stage.path(fault)).unwrap();
+        eventually("it leads again", || count(&one.log(), "elected") > 1);
+        throughout(TTL * 2, || assert!(one.code("/livez") == 200 && !shows_stuck(&one)));
+        assert_eq!(count(&one.log(), "handing over"), 1);
+    }
+}
+
+#[test]
+fn a_set_whose_status_file_lapses_hands_over_all_elections() {
+    for fault in ["status.one.hangs", "status.one.full"] {
+        let stage = Stage::new(TTL);
+        let one = patient(run(&stage, "one").election(SET));
+        eventually("it leads both", || stage.text("status.one").matches(r#""role":"leader""#).count() == 2);
+        fs::write(stage.path(fault), "").unwrap();
+        is_stuck(&one, "statusFile hangs or fails");
+        let two = run(&stage, "two").election(SET).start();
+        eventually("the other leads both", || leads_set(&two));
+        assert_eq!(one.end().0, Some(0));
+    }
+}
+
+#[test]
+fn a_new_leader_that_cannot_write_its_status_file_stops_its_command_and_can_be_ended() {
+    let stage = Stage::new(TTL);
+    let two = run(&stage, "two").start();
+    eventually("the other leads", || two.leads());
+    let one = patient(stage.launch("one", &[], WORK));
+    eventually("it is seen", || one.sees("two") && !stage.text("status.one").is_empty());
+    fs::write(stage.path("status.one.full"), "").unwrap();
+    two.end();
+    is_stuck(&one, "statusFile hangs or fails");
+    assert_eq!(count(&one.log(), "command ended"), 1);
+    one.end();
+}
+
+#[test]
+fn resign_returns_when_the_lease_of_a_stuck_leader_has_expired() {
+    let stage = Stage::new(TTL);
+    let one = start(run(&stage, "one"));
+    eventually("the file says that it leads", || stage.until("one").is_some());
+    hang(&stage, "status.one");
+    let said = one.resign(&[]);
+    assert!(said.contains("is stuck, so its lease had to expire") && !one.leads(), "{said}");
 }
 
 #[test]

@@ -50,7 +50,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return true;
         }
         if is_leading {
-            return false;
+            // A stuck gate must not keep the process from ending, once the lease has expired.
+            return self.leading_term.is_none() && self.leadership.is_stuck();
         }
         if releasing > 0 {
             ending.owes_release = false;

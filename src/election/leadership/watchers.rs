@@ -50,6 +50,10 @@ impl ElectionHandle {
         if let Some(claim) = claim.filter(|_| !observations.is_jeopardy_told) {
             observations.is_jeopardy_told = true;
             self.tell(&mut observations, now, ElectionEventKind::Jeopardy, Some(claim.term), None);
+            if self.is_stuck() {
+                // It does not try to renew, and has logged that.
+                return;
+            }
             tracing::warn!(election = %self.shared.candidate_info.election, term = claim.term,
                 validity_ms = whole_ms(claim.remaining(now.at)), "in jeopardy: no renewal has been acknowledged for too long");
         }
