@@ -5,7 +5,7 @@ use std::fs;
 use nix::sys::signal::Signal;
 
 use crate::TTL;
-use crate::common::candidate::{Agent, count, eventually, throughout};
+use crate::common::candidate::{Agent, Launch, count, eventually, throughout};
 use crate::harness::{Stage, elector, send, shelters};
 
 /// Notes a step of this candidate in the file `steps`.
@@ -14,12 +14,21 @@ fn note(stage: &Stage, step: &str) -> String {
 }
 
 /// A candidate whose demotion runs `first`, and then notes that it is done.
-fn start(stage: &Stage, identity: &str, options: &[&str], first: &str) -> Agent {
+fn launch(stage: &Stage, identity: &str, options: &[&str], first: &str) -> Launch {
     let promote = note(stage, "promoted");
     let done = note(stage, "demoted $(test $QUORATE_TERM = 0 && echo at the start)");
     let demote = format!("cd {}; {first}; {done}", stage.file(""));
     let server = format!("{}; exec sleep 1000", note(stage, "started"));
-    stage.exec(identity, &[&["--promote", &promote, "--demote", &demote], options].concat(), &server)
+    stage.launch(identity, &[&["--promote", &promote, "--demote", &demote], options].concat(), &server)
+}
+
+fn start(stage: &Stage, identity: &str, options: &[&str], first: &str) -> Agent {
+    launch(stage, identity, options, first).start()
+}
+
+/// The candidate `one`, whose demotion is not killed while the test holds it up.
+fn patient(stage: &Stage, first: &str) -> Agent {
+    launch(stage, "one", &[], first).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start()
 }
 
 fn steps(stage: &Stage) -> Vec<String> {
@@ -126,7 +135,7 @@ fn an_exec_that_was_killed_demotes_when_it_starts_again_before_its_command_runs(
 #[test]
 fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails() {
     let stage = Stage::new(TTL);
-    let one = start(&stage, "one", &[], "until test -e go; do sleep 0.05; done; exit 3");
+    let one = patient(&stage, "until test -e go; do sleep 0.05; done; exit 3");
     let two = start(&stage, "two", &[], "true");
     step(&stage, "two promoted");
     two.end();
@@ -141,16 +150,13 @@ fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
     let stage = Stage::new(TTL);
     let wait = "touch repeats; until test -e go; do sleep 0.05; done";
     let first = format!("test $QUORATE_TERM = 0 || {{ mkdir failed 2>/dev/null && exit 1; {wait}; }}");
-    let promote = note(&stage, "promoted");
-    let demote = format!("cd {}; {first}", stage.file(""));
-    let launch = stage.launch("one", &["--promote", &promote, "--demote", &demote], "exec sleep 1000");
-    let one = launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1m").start();
+    let one = patient(&stage, &first);
     step(&stage, "one promoted");
     one.resign(&["--for", "1s"]);
     stage.settled("repeats");
     throughout(TTL, || assert_eq!(count(&one.log(), "elected"), 1));
     fs::write(stage.path("go"), "").unwrap();
-    eventually("it is promoted again", || steps(&stage).len() == 2);
+    eventually("it is promoted again", || count(&one.log(), "command promoted") == 2);
 }
 
 #[test]
