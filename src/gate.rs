@@ -42,7 +42,7 @@ pub trait Gate: Send + 'static {
 /// All gates of a candidate, as the work of its election.
 pub struct Gates {
     /// The gates.
-    pub gates: Vec<Box<dyn Gate>>,
+    pub all: Vec<Box<dyn Gate>>,
     /// The leadership that they follow.
     pub leadership: ElectionHandle,
     /// How long they may take to close.
@@ -51,11 +51,11 @@ pub struct Gates {
 
 impl Work for Gates {
     fn start(&mut self, term: Term) {
-        self.gates.iter_mut().for_each(|gate| gate.open(term));
+        self.all.iter_mut().for_each(|gate| gate.open(term));
     }
 
     fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let closing = Closing(self.gates.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
+        let closing = Closing(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
         Box::pin(closing.wait(self.leadership.clone(), reason, self.drain_timeout))
     }
 }

@@ -131,8 +131,11 @@ async fn run(
         gates.push(gate);
         ended
     });
-    let gates =
-        Gates { gates, leadership: election.leadership.clone(), drain_timeout: config.timing.drain_timeout };
+    let gates = Gates {
+        all: gates,
+        leadership: election.leadership.clone(),
+        drain_timeout: config.timing.drain_timeout,
+    };
     let dependencies = dependencies(voters, gates, report, shutdown.clone());
     let steered = tokio::spawn(steered);
     // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.

@@ -38,7 +38,7 @@ fn is_ready(pending: &mut BoxFuture<()>) -> bool {
 fn work_of(gates: Vec<Box<dyn Gate>>) -> Gates {
     let info = CandidateInfo::example("orders", Duration::from_secs(10));
     Gates {
-        gates,
+        all: gates,
         leadership: ElectionHandle::new(info, clock::now()),
         drain_timeout: Duration::from_secs(30),
     }
