@@ -9,6 +9,8 @@ mod batches;
 mod error;
 mod inspection;
 mod known;
+mod lanes;
+mod liveness;
 mod naming;
 mod notes;
 mod products;
@@ -31,6 +33,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use self::known::VoterCache;
+use self::lanes::PerLane;
 use self::notes::RecentNotes;
 use self::shared_connection::ConnectionState;
 use self::subscriptions::Listener;
@@ -114,8 +117,8 @@ struct ConnectedVoter {
     password: Mutex<Option<Secret>>,
     known: Mutex<VoterCache>,
     log: Arc<SharedLog>,
-    /// Locked while notes are read, so that other elections wait for the result instead of reading, too.
-    recent_notes: tokio::sync::Mutex<RecentNotes>,
+    /// Locked while notes are read, so that other elections of the lane wait for the result instead of reading, too.
+    recent_notes: PerLane<tokio::sync::Mutex<RecentNotes>>,
 }
 
 impl Voter {
@@ -133,7 +136,7 @@ impl Voter {
                 password: Mutex::default(),
                 known: Mutex::default(),
                 log: Arc::default(),
-                recent_notes: tokio::sync::Mutex::default(),
+                recent_notes: PerLane::default(),
             }),
         }
     }
@@ -179,7 +182,7 @@ impl Voter {
     pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
         let (mut used, began) = (None, clock::now().at);
         let asked = tokio::time::timeout(timeout, async {
-            let link = used.insert(self.shared.link(timeout).await?);
+            let (link, _) = used.insert((self.shared.link(timeout).await?, clock::now().at));
             let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
             let answering = link.ask(ScopedRequest { scope: scope.clone(), request: *request, who }, timeout);
             let (response, received) = answering.said().await?;
@@ -196,25 +199,18 @@ impl Voter {
             Ok((understood?, received))
         })
         .await
-        .unwrap_or_else(|_| {
-            // The server may be stopped or cut off, and a new connection shows that sooner. If other requests were
-            // answered meanwhile, the server is only overloaded.
-            if let Some(link) = used.as_ref().filter(|link| !link.has_answered_since(began)) {
-                link.set_broken();
-            }
-            Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
-        });
-        if let Some(link) = &used {
-            let error = asked.as_ref().map_or_else(Some, |(understood, _)| understood.error.as_ref());
-            if let Some(kind) = error.map(|error| error.kind).or_else(|| self.shared.subscription_error()) {
-                self.shared.note_error(link, kind, timeout);
+        .unwrap_or_else(|_| Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout))));
+        if let Some((link, sent)) = &used {
+            match asked.as_ref().map_or_else(Some, |(understood, _)| understood.error.as_ref()) {
+                Some(error) => self.shared.note_error(link, error, *sent, timeout),
+                None => self.shared.retry_subscriptions(link, timeout),
             }
         }
         match asked {
             Ok((wire::Understood { response, details, error: failure }, received)) => {
                 let took = received.leader_elapsed(began);
                 lock(&self.shared.known).answered(scope, &request.operation, &response, received, took);
-                let version = || used.map(|link| link.version().to_owned()).unwrap_or_default();
+                let version = || used.map(|(link, _)| link.version().to_owned()).unwrap_or_default();
                 let details = details.map(|details| Details { server_version: version(), ..details });
                 Reply { response, received, details, error: failure }
             }

@@ -7,6 +7,9 @@
 //! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts, or if
 //! the connection is replaced meanwhile. Then a candidate that is gone holds this voter until its lease ends.
 //!
+//! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, further polls
+//! let all other requests go first: a late poll costs time, and a late renewal costs a leadership.
+//!
 //! If the user has no right to the keys of one election, the server refuses the whole command. Its requests are then
 //! sent again, one by one, before all that wait; except for grants whose release was requested meanwhile.
 
@@ -24,12 +27,13 @@ use tokio::sync::oneshot;
 use tokio::task::unconstrained;
 
 use super::error::{VoterError, VoterErrorKind};
+use super::lanes::{Lane, PerLane};
 use super::redis::VoterConnection;
 use super::{ScopedRequest, lock};
 use crate::clock;
 use crate::core::{Ballot, Moment, Operation};
 
-/// Commands under way on one connection at a time. One election has at most a poll, a renewal and an extra poll.
+/// Commands of one lane under way at a time. One election has at most a poll, a renewal and an extra poll.
 const REQUESTS_AT_ONCE: usize = 4;
 /// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
 const MOST_TOGETHER: usize = 100;
@@ -41,7 +45,20 @@ const MOST_RELEASED: usize = 1 << 16;
 type Said = Result<(String, Moment), VoterError>;
 
 #[derive(Default)]
-pub(super) struct Batches(Mutex<Queue>);
+pub(super) struct Batches(PerLane<Mutex<Queue>>);
+
+/// The queue of one lane of a connection.
+#[derive(Clone)]
+struct QueueHandle {
+    link: Arc<VoterConnection>,
+    lane: Lane,
+}
+
+impl QueueHandle {
+    fn lock(&self) -> MutexGuard<'_, Queue> {
+        lock(self.link.batches.0.get(self.lane))
+    }
+}
 
 #[derive(Default)]
 struct Queue {
@@ -49,6 +66,8 @@ struct Queue {
     /// The connection does not have the last command yet. The next one waits for that, as tasks run in any order.
     is_sending: bool,
     waiting: VecDeque<QueuedRequest>,
+    /// Polls that are sent after all of `waiting`.
+    late_polls: VecDeque<QueuedRequest>,
     /// How many commands with several requests are under way.
     shared: usize,
     /// Ballots whose release was requested since the first of those commands was sent.
@@ -74,23 +93,33 @@ impl QueuedRequest {
 }
 
 impl Queue {
+    fn push(&mut self, request: QueuedRequest) {
+        let is_poll = matches!(request.asked.request.operation, Operation::Observe { .. });
+        let has_backlog = self.waiting.len() >= MOST_TOGETHER || !self.late_polls.is_empty();
+        let queue = if is_poll && has_backlog { &mut self.late_polls } else { &mut self.waiting };
+        queue.push_back(request);
+    }
+
     /// The first request that waits and those that can go with it, in the order in which they came.
     fn next(&mut self) -> Vec<QueuedRequest> {
-        let (mut batch, mut others): (Vec<QueuedRequest>, Vec<_>) = (Vec::new(), Vec::new());
-        while batch.len() < MOST_TOGETHER
-            && let Some(waiting) = self.waiting.pop_front()
-        {
-            if waiting.tell.is_closed() {
-                continue;
+        let mut batch: Vec<QueuedRequest> = Vec::new();
+        for queue in [&mut self.waiting, &mut self.late_polls] {
+            let mut others = Vec::new();
+            while batch.len() < MOST_TOGETHER
+                && let Some(waiting) = queue.pop_front()
+            {
+                if waiting.tell.is_closed() {
+                    continue;
+                }
+                let goes = batch.first().is_none_or(|first| first.goes_with(&waiting));
+                let place = if goes { &mut batch } else { &mut others };
+                place.push(waiting);
             }
-            let goes = batch.first().is_none_or(|first| first.goes_with(&waiting));
-            let place = if goes { &mut batch } else { &mut others };
-            place.push(waiting);
-        }
-        others.into_iter().rev().for_each(|waiting| self.waiting.push_front(waiting));
-        if self.waiting.is_empty() {
-            // It may have been large: thousands of elections renew at the same time.
-            self.waiting.shrink_to(MOST_TOGETHER);
+            others.into_iter().rev().for_each(|waiting| queue.push_front(waiting));
+            if queue.is_empty() {
+                // It may have been large: thousands of elections renew at the same time.
+                queue.shrink_to(MOST_TOGETHER);
+            }
         }
         self.shared += usize::from(is_shared(&batch));
         batch
@@ -133,8 +162,9 @@ impl Answering {
 
 impl VoterConnection {
     pub(super) fn ask(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> Answering {
+        let queue = QueueHandle { link: Arc::clone(self), lane: Lane::of(timeout) };
         let (said, gathers) = {
-            let mut state = lock(&self.batches.0);
+            let mut state = queue.lock();
             if let Operation::Release { ballot } = asked.request.operation
                 && state.shared > 0
             {
@@ -149,16 +179,16 @@ impl VoterConnection {
             state.is_sending |= may_go;
             if may_go && is_only_one && !matches!(asked.request.operation, Operation::Observe { .. }) {
                 drop(state);
-                let unsent = Unsent(Arc::clone(self));
-                return Answering::Alone(Box::pin(Turn::new(self, &[]).take_one(asked, unsent)));
+                let unsent = Unsent(queue.clone());
+                return Answering::Alone(Box::pin(Turn::new(&queue, &[]).take_one(asked, unsent)));
             }
             let (tell, said) = oneshot::channel();
-            state.waiting.push_back(QueuedRequest { asked, timeout, tell, goes_alone: false });
+            state.push(QueuedRequest { asked, timeout, tell, goes_alone: false });
             (said, may_go)
         };
         if gathers {
             // Without the lock: a runtime that shuts down drops the task at once, which takes the lock again.
-            tokio::spawn(Turn::new(self, &[]).gather(Unsent(Arc::clone(self))));
+            tokio::spawn(Turn::new(&queue, &[]).gather(Unsent(queue.clone())));
         }
         Answering::Waiting(said)
     }
@@ -176,7 +206,7 @@ async fn hand_over<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
 }
 
 /// Sends requests that wait, if another command may be sent now.
-fn go_on(link: &Arc<VoterConnection>, mut state: MutexGuard<'_, Queue>) {
+fn go_on(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     // Without a runtime no caller waits.
     let Ok(runtime) = Handle::try_current() else { return };
     if state.is_sending || state.under_way >= REQUESTS_AT_ONCE {
@@ -187,13 +217,13 @@ fn go_on(link: &Arc<VoterConnection>, mut state: MutexGuard<'_, Queue>) {
         state.under_way += 1;
         state.is_sending = true;
         drop(state);
-        runtime.spawn(Turn::new(link, &batch).take(batch, Unsent(Arc::clone(link))));
+        runtime.spawn(Turn::new(queue, &batch).take(batch, Unsent(queue.clone())));
     }
 }
 
 /// One of the commands that may be under way. When it is dropped, requests that wait are sent.
 struct Turn {
-    link: Arc<VoterConnection>,
+    queue: QueueHandle,
     /// Whether it counts in [`Queue::shared`].
     is_shared: bool,
     /// Requests to send again, with the server's error.
@@ -201,30 +231,30 @@ struct Turn {
 }
 
 /// A command that the connection has not been given yet.
-struct Unsent(Arc<VoterConnection>);
+struct Unsent(QueueHandle);
 
 impl Drop for Unsent {
     fn drop(&mut self) {
-        let mut state = lock(&self.0.batches.0);
+        let mut state = self.0.lock();
         state.is_sending = false;
         go_on(&self.0, state);
     }
 }
 
 impl Turn {
-    fn new(link: &Arc<VoterConnection>, batch: &[QueuedRequest]) -> Self {
-        Self { link: Arc::clone(link), is_shared: is_shared(batch), refused: Vec::new() }
+    fn new(queue: &QueueHandle, batch: &[QueuedRequest]) -> Self {
+        Self { queue: queue.clone(), is_shared: is_shared(batch), refused: Vec::new() }
     }
 
     async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> Said {
-        let responses = hand_over(self.link.request(slice::from_ref(&asked)), unsent).await?;
+        let responses = hand_over(self.queue.link.request(slice::from_ref(&asked)), unsent).await?;
         Ok((responses.into_iter().next().unwrap_or_default(), clock::now().at))
     }
 
     /// Lets every task that is ready make its request first.
     async fn gather(mut self, unsent: Unsent) {
         tokio::task::yield_now().await;
-        let batch = lock(&self.link.batches.0).next();
+        let batch = self.queue.lock().next();
         self.is_shared = is_shared(&batch);
         if !batch.is_empty() {
             self.take(batch, unsent).await;
@@ -263,7 +293,7 @@ impl Turn {
     }
 
     async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<Said> {
-        let responses = tokio::time::timeout(limit, self.link.request(asked)).await;
+        let responses = tokio::time::timeout(limit, self.queue.link.request(asked)).await;
         let received = clock::now().at;
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
             Ok(responses) => responses.into_iter().map(|response| Ok((response, received))).collect(),
@@ -275,7 +305,7 @@ impl Turn {
 impl Drop for Turn {
     fn drop(&mut self) {
         let refused = std::mem::take(&mut self.refused);
-        let mut state = lock(&self.link.batches.0);
+        let mut state = self.queue.lock();
         let (taken_back, again): (Vec<_>, Vec<_>) =
             refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released));
         state.send_again(again.into_iter().map(|(waiting, _)| waiting));
@@ -286,7 +316,7 @@ impl Drop for Turn {
             }
         }
         state.under_way -= 1;
-        go_on(&self.link, state);
+        go_on(&self.queue, state);
         for (waiting, said) in taken_back {
             let _ = waiting.tell.send(said);
         }

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::Voter;
 use super::error::{VoterError, VoterErrorKind};
+use super::lanes::Lane;
 use super::scope::{Keys, Scope};
 use crate::clock;
 use crate::core::Moment;
@@ -120,7 +121,8 @@ impl Voter {
         timeout: Duration,
     ) -> Result<Vec<Note>, VoterError> {
         // While one election reads, the others wait, and then use what it has read.
-        let reading = tokio::time::timeout(timeout, self.shared.recent_notes.lock()).await;
+        let reading =
+            tokio::time::timeout(timeout, self.shared.recent_notes.get(Lane::of(timeout)).lock()).await;
         let mut recent = reading.map_err(|_| VoterError::new(VoterErrorKind::Timeout))?;
         let now = clock::now().at;
         if let Some((read, notes)) = recent.get(key).filter(|(read, _)| now.observer_elapsed(*read) < age) {

@@ -6,7 +6,7 @@
 
 mod admin;
 
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
@@ -20,6 +20,7 @@ use tokio::task::AbortHandle;
 
 use super::batches::Batches;
 use super::error::{VoterError, VoterErrorKind};
+use super::liveness::Liveness;
 use super::secret::Secret;
 use super::transport::Stream;
 use super::{ScopedRequest, products, wire};
@@ -83,9 +84,10 @@ pub(super) struct VoterConnection {
     version: String,
     /// Also set by the connection's own task, as soon as the server closes the connection.
     is_broken: Arc<AtomicBool>,
-    /// When a request was last answered, in nanoseconds of `CLOCK_BOOTTIME`.
-    answered: AtomicU64,
-    /// The limit for opening the connection, and for confirming a subscription.
+    pub(super) liveness: Arc<Liveness>,
+    /// Whether it has tried the channels that had listeners when it was opened.
+    pub(super) has_subscribed: AtomicBool,
+    /// The limit for confirming a subscription.
     patience: Duration,
     pub(super) batches: Batches,
 }
@@ -125,7 +127,8 @@ impl VoterConnection {
             has_flags: false,
             version: String::new(),
             is_broken,
-            answered: AtomicU64::new(0),
+            liveness: Arc::default(),
+            has_subscribed: AtomicBool::new(false),
             patience,
             batches: Batches::default(),
         };
@@ -176,9 +179,7 @@ impl VoterConnection {
                 command.arg(text);
             });
         }
-        let responses = self.responses(self.evaluate(&OPERATIONS, &command).await?, asked.len())?;
-        self.answered.store(clock::now().at.boot_ns(), Ordering::Relaxed);
-        Ok(responses)
+        self.responses(self.evaluate(&OPERATIONS, &command).await?, asked.len())
     }
 
     fn text_of<'a>(&self, script: &'a Script) -> &'a ScriptText {
@@ -209,7 +210,6 @@ impl VoterConnection {
     /// Waits with a limit, because a call that waits keeps the connection open.
     async fn confirmed(&self, response: impl Future<Output = RedisResult<()>>) -> Result<(), VoterError> {
         let Ok(response) = tokio::time::timeout(self.patience, response).await else {
-            self.set_broken();
             return Err(VoterError::new(VoterErrorKind::Timeout));
         };
         response.map_err(|error| self.noted(trouble_of(&error), &error))
@@ -220,9 +220,19 @@ impl VoterConnection {
         &self.version
     }
 
-    /// Whether requests are answered, though perhaps not all in time.
-    pub(super) fn has_answered_since(&self, instant: Moment) -> bool {
-        self.answered.load(Ordering::Relaxed) > instant.boot_ns()
+    /// Notes the timeout of a request that was sent at `sent`, and finds out whether the connection lives.
+    pub(super) fn note_timeout(&self, sent: Moment) {
+        if !self.liveness.note_timeout(sent) {
+            return;
+        }
+        // The task does not keep the connection open, and ends with it.
+        let (liveness, connection) = (Arc::clone(&self.liveness), self.connection.clone());
+        let ping = move || {
+            let mut connection = connection.clone();
+            // An error reply, such as `NOPERM`, is a sign of life, too.
+            async move { connection.send_packed_command(&cmd("PING")).await.is_ok() }
+        };
+        tokio::spawn(async move { liveness.probe(ping).await });
     }
 
     /// Whether no further request should be sent here.
@@ -254,8 +264,11 @@ impl VoterConnection {
     }
 
     async fn send(&self, command: &Cmd) -> Result<Value, VoterError> {
+        let sent = clock::now().at;
         let reply = self.connection.clone().send_packed_command(command).await;
-        reply.map_err(|error| self.noted(trouble_of(&error), &error))
+        reply
+            .inspect(|_| self.liveness.note_response(sent))
+            .map_err(|error| self.noted(trouble_of(&error), &error))
     }
 
     fn responses(&self, reply: Value, count: usize) -> Result<Vec<String>, VoterError> {

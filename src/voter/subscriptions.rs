@@ -4,7 +4,9 @@
 //! affect the one that replaced it.
 
 use std::slice;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::sync::mpsc;
@@ -14,6 +16,9 @@ use super::error::{VoterError, VoterErrorKind};
 use super::redis::VoterConnection;
 use super::{ConnectedVoter, Scope, Voter, lock};
 use crate::core::ReleasedRecord;
+
+/// The most channels in one command. Requests wait for its confirmations, which take up to 500 bytes each.
+const MOST_TOGETHER: usize = 500;
 
 /// A release notification. It wakes a candidate, which may then skip the poll; it decides nothing. Sent in a `Box`,
 /// because each election has room for many.
@@ -94,16 +99,25 @@ impl ConnectedVoter {
         }
     }
 
-    /// Why a subscription has failed, if one has. Only a new connection tries it again.
-    pub(super) fn subscription_error(&self) -> Option<VoterErrorKind> {
-        lock(&self.failed_subscriptions).values().next().map(|error| error.kind)
+    /// Replaces the connection if a subscription has failed. Only a new connection tries it again.
+    pub(super) fn retry_subscriptions(self: &Arc<Self>, link: &Arc<VoterConnection>, timeout: Duration) {
+        let failure = lock(&self.failed_subscriptions).values().next().map(|error| error.kind);
+        // Until then the failure may be that of the connection before.
+        if let Some(kind) = failure.filter(|_| link.has_subscribed.load(Ordering::Relaxed)) {
+            self.replace(link, kind, timeout);
+        }
     }
 
     /// Subscribes on a connection, and notes which channels the server refused.
     pub(super) async fn subscribe(&self, link: &Arc<VoterConnection>, channels: &[String]) {
-        if channels.is_empty() {
-            return;
+        for together in channels.chunks(MOST_TOGETHER) {
+            if self.is_present(link) {
+                self.subscribe_together(link, together).await;
+            }
         }
+    }
+
+    async fn subscribe_together(&self, link: &Arc<VoterConnection>, channels: &[String]) {
         let together = link.subscribe(channels).await;
         let is_denied = |error: &VoterError| error.kind == VoterErrorKind::NoPerm;
         let outcomes = if channels.len() > 1 && together.as_ref().is_err_and(is_denied) {

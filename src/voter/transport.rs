@@ -1,7 +1,7 @@
 //! Opens a byte stream to a voter over TCP, TLS or a Unix socket, with errors that say what went wrong.
 //!
-//! Callers limit every wait. A stream reads no more than [`ANSWER_LIMIT`] bytes between two writes, so that an endless
-//! response cannot fill the memory.
+//! Callers limit every wait. A stream reads no more than its writes allow, so that an endless response cannot fill the
+//! memory.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -18,9 +18,11 @@ use super::error::{VoterError, VoterErrorKind};
 use super::settings::Address;
 use super::tls;
 
-/// The most bytes that are read between two writes. At most 400 observations are outstanding (`super::batches`),
+/// The bytes that each write allows to be read. At most 400 observations of a lane are outstanding (`super::batches`),
 /// usually of less than 1 KiB each, and notifications have about 100 bytes.
 const ANSWER_LIMIT: usize = 1 << 20;
+/// The most bytes that are read between two writes: enough for eight lanes that are all full.
+const BUDGET_LIMIT: usize = 8 * ANSWER_LIMIT;
 /// Added to an error if a connection was made and nothing was ever read.
 const SCHEME: &str = "connected, but nothing was ever read: does the url's scheme fit (rediss:// for TLS)?";
 
@@ -174,7 +176,7 @@ async fn connect(addresses: Vec<SocketAddr>) -> Result<TcpStream, VoterError> {
     Err(last)
 }
 
-/// A stream that fails if more than [`ANSWER_LIMIT`] bytes are read between two writes.
+/// A stream that fails if more is read than its writes allow.
 pub(super) struct Bounded<S> {
     stream: S,
     budget: usize,
@@ -198,7 +200,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Bounded<S> {
 
 impl<S: AsyncWrite + Unpin> AsyncWrite for Bounded<S> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        self.budget = ANSWER_LIMIT;
+        self.budget = (self.budget + ANSWER_LIMIT).min(BUDGET_LIMIT);
         Pin::new(&mut self.stream).poll_write(cx, buf)
     }
 

@@ -34,6 +34,8 @@ struct Shared {
     held: AtomicUsize,
     /// How many connections have been made to this address.
     accepted: AtomicUsize,
+    /// So many connections, from the first on, lose all their packets.
+    forgotten: AtomicUsize,
     open: Mutex<Vec<Arc<Connection>>>,
 }
 
@@ -43,6 +45,8 @@ struct Packet {
 }
 
 struct Connection {
+    /// How many were accepted before it.
+    number: usize,
     near: TcpStream,
     far: TcpStream,
     is_reset: AtomicBool,
@@ -72,6 +76,7 @@ impl Forwarder {
             is_over: AtomicBool::new(false),
             held: AtomicUsize::new(0),
             accepted: AtomicUsize::new(0),
+            forgotten: AtomicUsize::new(0),
             open: Mutex::new(Vec::new()),
         });
         let accepting = Arc::clone(&shared);
@@ -80,9 +85,9 @@ impl Forwarder {
                 if accepting.is_over.load(Ordering::SeqCst) {
                     return;
                 }
-                accepting.accepted.fetch_add(1, Ordering::SeqCst);
+                let number = accepting.accepted.fetch_add(1, Ordering::SeqCst);
                 let shared = Arc::clone(&accepting);
-                std::thread::spawn(move || shared.serve(stream));
+                std::thread::spawn(move || shared.serve(number, stream));
             }
         });
         Self { address, shared }
@@ -122,6 +127,11 @@ impl Forwarder {
     pub fn delay(&self, delay: Duration) {
         let delay_us = u64::try_from(delay.as_micros()).unwrap();
         self.shared.delay_us.store(delay_us, Ordering::SeqCst);
+    }
+
+    /// The connections made so far stay open and lose all packets, as behind a firewall that has restarted. New ones work.
+    pub fn forget_connections(&self) {
+        self.shared.forgotten.store(self.accepted(), Ordering::SeqCst);
     }
 
     /// Resets the open connections: both ends get an error, and lose what was under way.
@@ -168,11 +178,11 @@ impl Shared {
         }
     }
 
-    fn serve(self: &Arc<Self>, near: TcpStream) {
+    fn serve(self: &Arc<Self>, number: usize, near: TcpStream) {
         self.wait_for_the_network();
         let target = self.target.load(Ordering::SeqCst);
         let Ok(far) = TcpStream::connect((Ipv4Addr::LOCALHOST, target)) else { return };
-        let connection = Arc::new(Connection { near, far, is_reset: AtomicBool::new(false) });
+        let connection = Arc::new(Connection { number, near, far, is_reset: AtomicBool::new(false) });
         {
             let mut open = self.open.lock().unwrap();
             open.retain(|other| Arc::strong_count(other) > 1);
@@ -205,6 +215,9 @@ impl Shared {
                 self.wait_for_the_network();
             }
             self.held.fetch_sub(is_for_target, Ordering::SeqCst);
+            if connection.number < self.forgotten.load(Ordering::SeqCst) {
+                continue;
+            }
             let due = boot() + Duration::from_micros(self.delay_us.load(Ordering::SeqCst));
             if send.send(Packet { due, bytes: bytes[..count].to_vec() }).is_err() {
                 break;

@@ -11,9 +11,10 @@ mod mocked;
 mod reach;
 mod replaced;
 mod servers;
+mod shared;
 mod tls;
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use common::{PATIENT, WHO};
 use quorate::core::{Operation, VoterRequest, VoterResponse};
@@ -38,4 +39,15 @@ async fn kind(voter: &Voter) -> VoterErrorKind {
 
 fn answered(reply: &Reply) -> bool {
     matches!(reply.response, VoterResponse::Observed(_))
+}
+
+const BETWEEN_REQUESTS: Duration = Duration::from_millis(20);
+
+/// Repeats a request, as a candidate does, until it is true.
+async fn repeat_until(what: &str, is_done: impl AsyncFn() -> bool) {
+    let begun = Instant::now();
+    while !is_done().await {
+        assert!(begun.elapsed() < PATIENT * 2, "never: {what}");
+        tokio::time::sleep(BETWEEN_REQUESTS).await;
+    }
 }

@@ -8,23 +8,12 @@ use quorate::local::LocalServer;
 use quorate::voter::{Scope, Voter, VoterErrorKind};
 use tokio::sync::mpsc;
 
-use super::{answered, look};
+use super::{answered, look, repeat_until};
 use crate::common::candidate;
 use crate::common::failover::{World, follow};
 use crate::common::forwarder::Forwarder;
 use crate::common::{PATIENT, RIGHTS, Rig, Version, WHO, eventually, grant, scope, settings, start};
 use crate::on_every_server;
-
-const BETWEEN_REQUESTS: Duration = Duration::from_millis(20);
-
-/// Repeats a request, as a candidate does, until it is true.
-async fn repeat_until(what: &str, is_done: impl AsyncFn() -> bool) {
-    let begun = Instant::now();
-    while !is_done().await {
-        assert!(begun.elapsed() < PATIENT * 2, "never: {what}");
-        tokio::time::sleep(BETWEEN_REQUESTS).await;
-    }
-}
 
 fn subscribers(server: &LocalServer) -> usize {
     let counted = server.command(&["PUBSUB", "NUMSUB", scope().hint_channel()]).unwrap();

@@ -1,0 +1,40 @@
+//! Keeps users of one voter apart by their timeouts, so that the limits of one do not hit another.
+//!
+//! Timeouts of one lane are less than a factor of two apart. All requests of an election are in the same lane.
+
+use std::time::Duration;
+
+/// One for each power of two of milliseconds, up to the longest timeout: 150 s, a quarter of the longest ttl.
+const LANES: usize = 18;
+
+/// The users whose timeouts are about the same.
+#[derive(Clone, Copy)]
+pub(super) struct Lane(usize);
+
+impl Lane {
+    pub(super) fn of(timeout: Duration) -> Self {
+        Self((timeout.as_millis().max(1).ilog2() as usize).min(LANES - 1))
+    }
+}
+
+/// A value for each lane.
+#[derive(Default)]
+pub(super) struct PerLane<T>([T; LANES]);
+
+impl<T> PerLane<T> {
+    pub(super) fn get(&self, lane: Lane) -> &T {
+        &self.0[lane.0]
+    }
+
+    pub(super) fn get_mut(&mut self, lane: Lane) -> &mut T {
+        &mut self.0[lane.0]
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &T> {
+        self.0.iter()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        self.0.iter_mut()
+    }
+}

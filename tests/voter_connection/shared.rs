@@ -1,0 +1,217 @@
+//! Users with different timeouts share the connection to a voter. The limits of one do not hit another.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate::Voters;
+use quorate::core::{Ballot, LONGEST_TTL, Operation, VoterRequest, VoterResponse};
+use quorate::local::LocalServer;
+use quorate::voter::{NotesAbout, Scope, Voter, VoterErrorKind};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::{answered, look, repeat_until};
+use crate::common::candidate::{LETTERS, Voters as Servers};
+use crate::common::forwarder::Forwarder;
+use crate::common::{PATIENT, Rig, TTL, Version, WHO, eventually, scope, settings};
+
+/// One way to a distant voter.
+const FAR: Duration = Duration::from_millis(100);
+/// The timeout of a ttl of 1 s: too short for a distant voter.
+const HASTY: Duration = Duration::from_millis(50);
+/// Enough for a voter nearby, also on a busy machine.
+const USUAL: Duration = Duration::from_millis(500);
+/// No test waits for this long.
+const ENDLESS: Duration = LONGEST_TTL;
+
+fn behind_a_forwarder(delay: Duration) -> (LocalServer, Forwarder, Voter) {
+    let server = Version::Redis70.start();
+    let address = Forwarder::slow(server.port(), delay);
+    let voter = Voter::new(settings(&address.url()));
+    (server, address, voter)
+}
+
+/// Polls with this timeout, until the result is dropped.
+fn keep_polling(voter: &Voter, timeout: Duration) -> JoinSet<()> {
+    let voter = voter.clone();
+    JoinSet::from_iter([async move {
+        loop {
+            look(&voter, timeout).await;
+        }
+    }])
+}
+
+async fn time_out_often(voter: &Voter) {
+    for _ in 0..40 {
+        assert_eq!(look(voter, HASTY).await.error.unwrap().kind, VoterErrorKind::Timeout);
+    }
+}
+
+#[tokio::test]
+async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
+    let (_server, address, voter) = behind_a_forwarder(FAR);
+    assert!(answered(&look(&voter, PATIENT).await));
+    time_out_often(&voter).await;
+    assert!(voter.members(&scope(), "group", None, HASTY).await.is_err());
+    assert!(answered(&look(&voter, PATIENT).await));
+    // A machine that stalls may cause a few attempts.
+    assert!(address.accepted() <= 4, "{} connections", address.accepted());
+}
+
+#[tokio::test]
+async fn the_same_holds_for_a_voter_that_has_become_slow() {
+    let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
+    assert!(answered(&look(&voter, PATIENT).await));
+    address.delay(FAR);
+    time_out_often(&voter).await;
+    let before = address.accepted();
+    time_out_often(&voter).await;
+    assert!(address.accepted() - before <= 3, "{} connections", address.accepted() - before);
+}
+
+/// The server takes no new connection, so only the one that is open can answer.
+#[tokio::test]
+async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_one() {
+    let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
+    assert!(answered(&look(&voter, PATIENT).await));
+    let mut dead = Version::Redis70.start();
+    dead.kill();
+    address.redirect_new_connections(dead.port());
+    server.suspend().unwrap();
+    repeat_until("it tries another connection", async || {
+        !answered(&look(&voter, HASTY).await) && address.accepted() > 1
+    })
+    .await;
+    let before = address.accepted();
+    let (reply, ()) = tokio::join!(look(&voter, PATIENT), async {
+        eventually("the patient one has tried, too", || address.accepted() > before).await;
+        server.resume().unwrap();
+    });
+    assert!(answered(&reply), "{:?}", reply.error);
+}
+
+#[tokio::test]
+async fn a_short_timeout_limits_neither_connecting_nor_subscribing_for_others() {
+    let (server, address, voter) = behind_a_forwarder(FAR);
+    let (tell, _notifications) = mpsc::channel(1);
+    voter.listen(&scope(), tell);
+    let _hasty = keep_polling(&voter, HASTY);
+    eventually("the hasty one connects", || address.accepted() > 0).await;
+    let reply = look(&voter, PATIENT).await;
+    assert!(answered(&reply), "{:?}", reply.error);
+    eventually("it is subscribed", || server.command(&["PUBSUB", "CHANNELS"]).unwrap().contains("orders"))
+        .await;
+    assert!(answered(&look(&voter, PATIENT).await));
+    assert_eq!(voter.warnings(&scope()).subscription, None);
+}
+
+#[tokio::test]
+async fn an_attempt_to_connect_that_hangs_for_a_long_timeout_delays_no_other() {
+    let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
+    address.cut();
+    let (patient, ()) = tokio::join!(tokio::time::timeout(PATIENT * 3, look(&voter, ENDLESS)), async {
+        eventually("the patient one connects", || address.accepted() == 1).await;
+        address.forget_connections();
+        address.heal();
+        repeat_until("the other one is answered", async || answered(&look(&voter, USUAL).await)).await;
+    });
+    assert!(answered(&patient.unwrap()), "the new connection serves both");
+}
+
+#[tokio::test]
+async fn a_dead_connection_is_replaced_while_requests_with_long_timeouts_hang_on_it() {
+    let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
+    assert!(answered(&look(&voter, ENDLESS).await));
+    address.forget_connections();
+    let _hanging: Vec<_> = (0..10).map(|_| keep_polling(&voter, ENDLESS)).collect();
+    let key = scope().notes(NotesAbout::Prefix, "wishes");
+    let read = async |timeout| voter.recent_notes(&key, Duration::ZERO, timeout).await;
+    tokio::select! {
+        biased;
+        _ = read(ENDLESS) => unreachable!("its connection is dead"),
+        () = repeat_until("polls and notes are answered", async || {
+            answered(&look(&voter, USUAL).await) && read(USUAL).await.is_ok()
+        }) => {}
+    }
+}
+
+/// How many of a flood of polls were answered before one later request.
+async fn answered_before(operation: Operation, timeout: Duration) -> usize {
+    let rig = Rig::joined(Version::Redis70).await;
+    let address = Forwarder::slow(rig.server.port(), FAR);
+    let voter = Voter::new(settings(&address.url()));
+    assert!(answered(&look(&voter, PATIENT).await));
+    let request = VoterRequest { operation, high_water: None };
+    let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| look(&voter, ENDLESS))));
+    let (polls, one) = tokio::join!(biased; flood, voter.ask(&rig.scope, &request, WHO, timeout));
+    assert_ne!(one.response, VoterResponse::Silent, "{:?}", one.error);
+    assert!(polls.iter().all(answered));
+    polls.iter().filter(|poll| poll.received.is_before(one.received)).count()
+}
+
+/// Ten round trips' worth of requests.
+const FLOOD: usize = 4000;
+
+#[tokio::test]
+async fn a_request_does_not_wait_behind_thousands_with_another_timeout() {
+    let before = answered_before(Operation::Observe { proposal: None }, PATIENT).await;
+    assert!(before < FLOOD / 2, "{before}");
+}
+
+#[tokio::test]
+async fn a_renewal_does_not_wait_behind_thousands_of_polls() {
+    let before = answered_before(Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL }, ENDLESS).await;
+    assert!(before < FLOOD / 2, "{before}");
+}
+
+#[tokio::test]
+async fn thousands_of_subscriptions_do_not_break_the_connection() {
+    let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
+    let (tell, _notifications) = mpsc::channel(1);
+    for number in 0..10_000 {
+        voter.listen(&Scope::new("quorate", &format!("{number:0200}"), ["a"], "a"), tell.clone());
+    }
+    repeat_until("all are subscribed, and stay so", async || {
+        let is_subscribed = server.command(&["INFO", "stats"]).unwrap().contains("pubsub_channels:10000");
+        answered(&look(&voter, PATIENT).await) && is_subscribed
+    })
+    .await;
+    assert!(answered(&look(&voter, PATIENT).await));
+    assert_eq!(address.accepted(), 1);
+}
+
+fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forwarder>, Voters) {
+    // It runs a runtime of its own.
+    let servers = std::thread::spawn(move || Servers::experienced(3, ttl)).join().unwrap();
+    let addresses: Vec<_> =
+        servers.servers.iter().map(|server| Forwarder::slow(server.port(), delay)).collect();
+    let voters = Voters::new(LETTERS.into_iter().zip(addresses.iter().map(Forwarder::url))).unwrap();
+    (servers, addresses, voters)
+}
+
+#[tokio::test]
+async fn a_lock_with_a_short_ttl_on_distant_voters_ends_no_leadership() {
+    let (_servers, addresses, voters) = three_behind_forwarders(Duration::from_millis(60), TTL);
+    let mut election = quorate::Election::builder("orders").ttl(TTL).start(&voters).unwrap();
+    let leadership = election.campaign_within(PATIENT * 2).await.unwrap();
+    assert!(voters.lock("quick").ttl(Duration::from_secs(1)).wait(TTL).take().await.is_err());
+    assert!(leadership.may_work());
+    for address in &addresses {
+        address.reset();
+    }
+    assert!(voters.lock("quick").ttl(Duration::from_secs(1)).wait(TTL).take().await.is_err());
+    assert!(leadership.may_work(), "it has connected again");
+}
+
+#[tokio::test]
+async fn the_shortest_leadership_outlives_dead_connections() {
+    let ttl = Duration::from_secs(4);
+    let (_servers, addresses, voters) = three_behind_forwarders(Duration::ZERO, LONGEST_TTL);
+    let long = voters.lock("long").ttl(LONGEST_TTL).wait(PATIENT).take().await.unwrap();
+    let short = voters.lock("short").ttl(ttl).wait(PATIENT).take().await.unwrap();
+    for address in &addresses {
+        address.forget_connections();
+    }
+    assert!(tokio::time::timeout(ttl * 2, short.lost()).await.is_err());
+    assert!(short.verify().await && long.verify().await);
+}
