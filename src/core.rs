@@ -8,6 +8,7 @@ mod candidate;
 mod event;
 mod identity;
 mod ledger;
+mod mark;
 mod planted;
 mod record;
 mod released;
@@ -18,11 +19,12 @@ mod timing;
 mod voter_model;
 mod voter_set;
 
-pub use candidate::{Candidate, HeldRecord, KnownVoter, SharedPolls};
+pub use candidate::{Candidate, KnownVoter, Outlook, SharedPolls};
 pub use event::{
     Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
     ResetPolicy, VoterIndex, VoterView,
 };
+pub use mark::{ClockId, HostReading, PollOptions};
 pub use planted::{Bug, Mutation};
 pub use record::{
     Ballot, ClockReading, FORMAT, FORMAT_1, GrantTerm, HighWater, Instance, LeaseKey, Malformed, Memory,
@@ -32,5 +34,5 @@ pub use record::{
 pub use released::ReleasedRecord;
 pub use time::{Moment, Now, nanos, whole_ms};
 pub use timing::{LONGEST_TTL, SHORTEST_TTL, Timing, leader_validity, observer_wait, required_ttl};
-pub use voter_model::{Caller, GROUPS, ModelReply, RecordPresence, Server, VoterModel, group_of};
+pub use voter_model::{Caller, GROUPS, ModelReply, Server, VoterModel, group_of};
 pub use voter_set::MOST_VOTERS;

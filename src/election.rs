@@ -196,6 +196,7 @@ impl ElectionTask {
                 timing: Timing { phase: randomness::phase(), ..self.settings.timing },
                 voters: self.settings.candidate_info.voters.len(),
                 on_epoch_reset: self.settings.on_epoch_reset,
+                is_lock: self.settings.is_lock,
                 planted: crate::core::Mutation::default(),
             },
             Box::new(randomness::SystemRandomness::new()?),

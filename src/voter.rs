@@ -184,9 +184,16 @@ impl Voter {
         let asked = tokio::time::timeout(timeout, async {
             let (link, _) = used.insert((self.shared.link(timeout).await?, clock::now().at));
             let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
-            let answering = link.ask(ScopedRequest { scope: scope.clone(), request: *request, who }, timeout);
+            let (mut request, may_be_unused) = (*request, !lock(&self.shared.known).has_seen_floor);
+            let is_used = link.prepare(&mut request.operation, may_be_unused).await?;
+            let answering = link.ask(ScopedRequest { scope: scope.clone(), request, who }, timeout);
             let (response, received) = answering.said().await?;
-            let understood = wire::understand(scope, request.operation, &response);
+            let mut understood = wire::understand(scope, request.operation, &response);
+            if is_used
+                && let Ok(wire::Understood { response: VoterResponse::Observed(shown), .. }) = &mut understood
+            {
+                shown.is_unused = Some(false);
+            }
             // Damaged data on the server does not mean that the connection is broken.
             let is_about_data =
                 ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning));

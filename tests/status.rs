@@ -43,12 +43,12 @@ impl Trio {
 
     async fn ask(&self, index: usize, operation: Operation) -> VoterResponse {
         let scope = Scope::new("quorate", "orders", VOTERS, VOTERS[index]);
-        let request = VoterRequest { operation, high_water: None };
+        let request = VoterRequest::from(operation);
         Voter::new(settings(&self.urls[index])).ask(&scope, &request, WHO, PATIENT).await.response
     }
 
     async fn propose(&self, index: usize) -> quorate::core::Observation {
-        observation(self.ask(index, Operation::Observe { proposal: Some(1) }).await)
+        observation(self.ask(index, Operation::observe(Some(1))).await)
     }
 
     async fn take(&self, index: usize) {

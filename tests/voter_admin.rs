@@ -109,7 +109,7 @@ on_every_server! {
         assert!(!survey.is_complete && survey.records().next().is_none());
         assert_eq!(rig.survey().await.stamp(), survey.stamp(), "nothing was written");
         let confirm = Operation::Confirm { ballot: Ballot(2), term: 102, ttl: TTL };
-        let request = VoterRequest { operation: confirm, high_water: None };
+        let request = VoterRequest::from(confirm);
         let billing = Scope::new("quorate", "billing", NAMES, "a");
         candidate.ask(&billing, &request, WHO, PATIENT).await;
         assert_ne!(rig.survey().await.stamp(), survey.stamp());
@@ -194,7 +194,7 @@ on_every_server! {
         assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap(), 0);
         let other = Voter::new(settings(&rig.server.url()));
         other.listen(&Scope::new("quorate", "orders", NAMES, "a"), tell);
-        let request = VoterRequest { operation: Operation::Observe { proposal: None }, high_water: None };
+        let request = VoterRequest::from(Operation::observe(None));
         other.ask(&rig.scope, &request, WHO, PATIENT).await;
         let mut count = 0;
         for _ in 0..200 {

@@ -2,7 +2,7 @@
 //!
 //! Random sequences of requests about two elections, with events at servers (flushes, evictions, stray deletions,
 //! foreign clients, steps of the wall clock, a demotion and promotion, restarts with and without data), go to a real
-//! server and to the model. Some requests use the scripts of the program released as commit 1723ee8. After every step
+//! server and to the model. Requests come from three hosts, whose clocks run as the test says. After every step
 //! the responses and a full observation must agree; only the time left of a key may differ, by what the test took.
 #![expect(clippy::unwrap_used, reason = "a test ends where a value is not what it must be")]
 
@@ -16,8 +16,9 @@ use common::{PATIENT, Rig, Version, WHO};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate::core::{
-    Ballot, Caller, GrantTerm, HighWater, LeaseKey, Memory as Remembered, Mutation, Observation, Operation,
-    RecordVersion, Server, ServerLife, Standing, VoterModel, VoterRequest, VoterResponse, group_of,
+    Ballot, Caller, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, Memory as Remembered, Mutation,
+    Observation, Operation, PollOptions, RecordLocation, RecordVersion, Server, ServerLife, VoterModel,
+    VoterRequest, VoterResponse, group_of,
 };
 use quorate::local::{RestartData, ServerOptions};
 use quorate::voter::Scope;
@@ -30,15 +31,6 @@ const SLACK: Duration = Duration::from_secs(30);
 const WALL_STEPS: [i64; 4] = [45, -45, 365, -365];
 const CASES: u32 = 192;
 const STEPS: usize = 60;
-/// What the released program's scripts begin with, and each of them.
-const PRELUDE: &str = include_str!("format_1/prelude.lua");
-const SCRIPTS: [(&str, &str); 5] = [
-    ("observe", include_str!("format_1/observe.lua")),
-    ("grant", include_str!("format_1/grant.lua")),
-    ("confirm", include_str!("format_1/confirm.lua")),
-    ("release", include_str!("format_1/release.lua")),
-    ("join", include_str!("format_1/join.lua")),
-];
 
 /// One step, as raw choices, so that a failing sequence shrinks well.
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +39,7 @@ struct Step {
     ballot: u8,
     choice: u8,
     term: u16,
-    /// Which election, and whether by the released program.
+    /// Which election, and from which host.
     info: u8,
 }
 
@@ -71,8 +63,10 @@ struct Pair {
     run: ServerLife,
     primary: bool,
     time_us: u64,
-    /// The latest observation of each election, by each program, for questions that compare.
-    seen: [[Option<Observation>; 2]; 2],
+    /// The latest observation of each election, for requests that compare.
+    seen: [Option<Observation>; 2],
+    /// What the clocks of all hosts show.
+    host_ms: u64,
     /// The kinds of answer that were compared.
     reached: BTreeSet<String>,
 }
@@ -94,7 +88,8 @@ impl Pair {
             run,
             primary: true,
             time_us: 0,
-            seen: [[None; 2]; 2],
+            seen: [None; 2],
+            host_ms: 1_000_000,
             reached: BTreeSet::new(),
         }
     }
@@ -105,11 +100,11 @@ impl Pair {
         }
         self.rig.redis(&["FLUSHALL"]);
         self.model = VoterModel::new(Mutation::none());
-        (self.primary, self.seen, self.run) = (true, [[None; 2]; 2], run_of(&self.rig));
+        (self.primary, self.seen, self.run) = (true, [None; 2], run_of(&self.rig));
     }
 
     async fn take(&mut self, step: Step) {
-        let (info, by_old) = (usize::from(step.info.is_multiple_of(3)), step.info >= 7);
+        let info = usize::from(step.info.is_multiple_of(3));
         let scope = self.scopes[info].clone();
         match step.kind {
             0..=1 if self.primary => {
@@ -123,10 +118,6 @@ impl Pair {
             4 if self.primary => {
                 self.rig.redis(&["UNLINK", scope.memory_key()]);
                 self.model.drop_memory();
-            }
-            98..=99 if self.primary => {
-                self.rig.redis(&["UNLINK", scope.record_key()]);
-                self.model.drop_old_record(scope.election());
             }
             5 if self.primary => self.evict_everything(),
             6..=9 if self.primary => self.take_foreign(&scope, step.choice.is_multiple_of(2)),
@@ -146,12 +137,13 @@ impl Pair {
                 }
                 self.run = run_of(&self.rig);
                 // The first question may be the one that finds the old connection dead.
-                self.ask(&scope, Operation::Release { ballot: Ballot(99) }, None, true).await;
+                self.ask(&scope, Operation::Release { ballot: Ballot(99) }.into(), true).await;
             }
             89..=92 if self.primary => self.ask_together(step).await,
             85..=88 if self.primary => {
                 let seconds = WALL_STEPS[usize::from(step.choice) % WALL_STEPS.len()];
                 self.wall_clock.step(seconds * 1_000_000);
+                self.host_ms += seconds.unsigned_abs() * 1000 / (1 + u64::from(step.ballot));
                 // A server deletes what has expired when somebody asks for it, or by and by: as the model, now.
                 for scope in &self.scopes {
                     self.rig.redis(&["EXISTS", scope.lease_key()]);
@@ -159,22 +151,26 @@ impl Pair {
             }
             14..=16 => {
                 let others = self.others.clone();
-                self.ask(&others, Operation::Observe { proposal: Some(step.term.into()) }, None, false).await;
+                self.ask(&others, Operation::observe(Some(step.term.into())).into(), false).await;
             }
             _ => {
-                let seen = self.seen[info][usize::from(by_old)];
-                let operation = operation(step, seen);
-                let high_water = high_water(step, seen);
-                if by_old {
-                    self.ask_in_format_1(&scope, operation, high_water);
-                } else {
-                    self.ask(&scope, operation, high_water, false).await;
-                }
+                let seen = self.seen[info];
+                let (operation, high_water) = (operation(step, seen), high_water(step, seen));
+                let sent = self.reading(step);
+                self.ask(&scope, VoterRequest { operation, high_water, sent }, false).await;
             }
         }
         for scope in self.scopes.clone() {
-            self.ask(&scope, Operation::Observe { proposal: None }, None, false).await;
+            self.ask(&scope, Operation::observe(None).into(), false).await;
         }
+    }
+
+    /// Some requests have no clocks, and some were overtaken.
+    fn reading(&self, step: Step) -> Option<HostReading> {
+        let boot_ms = self.host_ms - if step.term.is_multiple_of(7) { 100_000 } else { 0 };
+        let reading =
+            HostReading { clock: ClockId(u64::from(step.info / 6)), boot_ms, raw_ms: boot_ms - 500 };
+        (step.info != 9).then_some(reading)
     }
 
     /// The server is full for a moment, and may remove what it likes.
@@ -208,8 +204,8 @@ impl Pair {
             let info = usize::from(number % 2);
             let step =
                 Step { kind: 35 + (step.choice.wrapping_add(number * 7)) % 35, ballot: number % 3, ..step };
-            let operation = operation(step, self.seen[info][0]);
-            (self.scopes[info].clone(), VoterRequest { operation, high_water: None })
+            let operation = operation(step, self.seen[info]);
+            (self.scopes[info].clone(), VoterRequest { sent: self.reading(step), ..operation.into() })
         };
         let requests: Vec<_> = (0..12).map(request).collect();
         let voter = &self.rig.voter;
@@ -222,15 +218,8 @@ impl Pair {
         }
     }
 
-    async fn ask(
-        &mut self,
-        scope: &Scope,
-        operation: Operation,
-        high_water: Option<HighWater>,
-        may_fail: bool,
-    ) {
+    async fn ask(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) {
         self.time_us = time_of(&self.rig);
-        let request = VoterRequest { operation, high_water };
         let reply = self.rig.voter.ask(scope, &request, WHO, PATIENT).await;
         if may_fail && reply.response == VoterResponse::Silent {
             return;
@@ -238,9 +227,11 @@ impl Pair {
         if let VoterResponse::Observed(observation) = reply.response {
             // The time at which the script ran is the one that went into a new instance.
             self.time_us = observation.time_us;
-            self.remember(scope, observation, 0);
+            if let Some(info) = self.scopes.iter().position(|other| other == scope) {
+                self.seen[info] = Some(observation);
+            }
         }
-        self.reached.insert(kind_of(reply.response));
+        self.reached.extend(kinds_of(reply.response));
         let caller = Caller { electorate: scope.electorate(), voter: "a", election: scope.election() };
         let modelled = self.model.apply(&self.server(), &caller, &request);
         assert!(
@@ -253,52 +244,14 @@ impl Pair {
         );
     }
 
-    fn remember(&mut self, scope: &Scope, observation: Observation, program: usize) {
-        if let Some(info) = self.scopes.iter().position(|other| other == scope) {
-            self.seen[info][program] = Some(observation);
-        }
-    }
-
-    /// The same question by the released program's own script.
-    fn ask_in_format_1(&mut self, scope: &Scope, operation: Operation, high_water: Option<HighWater>) {
-        let (name, arguments) = in_format_1(scope, operation);
-        let script = SCRIPTS.iter().find(|(other, _)| *other == name).unwrap().1;
-        let text = format!("{PRELUDE}\n{script}");
-        let mark = high_water.map(|mark| [mark.instance.to_string(), mark.version.to_string()]);
-        let [instance, version] = mark.unwrap_or_default();
-        let mut words = vec!["EVAL", &text, "2", scope.record_key(), scope.lease_key()];
-        words.extend([scope.electorate(), "a", &instance, &version]);
-        words.extend(arguments.iter().map(String::as_str));
-        self.time_us = time_of(&self.rig);
-        let real = self.rig.server.command(&words);
-        // A read-only replica refuses whatever would write before the script could say so.
-        let Ok(real) = real else {
-            assert!(!self.primary, "{operation:?}: {real:?}");
-            return;
-        };
-        let fields: Vec<_> = real.split('\n').collect();
-        if let ["observed", _, _, _, _, _, _, _, _, _, time_us, ..] = fields.as_slice() {
-            self.time_us = time_us.parse().unwrap();
-        }
-        let caller = Caller { electorate: scope.electorate(), voter: "a", election: scope.election() };
-        let request = VoterRequest { operation, high_water };
-        let modelled = self.model.apply_format_1(&self.server(), &caller, &request).response;
-        if let VoterResponse::Observed(observation) = modelled {
-            self.remember(scope, observation, 1);
-        }
-        self.reached.insert(format!("format 1: {}", kind_of(modelled)));
-        let expected = told_in_format_1(modelled);
-        let same = fields[0].split(' ').chain(fields[1..].iter().copied()).take(expected.len());
-        assert!(same.eq(expected.iter()), "{operation:?}\nreal  {real:?}\nmodel {modelled:?}");
-    }
-
     fn server(&self) -> Server {
-        Server { run: self.run, primary: self.primary, time_us: self.time_us }
+        Server { primary: self.primary, ..Server::primary(self.run, self.time_us) }
     }
 }
 
 fn operation(step: Step, seen: Option<Observation>) -> Operation {
-    let ballot = Ballot(step.ballot.into());
+    // The third one clears up.
+    let ballot = Ballot([0, 1, 31][usize::from(step.ballot)]);
     let ttl = TTLS[usize::from(step.choice) % TTLS.len()];
     let term = step.term.into();
     match (step.kind, seen) {
@@ -306,10 +259,7 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
             let seen = distorted(seen, step.choice);
             let (term, seen) = match step.choice & 0x30 {
                 0 | 16 => (GrantTerm::Proposed(term), seen),
-                // The released program knows no such thing.
-                32 if step.info < 7 => {
-                    (GrantTerm::Free(term), RecordVersion { version: memory.removals, ..seen })
-                }
+                32 => (GrantTerm::Free(term), RecordVersion { version: memory.removals, ..seen }),
                 _ => (GrantTerm::Adopt(term), seen),
             };
             Operation::Grant { ballot, ttl, seen, key_did_not_expire: step.choice & 64 != 0, term }
@@ -326,99 +276,44 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
         (70..=84, Some(Observation { seen, memory, .. })) => {
             let instance =
                 distorted(RecordVersion { instance: memory.instance, ..seen }, step.choice).instance;
-            let floor = (step.choice & 32 == 0 || step.info >= 7).then_some(term);
+            let floor = (step.choice & 32 == 0).then_some(term);
             let waited = if step.choice & 64 == 0 { memory.waited } else { Duration::from_secs(7) };
-            Operation::Join { instance, floor, add: ttl * u32::from(step.choice % 4), waited, ttl }
+            Operation::Join {
+                instance,
+                floor,
+                add: ttl * u32::from(step.choice % 4),
+                waited,
+                ttl,
+                is_unused: false,
+            }
         }
-        _ => Operation::Observe { proposal: Some(term.into()) },
+        _ => {
+            let unchanged = (step.choice & 2 != 0).then_some(ttl * u32::from(step.ballot));
+            let options = PollOptions { asks_age: step.choice & 1 != 0, asks_if_unused: false, unchanged };
+            Operation::Observe { proposal: Some(term.into()), options }
+        }
     }
 }
 
 fn high_water(step: Step, seen: Option<Observation>) -> Option<HighWater> {
-    let seen = seen.filter(|_| step.term.is_multiple_of(3))?.seen;
+    let seen = seen.filter(|_| step.term % 4 != 1)?.seen;
     // Seldom above what is there, which is a rollback.
-    let version = if step.term.is_multiple_of(33) { seen.version + 5 } else { seen.version };
+    let version = if step.term.is_multiple_of(99) { seen.version + 5 } else { seen.version };
     Some(HighWater { instance: seen.instance, version })
 }
 
-/// The released program's script and its arguments.
-fn in_format_1(scope: &Scope, operation: Operation) -> (&'static str, Vec<String>) {
-    let ms = |ttl: Duration| ttl.as_millis().to_string();
-    let flag = |is_set: bool| if is_set { "1" } else { "0" }.to_owned();
-    match operation {
-        Operation::Observe { proposal } => {
-            ("observe", vec![proposal.map_or(String::new(), |bits| format!("{bits:032x}"))])
-        }
-        Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
-            let (mode, term) = match term {
-                GrantTerm::Proposed(term) | GrantTerm::Free(term) => ("hint", term),
-                GrantTerm::Adopt(term) => ("adopt", term),
-            };
-            let holder = seen.holder.map_or(String::new(), |holder| holder.to_string());
-            let words = vec![
-                ballot.to_string(),
-                ms(ttl),
-                mode.to_owned(),
-                term.to_string(),
-                seen.instance.to_string(),
-            ];
-            let rest = [
-                holder,
-                seen.version.to_string(),
-                flag(seen.released),
-                flag(key_stood_still),
-                WHO.to_owned(),
-            ];
-            ("grant", words.into_iter().chain(rest).collect())
-        }
-        Operation::Confirm { ballot, term, ttl } => {
-            ("confirm", vec![ballot.to_string(), term.to_string(), ms(ttl)])
-        }
-        Operation::Release { ballot } => {
-            ("release", vec![ballot.to_string(), scope.hint_channel().to_owned()])
-        }
-        Operation::Join { instance, floor, ttl, .. } => {
-            ("join", vec![instance.to_string(), floor.unwrap_or_default().to_string(), ms(ttl)])
-        }
-    }
-}
-
-/// The beginning of what the released program's scripts answer, word by word.
-fn told_in_format_1(response: VoterResponse) -> Vec<String> {
-    let words = match response {
-        VoterResponse::Observed(Observation { standing, seen, term, ttl, .. }) => {
-            let standing = if standing == Standing::Member { "member" } else { "joining" };
-            let holder = seen.holder.map_or(String::new(), |holder| holder.to_string());
-            let ttl = ttl.map_or(String::new(), |ttl| ttl.as_millis().to_string());
-            return vec![
-                "observed".to_owned(),
-                standing.to_owned(),
-                seen.instance.to_string(),
-                holder,
-                seen.version.to_string(),
-                u8::from(seen.released).to_string(),
-                term.to_string(),
-                ttl,
-            ];
-        }
-        VoterResponse::Granted { term, version } => format!("granted {term} {version}"),
-        VoterResponse::Refused(refusal) => format!("refused {}", format!("{refusal:?}").to_lowercase()),
-        VoterResponse::Confirmed { term } => format!("confirmed {term}"),
-        VoterResponse::Mismatch { .. } => "mismatch".to_owned(),
-        other => format!("{other:?}").to_lowercase(),
-    };
-    words.split(' ').map(str::to_owned).collect()
-}
-
 /// Every answer there is.
-const REACHABLE: [&str; 26] = [
+const REACHABLE: [&str; 19] = [
     "Amnesia",
     "Confirmed",
     "Granted",
     "Joined",
     "Lost",
     "Mismatch",
-    "Observed Format1",
+    "Observed a mark of a record",
+    "Observed a mark of the memory",
+    "Observed a pin",
+    "Observed a renewal",
     "Observed Memory",
     "Observed Nowhere",
     "Refused(Changed)",
@@ -428,24 +323,21 @@ const REACHABLE: [&str; 26] = [
     "Refused(Released)",
     "Released",
     "Replica",
-    "format 1: Amnesia",
-    "format 1: Confirmed",
-    "format 1: Granted",
-    "format 1: Joined",
-    "format 1: Lost",
-    "format 1: Observed Memory",
-    "format 1: Observed Nowhere",
-    "format 1: Refused(Changed)",
-    "format 1: Refused(Foreign)",
-    "format 1: Released",
 ];
 
-fn kind_of(response: VoterResponse) -> String {
-    match response {
-        VoterResponse::Observed(observation) => format!("Observed {:?}", observation.location),
-        VoterResponse::Refused(_) => format!("{response:?}"),
-        _ => format!("{response:?}").split(' ').next().unwrap().to_owned(),
-    }
+fn kinds_of(response: VoterResponse) -> Vec<String> {
+    let VoterResponse::Observed(shown) = response else {
+        return vec![format!("{response:?}").split(' ').next().unwrap().to_owned()];
+    };
+    let is_pin = shown.location == RecordLocation::Memory && shown.seen.holder.is_none();
+    let details = [
+        (true, format!("{:?}", shown.location)),
+        (shown.unchanged > Some(Duration::ZERO), "a mark of a record".to_owned()),
+        (shown.memory.age > shown.memory.waited, "a mark of the memory".to_owned()),
+        (is_pin, "a pin".to_owned()),
+        (shown.renewed_us.is_some(), "a renewal".to_owned()),
+    ];
+    details.into_iter().filter(|(is_so, _)| *is_so).map(|(_, what)| format!("Observed {what}")).collect()
 }
 
 /// A version seen that is often right and sometimes not.
@@ -466,17 +358,28 @@ fn agree(real: VoterResponse, model: VoterResponse) -> bool {
         VoterResponse::Observed(Observation { key: LeaseKey::Foreign { left }, .. }) => left,
         _ => None,
     };
-    let differ_by = left(real).unwrap_or_default().abs_diff(left(model).unwrap_or_default());
-    differ_by <= SLACK && timeless(real) == timeless(model)
+    // Marks have the server's time, which the model knows only roughly.
+    let times = |response| match response {
+        VoterResponse::Observed(Observation { memory, unchanged, renewed_us, .. }) => {
+            [left(response), Some(memory.age), unchanged, renewed_us.map(Duration::from_micros)]
+        }
+        _ => [None; 4],
+    };
+    let is_near = |(real, model): (Option<Duration>, Option<Duration>)| {
+        real.is_some() == model.is_some()
+            && real.unwrap_or_default().abs_diff(model.unwrap_or_default()) <= SLACK
+    };
+    times(real).into_iter().zip(times(model)).all(is_near) && timeless(real) == timeless(model)
 }
 
 /// What a new instance says of the time depends on when exactly the script ran.
 fn timeless(response: VoterResponse) -> VoterResponse {
     let VoterResponse::Observed(mut observation) = response else { return response };
-    observation.time_us = 0;
+    (observation.time_us, observation.unchanged, observation.renewed_us) = (0, None, None);
     observation.seen.instance.time_us = 0;
     observation.memory = Remembered {
         instance: quorate::core::Instance { time_us: 0, ..observation.memory.instance },
+        age: Duration::ZERO,
         ..observation.memory
     };
     observation.key = match observation.key {

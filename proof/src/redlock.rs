@@ -273,7 +273,7 @@ impl<R: Randomness> RedlockClient<R> {
         for voter in 0..self.known.len() {
             self.last_id += 1;
             self.asked.push_back((self.last_id, voter, ballot, now));
-            let request = VoterRequest { operation, high_water: None };
+            let request = VoterRequest::from(operation);
             self.actions.push_back(Action::Ask { id: RequestId(self.last_id), voter, request });
         }
     }

@@ -126,7 +126,7 @@ fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse 
     let VoterResponse::Observed(observation) = response else { return response };
     let Observation { mut memory, location: place, standing, .. } = observation;
     let may_vote = memory.has_floor && memory.missing_age(ttl).is_zero();
-    memory.longest_ttl = memory.longest_ttl.max(ttl).min(2 * ttl);
+    memory.lost_ttl = memory.lost_ttl.max(ttl).min(2 * ttl);
     let standing = match place {
         RecordLocation::Nowhere if may_vote => Standing::Member,
         RecordLocation::Nowhere => Standing::Joining,
@@ -154,7 +154,7 @@ async fn poll(voter: &Voter, scope: &Scope, timeout: Duration, is_fresh: bool) -
 }
 
 async fn ask(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
-    let request = VoterRequest { operation: Operation::Observe { proposal: None }, high_water: None };
+    let request = VoterRequest::from(Operation::observe(None));
     voter.ask(scope, &request, "", timeout).await
 }
 

@@ -7,17 +7,21 @@
 //! This file decides which rule applies; the submodules hold the rules. What is known of the voters: `voter_memory`,
 //! `observe`, `notifications` (of releases) and `expecting` (from other elections of the process). Requests:
 //! `requests`. The two states that hold voters: `attempt`, `leading`; the way back to standby: `resigning`. When not to
-//! ask: `backoff` after a failed attempt, `deferring` to others. Voters that lost their data: `rejoin`. What others can
-//! read: `queries`.
+//! ask: `backoff` after a failed attempt, `deferring` to others. Voters that lost their data: `rejoin`; their age:
+//! `aging`. When it is inert: `inert`. Marks: `marking`. What others can read: `queries` and `outlook`.
 
+mod aging;
 mod attempt;
 mod backoff;
 mod clock_check;
 mod deferring;
 mod expecting;
+mod inert;
 mod leading;
+mod marking;
 mod notifications;
 mod observe;
+mod outlook;
 mod queries;
 mod rejoin;
 mod requests;
@@ -32,13 +36,15 @@ use std::time::Duration;
 
 use self::attempt::Attempt;
 use self::deferring::Deferral;
-pub use self::expecting::{HeldRecord, KnownVoter};
+pub use self::expecting::KnownVoter;
 use self::leading::OwnLease;
-use self::requests::{PendingRequest, PendingRequests, RequestKind};
+pub use self::outlook::Outlook;
+use self::requests::{PendingRequests, RequestKind};
 pub use self::sharing::SharedPolls;
 use self::voter_memory::VoterTracker;
 use self::wake::Wake;
-use super::event::{Action, CandidateSettings, Event, Mismatch, Randomness, RequestId, VoterIndex};
+use super::event::{Action, CandidateSettings, Event, Mismatch, Randomness, RequestId};
+use super::mark::ClockId;
 use super::planted::Bug;
 use super::record::{Ballot, Term, VoterResponse};
 use super::time::{Moment, Now};
@@ -66,6 +72,10 @@ pub struct Candidate {
     dead_ballots: VecDeque<Ballot>,
     /// The largest term read anywhere since this process started.
     largest_term: Term,
+    /// The largest of those that concern this election's name.
+    largest_term_of_name: Term,
+    /// The clocks that measure, when last read.
+    clock: ClockId,
     /// The wall clock's milliseconds since 1970, when last read.
     wall_ms: Term,
     /// The longest ttl seen since this process started, this candidate's own included.
@@ -92,7 +102,8 @@ pub struct Candidate {
     /// It goes on with the waiting of earlier candidates of its process, as later ones will.
     shares_waiting: bool,
     mismatch: Option<Mismatch>,
-    foreign_electorate: Option<VoterIndex>,
+    /// The last ttl of another holder that was reported as too far from this candidate's.
+    reported_ttl: Option<Duration>,
     halt_told: bool,
     /// A majority of voters lost its data, and an operator has to act before anybody leads.
     is_halted: bool,
@@ -116,6 +127,8 @@ impl Candidate {
             actions: VecDeque::new(),
             dead_ballots: VecDeque::new(),
             largest_term: 0,
+            largest_term_of_name: 0,
+            clock: ClockId::default(),
             wall_ms: 0,
             longest_ttl: settings.timing.ttl,
             next_poll: Moment::default(),
@@ -131,7 +144,7 @@ impl Candidate {
             expects_free: false,
             shares_waiting: false,
             mismatch: None,
-            foreign_electorate: None,
+            reported_ttl: None,
             halt_told: false,
             is_halted: false,
             knows_a_term: false,
@@ -142,7 +155,7 @@ impl Candidate {
 
     /// Handles an event. `now` is read after the event happened.
     pub fn handle(&mut self, now: Now, event: Event) {
-        self.wall_ms = now.wall_us / 1000;
+        (self.wall_ms, self.clock) = (now.wall_us / 1000, now.clock);
         self.end_if_over(now);
         let is_news = match event {
             Event::Wake => false,
@@ -194,9 +207,8 @@ impl Candidate {
     fn on_response(&mut self, now: Now, id: RequestId, received: Moment, response: &VoterResponse) -> bool {
         let Some(pending) = self.pending_requests.take(id) else { return false };
         let said = if response.is_plausible() { response } else { &VoterResponse::Silent };
-        self.note_mismatch(&pending, said);
         if let VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } = said {
-            self.largest_term = self.largest_term.max(*term);
+            self.note_term(*term);
             if !self.voters.iter().any(VoterTracker::lacks_floor) {
                 self.voters[pending.voter].spare_measuring(received.leader_elapsed(pending.sent));
             }
@@ -230,13 +242,10 @@ impl Candidate {
         true
     }
 
-    /// Any response that shows another electorate or format makes the candidate inert until it is restarted.
-    fn note_mismatch(&mut self, pending: &PendingRequest, response: &VoterResponse) {
-        if let (VoterResponse::Mismatch { electorate_differs: true }, None) =
-            (response, self.foreign_electorate)
-        {
-            self.foreign_electorate = Some(pending.voter);
-        }
+    /// Notes a term that a voter has for this election.
+    fn note_term(&mut self, term: Term) {
+        self.largest_term_of_name = self.largest_term_of_name.max(term);
+        self.largest_term = self.largest_term.max(term);
     }
 
     /// Applies every rule that is due after an event.
@@ -251,9 +260,7 @@ impl Candidate {
             State::Leading(_) => self.lead(now),
             State::Stopping(_) => {}
         }
-        if !self.settings.planted.is_format_1() || !matches!(self.state, State::Leading(_)) {
-            self.rejoin(now);
-        }
+        self.rejoin(now);
         // Last: the rules above may request a poll, or make one unnecessary.
         self.poll_where_due(now.at);
     }

@@ -45,6 +45,9 @@ pub struct CandidateSettings {
     pub voters: usize,
     /// What to do when an epoch reset is due.
     pub on_epoch_reset: ResetPolicy,
+    /// It is a lock: its process may end at any moment. So it waits less for silent voters before a reset, leaves marks
+    /// when it gives up, and counts the uptime of unused servers.
+    pub is_lock: bool,
     /// Which rule a test leaves out.
     pub planted: Mutation,
 }
@@ -135,7 +138,8 @@ pub enum ResetKind {
 /// Why a candidate is inert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mismatch {
-    /// A voter has data of another set of voters or another format. Lasts until the candidate is restarted.
+    /// A voter has data of another set of voters or another format; and it shows a holder of the name, or no majority shows
+    /// this candidate's voters.
     Electorate {
         /// Where it was read.
         voter: VoterIndex,
@@ -216,6 +220,11 @@ pub enum Action {
     },
     /// This candidate began (`Some`) or ceased (`None`) to be inert.
     Inert(Option<Mismatch>),
+    /// The name's last holder, which no longer leads, had a ttl of more than twice or less than half this candidate's.
+    TtlsApart {
+        /// That ttl.
+        theirs: Duration,
+    },
 }
 
 /// What a candidate knows about one voter, for status and metrics.

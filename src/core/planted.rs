@@ -38,16 +38,6 @@ bugs! {
     VersionReset,
     /// Leading right after the grants.
     NoVerify,
-    /// No verification of a term that only one voter had stored before.
-    StoredAtOneVoter,
-    /// No verification of a term that a voter stored after the attempt began.
-    StoredTooLate,
-    /// No verification of a stored term although a grant was sent later.
-    LaterGrantUnverified,
-    /// No verification of a stored term at voters that did not know the ttl.
-    StoredTermWithoutTtl,
-    /// A stored term is suggested however far it is behind the clock.
-    StoredTermTooOld,
     /// Observing with this candidate's ttl instead of the record's.
     OwnTtlObserved,
     /// T without the ttl hints of records.
@@ -88,8 +78,6 @@ bugs! {
     ForeignOverwritten,
     /// The lease is released before the work has stopped.
     ReleaseBeforeStop,
-    /// A holder was watched for as long as any holder before it, by earlier candidates of the process.
-    AnyHolderRecalled,
     /// A grant compares the life of a memory, and not the version.
     VersionNotCompared,
     /// A grant that relies on a release takes a record that is still held.
@@ -114,16 +102,48 @@ bugs! {
     HeldNameTakenAsFree,
     /// Two candidates count the same time of a memory.
     WaitingCountedTwice,
-    /// A record of format 1 is ignored.
-    OldRecordIgnored,
-    /// A record of format 1 leaves no note in the memory.
-    OldRecordNotNoted,
-    /// The note of a record of format 1 keeps its version.
-    NoteNotRenewed,
-    /// A name is free although another voter has a record of format 1.
-    LostOldRecordIsFree,
-    /// Where a program of format 1 finds none of its records, the one that it begins is left as it is.
-    OldRecordNotConverted,
+    /// Time that may have begun before a version was noted counts for clearing up.
+    NoteCountedAtOnce,
+    /// No marks: time passes only while a candidate watches.
+    NoMarks,
+    /// The mark of another host counts.
+    MarkOfAnyClock,
+    /// The mark of another version counts.
+    MarkOfAnyVersion,
+    /// A request leaves a mark on a memory that its caller had not seen.
+    MarkBeforeSeen,
+    /// A late renewal moves the holder's mark back.
+    HolderMarkFalls,
+    /// A mark counts for more than the server's clock has advanced.
+    MarkWithoutServerTime,
+    /// A name that is refused because of its group gets no record of its own.
+    NoPin,
+    /// A name gets a released record in a memory that is too young.
+    PinInYoungMemory,
+    /// A suggested term is not cut down to the server's clock.
+    SuggestionNotCut,
+    /// Attempts do not pause when their terms are ahead of the clock.
+    NoPauseAhead,
+    /// A voter checks its age against the caller's ttl alone.
+    LostTtlNotChecked,
+    /// Ttls that were granted after the floor make others wait.
+    LaterTtlsWaitedFor,
+    /// An assumed ttl is forgotten while a leader may still rely on it.
+    AssumedTtlForgottenEarly,
+    /// The ttls of holders are forgotten with the assumed one.
+    HeldTtlForgotten,
+    /// The uptime of a server counts although it has been used.
+    UsedServerTrusted,
+    /// The uptime counts although not all voters are unused.
+    SomeUnusedTrusted,
+    /// A reset although a voter shows another list of voters.
+    ResetNextToOddVoter,
+    /// A holder at a voter with another list of voters is ignored.
+    OddHolderIgnored,
+    /// One voter with another list of voters makes a candidate inert.
+    OneOddVoterStopsAll,
+    /// A lock waits as long as an election before it takes voters for unreadable.
+    LockWaitsForUnreadable,
 }
 
 /// Which rule is left out: none, in a product build.
@@ -131,8 +151,6 @@ bugs! {
 pub struct Mutation {
     #[cfg(any(test, feature = "planted-bugs"))]
     bug: Option<Bug>,
-    #[cfg(any(test, feature = "planted-bugs"))]
-    is_format_1: bool,
 }
 
 impl Mutation {
@@ -142,8 +160,6 @@ impl Mutation {
         Self {
             #[cfg(any(test, feature = "planted-bugs"))]
             bug: None,
-            #[cfg(any(test, feature = "planted-bugs"))]
-            is_format_1: false,
         }
     }
 
@@ -151,29 +167,7 @@ impl Mutation {
     #[cfg(any(test, feature = "planted-bugs"))]
     #[must_use]
     pub const fn bug(bug: Bug) -> Self {
-        Self { bug: Some(bug), is_format_1: false }
-    }
-
-    /// The same, in a candidate that behaves as the program released as commit 1723ee8.
-    #[cfg(any(test, feature = "planted-bugs"))]
-    #[must_use]
-    pub const fn in_format_1(self) -> Self {
-        Self { is_format_1: true, ..self }
-    }
-
-    /// Whether this is a candidate of format 1.
-    #[cfg(any(test, feature = "planted-bugs"))]
-    #[must_use]
-    pub const fn is_format_1(self) -> bool {
-        self.is_format_1
-    }
-
-    /// Whether this is a candidate of format 1: never.
-    #[cfg(not(any(test, feature = "planted-bugs")))]
-    #[must_use]
-    #[expect(clippy::unused_self, reason = "same shape as in a test build")]
-    pub(crate) const fn is_format_1(self) -> bool {
-        false
+        Self { bug: Some(bug) }
     }
 
     /// Whether this rule is left out.

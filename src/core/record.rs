@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 pub use super::identity::{Ballot, Instance, Malformed, ServerLife};
+use super::mark::{HostReading, PollOptions};
 use super::time::Moment;
 use super::timing::{LONGEST_TTL, observer_wait};
 
@@ -63,26 +64,48 @@ pub struct Memory {
     pub has_floor: bool,
     /// The largest term stored there, the floor included. Without a floor: that of the memory before, if it survived.
     pub highest: Term,
-    /// Its least age, by the clocks of candidates.
+    /// The time that candidates have counted since it began.
     pub waited: Duration,
-    /// The longest ttl known to the voter: of every grant and confirm, and of the candidates that sent a join.
+    /// Its least age, by `waited` or by marks.
+    pub age: Duration,
+    /// How long an unused server had been running when the memory began. Only locks add this to the age.
+    pub unused_for: Duration,
+    /// No less than the ttl of any holder that may rely on this voter.
     pub longest_ttl: Duration,
+    /// The longest ttl of a leader whose record may have been lost here.
+    pub lost_ttl: Duration,
     /// Grows with each removal of a released record, and is no less than the versions of all that were removed.
     pub removals: u64,
 }
 
 impl Memory {
+    /// One that has just begun.
+    #[must_use]
+    pub const fn new(instance: Instance) -> Self {
+        Self {
+            instance,
+            has_floor: false,
+            highest: 0,
+            waited: Duration::ZERO,
+            age: Duration::ZERO,
+            unused_for: Duration::ZERO,
+            longest_ttl: Duration::ZERO,
+            lost_ttl: Duration::ZERO,
+            removals: 0,
+        }
+    }
+
     /// How much older the memory must be before a name without a record is free for a candidate with this ttl. More
     /// than twice that ttl does not count: it cannot occur in the same election.
     #[must_use]
     pub fn missing_age(&self, ttl: Duration) -> Duration {
-        observer_wait(self.longest_ttl.max(ttl).min(2 * ttl)).saturating_sub(self.waited)
+        observer_wait(self.lost_ttl.max(ttl).min(2 * ttl)).saturating_sub(self.age)
     }
 
     /// Whether the voter may vote, if the election's record is in this place.
     #[must_use]
     pub fn standing(&self, location: RecordLocation) -> Standing {
-        let is_old_enough = self.has_floor && self.waited >= observer_wait(self.longest_ttl);
+        let is_old_enough = self.has_floor && self.age >= observer_wait(self.lost_ttl);
         if location != RecordLocation::Nowhere || is_old_enough {
             Standing::Member
         } else {
@@ -98,8 +121,6 @@ pub enum RecordLocation {
     Nowhere,
     /// In the memory.
     Memory,
-    /// In a record of format 1, which a released program has written.
-    Format1,
 }
 
 /// What a voter shows to an `observe`.
@@ -123,28 +144,47 @@ pub struct Observation {
     pub time_us: u64,
     /// The server's life.
     pub run: ServerLife,
+    /// For how long a held record has had its version, if a mark of the caller's host proves that.
+    pub unchanged: Option<Duration>,
+    /// The server's `TIME` at the holder's last renewal, if the holder left a mark.
+    pub renewed_us: Option<u64>,
+    /// Whether the server has granted nothing since it started; `None` unless the poll asked that of this instance.
+    pub is_unused: Option<bool>,
+}
+
+impl Observation {
+    /// What a voter shows of a name that nobody in its group has held.
+    #[must_use]
+    pub fn without_record(memory: Memory, run: ServerLife) -> Self {
+        let location = RecordLocation::Nowhere;
+        Self {
+            standing: memory.standing(location),
+            memory,
+            location,
+            seen: RecordVersion { instance: memory.instance, holder: None, version: 0, released: true },
+            term: 0,
+            ttl: None,
+            key: LeaseKey::Free,
+            time_us: 0,
+            run,
+            unchanged: None,
+            renewed_us: None,
+            is_unused: None,
+        }
+    }
 }
 
 /// The term in a grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GrantTerm {
-    /// Proposed by a candidate: larger than every term that it has read. The voter may return a larger one.
+    /// Proposed by a candidate: larger than every term that it has read for the name. The voter cuts it down to its own
+    /// clock, and may return a larger one.
     Proposed(Term),
     /// Proposed by a candidate that has not polled this election. Granted only if there is no record, and none of its
     /// group was removed since [`Memory::removals`] was the version seen.
     Free(Term),
     /// A sitting leader's term, which the voter stores.
     Adopt(Term),
-}
-
-impl GrantTerm {
-    /// The term that a voter stores for a new holder, if its record has this term.
-    pub(super) fn over(self, before: Term) -> Term {
-        match self {
-            Self::Proposed(term) | Self::Free(term) => term.max(before + 1),
-            Self::Adopt(term) => term.max(before),
-        }
-    }
 }
 
 /// One of the five operations of the protocol, each one atomic script at the voter.
@@ -155,6 +195,8 @@ pub enum Operation {
     Observe {
         /// 128 random bits.
         proposal: Option<u128>,
+        /// What else is asked; ignored without a proposal.
+        options: PollOptions,
     },
     /// Take the voter, if its record has not changed since it was seen.
     Grant {
@@ -162,7 +204,7 @@ pub enum Operation {
         ballot: Ballot,
         /// The asking candidate's ttl.
         ttl: Duration,
-        /// What must not have changed.
+        /// What must not have changed. A candidate that has seen a release gets only a released record.
         seen: RecordVersion,
         /// The record stayed unchanged for 2·O, but the lease key is still there: the server's clock does not run.
         key_did_not_expire: bool,
@@ -193,9 +235,19 @@ pub enum Operation {
         add: Duration,
         /// The age that the caller has seen. If it has changed, nothing is added, so that no time counts twice.
         waited: Duration,
-        /// The longest ttl known to the caller.
+        /// With a floor: the longest ttl of a leader whose record may have been lost.
         ttl: Duration,
+        /// With a floor: all voters were found unused, this one in this instance.
+        is_unused: bool,
     },
+}
+
+impl Operation {
+    /// An `observe` that asks for nothing but the record.
+    #[must_use]
+    pub fn observe(proposal: Option<u128>) -> Self {
+        Self::Observe { proposal, options: PollOptions::default() }
+    }
 }
 
 /// Why a voter did not grant or join.
@@ -250,6 +302,8 @@ pub enum VoterResponse {
     Mismatch {
         /// The format or the set of voters differs, not just this voter's name.
         electorate_differs: bool,
+        /// Somebody with the voter's own list has the lease key of this name.
+        has_holder: bool,
     },
     /// The server is not a primary. Counts as silence.
     Replica,
@@ -265,7 +319,7 @@ impl VoterResponse {
             Self::Observed(observation) => {
                 observation.term.max(observation.memory.highest) < TERM_LIMIT - 1
                     && observation.ttl.is_none_or(|ttl| ttl <= LONGEST_TTL)
-                    && observation.memory.longest_ttl <= LONGEST_TTL
+                    && observation.memory.longest_ttl.max(observation.memory.lost_ttl) <= LONGEST_TTL
             }
             Self::Granted { term, .. } | Self::Confirmed { term } => *term < TERM_LIMIT,
             _ => true,
@@ -308,4 +362,13 @@ pub struct VoterRequest {
     pub operation: Operation,
     /// The version that the voter must have reached.
     pub high_water: Option<HighWater>,
+    /// The caller's clocks, read after it saw `high_water`. Without them no mark is read or left.
+    pub sent: Option<HostReading>,
+}
+
+/// The request of a caller that knows nothing of the voter, and has no use for marks.
+impl From<Operation> for VoterRequest {
+    fn from(operation: Operation) -> Self {
+        Self { operation, high_water: None, sent: None }
+    }
 }

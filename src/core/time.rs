@@ -6,6 +6,8 @@
 
 use std::time::Duration;
 
+use super::mark::ClockId;
+
 /// One instant on this candidate's own host, read on both clocks.
 ///
 /// The order is partial on purpose: if the clocks disagree, neither instant is certainly earlier, and both comparisons
@@ -118,6 +120,8 @@ pub struct Now {
     pub at: Moment,
     /// Unix time in microseconds.
     pub wall_us: u64,
+    /// Which clocks `at` was read on.
+    pub clock: ClockId,
 }
 
 /// A duration in whole nanoseconds, saturating (584 years).

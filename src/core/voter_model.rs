@@ -3,28 +3,29 @@
 //! The script is authoritative. This model lets the simulation run without servers, and a differential test compares
 //! the two. Each call is one atomic operation; the caller provides the server's time, life and role.
 //!
-//! This file has the stored data, and decides which record counts. The submodules: `operations` has the five
-//! operations, `records` writes, notes and removes records, `lease_key` keeps the lease key, and `faults` loses data.
+//! This file has the stored data. The submodules: `operations` has the five operations, `records` writes, pins and
+//! removes records, `clearing` clears up, `marks` keeps marks, `lease_key` keeps the lease key, and `faults` loses data.
+//! The conversion of records of format 1 is left to the script.
 
+mod clearing;
 mod faults;
-#[cfg(any(test, feature = "planted-bugs"))]
-mod format_1;
 mod lease_key;
+mod marks;
 mod operations;
 mod records;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use self::lease_key::expiry;
+use self::lease_key::StoredKey;
+use self::marks::{Marks, RecordMarks};
+use super::mark::HostReading;
 use super::planted::{Bug, Mutation};
 use super::record::{
-    Ballot, FORMAT, FORMAT_1, GrantTerm, HighWater, Instance, LeaseKey, Memory as MemoryShown, Observation,
-    Operation, RecordLocation, RecordVersion, Refusal, ServerLife, Standing, Term, VoterRequest,
-    VoterResponse,
+    Ballot, HighWater, Instance, Operation, RecordLocation, ServerLife, Term, VoterRequest, VoterResponse,
 };
 use super::released::ReleasedRecord;
-use super::timing::{LONGEST_TTL, observer_wait};
+use super::timing::observer_wait;
 
 /// How many groups there are for removed records; the election's name decides which one.
 pub const GROUPS: u16 = 4096;
@@ -49,6 +50,18 @@ pub struct Server {
     pub primary: bool,
     /// Its wall clock, in microseconds since 1970: what its keys expire by.
     pub time_us: u64,
+    /// How long it has been running, in whole seconds.
+    pub uptime: Duration,
+    /// It knows neither the marker nor a script of a released version, and its statistics show no loss of data.
+    pub is_unused: bool,
+}
+
+impl Server {
+    /// A primary that has been used before.
+    #[must_use]
+    pub const fn primary(run: ServerLife, time_us: u64) -> Self {
+        Self { run, primary: true, time_us, uptime: Duration::ZERO, is_unused: false }
+    }
 }
 
 /// What a request says about its caller: names that must agree with the memory, and the election.
@@ -71,23 +84,9 @@ pub struct ModelReply {
     pub notification: Option<ReleasedRecord>,
 }
 
-/// What a voter keeps of one election.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct RecordPresence {
-    /// The memory has a record.
-    pub has_record: bool,
-    /// That record is an up-to-date note of one of format 1.
-    pub has_note: bool,
-    /// The same, and the record of format 1 had no ttl: so the note has the longest.
-    pub has_longest_note: bool,
-    /// The standing of the record of format 1, if there is one.
-    pub old_standing: Option<Standing>,
-}
-
-/// The voter that a memory or record belongs to.
+/// The voter that a memory belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Belonging {
-    format: u32,
     electorate: Box<str>,
     voter: Box<str>,
 }
@@ -116,61 +115,53 @@ struct StoredMemory {
     floor: Option<Term>,
     highest: Term,
     waited: Duration,
+    /// What marks have proven of its age.
+    marked_age: Duration,
+    marks: Marks,
+    unused_for: Option<Duration>,
     longest_ttl: Duration,
+    lost_ttl: Option<Duration>,
     removals: u64,
     records: BTreeMap<Box<str>, Record>,
+    record_marks: BTreeMap<Box<str>, RecordMarks>,
     removed: BTreeMap<u16, Record>,
-    /// Versions of records, with the age of the memory when they were noted.
-    noted: BTreeMap<Box<str>, (u64, Duration)>,
 }
 
 impl StoredMemory {
-    /// Whether this memory began so long ago that no leader with this ttl can rely on an earlier one.
-    fn is_older_than(&self, ttl: Duration, planted: Mutation) -> bool {
-        let wait = if planted.has(Bug::NoRateMargin) { ttl } else { observer_wait(ttl) };
-        self.floor.is_some() && (self.waited >= wait || planted.has(Bug::NoQuarantine))
+    fn age(&self) -> Duration {
+        self.waited.max(self.marked_age)
     }
-}
 
-/// A record of format 1, in a key of its own.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct OldRecord {
-    belonging: Option<Belonging>,
-    run: ServerLife,
-    standing: Standing,
-    instance: Instance,
-    record: Record,
-}
+    /// The longest ttl of a leader whose record may have been lost here.
+    fn lost_ttl(&self, planted: Mutation) -> Duration {
+        self.lost_ttl.filter(|_| !planted.has(Bug::LaterTtlsWaitedFor)).unwrap_or(self.longest_ttl)
+    }
 
-/// The owner of a lease key, by the prefix of its value.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-enum KeyValue {
-    /// Of a holder whose record is in the memory.
-    Ours(Ballot),
-    /// Of a holder whose record has format 1.
-    Format1(Ballot),
-    Foreign,
-}
+    /// Whether this memory began so long ago that no leader of an election with this ttl can rely on an earlier one.
+    fn is_older_than(&self, ttl: Duration, planted: Mutation) -> bool {
+        let is_ignored = planted.has(Bug::LongestTtlWithoutHints) || planted.has(Bug::LostTtlNotChecked);
+        let ttl = if is_ignored { ttl } else { self.lost_ttl(planted).clamp(ttl, 2 * ttl) };
+        let wait = if planted.has(Bug::NoRateMargin) { ttl } else { observer_wait(ttl) };
+        let age = self.age().saturating_add(self.unused_for.unwrap_or_default());
+        self.floor.is_some() && (age >= wait || planted.has(Bug::NoQuarantine))
+    }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-struct StoredKey {
-    value: KeyValue,
-    /// On the server's wall clock; `None`: never.
-    expires_ms: Option<u64>,
-}
-
-/// The keys that belong to one election alone.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-struct ElectionKeys {
-    lease: Option<StoredKey>,
-    old: Option<OldRecord>,
+    /// The election's record, or what stands for it.
+    fn recall(&self, election: &str) -> (RecordLocation, Record) {
+        if let Some(&record) = self.records.get(election) {
+            return (RecordLocation::Memory, record);
+        }
+        let rest = self.removed.get(&group_of(election)).copied().unwrap_or(Record::NONE);
+        (RecordLocation::Nowhere, Record { term: rest.term.max(self.floor.unwrap_or_default()), ..rest })
+    }
 }
 
 /// All data of one voter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct VoterModel {
     memory: Option<StoredMemory>,
-    keys: BTreeMap<Box<str>, ElectionKeys>,
+    /// The lease key of each election that has one.
+    keys: BTreeMap<Box<str>, StoredKey>,
     planted: Mutation,
 }
 
@@ -181,22 +172,10 @@ impl VoterModel {
         Self { planted, ..Self::default() }
     }
 
-    /// What is kept of one election.
+    /// Whether the memory has a record of this election.
     #[must_use]
-    pub fn record_presence(&self, election: &str) -> RecordPresence {
-        let record = self.memory.as_ref().and_then(|memory| memory.records.get(election));
-        let old = self.keys.get(election).and_then(|keys| keys.old.as_ref());
-        let highest = self.memory.as_ref().map_or(0, |memory| memory.highest);
-        let is_note = |record: &Record| {
-            let is_present = old.is_none_or(|old| old.record.term <= highest);
-            (record.holder, record.released) == (None, false) && is_present
-        };
-        RecordPresence {
-            has_record: record.is_some(),
-            has_note: record.is_some_and(is_note),
-            has_longest_note: record.is_some_and(|record| is_note(record) && record.ttl == Some(LONGEST_TTL)),
-            old_standing: old.map(|old| old.standing),
-        }
+    pub fn has_record(&self, election: &str) -> bool {
+        self.memory.as_ref().is_some_and(|memory| memory.records.contains_key(election))
     }
 
     /// How many elections the memory has a record of.
@@ -218,147 +197,96 @@ impl VoterModel {
         if !server.primary && !self.planted.has(Bug::RoleIgnored) {
             return quietly(VoterResponse::Replica);
         }
-        let keys = self.keys.entry(caller.election.into()).or_default();
-        let others = self.memory.as_ref().and_then(|memory| memory.belonging.as_ref());
-        let of_old = keys.old.as_ref().and_then(|old| old.belonging.as_ref());
-        let differs = others.and_then(|others| others.differs(caller, FORMAT));
-        if let Some(electorate_differs) = differs.or_else(|| of_old?.differs(caller, FORMAT_1)) {
-            return quietly(VoterResponse::Mismatch { electorate_differs });
+        let before = self.keys.get(caller.election).copied();
+        let belonging = self.memory.as_ref().and_then(|memory| memory.belonging.as_ref());
+        if let Some(electorate_differs) = belonging.and_then(|belonging| belonging.differs(caller)) {
+            let has_holder = before.is_some_and(|key| key.holder.is_some());
+            return quietly(VoterResponse::Mismatch { electorate_differs, has_holder });
         }
-        let (memory, planted) = (&mut self.memory, self.planted);
-        let high_water = request.high_water;
-        let mut voter = RequestContext { memory, is_lost: true, keys, server, caller, planted, high_water };
-        voter.is_lost = voter.has_forgotten();
+        if self.has_forgotten(server, caller, request.high_water) {
+            let Operation::Observe { proposal: Some(proposal), .. } = request.operation else {
+                return quietly(VoterResponse::Amnesia);
+            };
+            self.begin_memory(server, proposal);
+        }
+        let Some(memory) = &mut self.memory else { return quietly(VoterResponse::Amnesia) };
+        let (planted, high_water) = (self.planted, request.high_water);
+        let sent = request.sent.filter(|_| !planted.has(Bug::NoMarks));
+        let mut voter = RequestContext { memory, key: before, server, caller, planted, high_water, sent };
         let reply = voter.response(request.operation);
-        if keys.lease.is_none() && keys.old.is_none() {
-            self.keys.remove(caller.election);
+        match voter.key {
+            after if after == before => {}
+            Some(key) => drop(self.keys.insert(caller.election.into(), key)),
+            None => drop(self.keys.remove(caller.election)),
         }
         reply
     }
 
     fn expire(&mut self, server: &Server) {
-        let now_ms = server.time_us / 1000;
-        for keys in self.keys.values_mut() {
-            keys.lease = keys.lease.filter(|key| key.expires_ms.is_none_or(|expires| now_ms < expires));
-        }
+        self.keys.retain(|_, key| !key.has_expired(server));
+    }
+
+    /// Whether there is no memory of this life of the server, or the caller has seen it further.
+    fn has_forgotten(&self, server: &Server, caller: &Caller<'_>, high_water: Option<HighWater>) -> bool {
+        let Some(memory) = &self.memory else { return true };
+        let is_alive = if self.planted.has(Bug::RunWithoutReplid) {
+            memory.run.process == server.run.process
+        } else {
+            memory.run.history == server.run.history
+        };
+        let is_above =
+            |seen: HighWater| seen.is_above(memory.instance, memory.recall(caller.election).1.version);
+        !is_alive || high_water.is_some_and(is_above)
+    }
+
+    fn begin_memory(&mut self, server: &Server, proposal: u128) {
+        let run = server.run;
+        let instance = if self.planted.has(Bug::InstanceRepeated) {
+            Instance { proposal: 0, time_us: 0, run: ServerLife { process: [0; 20], history: [0; 20] } }
+        } else {
+            Instance { proposal, time_us: server.time_us, run }
+        };
+        let old = self.memory.take();
+        let (belonging, highest, longest_ttl) =
+            old.map_or((None, 0, Duration::ZERO), |old| (old.belonging, old.highest, old.longest_ttl));
+        self.memory = Some(StoredMemory {
+            belonging: belonging.filter(|_| !self.planted.has(Bug::ElectorateDropped)),
+            run,
+            instance,
+            floor: None,
+            highest,
+            waited: Duration::ZERO,
+            marked_age: Duration::ZERO,
+            marks: Marks::default(),
+            unused_for: None,
+            longest_ttl,
+            lost_ttl: None,
+            removals: 0,
+            records: BTreeMap::new(),
+            record_marks: BTreeMap::new(),
+            removed: BTreeMap::new(),
+        });
     }
 }
 
 impl Belonging {
-    fn of(caller: &Caller<'_>, format: u32) -> Self {
-        Self { format, electorate: caller.electorate.into(), voter: caller.voter.into() }
-    }
-
-    /// `None` if it is the caller's; `Some(true)` if the format or the set of voters differs.
-    fn differs(&self, caller: &Caller<'_>, format: u32) -> Option<bool> {
-        let electorate_differs = self.format != format || *self.electorate != *caller.electorate;
+    /// `None` if it is the caller's; `Some(true)` if the set of voters differs.
+    fn differs(&self, caller: &Caller<'_>) -> Option<bool> {
+        let electorate_differs = *self.electorate != *caller.electorate;
         (electorate_differs || *self.voter != *caller.voter).then_some(electorate_differs)
     }
 }
 
-/// A voter and one request to it.
+/// A voter that has its memory, and one request to it.
 struct RequestContext<'a> {
-    memory: &'a mut Option<StoredMemory>,
-    /// The memory is from an earlier life of the server, or behind what the caller has seen.
-    is_lost: bool,
-    keys: &'a mut ElectionKeys,
+    memory: &'a mut StoredMemory,
+    /// The election's lease key.
+    key: Option<StoredKey>,
     server: &'a Server,
     caller: &'a Caller<'a>,
     planted: Mutation,
     high_water: Option<HighWater>,
-}
-
-impl RequestContext<'_> {
-    fn response(&mut self, operation: Operation) -> ModelReply {
-        if self.is_lost {
-            match operation {
-                Operation::Observe { proposal: Some(proposal) } => self.begin_memory(proposal),
-                Operation::Join { .. } => return quietly(VoterResponse::Amnesia),
-                // A record of format 1 needs no memory.
-                _ if self.place() == RecordLocation::Format1 => {}
-                _ => return quietly(VoterResponse::Amnesia),
-            }
-        }
-        let place = self.place();
-        let writes = !matches!(operation, Operation::Observe { proposal: None });
-        if place == RecordLocation::Format1 && writes {
-            self.note_old_record();
-        }
-        let holder = self.recall(place).and_then(|(_, record)| record.holder);
-        self.keys.drop_stale(holder.map(|holder| KeyValue::of(place, holder)), FORMAT);
-        match operation {
-            Operation::Observe { .. } => quietly(self.observe(place)),
-            Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
-                quietly(self.grant(place, ballot, ttl, seen, key_stood_still, term))
-            }
-            Operation::Confirm { ballot, term, ttl } => quietly(self.confirm(place, ballot, term, ttl)),
-            Operation::Release { ballot } => self.release(place, ballot),
-            Operation::Join { instance, floor, add, waited, ttl } => {
-                quietly(self.join(instance, floor, (waited, add), ttl))
-            }
-        }
-    }
-
-    /// Where the record is that counts. One of format 1 counts if the server has lost nothing since it was written, and
-    /// the caller has not seen a later version.
-    fn place(&self) -> RecordLocation {
-        let counts = |old: &OldRecord| {
-            let is_rolled_back =
-                self.high_water.is_some_and(|seen| seen.is_above(old.instance, old.record.version));
-            old.standing == Standing::Member && self.is_alive(old.run) && !is_rolled_back
-        };
-        if self.keys.old.as_ref().is_some_and(counts) && !self.planted.has(Bug::OldRecordIgnored) {
-            return RecordLocation::Format1;
-        }
-        let has_record = self.live().is_some_and(|memory| memory.records.contains_key(self.caller.election));
-        if has_record { RecordLocation::Memory } else { RecordLocation::Nowhere }
-    }
-
-    /// Whether the server still has everything that was written in that life.
-    fn is_alive(&self, run: ServerLife) -> bool {
-        if self.planted.has(Bug::RunWithoutReplid) {
-            run.process == self.server.run.process
-        } else {
-            run.history == self.server.run.history
-        }
-    }
-
-    fn has_forgotten(&self) -> bool {
-        let Some(memory) = self.memory.as_ref() else { return true };
-        let version = self.in_memory(memory).version;
-        let is_rolled_back = self.high_water.is_some_and(|seen| seen.is_above(memory.instance, version));
-        !self.is_alive(memory.run) || is_rolled_back
-    }
-
-    fn live(&self) -> Option<&StoredMemory> {
-        self.memory.as_ref().filter(|_| !self.is_lost)
-    }
-
-    fn live_mut(&mut self) -> Option<&mut StoredMemory> {
-        self.memory.as_mut().filter(|_| !self.is_lost)
-    }
-
-    /// What the memory says about the election.
-    fn in_memory(&self, memory: &StoredMemory) -> Record {
-        let removed = memory.removed.get(&group_of(self.caller.election));
-        memory.records.get(self.caller.election).or(removed).copied().unwrap_or(Record::NONE)
-    }
-
-    /// The record that counts, with the instance in which its versions grow.
-    fn recall(&self, place: RecordLocation) -> Option<(Instance, Record)> {
-        let old = self.keys.old.as_ref();
-        if place == RecordLocation::Format1 {
-            return old.map(|old| (old.instance, old.record));
-        }
-        let memory = self.live()?;
-        let mut record = self.in_memory(memory);
-        if place == RecordLocation::Nowhere {
-            record.term = record.term.max(memory.floor.unwrap_or_default());
-            // An old record that does not count still shows a ttl to wait for.
-            record.ttl = record.ttl.max(old.and_then(|old| old.record.ttl));
-        }
-        Some((memory.instance, record))
-    }
+    sent: Option<HostReading>,
 }
 
 fn quietly(response: VoterResponse) -> ModelReply {

@@ -32,10 +32,6 @@ impl VoterSet {
         Self(self.0 & !other.0)
     }
 
-    pub(super) fn within(self, other: Self) -> Self {
-        Self(self.0 & other.0)
-    }
-
     pub(super) fn with(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }

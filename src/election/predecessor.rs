@@ -218,7 +218,7 @@ impl Predecessor {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::core::{LeaseKey, Memory, RecordVersion as Compared, ServerLife, Standing};
+    use crate::core::{Memory, RecordVersion as Compared, ServerLife, Standing};
 
     const TTL: Duration = Duration::from_secs(10);
     const OTHER: Ballot = Ballot(1);
@@ -235,17 +235,13 @@ mod tests {
     fn observation(place: RecordLocation, version: u64, holder: Ballot, released: bool) -> Observation {
         let run = ServerLife { process: [0; 20], history: [0; 20] };
         let instance = Instance { proposal: 1, time_us: 0, run };
-        let (waited, longest_ttl) = (TTL * 2, TTL);
         Observation {
             standing: Standing::Member,
-            memory: Memory { instance, has_floor: true, highest: 1, waited, longest_ttl, removals: 0 },
             location: place,
             seen: Compared { instance, version, holder: Some(holder), released },
             term: 1,
             ttl: Some(TTL),
-            key: LeaseKey::Free,
-            time_us: 0,
-            run,
+            ..Observation::without_record(Memory { has_floor: true, ..Memory::new(instance) }, run)
         }
     }
 

@@ -36,17 +36,18 @@ struct MemoryVoter {
 impl MemoryVoter {
     /// Makes its memory older than any ttl, so that the first candidate need not wait.
     fn ripen(&self) {
-        let ask = |operation| self.response(&VoterRequest { operation, high_water: None }, "");
-        let response = ask(Operation::Observe { proposal: Some(1) });
+        let ask = |operation| self.response(&VoterRequest::from(operation), "");
+        let response = ask(Operation::observe(Some(1)));
         let VoterResponse::Observed(seen) = response else { panic!("{response:?}") };
         let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * LONGEST_TTL);
-        let join = Operation::Join { instance, floor, add, waited: Duration::ZERO, ttl: TTL };
+        let join =
+            Operation::Join { instance, floor, add, waited: Duration::ZERO, ttl: TTL, is_unused: false };
         assert_eq!(ask(join), VoterResponse::Joined);
     }
 
     fn response(&self, request: &VoterRequest, who: &str) -> VoterResponse {
         let time_us = clock::now().wall_us;
-        let server = Server { run: self.run, primary: true, time_us };
+        let server = Server::primary(self.run, time_us);
         let caller = Caller { electorate: "1 a,b,c", voter: self.name, election: "orders" };
         let reply = self.memory.lock().unwrap().apply(&server, &caller, request);
         if matches!(reply.response, VoterResponse::Granted { .. }) {

@@ -9,8 +9,7 @@ use super::metrics_sink::{Fact, MetricsSink, OperationKind};
 use super::observed::VoterState;
 use super::status::ForeignKey;
 use crate::core::{
-    Instance, LeaseKey, Moment, Now, Observation, RecordLocation, VoterIndex, VoterResponse, VoterView,
-    whole_ms,
+    Instance, LeaseKey, Moment, Now, Observation, VoterIndex, VoterResponse, VoterView, whole_ms,
 };
 use crate::voter::{Message, SharedLog, VoterError, VoterErrorKind, Warnings};
 
@@ -26,7 +25,7 @@ const UNREADABLE: &str = "using the last password that could be read";
 struct VoterEntry {
     name: Arc<str>,
     log: Arc<SharedLog>,
-    last: Option<SeenVersions>,
+    last: Option<(Instance, u64)>,
     ongoing_error: Option<OngoingError>,
     /// When an error was last logged.
     logged: Option<Moment>,
@@ -45,22 +44,6 @@ struct VoterEntry {
     is_blocked: bool,
     /// Its memory was too young to vote when it was first seen, and still is.
     is_joining: bool,
-}
-
-/// What an observation showed last.
-#[derive(Clone, Copy, Debug)]
-struct SeenVersions {
-    /// `None`: a record of format 1 is all that the voter has, and its memory has not begun.
-    memory: Option<Instance>,
-    record: (Instance, u64),
-}
-
-impl SeenVersions {
-    fn by(observation: &Observation) -> Self {
-        let Observation { memory, location: place, seen, .. } = observation;
-        let has_memory = *place != RecordLocation::Format1 || memory.instance != seen.instance;
-        Self { memory: has_memory.then_some(memory.instance), record: (seen.instance, seen.version) }
-    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -311,9 +294,10 @@ impl VoterEntry {
         (voter, at): (VoterIndex, Moment),
         report: &dyn MetricsSink,
     ) -> bool {
-        let shown = SeenVersions::by(observation);
+        let shown = (observation.seen.instance, observation.seen.version);
         let last = self.last.replace(shown);
-        if last.is_some_and(|last| last.memory.is_some() && last.memory != shown.memory) {
+        let is_another_memory = last.is_some_and(|(instance, _)| instance != shown.0);
+        if is_another_memory {
             if source.is_first(&self.log, ("data", "lost"), at) {
                 tracing::warn!(election = %source.election, voter = %self.name,
                     "voter lost its data; it cannot vote until it has rejoined");
@@ -322,16 +306,16 @@ impl VoterEntry {
         }
         let memory = &observation.memory;
         let is_young = !memory.has_floor || !memory.missing_age(source.ttl).is_zero();
-        if last.is_none_or(|last| last.memory != shown.memory) {
+        if last.is_none() || is_another_memory {
             // At a first start all voters join together, which the messages `waiting` and `elected` show.
-            self.is_joining = is_young && last.is_some_and(|last| last.memory.is_some());
+            self.is_joining = is_young && is_another_memory;
         } else if self.is_joining && !is_young {
             self.is_joining = false;
             if source.is_first(&self.log, ("data", ""), at) {
                 tracing::info!(election = %source.election, voter = %self.name, "voter has joined and can vote");
             }
         }
-        last.is_some_and(|last| last.record != shown.record)
+        last.is_some_and(|last| last != shown)
     }
 }
 

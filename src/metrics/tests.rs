@@ -111,7 +111,7 @@ fn a_leader_whose_validity_ended_is_no_leader_at_the_scrape_even_if_nobody_said_
     };
     assert!(has(r#"quorate_is_leader{election="orders"} 1"#));
     assert!(has(r#"quorate_term{election="orders"} 7"#));
-    let past = Now { at: Moment::from_nanos(1, 1), wall_us: now.wall_us };
+    let past = Now { at: Moment::from_nanos(1, 1), ..now };
     leadership.extended(past, past.at);
     assert!(has(r#"quorate_is_leader{election="orders"} 0"#));
     assert!(has(r#"quorate_leader_tenure_seconds{election="orders"} 0"#));

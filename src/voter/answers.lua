@@ -24,10 +24,13 @@ if #fields > 0 then
   -- Whoever gave the memory a ttl would make the voter forget everything.
   redis.call('PERSIST', MEMORY)
 end
-for field, text in pairs(removed) do
-  local reply = redis.pcall('HDEL', MEMORY, field)
-  if type(reply) == 'table' and reply.err then
-    -- The user may lack this right, which programs of format 1 did not need: the released record stays.
+fields = {}
+for field in pairs(removed) do
+  fields[#fields + 1] = field
+end
+if #fields > 0 and type(redis.pcall('HDEL', MEMORY, unpack(fields))) == 'table' then
+  -- The user may lack this right, which programs of format 1 did not need: the released record stays.
+  for field, text in pairs(removed) do
     redis.call('HSET', MEMORY, field, text)
   end
 end

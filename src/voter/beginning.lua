@@ -1,15 +1,15 @@
 -- What a voter does with the requests of one process: docs/protocol.md, section 3. It runs on every renewal of every
 -- election, so what it does not do is worth more than how it does it (docs/benchmarks.md).
--- This part reads the memory. quick.lua has the usual cases, rules.lua the rules, and answers.lua handles one request after the
--- other.
+-- This part reads the memory, and has what the others share. quick.lua has the usual cases. rules.lua has the rules, with
+-- marks.lua, clearing.lua, format_1.lua and operations.lua. answers.lua handles one request after the other.
 -- KEYS: the memory; then, for each request, the record of format 1 and the lease key.
 -- ARGV: the list of voters and this voter's name; then, for each request, its kind, the election, the field of its group,
--- instance and version of the high-water mark ('' = none), and the kind's own arguments.
+-- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
 -- Answers one string for one request, an array of them for several; its parts are separated by tabs.
 local MEMORY, OUR_VOTERS, OUR_VOTER = KEYS[1], ARGV[1], ARGV[2]
 local FORMAT = '2'
 -- How many arguments of its own each kind has.
-local ARGUMENTS = {observe = 1, grant = 8, confirm = 3, release = 2, join = 5}
+local ARGUMENTS = {observe = 4, grant = 8, confirm = 3, release = 2, join = 6}
 
 -- Not a primary: write nothing.
 local REPLICATION = redis.call('INFO', 'replication')
@@ -20,25 +20,64 @@ end
 local _, before_history = string.find(REPLICATION, '\nmaster_replid:', 1, true)
 local HISTORY = string.sub(REPLICATION, before_history + 1, before_history + 40)
 
-local places, wanted = {}, {':format', ':voters', ':voter', ':run', ':instance', ':floor', ':highest', ':waited', ':told',
-  ':removals'}
-local next_place = 3
+local places, wanted = {}, {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
+local next_place, only_renews = 3, true
 while ARGV[next_place] do
+  local kind, election = ARGV[next_place], ARGV[next_place + 1]
   places[#places + 1] = next_place
-  wanted[#wanted + 1] = '=' .. ARGV[next_place + 1]
+  wanted[#wanted + 1] = '=' .. election
+  wanted[#wanted + 1] = '~' .. election
   wanted[#wanted + 1] = ARGV[next_place + 2]
-  next_place = next_place + 5 + ARGUMENTS[ARGV[next_place]]
+  only_renews = only_renews and kind == 'confirm'
+  next_place = next_place + 6 + ARGUMENTS[kind]
+end
+if not only_renews then
+  for _, field in ipairs({':floor', ':removals', ':age', ':marks', ':unused', ':lost'}) do
+    wanted[#wanted + 1] = field
+  end
 end
 
 -- The memory as it is now, and what of it is to be written at the end.
 local read = redis.call('HMGET', MEMORY, unpack(wanted))
 local memory = {[':format'] = read[1], [':voters'] = read[2], [':voter'] = read[3], [':run'] = read[4],
-  [':instance'] = read[5], [':floor'] = read[6], [':highest'] = read[7], [':waited'] = read[8], [':told'] = read[9],
-  [':removals'] = read[10]}
-for index = 11, #wanted do
+  [':instance'] = read[5], [':highest'] = read[6], [':waited'] = read[7], [':told'] = read[8]}
+for index = 9, #wanted do
   memory[wanted[index]] = read[index]
 end
 local changed, removed = {}, {}
 
 -- It is from an earlier life of the server, or was never there.
 local is_lost = string.sub(memory[':run'] or '', -40) ~= HISTORY or not memory[':instance'] or not memory[':waited']
+
+-- The server's time as a text: one instant for the whole script.
+local now
+local function time_us()
+  if not now then
+    local time = redis.call('TIME')
+    now = time[1] .. string.format('%06d', time[2])
+  end
+  return now
+end
+
+local function age()
+  return math.max(tonumber(memory[':waited']), tonumber(memory[':age']) or 0)
+end
+
+-- The memory began so long ago that no leader of an election with this ttl can rely on an earlier one.
+local function is_older_than(ttl)
+  ttl = math.min(math.max(ttl, tonumber(memory[':lost'] or memory[':told']) or 0), 2 * ttl, 600000)
+  return memory[':floor'] and (age() + (tonumber(memory[':unused']) or 0)) * 100 >= ttl * 101 + 200
+end
+
+-- The first fields of an observation.
+local function shown_memory(shown)
+  return shown[':instance'] .. (shown[':floor'] and '\t1\t' or '\t0\t') .. (shown[':highest'] or '0') .. '\t'
+    .. (shown[':waited'] or '0') .. '\t' .. (shown[':age'] or '0') .. '\t' .. (shown[':unused'] or '0') .. '\t'
+    .. (shown[':told'] or '0') .. '\t' .. (shown[':lost'] or shown[':told'] or '0') .. '\t' .. (shown[':removals'] or '0')
+    .. '\t' .. time_us() .. '\t' .. shown[':run'] .. '\t' .. (shown[':voters'] or '')
+end
+
+-- One in 32 grants of a name without a record clears up.
+local function clears_up(ballot)
+  return (tonumber(string.sub(ballot, -2), 16) or 0) % 32 == 31
+end

@@ -1,16 +1,10 @@
 //! What elections of a process have read from a voter, so that later ones need not read it again.
 
-use std::collections::HashMap;
 use std::time::Duration;
 
 use super::Scope;
 use crate::clock;
-use crate::core::{
-    ClockReading, HeldRecord, Instance, KnownVoter, Moment, Operation, SharedPolls, VoterResponse,
-};
-
-/// Limits [`VoterCache::held`]. When full, it is emptied; if such a holder crashes, the wait for it begins again.
-const MOST_HELD: usize = 10_000;
+use crate::core::{ClockReading, Instance, KnownVoter, Moment, Operation, SharedPolls, VoterResponse};
 
 #[derive(Default)]
 pub(super) struct VoterCache {
@@ -18,8 +12,8 @@ pub(super) struct VoterCache {
     voter: Option<(Scope, KnownVoter)>,
     pub(super) is_answering: bool,
     polls: SharedPolls,
-    /// The last known holder of each election, by lease key.
-    held: HashMap<String, HeldRecord>,
+    /// This process has seen a floor here, so a server without one is no newcomer's: it replaces another.
+    pub(super) has_seen_floor: bool,
 }
 
 impl VoterCache {
@@ -35,22 +29,8 @@ impl VoterCache {
         self.is_answering = true;
         if let VoterResponse::Observed(observation) = response {
             let before = self.voter.take().filter(|(of, _)| of.goes_with(scope)).map(|(_, known)| known);
-            let known = KnownVoter::after(before, observation, received, took, None);
-            self.voter = Some((scope.clone(), known));
-            let key = scope.lease_key();
-            match (
-                HeldRecord::after(self.held.get(key).copied(), observation, received),
-                self.held.get_mut(key),
-            ) {
-                (Some(held), Some(before)) => *before = held,
-                (Some(held), None) => {
-                    if self.held.len() >= MOST_HELD {
-                        self.held.clear();
-                    }
-                    self.held.insert(key.to_owned(), held);
-                }
-                (None, _) => drop(self.held.remove(key)),
-            }
+            self.voter = Some((scope.clone(), KnownVoter::after(before, observation, received, took)));
+            self.has_seen_floor |= observation.memory.has_floor;
         } else if let Some((_, known)) = &mut self.voter {
             known.round_trip = (known.round_trip * 7 + took) / 8;
             known.note_response(operation, response, received);
@@ -71,6 +51,6 @@ impl VoterCache {
     /// What a new election may rely on.
     pub(super) fn info(&self, scope: &Scope) -> Option<KnownVoter> {
         let voter = self.voter.as_ref().filter(|(of, _)| self.is_answering && of.goes_with(scope));
-        voter.map(|(_, known)| KnownVoter { held: self.held.get(scope.lease_key()).copied(), ..*known })
+        voter.map(|&(_, known)| known)
     }
 }

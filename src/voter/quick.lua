@@ -1,15 +1,14 @@
 -- Nearly all requests have nothing unusual about the record or the lease key. These are answered without the
 -- rules, which say the same of them and take twice as long. A function that answers nothing has changed nothing.
+-- A record of format 1 is looked for only if the memory has no holder: the two never count at the same time.
 local is_ours = not is_lost and memory[':format'] == FORMAT and memory[':voters'] == OUR_VOTERS
   and memory[':voter'] == OUR_VOTER
-local now
 
-local function observed(place, holder, version, released, term, ttl, key, left, who)
-  now = now or redis.call('TIME')
-  return 'observed\t' .. place .. '\t' .. memory[':instance'] .. (memory[':floor'] and '\t1\t' or '\t0\t')
-    .. (memory[':highest'] or '0') .. '\t' .. memory[':waited'] .. '\t' .. (memory[':told'] or '0') .. '\t'
-    .. (memory[':removals'] or '0') .. '\t\t' .. holder .. '\t' .. version .. released .. term .. '\t' .. ttl .. key .. left
-    .. '\t' .. now[1] .. string.format('%06d', now[2]) .. '\t' .. memory[':run'] .. '\t' .. OUR_VOTERS .. '\t\t' .. who
+-- Whether the request leaves the marks of the memory as they are: it is older than O of the longest ttl, or this host has one.
+local function needs_no_mark(at, asks_age)
+  local sent = ARGV[at + 5]
+  return sent == '' or age() >= 606002
+    or not asks_age and (ARGV[at + 3] ~= memory[':instance'] or string.find(memory[':marks'] or '', string.sub(sent, 1, 17), 1, true))
 end
 
 -- A poll of a name that has no record.
@@ -21,97 +20,119 @@ local function look_at_free(number)
     version, term, ttl, holder = string.match(rest, '^(%d+) 1 (%d+) (%d+) (%S+) $')
   end
   if not version or ARGV[at + 3] == memory[':instance'] and tonumber(version) < tonumber(ARGV[at + 4])
-    or redis.call('GET', KEYS[2 * number + 1]) then
+    or redis.call('PTTL', KEYS[2 * number]) ~= -2 or redis.call('GET', KEYS[2 * number + 1]) then
     return
   end
   if floor and tonumber(floor) > tonumber(term) then
     term = floor
   end
-  holder, ttl = holder == '-' and '' or holder, ttl == '0' and '' or ttl
-  return observed('nowhere', holder, version, '\t1\t', term, ttl, '\tfree\t', -2, '')
+  return 'observed\t' .. shown_memory(memory) .. '\tnowhere\t' .. (holder == '-' and '' or holder) .. '\t' .. version .. '\t1\t'
+    .. term .. '\t' .. (ttl == '0' and '' or ttl) .. '\tfree\t-2\t\t\t\t\t'
 end
 
--- A renewal or a poll.
-local function follow(number)
+local function poll(number)
   local at = places[number]
-  local kind, field, lease_key = ARGV[at], '=' .. ARGV[at + 1], KEYS[2 * number + 1]
-  local text = memory[field]
-  if redis.call('PTTL', KEYS[2 * number]) ~= -2 then
+  local text, lease_key = memory['=' .. ARGV[at + 1]], KEYS[2 * number + 1]
+  if ARGV[at + 6] == '' or ARGV[at + 8] == '1' or ARGV[at + 9] ~= '' or not needs_no_mark(at, ARGV[at + 7] == '1') then
     return
   end
   if not text then
-    return kind == 'observe' and ARGV[at + 5] ~= '' and look_at_free(number)
+    return look_at_free(number)
   end
-  if kind == 'confirm' then
-    local ballot, term, ttl = ARGV[at + 5], ARGV[at + 6], ARGV[at + 7]
-    local _, before = string.find(text, '^%d+')
-    local record = ' 0 ' .. term .. ' ' .. ttl .. ' ' .. ballot .. ' '
-    if not before or string.sub(text, before + 1, before + #record) ~= record then
-      return
-    end
-    local version = tonumber(string.sub(text, 1, before))
-    local lease_value = 'quorate2' .. string.sub(ballot, 8)
-    local lease = redis.call('GET', lease_key)
-    if lease and lease ~= lease_value or ARGV[at + 3] == memory[':instance'] and version < tonumber(ARGV[at + 4])
-      or (tonumber(memory[':highest']) or 0) < tonumber(term) or (tonumber(memory[':told']) or 0) < tonumber(ttl) then
-      return
-    end
-    text = string.format('%.0f', version + 1) .. string.sub(text, before + 1)
-    redis.call('SET', lease_key, lease_value, 'PX', ttl)
-    memory[field], changed[field] = text, text
-    return 'confirmed\t' .. term
+  local version, term, ttl, holder, who = string.match(text, '^(%d+) 0 (%d+) (%d+) quorate(:%x+) (.*)$')
+  local seen_version = ARGV[at + 3] == memory[':instance'] and ARGV[at + 4]
+  if not version or seen_version and tonumber(version) < tonumber(seen_version) then
+    return
   end
-  if kind == 'observe' and ARGV[at + 5] ~= '' then
-    local version, term, ttl, holder, who = string.match(text, '^(%d+) 0 (%d+) (%d+) quorate(:%x+) (.*)$')
-    local lease = version and redis.call('GET', lease_key)
-    if not version or lease and lease ~= 'quorate2' .. holder
-      or ARGV[at + 3] == memory[':instance'] and tonumber(version) < tonumber(ARGV[at + 4]) then
-      return
-    end
-    local left = lease and redis.call('PTTL', lease_key) or -2
-    if lease and (left < 0 or left > tonumber(ttl)) then
-      return
-    end
-    return observed('memory', 'quorate' .. holder, version, '\t0\t', term, ttl, lease and '\tholder\t' or '\tfree\t', left, who)
+  local marks, sent = memory['~' .. ARGV[at + 1]] or '', ARGV[at + 5]
+  local marked, clock, boot, raw, renewed, others = string.match(marks, '^(%d+) (%x+),(%d+),(%d+),(%d+),0 %S+(.*)$')
+  if marks ~= '' and (marked ~= version or others ~= '') then
+    return
   end
+  local unchanged = ''
+  if clock == string.sub(sent, 1, 16) and seen_version ~= version then
+    local least = math.min(string.sub(sent, 18, 31) - boot, string.sub(sent, 33) - raw, math.floor((time_us() - renewed) / 1000))
+    unchanged = least >= 0 and string.format('%.0f', math.max(least - 1, 0)) or ''
+  end
+  local lease = redis.call('GET', lease_key)
+  local left = lease and redis.call('PTTL', lease_key) or -2
+  if lease and (lease ~= 'quorate2' .. holder or left < 0 or left > tonumber(ttl)) then
+    return
+  end
+  return 'observed\t' .. shown_memory(memory) .. '\tmemory\tquorate' .. holder .. '\t' .. version .. '\t0\t' .. term .. '\t' .. ttl
+    .. (lease and '\tholder\t' or '\tfree\t') .. left .. '\t' .. unchanged .. '\t' .. (renewed or '') .. '\t\t\t' .. who
+end
+
+local function renew(number)
+  local at = places[number]
+  local field, marks_field, lease_key = '=' .. ARGV[at + 1], '~' .. ARGV[at + 1], KEYS[2 * number + 1]
+  local sent, ballot, term, ttl = ARGV[at + 5], ARGV[at + 6], ARGV[at + 7], ARGV[at + 8]
+  local text, marks = memory[field] or '', memory[marks_field] or ''
+  local _, before = string.find(text, '^%d+ ')
+  local record = '0 ' .. term .. ' ' .. ttl .. ' ' .. ballot .. ' '
+  if not before or string.sub(text, before + 1, before + #record) ~= record then
+    return
+  end
+  -- The holder's mark is of this version and of the same clocks, and not later than this request.
+  local version = string.sub(text, 1, before)
+  if sent == '' or string.sub(marks, 1, before + 16) ~= version .. string.sub(sent, 1, 16)
+    or string.sub(marks, before + 1, before + #sent) > sent then
+    return
+  end
+  version = tonumber(version)
+  local lease_value = 'quorate2' .. string.sub(ballot, 8)
+  local lease = redis.call('GET', lease_key)
+  if lease and lease ~= lease_value or ARGV[at + 3] == memory[':instance'] and version < tonumber(ARGV[at + 4])
+    or (tonumber(memory[':highest']) or 0) < tonumber(term) or (tonumber(memory[':told']) or 0) < tonumber(ttl) then
+    return
+  end
+  version = string.format('%.0f ', version + 1)
+  text, marks = version .. string.sub(text, before + 1), version .. sent .. ',' .. time_us() .. ',0 -'
+  redis.call('SET', lease_key, lease_value, 'PX', ttl)
+  memory[field], changed[field], memory[marks_field], changed[marks_field] = text, text, marks, marks
+  return 'confirmed\t' .. term
 end
 
 -- Taking a name that has no record, and releasing it so that it has none again.
 local function take_or_release(number)
   local at = places[number]
-  local kind, field, group, lease_key = ARGV[at], '=' .. ARGV[at + 1], ARGV[at + 2], KEYS[2 * number + 1]
-  local ballot, text, rest = ARGV[at + 5], memory[field], memory[group]
+  local kind, field, marks_field, group = ARGV[at], '=' .. ARGV[at + 1], '~' .. ARGV[at + 1], ARGV[at + 2]
+  local sent, ballot, text, rest, lease_key = ARGV[at + 5], ARGV[at + 6], memory[field], memory[group], KEYS[2 * number + 1]
   local rest_version, rest_term, rest_ttl, rest_holder = '0', '0', '0', ''
   if rest then
     rest_version, rest_term, rest_ttl, rest_holder = string.match(rest, '^(%d+) 1 (%d+) (%d+) (%S+) $')
   end
-  if not rest_version or not memory[':floor'] or redis.call('PTTL', KEYS[2 * number]) ~= -2 then
+  if not rest_version or not memory[':floor'] then
     return
   end
   local is_seen, seen_version = ARGV[at + 3] == memory[':instance'], tonumber(ARGV[at + 4])
   local lease_value = 'quorate2' .. string.sub(ballot, 8)
   if kind == 'grant' and not text then
-    local ttl, mode, term, version = ARGV[at + 6], ARGV[at + 7], ARGV[at + 8], ARGV[at + 10]
-    if ARGV[at + 9] ~= memory[':instance'] or rest_holder == ballot
+    local ttl, reason, term, version = ARGV[at + 7], ARGV[at + 8], ARGV[at + 9], ARGV[at + 11]
+    if ARGV[at + 10] ~= memory[':instance'] or rest_holder == ballot or clears_up(ballot) or not needs_no_mark(at)
       or not string.find(ttl .. ' ' .. term .. ' ' .. version, '^[1-9]%d* [1-9]%d* %d+$')
       or string.find(version, '^0.') then
       return
     end
     local ttl_ms, before, expected, told_term = tonumber(ttl), tonumber(rest_version), tonumber(version), tonumber(term)
     -- An adopted voter takes the leader's term as it is.
-    local step = mode == 'adopt' and 0 or 1
+    local step = reason == 'adopt' and 0 or 1
     local next_term = math.max(told_term, tonumber(rest_term) + step, tonumber(memory[':floor']) + step)
-    if ttl_ms < 1000 or ttl_ms > (tonumber(memory[':told']) or 0) or tonumber(memory[':waited']) * 100 < ttl_ms * 101 + 200
-      or expected ~= before and (mode ~= 'free' or expected < before) or is_seen and before < seen_version
-      or math.max(next_term, expected) >= 9007199254740992
-      or not redis.call('SET', lease_key, lease_value, 'NX', 'PX', ttl) then
+    if ttl_ms < 1000 or ttl_ms > (tonumber(memory[':told']) or 0) or not is_older_than(ttl_ms)
+      or expected ~= before and (reason ~= 'free' or expected < before) or is_seen and before < seen_version
+      or step == 1 and (told_term - 500) * 1000 > tonumber(time_us()) or math.max(next_term, expected) >= 9007199254740992
+      or redis.call('PTTL', KEYS[2 * number]) ~= -2 or not redis.call('SET', lease_key, lease_value, 'NX', 'PX', ttl) then
       return
     end
     -- To write a number takes longer than to compare two.
     term = next_term == told_term and term or string.format('%.0f', next_term)
     version = rest and string.format('%.0f', before + 1) or '1'
-    text = version .. ' 0 ' .. term .. ' ' .. ttl .. ' ' .. ballot .. ' ' .. ARGV[at + 12]
+    text = version .. ' 0 ' .. term .. ' ' .. ttl .. ' ' .. ballot .. ' ' .. ARGV[at + 13]
     memory[field], changed[field], removed[field] = text, text, nil
+    if sent ~= '' then
+      local marks = version .. ' ' .. sent .. ',' .. time_us() .. ',0 -'
+      memory[marks_field], changed[marks_field], removed[marks_field] = marks, marks, nil
+    end
     if next_term > (tonumber(memory[':highest']) or 0) then
       memory[':highest'], changed[':highest'] = term, term
     end
@@ -119,7 +140,7 @@ local function take_or_release(number)
   elseif kind == 'release' and text then
     local version, term, ttl, holder, who = string.match(text, '^(%d+) 0 (%d+) (%d+) (%S+) (.*)$')
     if holder ~= ballot or is_seen and tonumber(version) < seen_version
-      or tonumber(memory[':waited']) * 100 < ttl * 101 + 200 or tonumber(term) > (tonumber(memory[':highest']) or 0) then
+      or not is_older_than(tonumber(ttl)) or tonumber(term) > (tonumber(memory[':highest']) or 0) then
       return
     end
     local lease = redis.call('GET', lease_key)
@@ -136,8 +157,11 @@ local function take_or_release(number)
     memory[group], changed[group] = rest, rest
     memory[field], changed[field] = false, nil
     removed[field] = removals .. ' 1 ' .. term .. ' ' .. ttl .. ' ' .. ballot .. ' ' .. who
+    if memory[marks_field] then
+      memory[marks_field], changed[marks_field], removed[marks_field] = false, nil, ''
+    end
     -- Without the right to the channel the lease is released all the same.
-    redis.pcall('PUBLISH', ARGV[at + 6], ballot .. ' ' .. removals)
+    redis.pcall('PUBLISH', ARGV[at + 7], ballot .. ' ' .. removals)
     return 'released'
   end
 end
@@ -145,9 +169,8 @@ end
 -- All elections of a process count the time that has passed, and only the first of them adds it.
 local function refuse_to_count(number)
   local at, version, holder = places[number]
-  if ARGV[at + 5] ~= memory[':instance'] or ARGV[at + 6] ~= '' or ARGV[at + 8] == memory[':waited']
-    or not string.find(ARGV[at + 7] .. ' ' .. ARGV[at + 9], '^%d+ [1-9]%d%d%d+$')
-    or tonumber(ARGV[at + 9]) > (tonumber(memory[':told']) or 0) then
+  if ARGV[at + 6] ~= memory[':instance'] or ARGV[at + 7] ~= '' or ARGV[at + 9] == memory[':waited']
+    or not string.find(ARGV[at + 8] .. ' ' .. ARGV[at + 10], '^%d+ [1-9]%d%d%d+$') or tonumber(ARGV[at + 10]) > 600000 then
     return
   end
   local text, lease = memory['=' .. ARGV[at + 1]], redis.call('GET', KEYS[2 * number + 1])
@@ -163,4 +186,4 @@ local function refuse_to_count(number)
   end
 end
 
-local quick = {confirm = follow, observe = follow, grant = take_or_release, release = take_or_release, join = refuse_to_count}
+local quick = {confirm = renew, observe = poll, grant = take_or_release, release = take_or_release, join = refuse_to_count}

@@ -5,6 +5,7 @@
 //! called once more.
 
 mod admin;
+mod marker;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
@@ -62,7 +63,16 @@ macro_rules! script {
     };
 }
 
-static OPERATIONS: LazyLock<Script> = script!("beginning.lua", "rules.lua", "quick.lua", "answers.lua");
+static OPERATIONS: LazyLock<Script> = script!(
+    "beginning.lua",
+    "rules.lua",
+    "marks.lua",
+    "clearing.lua",
+    "format_1.lua",
+    "operations.lua",
+    "quick.lua",
+    "answers.lua"
+);
 pub(super) static SURVEY: LazyLock<Script> = script!("admin.lua", "survey.lua");
 pub(super) static REMOVE: LazyLock<Script> = script!("admin.lua", "remove.lua");
 pub(super) static PROBE: LazyLock<Script> = script!("probe.lua");
@@ -89,6 +99,8 @@ pub(super) struct VoterConnection {
     pub(super) has_subscribed: AtomicBool,
     /// The limit for confirming a subscription.
     patience: Duration,
+    /// The marker was loaded through this connection.
+    is_marked: AtomicBool,
     pub(super) batches: Batches,
 }
 
@@ -130,6 +142,7 @@ impl VoterConnection {
             liveness: Arc::default(),
             has_subscribed: AtomicBool::new(false),
             patience,
+            is_marked: AtomicBool::new(false),
             batches: Batches::default(),
         };
         link.get_ready(login.database).await?;

@@ -19,9 +19,17 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
     args.text(&scope.keys.group);
     args.optional(request.high_water.map(|mark| mark.instance));
     args.optional(request.high_water.map(|mark| mark.version));
+    args.optional(request.sent);
     match request.operation {
-        Operation::Observe { proposal: Some(bits) } => args.show(format_args!("{bits:032x}")),
-        Operation::Observe { proposal: None } => args.text(""),
+        Operation::Observe { proposal, options } => {
+            match proposal {
+                Some(bits) => args.show(format_args!("{bits:032x}")),
+                None => args.text(""),
+            }
+            args.flag(options.asks_age);
+            args.flag(options.asks_if_unused);
+            args.optional(options.unchanged.map(|unchanged| unchanged.as_millis()));
+        }
         Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
             args.show(ballot);
             args.ms(ttl);
@@ -47,12 +55,13 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
             args.show(ballot);
             args.text(&scope.keys.notification);
         }
-        Operation::Join { instance, floor, add, waited, ttl } => {
+        Operation::Join { instance, floor, add, waited, ttl, is_unused } => {
             args.show(instance);
             args.optional(floor);
             args.ms(add);
             args.ms(waited);
             args.ms(ttl);
+            args.flag(is_unused);
         }
     }
 }
@@ -123,8 +132,8 @@ pub(super) fn understand(
             let failure = Some(VoterError::new(VoterErrorKind::Replica));
             return Ok(Understood { response: VoterResponse::Replica, details: None, error: failure });
         }
-        ("mismatch", [ours, format, electorate, voter], _) => {
-            return Ok(mismatch(scope, ours, [format, electorate, voter]));
+        ("mismatch", [has_holder, ours, format, electorate, voter], _) => {
+            return Ok(mismatch(scope, *has_holder == "1", ours, [format, electorate, voter]));
         }
         ("amnesia", [], _) => VoterResponse::Amnesia,
         ("observed", rest, Operation::Observe { .. }) => {
@@ -155,37 +164,40 @@ pub(super) fn understand(
 }
 
 /// The number of fields of an observation, which has most. The last one is free text and may contain tabs.
-const MOST_FIELDS: usize = 20;
+const MOST_FIELDS: usize = 25;
+/// How many of them are about the memory, before those about the server and the record.
+const MEMORY_FIELDS: usize = 9;
 
 /// The index of the holder's ttl in an observation.
-const TTL_FIELD: usize = 12;
+const TTL_FIELD: usize = 17;
 
-fn observed(fields: &[&str]) -> Option<Understood> {
-    let &[
-        place,
-        memory,
-        has_floor,
-        highest,
-        waited,
-        longest_ttl,
-        removals,
-        instance,
-        holder,
-        version,
-        released,
-        term,
-        ttl,
-        key,
-        left,
-        time_us,
-        run,
-        electorate,
-        eviction_policy,
-        who,
-    ] = fields
+fn memory(fields: &[&str]) -> Option<Memory> {
+    let &[instance, has_floor, highest, waited, age, unused_for, longest_ttl, lost_ttl, removals] = fields
     else {
         return None;
     };
+    // A hint, of which at most twice the candidate's ttl counts: a damaged one must not exclude the voter.
+    let hint = |ttl| ms(ttl).map_or(LONGEST_TTL, |ttl| ttl.min(LONGEST_TTL));
+    let proven = |time| number(time).map(Duration::from_millis).unwrap_or_default();
+    let waited = number(waited).map(Duration::from_millis)?;
+    Some(Memory {
+        instance: instance.parse().ok()?,
+        has_floor: has_floor == "1",
+        highest: number(highest)?,
+        waited,
+        age: waited.max(proven(age)),
+        unused_for: proven(unused_for),
+        longest_ttl: hint(longest_ttl),
+        lost_ttl: hint(lost_ttl),
+        removals: number(removals)?,
+    })
+}
+
+fn observed(fields: &[&str]) -> Option<Understood> {
+    let (of_memory, others) = fields.split_at_checked(MEMORY_FIELDS)?;
+    let (&[time_us, run, electorate, place, holder, version, released, term, ttl], others) =
+        others.split_first_chunk()?;
+    let &[key, left, unchanged, renewed_us, is_unused, eviction_policy, who] = others else { return None };
     let left = match left {
         "-1" | "-2" => None,
         digits => Some(ms(digits)?),
@@ -193,24 +205,15 @@ fn observed(fields: &[&str]) -> Option<Understood> {
     let place = match place {
         "nowhere" => RecordLocation::Nowhere,
         "memory" => RecordLocation::Memory,
-        "format1" => RecordLocation::Format1,
         _ => return None,
     };
-    let memory = Memory {
-        instance: memory.parse().ok()?,
-        has_floor: has_floor == "1",
-        highest: number(highest)?,
-        waited: number(waited).map(Duration::from_millis)?,
-        // A hint, of which at most twice the candidate's ttl counts: a damaged one must not exclude the voter.
-        longest_ttl: ms(longest_ttl).map_or(LONGEST_TTL, |ttl| ttl.min(LONGEST_TTL)),
-        removals: number(removals)?,
-    };
+    let memory = memory(of_memory)?;
     let observation = Observation {
         standing: memory.standing(place),
         memory,
         location: place,
         seen: RecordVersion {
-            instance: optional(instance)?.unwrap_or(memory.instance),
+            instance: memory.instance,
             holder: optional(holder)?,
             version: number(version)?,
             released: released == "1",
@@ -225,6 +228,9 @@ fn observed(fields: &[&str]) -> Option<Understood> {
         },
         time_us: time_us.parse().ok()?,
         run: run.parse().ok()?,
+        unchanged: optional(unchanged)?.map(Duration::from_millis),
+        renewed_us: optional(renewed_us)?,
+        is_unused: (!is_unused.is_empty()).then_some(is_unused == "1"),
     };
     let details = Details {
         who: who.to_owned(),
@@ -237,7 +243,12 @@ fn observed(fields: &[&str]) -> Option<Understood> {
 }
 
 /// A field that is absent has not been written yet, and counts as no difference.
-fn mismatch(scope: &Scope, ours: &str, [format, electorate, voter]: [&str; 3]) -> Understood {
+fn mismatch(
+    scope: &Scope,
+    has_holder: bool,
+    ours: &str,
+    [format, electorate, voter]: [&str; 3],
+) -> Understood {
     let shown = |text: &str| text.chars().take(200).filter(|c| !c.is_control()).collect::<String>();
     let differs = |theirs: &str, ours: &str| !theirs.is_empty() && theirs != ours;
     let is_foreign = differs(format, ours);
@@ -264,6 +275,7 @@ fn mismatch(scope: &Scope, ours: &str, [format, electorate, voter]: [&str; 3]) -
     Understood {
         response: VoterResponse::Mismatch {
             electorate_differs: is_foreign || differs(electorate, &scope.keys.electorate),
+            has_holder,
         },
         details: Some(details),
         error: Some(VoterError::with(VoterErrorKind::Mismatch, told)),

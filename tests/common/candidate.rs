@@ -89,10 +89,10 @@ impl Voters {
             let voter = Voter::new(settings(&server.url()));
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
             let ask = |operation| {
-                let request = VoterRequest { operation, high_water: None };
+                let request = VoterRequest::from(operation);
                 runtime.block_on(voter.ask(&scope, &request, WHO, PATIENT)).response
             };
-            let memory = super::observation(ask(Operation::Observe { proposal: Some(1) })).memory;
+            let memory = super::observation(ask(Operation::observe(Some(1)))).memory;
             assert_eq!(ask(super::ripen(memory.instance, FORMER_TERM, ttl)), VoterResponse::Joined);
         }
     }

@@ -140,7 +140,7 @@ impl Rig {
     }
 
     pub async fn put(&self, operation: Operation, high_water: Option<HighWater>) -> Reply {
-        let request = VoterRequest { operation, high_water };
+        let request = VoterRequest { operation, high_water, sent: None };
         self.voter.ask(&self.scope, &request, WHO, PATIENT).await
     }
 
@@ -151,11 +151,11 @@ impl Rig {
     }
 
     pub async fn observe(&self) -> Observation {
-        observation(self.ask(Operation::Observe { proposal: None }).await)
+        observation(self.ask(Operation::observe(None)).await)
     }
 
     pub async fn propose(&self, bits: u128) -> Observation {
-        observation(self.ask(Operation::Observe { proposal: Some(bits) }).await)
+        observation(self.ask(Operation::observe(Some(bits))).await)
     }
 
     pub async fn grant(&self, ballot: u128, proposed_term: u64, seen: RecordVersion) -> VoterResponse {
@@ -198,7 +198,14 @@ impl Rig {
 
 /// Makes a new memory count as an old one: it gets a floor, and an age beyond any ttl.
 pub fn ripen(instance: Instance, floor: u64, ttl: Duration) -> Operation {
-    Operation::Join { instance, floor: Some(floor), add: 2 * LONGEST_TTL, waited: Duration::ZERO, ttl }
+    Operation::Join {
+        instance,
+        floor: Some(floor),
+        add: 2 * LONGEST_TTL,
+        waited: Duration::ZERO,
+        ttl,
+        is_unused: false,
+    }
 }
 
 pub fn grant(ballot: u128, term: GrantTerm, seen: RecordVersion) -> Operation {

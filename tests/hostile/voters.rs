@@ -115,11 +115,10 @@ fn reply() -> impl Strategy<Value = Vec<u8>> {
 
 /// Asks as a candidate does: all that it does not understand is silence, within the limit.
 async fn is_silent_in_time(voter: &Voter, what: &[u8]) {
-    for operation in [
-        Operation::Observe { proposal: Some(1) },
-        Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL },
-    ] {
-        let request = VoterRequest { operation, high_water: None };
+    for operation in
+        [Operation::observe(Some(1)), Operation::Confirm { ballot: Ballot(1), term: 1, ttl: TTL }]
+    {
+        let request = VoterRequest::from(operation);
         let begun = boot();
         let reply = voter.ask(&scope(), &request, WHO, LIMIT).await;
         let shown = String::from_utf8_lossy(&what[..what.len().min(200)]);

@@ -140,13 +140,13 @@ fn scope(name: &str) -> Scope {
 }
 
 async fn ask(voter: &Voter, scope: &Scope, operation: Operation) -> VoterResponse {
-    voter.ask(scope, &VoterRequest { operation, high_water: None }, WHO, PATIENT).await.response
+    voter.ask(scope, &VoterRequest::from(operation), WHO, PATIENT).await.response
 }
 
 /// Makes a memory that is older than any ttl.
 async fn begin(voter: &Voter) -> Instance {
     let scope = scope("orders");
-    let look = ask(voter, &scope, Operation::Observe { proposal: Some(1) }).await;
+    let look = ask(voter, &scope, Operation::observe(Some(1))).await;
     let instance = observation(look).memory.instance;
     assert_eq!(ask(voter, &scope, ripen(instance, 100, TTL)).await, VoterResponse::Joined);
     instance

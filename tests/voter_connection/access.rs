@@ -20,7 +20,7 @@ fn password(source: PasswordSource) -> Credentials {
 }
 
 async fn look_at(voter: &Voter, election: &str) -> Reply {
-    let request = VoterRequest { operation: Operation::Observe { proposal: Some(1) }, high_water: None };
+    let request = VoterRequest::from(Operation::observe(Some(1)));
     voter.ask(&Scope::new("quorate", election, ["a"], "a"), &request, WHO, PATIENT).await
 }
 

@@ -23,7 +23,7 @@ use quorate::voter::{Reply, Voter, VoterError, VoterErrorKind};
 const SHORT: Duration = Duration::from_millis(200);
 
 async fn look(voter: &Voter, timeout: Duration) -> Reply {
-    let request = VoterRequest { operation: Operation::Observe { proposal: Some(1) }, high_water: None };
+    let request = VoterRequest::from(Operation::observe(Some(1)));
     voter.ask(&common::scope(), &request, WHO, timeout).await
 }
 

@@ -156,7 +156,7 @@ const INSTANCE: Instance =
     Instance { proposal: 1, time_us: 1, run: ServerLife { process: [0; 20], history: [0; 20] } };
 
 async fn voter_says(voter: &Voter, operation: Operation) -> Reply {
-    voter.ask(&scope(), &VoterRequest { operation, high_water: None }, WHO, PATIENT).await
+    voter.ask(&scope(), &VoterRequest::from(operation), WHO, PATIENT).await
 }
 
 async fn ask(voter: &Voter, operation: Operation) -> VoterResponse {

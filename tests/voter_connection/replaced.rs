@@ -155,7 +155,7 @@ async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
     assert!(answered(&look(&voter, PATIENT).await));
     server.command(&["ACL", "SETUSER", "quorate", "<secret"]).unwrap();
     let forbidden = Scope::new("quorate", "forbidden", ["a"], "a");
-    let request = VoterRequest { operation: Operation::Observe { proposal: None }, high_water: None };
+    let request = VoterRequest::from(Operation::observe(None));
     repeat_until("it has tried another connection", async || {
         let has_tried = address.accepted() > 1;
         let error = voter.ask(&forbidden, &request, WHO, PATIENT).await.error.unwrap();

@@ -141,7 +141,7 @@ async fn answered_before(operation: Operation, timeout: Duration) -> usize {
     let address = Forwarder::slow(rig.server.port(), FAR);
     let voter = Voter::new(settings(&address.url()));
     assert!(answered(&look(&voter, PATIENT).await));
-    let request = VoterRequest { operation, high_water: None };
+    let request = VoterRequest { operation, high_water: None, sent: None };
     let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| look(&voter, ENDLESS))));
     let (polls, one) = tokio::join!(biased; flood, voter.ask(&rig.scope, &request, WHO, timeout));
     assert_ne!(one.response, VoterResponse::Silent, "{:?}", one.error);
@@ -154,7 +154,7 @@ const FLOOD: usize = 4000;
 
 #[tokio::test]
 async fn a_request_does_not_wait_behind_thousands_with_another_timeout() {
-    let before = answered_before(Operation::Observe { proposal: None }, PATIENT).await;
+    let before = answered_before(Operation::observe(None), PATIENT).await;
     assert!(before < FLOOD / 2, "{before}");
 }
 

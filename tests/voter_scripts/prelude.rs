@@ -80,9 +80,9 @@ on_every_server! {
             (&NAMES, "b", false, ["for the voter a, not b", "URLs swapped"]),
         ] {
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
-            let request = VoterRequest { operation: Operation::Observe { proposal: Some(1) }, high_water: None };
+            let request = VoterRequest::from(Operation::observe(Some(1)));
             let reply = rig.voter.ask(&scope, &request, WHO, PATIENT).await;
-            assert_eq!(reply.response, VoterResponse::Mismatch { electorate_differs });
+            assert_eq!(reply.response, VoterResponse::Mismatch { electorate_differs, has_holder: true });
             let error = reply.error.unwrap();
             assert_eq!(error.kind, VoterErrorKind::Mismatch);
             assert!(told.iter().all(|told| error.to_string().contains(told)), "{error}");
@@ -91,8 +91,8 @@ on_every_server! {
 
         rig.redis(&["HDEL", rig.scope.memory_key(), ":run"]);
         rig.redis(&["HSET", rig.scope.memory_key(), ":format", "3"]);
-        let forgot = rig.ask(Operation::Observe { proposal: Some(1) }).await;
-        assert_eq!(forgot, VoterResponse::Mismatch { electorate_differs: true }, "what survived binds");
+        let forgot = rig.ask(Operation::observe(Some(1))).await;
+        assert_eq!(forgot, VoterResponse::Mismatch { electorate_differs: true, has_holder: true }, "what survived binds");
     }
 }
 
@@ -100,7 +100,7 @@ on_every_server! {
     async fn a_rollback_of_this_very_instance_is_amnesia(version) {
         let rig = Rig::joined(version).await;
         let held = rig.taken_by(1).await.seen;
-        let observe = Operation::Observe { proposal: Some(9) };
+        let observe = Operation::observe(Some(9));
         let same = observation(rig.put(observe, Some(above(held.instance, held.version))).await.response);
         assert_eq!(same.seen, held, "the version itself is no rollback");
         let mut other = held.instance;
@@ -154,7 +154,7 @@ on_every_server! {
         }).await;
         replica.replicate(None).unwrap();
         rig.server.replicate(Some(&replica)).unwrap();
-        let reply = rig.put(Operation::Observe { proposal: Some(2) }, None).await;
+        let reply = rig.put(Operation::observe(Some(2)), None).await;
         assert_eq!(reply.response, VoterResponse::Replica);
         let kind = reply.error.unwrap().kind;
         assert!(matches!(kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{kind:?}");
@@ -174,7 +174,7 @@ on_every_server! {
         for field in [":run", ":instance", ":waited"] {
             let rig = Rig::joined(version).await;
             rig.redis(&["HDEL", rig.scope.memory_key(), field]);
-            assert_eq!(rig.ask(Operation::Observe { proposal: None }).await, VoterResponse::Amnesia, "{field}");
+            assert_eq!(rig.ask(Operation::observe(None)).await, VoterResponse::Amnesia, "{field}");
         }
     }
 }
@@ -184,11 +184,11 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
         let other = another_election();
-        let look = VoterRequest { operation: Operation::Observe { proposal: Some(4) }, high_water: None };
+        let look = VoterRequest::from(Operation::observe(Some(4)));
         for damaged in ["by hand", "1 0 many 10000 -", "1 2 3 4 -", ""] {
             rig.redis(&["HSET", rig.scope.memory_key(), "=orders", damaged]);
             let before = rig.everything();
-            let reply = rig.put(Operation::Observe { proposal: Some(4) }, None).await;
+            let reply = rig.put(Operation::observe(Some(4)), None).await;
             let error = reply.error.unwrap();
             assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Other), "{damaged:?}");
             assert!(error.to_string().contains("`quorate reset` removes it") && error.to_string().contains("damaged"), "{error}");
@@ -264,7 +264,7 @@ on_every_server! {
     async fn an_observation_shows_people_who_holds_the_voter(version) {
         let rig = Rig::joined(version).await;
         rig.taken_by(1).await;
-        let reply = rig.put(Operation::Observe { proposal: None }, None).await;
+        let reply = rig.put(Operation::observe(None), None).await;
         let details = reply.details.unwrap();
         assert_eq!(details.who, WHO);
         assert_eq!(details.electorate.as_deref(), Some("1 a,b,c"));
@@ -280,11 +280,11 @@ on_every_server! {
         rig.taken_by(1).await;
         let before = rig.everything();
         let other = another_election();
-        let request = VoterRequest { operation: Operation::Observe { proposal: Some(4) }, high_water: None };
+        let request = VoterRequest::from(Operation::observe(Some(4)));
         let seen = observation(rig.voter.ask(&other, &request, WHO, PATIENT).await.response);
         assert_eq!((seen.standing, seen.location, seen.term), (Standing::Member, RecordLocation::Nowhere, 100));
         assert_eq!(rig.everything(), before);
-        let request = VoterRequest { operation: grant(2, GrantTerm::Proposed(900), seen.seen), high_water: None };
+        let request = VoterRequest::from(grant(2, GrantTerm::Proposed(900), seen.seen));
         let response = rig.voter.ask(&other, &request, WHO, PATIENT).await.response;
         assert_eq!(response, VoterResponse::Granted { term: 900, version: 1 });
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
@@ -309,7 +309,7 @@ on_every_server! {
                 assert_eq!(released.location == RecordLocation::Memory, left);
                 // What the release told its listeners is never more than the voter knows later.
                 let told = above(instance, rig.field(":removals").parse().unwrap());
-                let reply = rig.put(Operation::Observe { proposal: None }, Some(told)).await;
+                let reply = rig.put(Operation::observe(None), Some(told)).await;
                 assert!(matches!(reply.response, VoterResponse::Observed(_)), "{:?}", reply.response);
             }
         }
@@ -326,7 +326,7 @@ on_every_server! {
             let record = [&words[..3], &[damaged], &words[4..]].concat().join(" ");
             rig.redis(&["HSET", rig.scope.memory_key(), "=orders", &record]);
             for proposal in [None, Some(4)] {
-                let reply = rig.put(Operation::Observe { proposal }, None).await;
+                let reply = rig.put(Operation::observe(proposal), None).await;
                 let error = reply.error.unwrap();
                 assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Malformed), "{damaged}");
                 assert!(error.to_string().contains("ttl") && error.to_string().contains("quorate reset"), "{error}");

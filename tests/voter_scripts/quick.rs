@@ -13,7 +13,8 @@ fn without_rules() -> String {
     let rules = part("rules");
     assert!(rules.contains(beginning));
     let rules = rules.replace(beginning, &format!("{beginning}do error('the rules were asked', 0) end\n"));
-    [part("beginning"), rules, part("quick"), part("answers")].concat()
+    let others = ["marks", "clearing", "format_1", "operations", "quick", "answers"].map(part).concat();
+    [part("beginning"), rules, others].concat()
 }
 
 on_every_server! {
@@ -24,7 +25,7 @@ on_every_server! {
         let (script, [instance, voters, voter]) = (without_rules(), [":instance", ":voters", ":voter"].map(memory));
         let words = |kind: &'static str| {
             let keys = ["quorate:memory", "quorate:{new}:record", "quorate:{new}:lease"];
-            let info = [&voters, &voter, kind, "new", ":rest:7", "", ""];
+            let info = [&voters, &voter, kind, "new", ":rest:7", "", "", "00000000000000aa,00000000001000,00000000001000"];
             [&["EVAL", &script, "3"], &keys[..], &info].concat()
         };
         let ask = |kind, own: &[&str]| rig.redis(&[&words(kind)[..], own].concat());
@@ -35,11 +36,11 @@ on_every_server! {
             let granted = ask("grant", &[&ballot, "10000", mode, "99999", &instance, &seen, "0", "{}"]);
             let term = granted.strip_prefix("granted\t").and_then(|rest| rest.split('\t').next()).unwrap();
             assert_eq!(ask("confirm", &[&ballot, term, "10000"]), format!("confirmed\t{term}"));
-            assert!(ask("observe", &["abc"]).starts_with("observed\tmemory\t"));
-            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000"]), "refused\tchanged");
+            assert!(ask("observe", &["abc", "1", "0", ""]).contains("\tmemory\t"));
+            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0"]), "refused\tchanged");
             assert_eq!(ask("release", &[&ballot, "quorate:{new}:hint"]), "released");
-            assert!(ask("observe", &["abc"]).starts_with("observed\tnowhere\t"));
-            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000"]), "refused\tchanged");
+            assert!(ask("observe", &["abc", "1", "0", ""]).contains("\tnowhere\t"));
+            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0"]), "refused\tchanged");
             seen = memory(":removals");
         }
         // Else this would show nothing: a ballot that holds nothing is a matter of the rules.

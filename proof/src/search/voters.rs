@@ -183,7 +183,7 @@ impl Voters {
 }
 
 fn asked(memory: &mut VoterModel, operation: Operation, format: Format) -> VoterResponse {
-    let request = VoterRequest { operation, high_water: None };
+    let request = VoterRequest::from(operation);
     match format {
         Format::One => memory.apply_format_1(&SERVER, &CALLER, &request),
         Format::Two => memory.apply(&SERVER, &CALLER, &request),
@@ -192,7 +192,7 @@ fn asked(memory: &mut VoterModel, operation: Operation, format: Format) -> Voter
 }
 
 fn observed(memory: &VoterModel, format: Format) -> Option<Observation> {
-    match asked(&mut memory.clone(), Operation::Observe { proposal: None }, format) {
+    match asked(&mut memory.clone(), Operation::observe(None), format) {
         VoterResponse::Observed(observation) => Some(observation),
         _ => None,
     }
@@ -236,7 +236,7 @@ fn apply(memory: &mut VoterModel, ask: Ask, seen: Option<RecordVersion>, format:
             memory.store_other_term(term.into());
             return VoterResponse::Silent;
         }
-        (Ask::Observe, _) => Operation::Observe { proposal: Some(0) },
+        (Ask::Observe, _) => Operation::observe(Some(0)),
         (Ask::Confirm(attempt, term), _) => {
             Operation::Confirm { ballot: ballot(attempt), term: term.into(), ttl: TTL }
         }

@@ -51,7 +51,7 @@ impl Simulation {
             life,
             id,
             sent_ns: self.now_ns,
-            operation: Operation::Observe { proposal: None },
+            operation: Operation::observe(None),
             voter,
             response,
             received: None,

@@ -22,13 +22,10 @@ impl Simulation {
             let (electorate, at) = (&self.electorates[process.electorate], server.at(self.now_ns));
             let mut ask = |election, operation| {
                 let caller = Caller { electorate, voter: &server.name, election };
-                server
-                    .memory
-                    .apply(&at, &caller, &VoterRequest { operation, high_water: None }, false)
-                    .response
+                server.memory.apply(&at, &caller, &VoterRequest::from(operation), false).response
             };
             let own = &self.elections[process.election].name;
-            let VoterResponse::Observed(shown) = ask(own, Operation::Observe { proposal: None }) else {
+            let VoterResponse::Observed(shown) = ask(own, Operation::observe(None)) else {
                 continue;
             };
             let before = process.known[voter];

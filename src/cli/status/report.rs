@@ -373,8 +373,8 @@ fn voter(sight: &PollResult, condition: Condition, leader: Option<Ballot>) -> Vo
         has_record: observation.is_some_and(|observation| observation.location != RecordLocation::Nowhere),
         memory: observation.map(|observation| MemoryReport {
             has_floor: observation.memory.has_floor,
-            age_ms: whole_ms(observation.memory.waited),
-            needed_age_ms: whole_ms(observer_wait(observation.memory.longest_ttl)),
+            age_ms: whole_ms(observation.memory.age),
+            needed_age_ms: whole_ms(observer_wait(observation.memory.lost_ttl)),
         }),
         round_trip_ms: round_trip.map(|took| hundredths(took.as_secs_f64() * 1000.0)),
         #[expect(clippy::cast_precision_loss, reason = "for people, and exact below 285 years")]

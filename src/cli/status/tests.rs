@@ -25,23 +25,17 @@ fn run(server: u8) -> ServerLife {
 /// Server `n`, a member, held by the ballot with so many milliseconds left.
 fn held(n: u8, ballot: u128, left_ms: u64) -> Observation {
     let instance = Instance { proposal: 1, time_us: 1, run: run(n) };
+    let age = observer_wait(TTL);
+    let memory = Memory { has_floor: true, highest: 100, age, lost_ttl: TTL, ..Memory::new(instance) };
     Observation {
         standing: Standing::Member,
-        memory: Memory {
-            instance,
-            has_floor: true,
-            highest: 100,
-            waited: observer_wait(TTL),
-            longest_ttl: TTL,
-            removals: 0,
-        },
         location: RecordLocation::Memory,
         seen: RecordVersion { instance, holder: Some(Ballot(ballot)), version: 7, released: false },
         term: 100 + u64::try_from(ballot).unwrap(),
         ttl: Some(TTL),
         key: LeaseKey::Holders { left: Duration::from_millis(left_ms) },
         time_us: WALL_US,
-        run: run(n),
+        ..Observation::without_record(memory, run(n))
     }
 }
 

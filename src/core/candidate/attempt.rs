@@ -1,7 +1,6 @@
 //! Rules 3 to 5: grant, raise, verify.
 
 mod granting;
-mod stored_term;
 
 use std::time::Duration;
 
@@ -18,6 +17,11 @@ use crate::core::voter_set::VoterSet;
 
 /// A wall clock that shows more milliseconds since 1970 (the year 2248) is wrong, and would use terms up.
 const MOST_WALL_MS: Term = 1 << 43;
+
+/// How far a term may be ahead of the clock, in ms, before attempts pause: half of what voters accept.
+const MOST_AHEAD_MS: Term = 250;
+/// Each grant adds at least one to a term that counts milliseconds. With this pause the clock catches up.
+const PAUSE_AHEAD: Duration = Duration::from_millis(2);
 
 /// A voter that granted.
 #[derive(Clone, Copy, Debug)]
@@ -52,8 +56,8 @@ pub(super) struct Attempt {
     ballot: Ballot,
     /// The term that all grants of the attempt propose.
     proposed_term: Term,
-    /// Voters that had stored that term before t₀, and were asked at t₀. None once a grant is sent later.
-    had_stored: VoterSet,
+    /// Set once a granted term is too far ahead of the clock: until then the attempt neither verifies nor gives up.
+    paused_until: Option<Moment>,
     /// The release that the attempt relies on, if a notification caused it.
     ongoing_release: Option<OngoingRelease>,
     /// t₀: read before the first grant was sent.
@@ -78,8 +82,8 @@ pub(super) struct Attempt {
 }
 
 impl Attempt {
-    pub(super) fn proposed_term(&self) -> Term {
-        self.proposed_term
+    fn is_paused(&self, now: Moment) -> bool {
+        self.paused_until.is_some_and(|end| !end.is_at_or_before(now))
     }
 
     pub(super) fn deadline(&self, step_limit: Duration) -> Moment {
@@ -94,7 +98,7 @@ impl Attempt {
     pub(super) fn wakes(&self, round_trip: Duration, step_limit: Duration, wake: &mut Wake) {
         if matches!(self.step, Step::Granting) {
             wake.at(self.hedge_at(round_trip, step_limit));
-            self.waits_until(round_trip).into_iter().for_each(|end| wake.at(end));
+            self.waits_until(round_trip).into_iter().chain(self.paused_until).for_each(|end| wake.at(end));
         }
         wake.at(self.deadline(step_limit));
     }
@@ -126,12 +130,10 @@ impl Candidate {
             self.dead_ballots.back().copied().filter(|_| self.settings.planted.has(Bug::BallotReused));
         let ballot = reused.unwrap_or(fresh);
         let spared = std::mem::take(&mut self.recently_silent).without(eligible);
-        let proposed_term = self.stored_term(eligible).unwrap_or_else(|| self.next_term());
-        let had_stored = self.having_stored(proposed_term);
         let attempt = Attempt {
             ballot,
-            proposed_term,
-            had_stored: VoterSet::EMPTY,
+            proposed_term: self.next_term(),
+            paused_until: None,
             ongoing_release: given_back,
             begun: now,
             step_begun: now,
@@ -157,18 +159,13 @@ impl Candidate {
         self.state = State::Electing(attempt);
         self.may_hold = VoterSet::EMPTY;
         self.ask_for_grants(now);
-        if let State::Electing(attempt) = &mut self.state {
-            attempt.had_stored = had_stored.within(attempt.asked);
-        }
     }
 
-    /// The largest term read plus 1, or the Unix time in ms if that is larger: terms then grow even if the voters that
+    /// The name's largest term plus 1, or the Unix time in ms if that is larger: terms then grow even if the voters that
     /// know the largest one cannot be read.
     fn next_term(&self) -> Term {
-        let planted = self.settings.planted;
-        let is_sane =
-            self.wall_ms < MOST_WALL_MS && !planted.is_format_1() && !planted.has(Bug::TermWithoutClock);
-        (self.largest_term + 1).max(if is_sane { self.wall_ms } else { 0 })
+        let is_sane = self.wall_ms < MOST_WALL_MS && !self.settings.planted.has(Bug::TermWithoutClock);
+        (self.largest_term_of_name + 1).max(if is_sane { self.wall_ms } else { 0 })
     }
 
     /// Called after each event of an attempt: more voters may have become eligible, or the step may have timed out.
@@ -183,7 +180,11 @@ impl Candidate {
         if !matches!(attempt.step, Step::Granting) {
             return;
         }
-        self.ask_for_grants(now);
+        if attempt.granted.len() < self.quorum() {
+            self.ask_for_grants(now);
+        } else if !attempt.is_paused(now) {
+            self.on_quorum_granted(now);
+        }
     }
 
     pub(super) fn on_grant_response(
@@ -195,7 +196,7 @@ impl Candidate {
         response: &VoterResponse,
     ) {
         let accept_stale = self.settings.planted.has(Bug::StaleReplyAccepted);
-        let (quorum, limit) = (self.quorum(), self.settings.timing.voter_timeout);
+        let limit = self.settings.timing.voter_timeout;
         let round_trip = self.round_trip();
         match &mut self.state {
             State::Electing(attempt) if attempt.ballot == ballot && attempt.is_over(now, limit) => {
@@ -208,8 +209,8 @@ impl Candidate {
                         // The other voters are asked only now.
                         attempt.step_begun = now;
                     }
-                    if matches!(attempt.step, Step::Granting) && attempt.granted.len() == quorum {
-                        self.on_quorum_granted(now);
+                    if term > self.wall_ms + MOST_AHEAD_MS && !self.settings.planted.has(Bug::NoPauseAhead) {
+                        attempt.paused_until.get_or_insert(now.plus(PAUSE_AHEAD));
                     }
                 } else {
                     attempt.not_granted.insert(pending.voter);
@@ -226,9 +227,6 @@ impl Candidate {
                     if *response == VoterResponse::Silent {
                         self.recently_silent.insert(pending.voter);
                     }
-                    if matches!(attempt.step, Step::Granting) {
-                        self.ask_for_grants(now);
-                    }
                 }
             }
             State::Leading(leadership) if leadership.ballot() == ballot => {
@@ -242,12 +240,13 @@ impl Candidate {
 
     /// W is complete; M is its largest term.
     fn on_quorum_granted(&mut self, now: Moment) {
+        let quorum = self.quorum();
         let State::Electing(attempt) = &mut self.state else { return };
-        attempt.electors = attempt.granted_voters();
-        let term = attempt.granted.iter().map(|grant| grant.term).max().unwrap_or_default();
-        let agreed = attempt.granted.iter().all(|grant| grant.term == term);
-        let State::Electing(attempt) = &self.state else { return };
-        if agreed && (self.was_stored(attempt, term) || self.settings.planted.has(Bug::NoVerify)) {
+        let first = || attempt.granted.iter().take(quorum);
+        let term = first().map(|grant| grant.term).max().unwrap_or_default();
+        let agreed = first().all(|grant| grant.term == term);
+        attempt.electors = first().map(|grant| grant.voter).collect();
+        if agreed && self.settings.planted.has(Bug::NoVerify) {
             let begun = attempt.begun;
             self.become_leader(now, term, begun);
         } else {
@@ -327,7 +326,6 @@ impl Candidate {
         self.deferral.note_led();
         self.recently_silent = VoterSet::EMPTY;
         self.halt_told = false;
-        self.largest_term = self.largest_term.max(term);
         self.voters.iter_mut().for_each(VoterTracker::forget_time);
         self.state = State::Leading(leadership);
         // A leader observes more often than a standby of many elections.

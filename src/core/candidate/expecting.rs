@@ -10,8 +10,8 @@ use super::voter_memory::Life;
 use super::{Candidate, State};
 use crate::core::event::VoterIndex;
 use crate::core::record::{
-    ClockReading, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion,
-    ServerLife, Standing, VoterResponse,
+    ClockReading, GrantTerm, HighWater, Memory, Observation, Operation, RecordVersion, ServerLife, Standing,
+    VoterResponse,
 };
 use crate::core::time::Moment;
 use crate::core::voter_set::VoterSet;
@@ -42,41 +42,16 @@ pub struct KnownVoter {
     pub round_trip: Duration,
     /// The last reading of its clock.
     pub reading: ClockReading,
-    /// The record of the name, if somebody held it.
-    pub held: Option<HeldRecord>,
-}
-
-/// A record that somebody held.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct HeldRecord {
-    seen: RecordVersion,
-    /// When the first reply that showed this version was received.
-    pub(super) since: Moment,
-}
-
-impl HeldRecord {
-    /// The record after an observation; `None` if it is released.
-    #[must_use]
-    pub fn after(before: Option<Self>, observation: &Observation, received: Moment) -> Option<Self> {
-        let new = Self { seen: observation.seen, since: received };
-        (!new.seen.released).then(|| before.filter(|held| held.shows(&new.seen)).unwrap_or(new))
-    }
-
-    /// Whether `seen` is the same version: the holder has not renewed since.
-    pub(super) fn shows(&self, seen: &RecordVersion) -> bool {
-        self.seen == *seen
-    }
 }
 
 impl KnownVoter {
-    /// What is known after an observation; `held` is the record of the observed election.
+    /// What is known after an observation.
     #[must_use]
     pub fn after(
         before: Option<Self>,
         observation: &Observation,
         received: Moment,
         round_trip: Duration,
-        held: Option<HeldRecord>,
     ) -> Self {
         let Observation { memory, run, .. } = *observation;
         let as_old =
@@ -84,7 +59,7 @@ impl KnownVoter {
         let waited_since = before.filter(as_old).map_or(received, |known| known.waited_since);
         let reading =
             ClockReading { time_us: observation.time_us, sent: received.minus(round_trip), received };
-        Self { memory, waited_since, run, round_trip, reading, held }
+        Self { memory, waited_since, run, round_trip, reading }
     }
 
     /// Notes what the response to another request than a poll says about the memory. A short lock may be over before
@@ -92,18 +67,12 @@ impl KnownVoter {
     pub fn note_response(&mut self, operation: &Operation, response: &VoterResponse, received: Moment) {
         let memory = &mut self.memory;
         match (*operation, *response) {
-            (_, VoterResponse::Amnesia) => memory.has_floor = false,
-            (
-                Operation::Grant { seen, ttl, term: GrantTerm::Free(_), .. },
-                VoterResponse::Granted { term, .. },
-            ) if seen.instance == memory.instance => {
-                memory.highest = memory.highest.max(term);
-                memory.longest_ttl = memory.longest_ttl.max(ttl);
-            }
+            (_, VoterResponse::Amnesia | VoterResponse::Mismatch { .. }) => memory.has_floor = false,
             (Operation::Join { instance, floor: None, add, waited, .. }, VoterResponse::Joined)
                 if (instance, waited) == (memory.instance, memory.waited) =>
             {
                 (memory.waited, self.waited_since) = (waited + add, received);
+                memory.age = memory.age.max(memory.waited);
             }
             _ => {}
         }
@@ -111,18 +80,9 @@ impl KnownVoter {
 
     /// What an observation would show if nobody holds the name.
     fn without_record(&self) -> Observation {
-        let instance = self.memory.instance;
-        Observation {
-            standing: Standing::Member,
-            memory: self.memory,
-            location: RecordLocation::Nowhere,
-            seen: RecordVersion { instance, holder: None, version: self.memory.removals, released: true },
-            term: 0,
-            ttl: None,
-            key: LeaseKey::Free,
-            time_us: 0,
-            run: self.run,
-        }
+        let blank = Observation::without_record(self.memory, self.run);
+        let seen = RecordVersion { version: self.memory.removals, ..blank.seen };
+        Observation { standing: Standing::Member, seen, ..blank }
     }
 }
 
@@ -132,13 +92,13 @@ impl Candidate {
     pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
         let known = known.iter().enumerate().filter_map(|(voter, known)| Some((voter, known.as_ref()?)));
         for (voter, known) in known.clone() {
-            let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, held, .. } = *known;
-            self.voters[voter].life = Some(Life { instance, since: now, waited, waited_since });
-            self.voters[voter].held_before = held.map(Box::new);
+            let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
+            self.voters[voter].life =
+                Some(Life { instance, since: now, waited, waited_since, is_unused: None });
+            self.voters[voter].high_water = Some(HighWater { instance, version: 0 });
             self.shares_waiting = true;
         }
-        let (free, young): (Vec<_>, Vec<_>) =
-            known.partition(|(voter, known)| self.is_free(*voter, now, &known.memory));
+        let free: Vec<_> = known.filter(|(_, known)| self.is_free(&known.memory)).collect();
         if free.len() < self.quorum() {
             return;
         }
@@ -149,10 +109,9 @@ impl Candidate {
             self.note_terms_and_ttl(&observation);
             self.watch(voter, now, &observation);
         }
-        // A lock may be over before the next poll, and a voter rejoins only while candidates see its memory.
-        for (voter, _) in young {
-            self.voters[voter].look_by(now);
-        }
+        // A lock may be over before the next poll. But a voter rejoins only if candidates see its memory, and one with
+        // another list of voters may have a holder.
+        self.voters.iter_mut().filter(|watched| !watched.reachable).for_each(|watched| watched.look_by(now));
         self.expects_free = true;
         // The next instant at which all elections of the process poll. So a process that takes many short locks still
         // notices and helps voters that lost their data.

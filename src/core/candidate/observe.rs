@@ -1,13 +1,12 @@
-//! Polls of the voters, and what follows from them: which voters are eligible (rules 1 and 2), when to attempt, and
-//! when a candidate is inert.
+//! Polls of the voters, and what follows from them: which voters are eligible (rules 1 and 2), and when to attempt.
 
 use std::time::Duration;
 
-use super::expecting::HeldRecord;
+use super::inert::OddVoter;
 use super::requests::{PendingRequest, RequestKind};
 use super::voter_memory::{Life, VoterTracker, WatchedRecord};
 use super::{Candidate, State, Wake};
-use crate::core::event::{Action, Mismatch, VoterIndex};
+use crate::core::event::VoterIndex;
 use crate::core::planted::Bug;
 use crate::core::record::{
     HighWater, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, Standing, VoterResponse,
@@ -26,7 +25,6 @@ impl Candidate {
         let timing = self.settings.timing;
         self.pending_requests.forget_before(now.minus(2 * timing.ttl));
         let overdue = now.minus(timing.voter_timeout);
-        let longest_gap = self.longest_gap_of_polls();
         for voter in 0..self.voters.len() {
             let watched = &mut self.voters[voter];
             watched.notified_polls = 0;
@@ -35,7 +33,7 @@ impl Candidate {
             {
                 watched.in_flight.remove(0);
                 if !watched.answered.is_some_and(|answered| sent.is_before(answered)) {
-                    watched.note_failure(sent, longest_gap);
+                    watched.note_failure();
                 }
             }
             if watched.in_flight.is_empty() {
@@ -57,6 +55,7 @@ impl Candidate {
 
     /// Observes one voter now, or as soon as one of the polls under way has ended.
     pub(super) fn poll(&mut self, now: Moment, voter: VoterIndex) {
+        let longest_gap = self.longest_gap_of_polls();
         let watched = &mut self.voters[voter];
         if watched.in_flight.len() >= MOST_POLLS_IN_FLIGHT {
             watched.poll_again = true;
@@ -64,8 +63,7 @@ impl Candidate {
             return;
         }
         watched.poll_at = None;
-        watched.polled = Some(now);
-        watched.in_flight.push(now);
+        watched.note_poll(now, longest_gap);
         self.observe(now, voter);
     }
 
@@ -85,8 +83,7 @@ impl Candidate {
         observation: &Observation,
     ) -> bool {
         let (voter, sent, interval) = (pending.voter, pending.sent, self.settings.timing.observe_interval);
-        let longest_gap = self.longest_gap_of_polls();
-        let observation = &self.judged(voter, received, observation);
+        let observation = &self.judged(observation);
         let watched = &mut self.voters[voter];
         let is_known = watched.knows(observation);
         watched.landed(now.at, sent);
@@ -95,7 +92,7 @@ impl Candidate {
             return !is_known;
         }
         watched.answered = Some(sent);
-        watched.reachable = true;
+        (watched.reachable, watched.odd) = (true, None);
         if watched.round_trip().is_none() {
             // The first poll included connecting. Another one measures the round trip, once an election would be over:
             // a leader needs it only where a voter lacks a floor, which it gets when others have been polled again.
@@ -104,11 +101,10 @@ impl Candidate {
             watched.polls_to_measure = !is_wanted;
         }
         watched.note_round_trip(received.leader_elapsed(sent));
-        watched.life = Some(Life::seen(watched.life, &observation.memory, received));
+        let is_new_memory = watched.life.is_none_or(|life| life.instance != observation.memory.instance);
+        watched.life = Some(Life::seen(watched.life, observation, received));
         if observation.memory.has_floor {
             watched.member_silence = None;
-        } else {
-            watched.note_silence(sent, longest_gap);
         }
         watched.note_time(observation.time_us, sent, received);
         let RecordVersion { instance, version, .. } = observation.seen;
@@ -118,6 +114,10 @@ impl Candidate {
         watched.drop_outdated_notification(sent, &observation.seen);
         self.note_terms_and_ttl(observation);
         self.watch(voter, received, observation);
+        if !observation.memory.has_floor {
+            self.poll_for_floor(now.at, voter, is_new_memory);
+        }
+        self.poll_when_old_enough(voter, received, observation);
         match observation.seen.holder {
             Some(holder) if !observation.seen.released && self.dead_ballots.contains(&holder) => {
                 self.release(now.at, voter, holder);
@@ -130,51 +130,10 @@ impl Candidate {
     }
 
     /// The observation, with a `standing` that says whether the voter may vote for this candidate.
-    fn judged(&mut self, voter: VoterIndex, received: Moment, shown: &Observation) -> Observation {
-        let watched = &mut self.voters[voter];
-        if shown.location == RecordLocation::Nowhere {
-            watched.blank_since.get_or_insert(received);
-        } else {
-            watched.blank_since = None;
-        }
-        let may_vote =
-            shown.location != RecordLocation::Nowhere || self.is_free(voter, received, &shown.memory);
+    fn judged(&self, shown: &Observation) -> Observation {
+        let may_vote = shown.location != RecordLocation::Nowhere || self.is_free(&shown.memory);
         let standing = if may_vote { Standing::Member } else { Standing::Joining };
         Observation { standing, ..*shown }
-    }
-
-    /// Whether the election is free at a voter without a record of it: no leader can rely on data that the voter lost.
-    pub(super) fn is_free(&self, voter: VoterIndex, now: Moment, memory: &Memory) -> bool {
-        memory.has_floor
-            && (memory.waited >= self.wait_for_free(memory) || self.settings.planted.has(Bug::NoQuarantine))
-            && !self.may_have_lost_old_record(voter, now)
-    }
-
-    /// Whether a voter without a record may have lost one of format 1, because another voter has one. Not if it has
-    /// shown no record for as long as a holder may rely on it; nor if all others have shown since that they know no
-    /// holder, and this candidate proposes a larger term than theirs.
-    fn may_have_lost_old_record(&self, voter: VoterIndex, now: Moment) -> bool {
-        let place = |watched: &VoterTracker| watched.record.as_ref().map(|watch| watch.observation.location);
-        if !self.voters.iter().any(|watched| place(watched) == Some(RecordLocation::Format1))
-            || self.settings.planted.has(Bug::LostOldRecordIsFree)
-        {
-            return false;
-        }
-        let Some(since) = self.voters[voter].blank_since else { return true };
-        let knows_none = |other: &VoterTracker| {
-            let is_held = place(other) == Some(RecordLocation::Format1)
-                && other.record.as_ref().is_some_and(WatchedRecord::is_held);
-            other.reachable && other.answered.is_some_and(|sent| !sent.is_before(since)) && !is_held
-        };
-        let others_know_none =
-            (0..self.voters.len()).all(|other| other == voter || knows_none(&self.voters[other]));
-        let is_term_new = match &self.state {
-            State::Electing(attempt) => attempt.proposed_term() > self.largest_term,
-            State::Leading(leadership) => leadership.term() >= self.largest_term,
-            _ => true,
-        };
-        let wait = 2 * self.wait_for(self.longest_ttl_known());
-        !(others_know_none && is_term_new) && now.observer_elapsed(since) < wait
     }
 
     /// Stores the observation, and since when the version has stayed unchanged.
@@ -184,21 +143,15 @@ impl Candidate {
         };
         let before = self.voters[voter].record.as_ref();
         let unchanged = before.filter(same_version);
-        let is_recalled = |held: &HeldRecord| {
-            held.shows(&observation.seen) || self.settings.planted.has(Bug::AnyHolderRecalled)
-        };
-        let recalled = self.voters[voter].held_before.as_deref().filter(|held| is_recalled(held));
-        let since =
-            unchanged.map(|watch| watch.since).or(recalled.map(|held| held.since)).unwrap_or(received);
-        let is_reckoned =
-            |watch: &&WatchedRecord| observation.ttl.is_some() && watch.observation.ttl == observation.ttl;
-        let reckon = || {
-            let wait = self.wait_for(self.ttl_of(observation));
-            [since.plus(wait), since.plus(2 * wait)]
-        };
-        let waited = unchanged.filter(is_reckoned).map_or_else(reckon, |watch| watch.waited);
+        let since = unchanged.map_or(received, |watch| watch.since);
+        let by_mark = received.minus(observation.unchanged.unwrap_or_default());
+        let unchanged_since = unchanged.map_or(by_mark, |watch| watch.unchanged_since.earliest(by_mark));
+        let is_marked = observation.unchanged.is_some() || unchanged.is_some_and(|watch| watch.is_marked);
+        let wait = self.wait_for(self.ttl_of(observation));
+        let waited = [unchanged_since.plus(wait), unchanged_since.plus(2 * wait)];
         let is_same_server = before.is_some_and(|watch| watch.observation.run == observation.run);
-        self.voters[voter].record = Some(WatchedRecord { observation: *observation, since, waited });
+        self.voters[voter].record =
+            Some(WatchedRecord { observation: *observation, since, unchanged_since, is_marked, waited });
         if !is_same_server {
             self.note_same_servers();
         }
@@ -216,10 +169,11 @@ impl Candidate {
     }
 
     pub(super) fn note_terms_and_ttl(&mut self, observation: &Observation) {
-        let Memory { has_floor, highest, waited, .. } = observation.memory;
-        self.largest_term = self.largest_term.max(observation.term).max(highest);
+        let Memory { has_floor, highest, age, unused_for, .. } = observation.memory;
+        self.note_term(observation.term);
+        self.largest_term = self.largest_term.max(highest);
         // The floor of a young memory may belong to a first epoch that another candidate is just beginning.
-        let is_new = has_floor && waited < self.wait_for(self.settings.timing.ttl);
+        let is_new = has_floor && age + unused_for < self.wait_for(self.settings.timing.ttl);
         self.knows_a_term |= highest > 0 && !is_new;
         let is_hint = observation.location == RecordLocation::Nowhere;
         if let Some(ttl) = observation.ttl
@@ -238,15 +192,15 @@ impl Candidate {
 
     /// The poll ended without an observation.
     pub(super) fn on_poll_failed(&mut self, now: Moment, pending: &PendingRequest, response: &VoterResponse) {
-        let longest_gap = self.longest_gap_of_polls();
         let watched = &mut self.voters[pending.voter];
         watched.landed(now, pending.sent);
         if watched.answered.is_some_and(|answered| pending.sent.is_before(answered)) {
             return;
         }
-        watched.note_failure(pending.sent, longest_gap);
+        watched.note_failure();
         if matches!(response, VoterResponse::Amnesia | VoterResponse::Mismatch { .. }) {
             watched.record = None;
+            watched.odd = OddVoter::of(response, now);
             watched.answered = Some(pending.sent);
             self.note_same_servers();
             self.on_forgotten_while_leading(pending.voter, pending.sent);
@@ -269,7 +223,7 @@ impl Candidate {
         let is_blank = watch.observation.location == RecordLocation::Nowhere;
         if *standing != Standing::Member
             || watched.same_server.is_some()
-            || is_blank && !self.is_free(voter, now, &watch.observation.memory)
+            || is_blank && !self.is_free(&watch.observation.memory)
         {
             return None;
         }
@@ -284,7 +238,7 @@ impl Candidate {
     /// Rule 3's first half: when to attempt.
     pub(super) fn campaign(&mut self, now: Moment) {
         self.look_after_the_wait(now);
-        let may_not = self.withdrawn || self.is_halted || self.mismatch.is_some();
+        let may_not = self.withdrawn || self.is_halted || self.mismatch.is_some() || self.is_reset_due();
         if may_not || !self.no_campaign_before.is_at_or_before(now) {
             return;
         }
@@ -325,38 +279,6 @@ impl Candidate {
         let held =
             self.voters.iter().filter_map(|watched| watched.record.as_ref()).filter(|watch| watch.is_held());
         held.for_each(|watch| wake.at(watch.waited[0]));
-    }
-
-    /// Makes the candidate inert while a voter shows another electorate or an incompatible ttl.
-    pub(super) fn update_mismatch(&mut self, now: Moment) {
-        let ours = self.settings.timing.ttl;
-        let twice_ours = 2 * ours;
-        let incompatible_ttl = || {
-            (0..self.voters.len()).find_map(|voter| {
-                let theirs = self.voters[voter].record.as_ref()?.observation.ttl?;
-                let is_compatible = theirs <= twice_ours && ours <= 2 * theirs;
-                (!is_compatible && self.live_holder(voter, now).is_some()).then_some(Mismatch::Ttl {
-                    voter,
-                    theirs,
-                    ours,
-                })
-            })
-        };
-        let mismatch = match self.foreign_electorate {
-            Some(voter) => Some(Mismatch::Electorate { voter }),
-            None => incompatible_ttl(),
-        };
-        // The same ttl at another voter is no news.
-        let is_news = match (mismatch, self.mismatch) {
-            (Some(Mismatch::Ttl { theirs, .. }), Some(Mismatch::Ttl { theirs: before, .. })) => {
-                theirs != before
-            }
-            (now, before) => now != before,
-        };
-        if is_news {
-            self.mismatch = mismatch;
-            self.actions.push_back(Action::Inert(mismatch));
-        }
     }
 
     /// Whether an adopt was sent less than a polling interval ago.

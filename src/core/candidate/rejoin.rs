@@ -1,22 +1,22 @@
-//! Rule 11: how a voter that lost its data may vote again.
+//! Rule 11, the floor: where a voter that lost its data gets a term that no earlier leadership exceeds.
 
 use std::time::Duration;
 
 use super::requests::RequestKind;
-use super::voter_memory::{Life, VoterTracker, WatchedRecord};
+use super::voter_memory::{Life, VoterTracker};
 use super::{Candidate, Wake};
 use crate::core::LONGEST_TTL;
 use crate::core::event::{Action, ResetKind, ResetPolicy, VoterIndex};
 use crate::core::planted::Bug;
-use crate::core::record::{LeaseKey, Memory, TERM_LIMIT, Term};
-use crate::core::time::{Moment, Now, whole_ms};
+use crate::core::record::{TERM_LIMIT, Term};
+use crate::core::time::{Moment, Now};
 use crate::core::voter_set::VoterSet;
 
-/// How often per ttl a candidate adds to the age of a voter's memory. Often enough for short-lived processes: a
-/// candidate that only tries to take a lock lives for a fifth of a ttl at most.
-const COUNTS_PER_TTL: u32 = 10;
-/// The shortest time that a process adds when it ends, as a part of the ttl.
-const LAST_COUNTS_PER_TTL: u32 = 1000;
+/// How long a lock waits for a silent voter before a reset, besides some round trips. Its process may not live for a
+/// voter timeout.
+const LOCK_PATIENCE: Duration = Duration::from_millis(100);
+/// Enough for another voter to be polled twice, and to be checked for the marker.
+const LOCK_PATIENCE_ROUND_TRIPS: u32 = 4;
 
 impl Candidate {
     /// Lets voters that lost their data vote again, once that is safe.
@@ -36,7 +36,13 @@ impl Candidate {
         for voter in joining.iter() {
             self.reseed(now.at, voter);
         }
-        if let Some(forgotten) = self.double_collect(now.at, joining) {
+        if self.has_odd_voter() {
+            return;
+        }
+        if let Some((forgotten, since)) = self.double_collect(joining) {
+            if self.awaits_a_voter() && !since.plus(self.patience()).is_at_or_before(now.at) {
+                return;
+            }
             let kind = if self.knows_a_term { ResetKind::Forgotten } else { ResetKind::First };
             self.reset(now, forgotten, kind);
             return;
@@ -56,18 +62,51 @@ impl Candidate {
         if self.mismatch.is_some() || self.withdrawn {
             return;
         }
-        for watched in &self.voters {
-            if let Some((life, step)) = self.waiting_to_count(watched) {
-                wake.at(life.waited_since.plus(step));
-            }
-        }
+        self.count_wakes(wake);
         if !self.voters.iter().any(VoterTracker::lacks_floor) {
             return;
         }
         let wait = self.quarantine();
         for life in (0..self.voters.len()).filter_map(|voter| self.seen_joining(voter)) {
-            wake.at(life.since.plus(wait));
+            wake.at(life.since.plus(self.patience()));
             wake.at(life.since.plus(2 * wait));
+        }
+    }
+
+    /// Polls for what a floor needs, after a voter has shown none. Every kind of floor rests on polls that are sent after
+    /// the new memory was seen. A lock does not wait for the regular ones to find other voters unreadable.
+    pub(super) fn poll_for_floor(&mut self, now: Moment, voter: VoterIndex, is_new_memory: bool) {
+        if self.mismatch.is_some() || self.withdrawn {
+            return;
+        }
+        if is_new_memory {
+            let after = now.plus(Duration::from_nanos(1));
+            self.voters.iter_mut().for_each(|watched| watched.look_by(after));
+        } else if self.settings.is_lock && self.time_to_unreadable(now, voter).is_zero() {
+            let due = now.plus(self.patience());
+            self.voters[voter].look_by(due);
+        }
+    }
+
+    /// Whether a majority lacks a floor. Nobody attempts then: the term would look like that of a lost epoch.
+    pub(super) fn is_reset_due(&self) -> bool {
+        self.voters.iter().filter(|watched| watched.reachable && watched.lacks_floor()).count()
+            >= self.quorum()
+    }
+
+    /// Whether a voter may yet show another list of voters, or that it is unused.
+    fn awaits_a_voter(&self) -> bool {
+        (0..self.voters.len()).any(|voter| {
+            self.voters[voter].is_unheard() || self.voters[voter].reachable && self.wonders_if_unused(voter)
+        })
+    }
+
+    /// How long a reset waits for such a voter.
+    fn patience(&self) -> Duration {
+        if self.settings.is_lock {
+            LOCK_PATIENCE + self.round_trip() * LOCK_PATIENCE_ROUND_TRIPS
+        } else {
+            self.settings.timing.voter_timeout
         }
     }
 
@@ -94,22 +133,17 @@ impl Candidate {
         present.fold(self.settings.timing.ttl, Duration::max)
     }
 
-    fn has_waited(&self, now: Moment, since: Moment, times: u32) -> bool {
-        now.observer_elapsed(since) >= times * self.quarantine()
-            || self.settings.planted.has(Bug::NoQuarantine)
-    }
-
-    /// Whether this must wait for O(T) first, as a candidate of format 1 has to.
-    fn has_to_wait(&self, now: Moment, since: Moment) -> bool {
-        self.settings.planted.is_format_1() && !self.has_waited(now, since, 1)
+    /// How long until a memory without a floor is 2·O(T) old.
+    pub(super) fn time_to_unreadable(&self, now: Moment, voter: VoterIndex) -> Duration {
+        let watched = &self.voters[voter];
+        let shown = watched.record.as_ref().map(|watch| watch.observation.memory.age);
+        let seen = watched.life.map(|life| now.observer_elapsed(life.since));
+        (2 * self.quarantine()).saturating_sub(shown.max(seen).unwrap_or_default())
     }
 
     /// *Reseed*: q other voters with a floor show a term that is large enough.
     fn reseed(&mut self, now: Moment, voter: VoterIndex) {
         let Some(life) = self.seen_joining(voter) else { return };
-        if self.has_to_wait(now, life.since) {
-            return;
-        }
         let early_reads = self.settings.planted.has(Bug::EarlyReseedReads);
         let terms = (0..self.voters.len()).filter(|&other| other != voter).filter_map(|other| {
             let member = &self.voters[other];
@@ -138,10 +172,10 @@ impl Candidate {
         })
     }
 
-    /// The double collect: at least q voters that all had no floor at one instant.
+    /// The double collect: at least q voters that all had no floor at one instant, and that instant.
     ///
     /// Each was first seen without a floor before any of them was last seen so, with the same instance all the time.
-    fn double_collect(&self, now: Moment, joining: VoterSet) -> Option<VoterSet> {
+    fn double_collect(&self, joining: VoterSet) -> Option<(VoterSet, Moment)> {
         let last_seen = |voter: VoterIndex| {
             let watched = &self.voters[voter];
             if self.settings.planted.has(Bug::UnansweredPollCollected) {
@@ -150,7 +184,7 @@ impl Candidate {
                 watched.answered
             }
         };
-        joining.iter().filter_map(|latest| self.seen_joining(latest)).find_map(|latest| {
+        let collects = joining.iter().filter_map(|latest| self.seen_joining(latest)).filter_map(|latest| {
             let at_once: VoterSet = joining
                 .iter()
                 .filter(|&voter| {
@@ -159,30 +193,36 @@ impl Candidate {
                     first && last_seen(voter).is_some_and(|sent| latest.since.is_before(sent))
                 })
                 .collect();
-            (at_once.len() >= self.quorum() && !self.has_to_wait(now, latest.since)).then_some(at_once)
-        })
+            (at_once.len() >= self.quorum()).then_some((at_once, latest.since))
+        });
+        collects.max_by_key(|(at_once, _)| at_once.len())
     }
 
     /// Whether the other voters' floors have been unreadable for so long that waiting is no use: q voters respond, but
-    /// for O(T) fewer than q others have responded with a floor.
+    /// for O(T) fewer than q others have responded with a floor. A lock relies on the age of the memory: during that time
+    /// no other candidate could read them either.
     fn is_unreadable(&self, now: Moment, voter: VoterIndex) -> bool {
         let planted = self.settings.planted;
         if planted.has(Bug::NoUnreadableReset) {
             return false;
         }
-        let Some(life) = self.seen_joining(voter) else { return false };
-        if !self.has_waited(now, life.since, 2) && !planted.has(Bug::UnreadableResetAtOnce) {
+        if !self.time_to_unreadable(now, voter).is_zero() && !planted.has(Bug::UnreadableResetAtOnce) {
             return false;
         }
-        let responds =
-            |voter: VoterIndex| self.voters[voter].reachable && self.voters[voter].same_server.is_none();
-        let answering = (0..self.voters.len()).filter(|&voter| responds(voter)).count();
-        // A voter counts as readable until polls over O(T) have shown no floor.
+        // Counted up to a poll that was answered, so that this process was running at its end.
+        let end = self.voters[voter].answered.unwrap_or_default();
+        // A voter that has just come up may be part of a first epoch that another candidate is beginning.
+        let responds = |watched: &&VoterTracker| {
+            let is_settled =
+                watched.life.is_some_and(|life| end.observer_elapsed(life.since) >= self.patience());
+            watched.reachable && watched.same_server.is_none() && is_settled
+        };
+        let answering = self.voters.iter().filter(responds).count();
+        let is_hasty = self.settings.is_lock && !planted.has(Bug::LockWaitsForUnreadable);
+        let needed = if is_hasty { self.patience() } else { self.quarantine() };
         let readable = (0..self.voters.len()).filter(|&other| other != voter).filter(|&other| {
-            let silence = self.voters[other].member_silence;
-            let long_silent = silence.is_some_and(|silence| {
-                silence.last.observer_elapsed(silence.first) >= self.quarantine()
-                    || planted.has(Bug::UnreadableResetAtOnce)
+            let long_silent = self.voters[other].member_silence.is_some_and(|silence| {
+                end.observer_elapsed(silence.first) >= needed || planted.has(Bug::UnreadableResetAtOnce)
             });
             !long_silent
         });
@@ -202,12 +242,8 @@ impl Candidate {
         }
         let floor = self.outside_floor(now);
         let ttl = match kind {
-            // Only the unreadable voters may know the leader's ttl, unless nobody has led yet as far as is known.
-            ResetKind::Unreadable
-                if self.knows_a_term && !self.settings.planted.has(Bug::UnreadableTtlIgnored) =>
-            {
-                LONGEST_TTL
-            }
+            // Only the unreadable voters may know the leader's ttl.
+            ResetKind::Unreadable if !self.settings.planted.has(Bug::UnreadableTtlIgnored) => LONGEST_TTL,
             _ => self.longest_ttl_told(),
         };
         let joined: Vec<_> =
@@ -226,57 +262,6 @@ impl Candidate {
         }
         self.join(now, voter, instance, (floor, ttl));
         true
-    }
-
-    /// How old a memory must be before a name without a record is free: O of the longest ttl that this candidate or the
-    /// voter knows, but at most of twice this candidate's ttl.
-    pub(super) fn wait_for_free(&self, memory: &Memory) -> Duration {
-        let theirs = if self.settings.planted.has(Bug::LongestTtlWithoutHints) {
-            Duration::ZERO
-        } else {
-            memory.longest_ttl
-        };
-        self.wait_for(self.longest_ttl_known().max(theirs).min(2 * self.settings.timing.ttl))
-    }
-
-    /// The voter's memory, and how much time has to pass before this candidate adds it to the memory's age.
-    fn waiting_to_count(&self, watched: &VoterTracker) -> Option<(Life, Duration)> {
-        let memory = &watched.record.as_ref()?.observation.memory;
-        let life = watched.life?;
-        let shows_last_count =
-            watched.counted.is_none_or(|count| watched.answered.is_some_and(|sent| count.is_before(sent)));
-        let is_known = watched.reachable && watched.same_server.is_none() && shows_last_count;
-        let often =
-            self.settings.timing.ttl / if self.withdrawn { LAST_COUNTS_PER_TTL } else { COUNTS_PER_TTL };
-        let is_left = |watch: &WatchedRecord| watch.is_held() && watch.observation.key == LeaseKey::Free;
-        let step = match self.wait_for_free(memory).saturating_sub(life.waited) {
-            // The holder seems to have crashed. The count helps later processes, if this one ends before it can lead.
-            Duration::ZERO if watched.record.as_ref().is_some_and(is_left) => often,
-            // Old enough here, but others may have a longer ttl, and each count clears up: goes on ever less often.
-            Duration::ZERO => often.max(life.waited / 4).min(self.wait_for(LONGEST_TTL)),
-            missing => missing.min(often),
-        };
-        // The voter keeps whole milliseconds.
-        let step = Duration::from_millis(whole_ms(step)) + Duration::from_millis(1);
-        (is_known && !self.settings.planted.is_format_1()).then_some((life, step))
-    }
-
-    /// A process that ends adds the time since its last count or its first poll, so that short-lived ones add up.
-    /// Not so one of many locks of a process: each such count would void the longer one that another process has begun.
-    pub(super) fn count_before_the_end(&mut self, now: Moment) {
-        if self.withdrawn && !self.shares_waiting && self.mismatch.is_none() {
-            (0..self.voters.len()).for_each(|voter| self.count_waiting(now, voter));
-        }
-    }
-
-    /// Adds to the age of the voter's memory. If several candidates add the same time, the voter accepts only one.
-    fn count_waiting(&mut self, now: Moment, voter: VoterIndex) {
-        let Some((life, step)) = self.waiting_to_count(&self.voters[voter]) else { return };
-        let add = now.observer_elapsed(life.waited_since);
-        if add >= step && !self.is_asking(voter, now, |asked| asked == RequestKind::CountWaiting) {
-            self.voters[voter].counted = Some(now);
-            self.add_waiting(now, voter, life.instance, (life.waited, Duration::from_millis(whole_ms(add))));
-        }
     }
 
     /// The outside floor: the largest of every term read anywhere, this host's Unix time in ms, and the median of the

@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use super::Candidate;
 use crate::core::event::{Action, RequestId, VoterIndex};
+use crate::core::mark::HostReading;
 use crate::core::record::{Ballot, GrantTerm, Instance, Operation, RecordVersion, Term, VoterRequest};
-use crate::core::time::Moment;
+use crate::core::time::{Moment, Now};
 use crate::core::timing::LONGEST_TTL;
 
 /// The most requests from the oldest that waits for a response to the newest; beyond that the oldest is dropped. At the
@@ -96,8 +97,11 @@ impl PendingRequests {
 impl Candidate {
     pub(super) fn observe(&mut self, now: Moment, voter: VoterIndex) {
         let proposal = self.randomness.bits_128();
-        let proposal = self.mismatch.is_none().then_some(proposal);
-        self.ask(now, voter, RequestKind::Observe, Operation::Observe { proposal });
+        let options = self.poll_options(now, voter);
+        // An inert candidate only looks, except to leave a mark on a holder whose ttl does not fit.
+        let watches_holder = options.unchanged.is_some() && !self.has_odd_voter();
+        let proposal = (self.mismatch.is_none() || watches_holder).then_some(proposal);
+        self.ask(now, voter, RequestKind::Observe, Operation::Observe { proposal, options });
     }
 
     /// `seen` and `stood_still` are what [`Candidate::grantable`] returned. Only a leader adopts.
@@ -136,7 +140,13 @@ impl Candidate {
     ) {
         let (floor, ttl) = (Some(floor), ttl.min(LONGEST_TTL));
         let (waited, add) = (Duration::ZERO, Duration::ZERO);
-        self.ask(now, voter, RequestKind::Join, Operation::Join { instance, floor, add, waited, ttl });
+        let is_unused = self.are_all_unused();
+        self.ask(
+            now,
+            voter,
+            RequestKind::Join,
+            Operation::Join { instance, floor, add, waited, ttl, is_unused },
+        );
     }
 
     /// Adds to the age of a voter's memory.
@@ -147,14 +157,15 @@ impl Candidate {
         instance: Instance,
         (waited, add): (Duration, Duration),
     ) {
-        let ttl = self.longest_ttl_known().min(LONGEST_TTL);
-        let operation = Operation::Join { instance, floor: None, add, waited, ttl };
+        let ttl = self.settings.timing.ttl;
+        let operation = Operation::Join { instance, floor: None, add, waited, ttl, is_unused: false };
         self.ask(now, voter, RequestKind::CountWaiting, operation);
     }
 
     fn ask(&mut self, now: Moment, voter: VoterIndex, asked: RequestKind, operation: Operation) {
         let id = self.pending_requests.add(PendingRequest { voter, sent: now, kind: asked });
-        let request = VoterRequest { operation, high_water: self.voters[voter].high_water };
+        let sent = Some(HostReading::from(Now { at: now, clock: self.clock, ..Now::default() }));
+        let request = VoterRequest { operation, high_water: self.voters[voter].high_water, sent };
         self.actions.push_back(Action::Ask { id, voter, request });
     }
 }

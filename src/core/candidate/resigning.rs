@@ -13,6 +13,9 @@ const DEAD_BALLOTS_KEPT: usize = 256;
 
 impl Candidate {
     pub(super) fn on_resign(&mut self, now: Moment, stand_back: Cooldown) {
+        let gives_up = stand_back == Cooldown::ForGood
+            && !self.withdrawn
+            && matches!(self.state, State::Standby | State::Electing(_));
         match stand_back {
             // Of several cooldowns the longest counts.
             Cooldown::For(duration) => self.cooldown = self.cooldown.max(duration),
@@ -30,6 +33,9 @@ impl Candidate {
                     self.on_work_stopped(now);
                 }
             }
+        }
+        if gives_up {
+            self.leave_marks(now);
         }
     }
 

@@ -62,6 +62,7 @@ impl Candidate {
     ) -> bool {
         let watched = &mut self.voters[pending.voter];
         watched.landed(now, pending.sent);
+        watched.member_silence = None;
         watched.note_time(reading.time_us, reading.sent, reading.received);
         watched.time_excess.is_some_and(|excess| excess > CLOCK_TRIP)
     }

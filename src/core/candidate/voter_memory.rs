@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use super::clock_check::CLOCK_TRIP;
-use super::expecting::HeldRecord;
+use super::inert::OddVoter;
+use super::marking::LastMark;
 use super::notifications::NotifiedRelease;
 use crate::core::event::VoterIndex;
 use crate::core::record::{HighWater, Instance, Memory, Observation, RecordLocation, Standing};
@@ -18,7 +19,11 @@ pub(super) struct WatchedRecord {
     pub(super) observation: Observation,
     /// When the first reply that showed this version was received.
     pub(super) since: Moment,
-    /// When it will have been watched unchanged for O of the ttl in the record, and for 2·O.
+    /// Since when this version has stayed unchanged; earlier than `since` if a mark of this host proves that.
+    pub(super) unchanged_since: Moment,
+    /// The voter has a mark of this host for this version.
+    pub(super) is_marked: bool,
+    /// When it will have stayed unchanged for O of the ttl in the record, and for 2·O.
     pub(super) waited: [Moment; 2],
 }
 
@@ -42,22 +47,25 @@ pub(super) struct Life {
     pub(super) instance: Instance,
     /// When the first reply of it was received.
     pub(super) since: Moment,
-    /// The least age of the memory, as the voter shows it.
+    /// The time that candidates have counted for the memory, as the voter shows it.
     pub(super) waited: Duration,
     /// When `waited` was first received with this value.
     pub(super) waited_since: Moment,
+    /// Whether the server had granted nothing before this memory began; `None`: not asked yet.
+    pub(super) is_unused: Option<bool>,
 }
 
 impl Life {
-    /// The life as it is known after an observation of `memory`.
-    pub(super) fn seen(before: Option<Self>, memory: &Memory, received: Moment) -> Self {
-        let &Memory { instance, waited, .. } = memory;
-        let new = Self { instance, since: received, waited, waited_since: received };
-        match before.filter(|life| life.instance == instance) {
-            Some(life) if life.waited < waited => Self { since: life.since, ..new },
+    /// The life as it is known after an observation.
+    pub(super) fn seen(before: Option<Self>, observation: &Observation, received: Moment) -> Self {
+        let Memory { instance, waited, .. } = observation.memory;
+        let new = Self { instance, since: received, waited, waited_since: received, is_unused: None };
+        let life = match before.filter(|life| life.instance == instance) {
+            Some(life) if life.waited < waited => Self { waited, waited_since: received, ..life },
             Some(life) => life,
             None => new,
-        }
+        };
+        Self { is_unused: life.is_unused.or(observation.is_unused), ..life }
     }
 }
 
@@ -66,25 +74,27 @@ impl Life {
 pub(super) struct MemberSilence {
     /// When the first of them was sent.
     pub(super) first: Moment,
-    /// When the last of them that has ended was sent.
+    /// When the last of them was sent.
     pub(super) last: Moment,
 }
 
 /// Everything known of one voter.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(super) struct VoterTracker {
     pub(super) record: Option<WatchedRecord>,
     pub(super) life: Option<Life>,
-    /// The record as an earlier candidate of this process saw it, if somebody held it.
-    pub(super) held_before: Option<Box<HeldRecord>>,
-    /// Since when it has shown no record of the election.
-    pub(super) blank_since: Option<Moment>,
+    /// Set while it shows another list of voters or another format.
+    pub(super) odd: Option<OddVoter>,
+    pub(super) last_mark: LastMark,
     /// When the last *answered* poll was sent.
     pub(super) answered: Option<Moment>,
     /// When the last poll was sent, answered or not.
     pub(super) polled: Option<Moment>,
     /// The last poll that ended was answered.
     pub(super) reachable: bool,
+    /// Some poll has ended without an observation.
+    has_failed: bool,
     pub(super) member_silence: Option<MemberSilence>,
     pub(super) high_water: Option<HighWater>,
     /// Of the last polls that were answered, the newest first.
@@ -174,18 +184,25 @@ impl VoterTracker {
         self.time_read = Some((time_us, sent));
     }
 
-    /// Polls further apart than `longest_gap` do not belong to one silence: this process was suspended, not the voter.
-    pub(super) fn note_silence(&mut self, sent: Moment, longest_gap: Duration) {
+    /// Notes a poll; a response with a floor ends the silence. Polls further apart than `longest_gap` do not belong to one
+    /// silence: this process was suspended, not the voter.
+    pub(super) fn note_poll(&mut self, sent: Moment, longest_gap: Duration) {
         let goes_on = |silence: &MemberSilence| sent.observer_elapsed(silence.last) <= longest_gap;
         let first = self.member_silence.filter(goes_on).map_or(sent, |silence| silence.first);
         self.member_silence = Some(MemberSilence { first, last: sent });
+        self.polled = Some(sent);
+        self.in_flight.push(sent);
     }
 
     /// Called for every poll that ended without an observation.
-    pub(super) fn note_failure(&mut self, sent: Moment, longest_gap: Duration) {
-        self.reachable = false;
+    pub(super) fn note_failure(&mut self) {
+        (self.reachable, self.has_failed) = (false, true);
         self.time_excess = None;
-        self.note_silence(sent, longest_gap);
+    }
+
+    /// Whether no poll has ended yet.
+    pub(super) fn is_unheard(&self) -> bool {
+        !self.reachable && !self.has_failed
     }
 
     /// Whether the last observation was requested after this candidate's last failed attempt, or this voter's last
@@ -197,10 +214,8 @@ impl VoterTracker {
     /// Whether an observation changes nothing for a candidate that does not lead: a voter that may vote shows the same
     /// as before, or a new version that is still held.
     pub(super) fn knows(&self, shown: &Observation) -> bool {
-        let has_settled = self.reachable
-            && self.member_silence.is_none()
-            && !self.poll_again
-            && self.notified_release.is_none();
+        let has_settled =
+            self.reachable && !self.lacks_floor() && !self.poll_again && self.notified_release.is_none();
         let shows_nothing_new = |watch: &WatchedRecord| {
             let known = &watch.observation;
             let is_member = known.standing == Standing::Member && shown.standing == Standing::Member;

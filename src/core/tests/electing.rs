@@ -79,7 +79,7 @@ fn voters_that_disagree_about_the_term_are_raised_before_they_are_verified() {
     let orphan = Ballot(99);
     let far = 1_900_000_000_000;
     let seen = lab.observe(0).seen;
-    let term = GrantTerm::Proposed(far);
+    let term = GrantTerm::Adopt(far);
     let grant = Operation::Grant { ballot: orphan, ttl: TTL, seen, key_did_not_expire: true, term };
     let VoterResponse::Granted { version, .. } = lab.ask_directly(0, grant) else { panic!("not granted") };
     lab.ask_directly(0, Operation::Release { ballot: orphan });
@@ -87,7 +87,8 @@ fn voters_that_disagree_about_the_term_are_raised_before_they_are_verified() {
     let released = Some(ReleasedRecord { holder: orphan, version: version + 1 });
     lab.tell(1, Event::ReleaseNotification { voter: 0, released });
     lab.resign(0, Cooldown::ForGood);
-    lab.pass(12 * ONE_WAY);
+    // With the pause of a term that is ahead of the clock.
+    lab.pass(12 * ONE_WAY + Duration::from_millis(2));
     assert_eq!(lab.leaders(), [1]);
     assert!(lab.terms(1)[0] > far);
     let confirms = lab.count_asked(since, |who, _, op| who == 1 && matches!(op, Operation::Confirm { .. }));

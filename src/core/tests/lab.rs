@@ -7,8 +7,8 @@ use std::time::Duration;
 pub use super::messages::{Link, ONE_WAY};
 use super::messages::{Message, Process, UnderWay};
 use crate::core::{
-    Action, Candidate, CandidateSettings, Cooldown, Event, KnownVoter, Moment, Mutation, Now, Operation,
-    RequestId, ResetPolicy, Server, ServerLife, Timing, VoterModel, VoterResponse,
+    Action, Candidate, CandidateSettings, ClockId, Cooldown, Event, KnownVoter, Moment, Mutation, Now,
+    Operation, RequestId, ResetPolicy, Server, ServerLife, Timing, VoterModel, VoterResponse,
 };
 
 pub const TTL: Duration = Duration::from_secs(10);
@@ -21,6 +21,10 @@ pub struct Participant {
     /// Which election it takes part in.
     pub election: &'static str,
     pub told: Vec<Action>,
+    /// Participants with the same id run on one host.
+    pub clock: ClockId,
+    /// Its list of voters, if that is not the laboratory's.
+    pub electorate: Option<&'static str>,
     /// How far the clocks of this host are ahead of the true time.
     pub ahead: Duration,
     pub wall_ahead: Duration,
@@ -30,7 +34,6 @@ pub struct Participant {
     /// What arrived while the process was stopped.
     pub(super) unread: Vec<Message>,
     pub(super) life: u32,
-    pub(super) is_format_1: bool,
     is_stopped: bool,
     work_stops_at_once: bool,
     /// What its process saw of each voter before it expected a name to be free.
@@ -58,6 +61,7 @@ impl Lab {
             timing: Timing::of_ttl(TTL),
             voters,
             on_epoch_reset: ResetPolicy::Continue,
+            is_lock: false,
             planted,
         };
         let mut lab = Self {
@@ -74,20 +78,21 @@ impl Lab {
         };
         for _ in 0..voters {
             let run = lab.fresh_run();
-            lab.servers.push(Server { run, primary: true, time_us: 0 });
+            lab.servers.push(Server::primary(run, 0));
         }
-        (0..candidates).for_each(|_| {
+        (0..candidates as u64).for_each(|host| {
             lab.participants.push(Participant {
                 candidate: None,
                 election: ELECTION,
                 told: Vec::new(),
+                clock: ClockId(host),
+                electorate: None,
                 ahead: Duration::ZERO,
                 wall_ahead: Duration::ZERO,
                 suspended: Duration::ZERO,
                 held: Vec::new(),
                 unread: Vec::new(),
                 life: 0,
-                is_format_1: false,
                 is_stopped: false,
                 work_stops_at_once: true,
                 known: vec![None; voters],
@@ -137,8 +142,7 @@ impl Lab {
     }
 
     pub(super) fn process(&self, participant: usize) -> Process {
-        let Participant { life, is_format_1, .. } = self.participants[participant];
-        Process { participant, life, is_format_1 }
+        Process { participant, life: self.participants[participant].life }
     }
 
     pub(super) fn is_stopped(&self, participant: usize) -> bool {
@@ -152,11 +156,11 @@ impl Lab {
         Server { time_us: server.time_us.wrapping_add(true_us), ..server }
     }
 
-    fn reading(&self, participant: usize) -> Now {
+    pub fn reading(&self, participant: usize) -> Now {
         let host = &self.participants[participant];
         let wall = self.now + host.ahead + host.wall_ahead;
         let wall_us = OPENED_US + u64::try_from(wall.as_micros()).unwrap();
-        Now { at: self.moment(participant), wall_us }
+        Now { at: self.moment(participant), wall_us, clock: host.clock }
     }
 
     /// Lets a candidate handle an event now, and sends its requests.
@@ -248,12 +252,13 @@ impl Lab {
         self.tell(participant, Event::Resign { cooldown: stand_back });
     }
 
-    /// Makes it poll one voter, and no other.
+    /// Makes it poll one voter. Its other requests are lost meanwhile.
     pub fn look(&mut self, participant: usize, voter: usize) {
-        let asked = self.asked.len();
+        let before = self.links[participant].clone();
+        self.links[participant].fill(Link::Cut);
+        self.links[participant][voter] = Link::OnlyObserve;
         self.tell(participant, Event::ReleaseNotification { voter, released: None });
         self.pass(8 * ONE_WAY);
-        let looked: Vec<_> = self.asked[asked..].iter().map(|(_, who, of, _)| (*who, *of)).collect();
-        assert_eq!(looked, [(participant, voter)]);
+        self.links[participant] = before;
     }
 }

@@ -60,7 +60,6 @@ impl Link {
 pub(super) struct Process {
     pub participant: usize,
     pub life: u32,
-    pub is_format_1: bool,
 }
 
 #[derive(Debug)]
@@ -136,13 +135,13 @@ impl Lab {
         request: &VoterRequest,
         link: Link,
     ) {
-        let Process { participant, is_format_1, .. } = from;
+        let participant = from.participant;
         let election = self.participants[participant].election;
         let fails = link == Link::WritesFail && !matches!(request.operation, Operation::Observe { .. });
         let reply = if fails {
             ModelReply { response: VoterResponse::Silent, notification: None }
         } else {
-            self.apply(election, voter, request, is_format_1)
+            self.apply(election, voter, request, self.participants[participant].electorate)
         };
         if reply.notification.is_some() {
             for listener in 0..self.participants.len() {
@@ -160,22 +159,20 @@ impl Lab {
         }
     }
 
-    fn apply(
+    pub fn apply(
         &mut self,
         election: &str,
         voter: VoterIndex,
         request: &VoterRequest,
-        is_format_1: bool,
+        electorate: Option<&str>,
     ) -> ModelReply {
         let names: Vec<_> = (0..self.voters.len()).map(|voter| voter.to_string()).collect();
-        let electorate = format!("1 {}", names.join(","));
+        let electorate = electorate.map_or_else(|| format!("1 {}", names.join(",")), str::to_owned);
         let server = self.server(voter);
         let caller = Caller { electorate: &electorate, voter: &names[voter], election };
-        if is_format_1 {
-            self.voters[voter].apply_format_1(&server, &caller, request)
-        } else {
-            self.voters[voter].apply(&server, &caller, request)
-        }
+        // A candidate loads the marker before it gives a floor.
+        self.servers[voter].is_unused &= !matches!(request.operation, Operation::Join { floor: Some(_), .. });
+        self.voters[voter].apply(&server, &caller, request)
     }
 
     /// Sends a request that belongs to no candidate, and takes no time.
@@ -185,7 +182,7 @@ impl Lab {
 
     /// The same for another election in the voter's memory.
     pub fn ask_about(&mut self, election: &str, voter: VoterIndex, operation: Operation) -> VoterResponse {
-        self.apply(election, voter, &VoterRequest { operation, high_water: None }, false).response
+        self.apply(election, voter, &VoterRequest::from(operation), None).response
     }
 
     /// What the voter shows now.
@@ -195,7 +192,7 @@ impl Lab {
 
     /// The same for another election.
     pub fn observe_about(&mut self, election: &str, voter: VoterIndex) -> Observation {
-        match self.ask_about(election, voter, Operation::Observe { proposal: None }) {
+        match self.ask_about(election, voter, Operation::observe(None)) {
             VoterResponse::Observed(observation) => observation,
             other => panic!("voter {voter} answers {other:?}"),
         }
@@ -205,7 +202,7 @@ impl Lab {
     pub fn give_floor(&mut self, voter: VoterIndex, floor: Term) {
         let instance = self.observe(voter).memory.instance;
         let (add, waited) = (Duration::ZERO, Duration::ZERO);
-        let join = Operation::Join { instance, floor: Some(floor), add, waited, ttl: TTL };
+        let join = Operation::Join { instance, floor: Some(floor), add, waited, ttl: TTL, is_unused: false };
         assert_eq!(self.ask_directly(voter, join), VoterResponse::Joined);
     }
 

@@ -143,7 +143,7 @@ fn an_inert_candidate_joins_no_voter() {
     lab.cut(0, [4], Link::Cut);
     // The candidate is inert and proposes no instance, so the test does.
     lab.restart_empty(4);
-    lab.ask_directly(4, Operation::Observe { proposal: Some(1) });
+    lab.ask_directly(4, Operation::observe(Some(1)));
     lab.pass(10 * TTL);
     assert_eq!((lab.observe(4).standing, lab.floors(1)), (Standing::Joining, vec![]));
     assert!(lab.leads(0));
@@ -160,14 +160,8 @@ fn a_leader_lets_a_voter_that_lost_its_data_vote_in_other_elections_too() {
     assert_eq!((lab.leads(0), lab.terms(0).len()), (true, 1));
 }
 
-fn grant(ballot: Ballot, seen: RecordVersion, proposed_term: Term) -> Operation {
-    Operation::Grant {
-        ballot,
-        ttl: TTL,
-        seen,
-        key_did_not_expire: false,
-        term: GrantTerm::Proposed(proposed_term),
-    }
+fn grant(ballot: Ballot, seen: RecordVersion, term: Term) -> Operation {
+    Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term: GrantTerm::Adopt(term) }
 }
 
 /// A leader with a long ttl is cut off, one voter loses its data, and a process of another election, which does not

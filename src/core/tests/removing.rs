@@ -121,11 +121,33 @@ fn what_a_living_leader_holds_is_not_cleared_up_between_two_renewals() {
     only_without(Bug::ClearedUpTooSoon, |planted| {
         let mut lab = Lab::with_leader(3, 2, planted);
         let instance = lab.observe(0).memory.instance;
-        for _ in 0..2 {
+        for _ in 0..3 {
             let waited = lab.observe(0).memory.waited;
             let (add, ttl) = (Duration::from_millis(1), TTL);
-            lab.ask_about("another", 0, Operation::Join { instance, floor: None, add, waited, ttl });
+            lab.ask_about(
+                "another",
+                0,
+                Operation::Join { instance, floor: None, add, waited, ttl, is_unused: false },
+            );
         }
+        !lab.observe(0).seen.released
+    });
+}
+
+/// The first count began before the holder's last renewal, and arrives after its version was noted.
+#[test]
+fn time_that_began_before_a_version_was_noted_clears_nothing_up() {
+    only_without(Bug::NoteCountedAtOnce, |planted| {
+        let mut lab = Lab::with_leader(3, 1, planted);
+        lab.crash(0);
+        // So that the server's clock does not show how recent the renewal is.
+        lab.servers[0].time_us += 3_600_000_000;
+        let seen = lab.observe_about("clears up", 0).seen;
+        lab.ask_about("clears up", 0, grant(31, seen, GrantTerm::Proposed(1)));
+        let (instance, waited) = (seen.instance, lab.observe(0).memory.waited);
+        let count =
+            Operation::Join { instance, floor: None, add: 3 * TTL, waited, ttl: TTL, is_unused: false };
+        lab.ask_about("another", 0, count);
         !lab.observe(0).seen.released
     });
 }

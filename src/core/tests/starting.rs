@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::lab::{Lab, ONE_WAY, Participant, TTL};
 use crate::core::{
-    Candidate, CandidateSettings, Event, HeldRecord, KnownVoter, Moment, Mutation, Observation, Randomness,
+    Candidate, CandidateSettings, Cooldown, Event, KnownVoter, Moment, Mutation, Observation, Randomness,
     Timing, observer_wait,
 };
 
@@ -20,8 +20,7 @@ impl Randomness for Counter {
 impl Participant {
     fn know(&mut self, voter: usize, observation: &Observation, now: Moment) {
         let before = self.known[voter];
-        let held = HeldRecord::after(before.and_then(|known| known.held), observation, now);
-        self.known[voter] = Some(KnownVoter::after(before, observation, now, 2 * ONE_WAY, held));
+        self.known[voter] = Some(KnownVoter::after(before, observation, now, 2 * ONE_WAY));
     }
 }
 
@@ -56,12 +55,26 @@ impl Lab {
         self.start_with(participant, CandidateSettings { timing: Timing::of_ttl(ttl), ..self.settings() });
     }
 
-    /// Starts a program of format 1.
-    pub fn start_format_1(&mut self, participant: usize) {
+    /// Starts a lock in a new process.
+    pub fn start_lock(&mut self, participant: usize, ttl: Duration) {
         self.start_with(
             participant,
-            CandidateSettings { planted: Mutation::none().in_format_1(), ..self.settings() },
+            CandidateSettings { timing: Timing::of_ttl(ttl), is_lock: true, ..self.settings() },
         );
+    }
+
+    /// A new process tries to take a lock for `wait`, gives up or releases it, and ends. Returns the term that it had.
+    pub fn try_lock(&mut self, participant: usize, ttl: Duration, wait: Duration) -> Option<u64> {
+        self.start_lock(participant, ttl);
+        let end = self.now() + wait;
+        while !self.leads(participant) && self.now() < end {
+            self.pass((wait / 100).max(ONE_WAY));
+        }
+        let term = self.terms(participant).last().copied().filter(|_| self.leads(participant));
+        self.resign(participant, Cooldown::ForGood);
+        self.pass(4 * ONE_WAY);
+        self.crash(participant);
+        term
     }
 
     /// Starts a candidate in another election on the same voters.
@@ -88,12 +101,7 @@ impl Lab {
 
     /// Starts a candidate that expects its election to be free, with what its process knows by now.
     pub fn start_with_what_is_known(&mut self, participant: usize) {
-        self.start_lock_with_ttl(participant, TTL);
-    }
-
-    /// The same with another ttl.
-    pub fn start_lock_with_ttl(&mut self, participant: usize, ttl: Duration) {
-        self.make(participant, CandidateSettings { timing: Timing::of_ttl(ttl), ..self.settings() });
+        self.make(participant, CandidateSettings { is_lock: true, ..self.settings() });
         let now = self.moment(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];
         candidate.as_mut().unwrap().expect_free(now, known);
@@ -107,10 +115,9 @@ impl Lab {
 
     fn make(&mut self, participant: usize, mut settings: CandidateSettings) {
         settings.planted = super::planted(settings.planted);
-        self.participants[participant].is_format_1 = settings.planted.is_format_1();
         // Processes that were started at different times have different phases.
         settings.timing.phase = settings.timing.observe_interval / 7 * u32::try_from(participant).unwrap();
-        let seed = Box::new(Counter(1 + participant as u64 + self.now().as_secs()));
+        let seed = Box::new(Counter(1 + participant as u64 + self.now().as_secs() + self.asked.len() as u64));
         self.participants[participant].candidate = Some(Candidate::new(settings, seed));
         self.participants[participant].life += 1;
     }

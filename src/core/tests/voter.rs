@@ -14,7 +14,7 @@ const TTL: Duration = Duration::from_secs(10);
 const OURS: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "e" };
 
 fn joining(instance: Instance, floor: Option<Term>, waited: Duration, add: Duration) -> Operation {
-    Operation::Join { instance, floor, add, waited, ttl: TTL }
+    Operation::Join { instance, floor, add, waited, ttl: TTL, is_unused: false }
 }
 
 /// One voter and its server.
@@ -28,7 +28,7 @@ impl Bench {
     fn joined(planted: Mutation) -> Self {
         let planted = super::planted(planted);
         let run = ServerLife { process: [1; 20], history: [1; 20] };
-        let server = Server { run, primary: true, time_us: 1_700_000_000_000_000 };
+        let server = Server::primary(run, 1_700_000_000_000_000);
         let mut bench = Self { voter: VoterModel::new(planted), server };
         bench.join();
         bench
@@ -48,11 +48,11 @@ impl Bench {
     }
 
     fn ask_as(&mut self, caller: &Caller<'_>, operation: Operation) -> ModelReply {
-        self.voter.apply(&self.server, caller, &VoterRequest { operation, high_water: None })
+        self.voter.apply(&self.server, caller, &VoterRequest::from(operation))
     }
 
     fn observe(&mut self) -> Observation {
-        match self.ask(Operation::Observe { proposal: Some(1) }) {
+        match self.ask(Operation::observe(Some(1))) {
             VoterResponse::Observed(observation) => observation,
             other => panic!("{other:?}"),
         }
@@ -169,8 +169,8 @@ fn a_record_binds_its_electorate_even_through_amnesia() {
         bench.server.run.history = [2; 20];
         bench.observe();
         let others = Caller { electorate: "1 a,x,y", ..OURS };
-        bench.ask_as(&others, Operation::Observe { proposal: Some(2) }).response
-            == VoterResponse::Mismatch { electorate_differs: true }
+        bench.ask_as(&others, Operation::observe(Some(2))).response
+            == VoterResponse::Mismatch { electorate_differs: true, has_holder: false }
     });
 }
 
@@ -178,8 +178,8 @@ fn a_record_binds_its_electorate_even_through_amnesia() {
 fn one_memory_has_one_list_of_voters_for_all_elections() {
     let mut bench = Bench::joined(Mutation::none());
     let others = Caller { electorate: "1 a,x,y", election: "new", ..OURS };
-    let response = bench.ask_as(&others, Operation::Observe { proposal: Some(2) }).response;
-    assert_eq!(response, VoterResponse::Mismatch { electorate_differs: true });
+    let response = bench.ask_as(&others, Operation::observe(Some(2))).response;
+    assert_eq!(response, VoterResponse::Mismatch { electorate_differs: true, has_holder: false });
 }
 
 #[test]
@@ -201,8 +201,8 @@ fn a_late_floor_hides_no_term_that_was_stored_before() {
 fn another_name_for_the_same_voter_is_a_mismatch() {
     let mut bench = Bench::joined(Mutation::none());
     let other = Caller { voter: "b", ..OURS };
-    let response = bench.ask_as(&other, Operation::Observe { proposal: None }).response;
-    assert_eq!(response, VoterResponse::Mismatch { electorate_differs: false });
+    let response = bench.ask_as(&other, Operation::observe(None)).response;
+    assert_eq!(response, VoterResponse::Mismatch { electorate_differs: false, has_holder: false });
 }
 
 #[test]
@@ -210,7 +210,7 @@ fn a_replica_writes_nothing_and_says_so() {
     only_without(Bug::RoleIgnored, |planted| {
         let mut bench = Bench::joined(planted);
         bench.server.primary = false;
-        bench.ask(Operation::Observe { proposal: Some(1) }) == VoterResponse::Replica
+        bench.ask(Operation::observe(Some(1))) == VoterResponse::Replica
     });
 }
 

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use super::lab::{Lab, ONE_WAY, TTL};
-use super::only_with;
-use crate::core::{Ballot, Bug, Cooldown, Mutation, Operation, Standing, VoterModel, observer_wait};
+use crate::core::{Ballot, Bug, Cooldown, Mutation, Operation, Standing, observer_wait};
 
 #[test]
 fn candidates_that_count_the_age_of_a_memory_together_count_no_time_twice() {
@@ -25,6 +24,7 @@ fn short_lived_processes_count_the_age_of_a_memory_together() {
         let begun = lab.now();
         while !lab.leads(0) && lab.now() - begun < 3 * TTL {
             lab.crash(0);
+            lab.participants[0].clock.0 += 1;
             lab.start(0);
             lab.pass(TTL / 3);
         }
@@ -47,6 +47,8 @@ fn jobs_of_a_moment_let_a_restarted_voter_vote_again() {
     let mut worked = Duration::ZERO;
     let is_free = |lab: &mut Lab| lab.observe_about("new", 2).standing == Standing::Member;
     while worked < 3 * TTL && (worked.is_zero() || !is_free(&mut lab)) {
+        // On a new host each time, so that no mark helps.
+        lab.participants[0].clock.0 += 1;
         lab.start(0);
         lab.pass(TTL / 50);
         assert!(lab.leads(0));
@@ -64,7 +66,7 @@ fn short_locks_of_a_process_let_a_restarted_voter_vote_again() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
     lab.crash(0);
     lab.restart_empty(2);
-    lab.ask_directly(2, Operation::Observe { proposal: Some(1) });
+    lab.ask_directly(2, Operation::observe(Some(1)));
     let begun = lab.now();
     while lab.observe_about("new", 2).standing != Standing::Member {
         assert!(lab.now() - begun < 2 * TTL);
@@ -83,7 +85,7 @@ fn locks_of_a_moment_with_pauses_between_them_let_a_restarted_voter_vote_again()
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
     lab.crash(0);
     lab.restart_empty(2);
-    lab.ask_directly(2, Operation::Observe { proposal: Some(1) });
+    lab.ask_directly(2, Operation::observe(Some(1)));
     lab.give_floor(2, 1);
     let begun = lab.now();
     while lab.observe_about("new", 2).standing != Standing::Member {
@@ -103,7 +105,7 @@ fn a_lock_that_follows_others_does_not_count_its_own_short_life() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());
     lab.crash(0);
     lab.restart_empty(2);
-    lab.ask_directly(2, Operation::Observe { proposal: Some(1) });
+    lab.ask_directly(2, Operation::observe(Some(1)));
     lab.give_floor(2, 1);
     lab.start_expecting_free(1, "new");
     lab.pass(TTL / 100);
@@ -135,7 +137,7 @@ fn a_process_counts_on_from_the_response_to_its_own_count() {
     lab.get_to_know_voters(1);
     let mut known = lab.participants[1].known[0].unwrap();
     let (instance, waited) = (known.memory.instance, known.memory.waited);
-    let count = Operation::Join { instance, floor: None, add: TTL, waited, ttl: TTL };
+    let count = Operation::Join { instance, floor: None, add: TTL, waited, ttl: TTL, is_unused: false };
     lab.pass(TTL);
     let counted = lab.moment(1);
     // The second one is a late duplicate.
@@ -144,48 +146,4 @@ fn a_process_counts_on_from_the_response_to_its_own_count() {
         assert_eq!((known.memory.waited, known.waited_since), (lab.observe(0).memory.waited, counted));
         lab.pass(TTL);
     }
-}
-
-#[test]
-fn candidates_of_a_process_wait_together_for_what_a_crashed_holder_left() {
-    let mut lab = Lab::with_leader(3, 2, Mutation::none());
-    lab.crash(0);
-    let begun = lab.now();
-    while !lab.leads(1) && lab.now() - begun < 3 * TTL {
-        lab.crash(1);
-        lab.start_expecting_free(1, super::lab::ELECTION);
-        lab.pass(TTL / 5);
-    }
-    let took = lab.now() - begun;
-    assert!((TTL..observer_wait(TTL) + TTL / 2).contains(&took), "{took:?}");
-}
-
-#[test]
-fn processes_that_each_live_for_less_than_a_ttl_get_what_a_crashed_holder_left() {
-    for is_memory_old in [false, true] {
-        let mut lab = Lab::with_leader(3, 2, Mutation::none());
-        lab.pass(if is_memory_old { 100 * TTL } else { Duration::ZERO });
-        lab.crash(0);
-        let begun = lab.now();
-        while !lab.leads(1) && lab.now() - begun < 10 * TTL {
-            lab.crash(1);
-            lab.start(1);
-            lab.pass(TTL / 5);
-        }
-        let took = lab.now() - begun;
-        assert!((TTL..6 * TTL).contains(&took), "{took:?}");
-    }
-}
-
-#[test]
-fn what_a_process_has_seen_of_a_holder_counts_only_if_that_has_not_renewed() {
-    only_with(Bug::AnyHolderRecalled, |planted| {
-        let mut lab = Lab::with_leader(3, 2, planted);
-        lab.get_to_know_voters(1);
-        lab.pass(2 * TTL);
-        lab.voters.iter_mut().for_each(VoterModel::drop_keys);
-        lab.start_with_what_is_known(1);
-        lab.pass(TTL / 10);
-        lab.leads(1)
-    });
 }

@@ -130,7 +130,7 @@ fn a_holder_s_ttl_of_more_than_twice_the_own_makes_inert_and_says_both() {
                     op,
                     Operation::Grant { .. }
                         | Operation::Join { .. }
-                        | Operation::Observe { proposal: Some(_) }
+                        | Operation::Observe { proposal: Some(_), .. }
                 )
         })
     };
@@ -150,7 +150,7 @@ fn a_candidate_with_other_voters_is_inert_once_it_has_read_one_record() {
     lab.voters.extend([VoterModel::new(Mutation::none()), VoterModel::new(Mutation::none())]);
     for _ in 0..2 {
         let run = lab.fresh_run();
-        lab.servers.push(crate::core::Server { run, primary: true, time_us: 0 });
+        lab.servers.push(crate::core::Server::primary(run, 0));
     }
     lab.links.iter_mut().for_each(|links| links.resize(5, Link::Up));
     lab.crash(0);

@@ -2,63 +2,56 @@
 
 use std::time::Duration;
 
-use super::{Ballot, ElectionKeys, FORMAT_1, KeyValue, LeaseKey, RecordLocation, Server, StoredKey};
+use super::{RequestContext, Server};
+use crate::core::record::{Ballot, LeaseKey};
 use crate::core::time::whole_ms;
 
-impl KeyValue {
-    /// The value for a holder whose record is in this place.
-    pub(super) const fn of(place: RecordLocation, ballot: Ballot) -> Self {
-        match place {
-            RecordLocation::Format1 => Self::Format1(ballot),
-            RecordLocation::Nowhere | RecordLocation::Memory => Self::Ours(ballot),
-        }
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct StoredKey {
+    /// `None`: the key is foreign.
+    pub(super) holder: Option<Ballot>,
+    /// On the server's wall clock; `None`: never.
+    expires_ms: Option<u64>,
+}
+
+impl StoredKey {
+    pub(super) fn new(holder: Option<Ballot>, server: &Server, ttl: Option<Duration>) -> Self {
+        Self { holder, expires_ms: ttl.map(|ttl| (server.time_us / 1000).saturating_add(whole_ms(ttl))) }
     }
 
-    /// A program of format 1 takes a newer program's lease key for a foreign one.
-    fn is_foreign(self, format: u32) -> bool {
-        match self {
-            Self::Foreign => true,
-            Self::Ours(_) => format == FORMAT_1,
-            Self::Format1(_) => false,
-        }
+    pub(super) fn has_expired(self, server: &Server) -> bool {
+        self.expires_ms.is_some_and(|expires| expires <= server.time_us / 1000)
     }
 }
 
-/// The lease key, as a program of a format treats it.
-impl ElectionKeys {
+impl RequestContext<'_> {
     /// Deletes a lease key of Quorate that does not match the record: it belonged to an earlier holder.
-    pub(super) fn drop_stale(&mut self, holder: Option<KeyValue>, format: u32) {
-        self.lease = self.lease.filter(|key| key.value.is_foreign(format) || holder == Some(key.value));
+    pub(super) fn drop_stale_key(&mut self, holder: Option<Ballot>) {
+        self.key = self.key.filter(|key| key.holder.is_none() || key.holder == holder);
     }
 
     /// Shortens the holder's lease key to its ttl: after a clock step it may have more left.
-    pub(super) fn cut(&mut self, server: &Server, ttl: Option<Duration>, format: u32) {
-        if let (Some(key), Some(ttl)) = (&mut self.lease, ttl)
-            && !key.value.is_foreign(format)
+    pub(super) fn cut_key(&mut self, ttl: Duration) {
+        if let LeaseKey::Holders { left } = self.lease_key()
+            && left > ttl
         {
-            let latest = expiry(server, ttl);
-            key.expires_ms = Some(key.expires_ms.map_or(latest, |expires| expires.min(latest)));
+            self.key = self.key.map(|key| StoredKey::new(key.holder, self.server, Some(ttl)));
         }
     }
 
     /// Sets the time that a holder's key has left. A foreign key stays as it is.
-    pub(super) fn renew(&mut self, server: &Server, value: KeyValue, ttl: Duration, format: u32) {
-        if self.lease.is_none_or(|key| !key.value.is_foreign(format)) {
-            self.lease = Some(StoredKey { value, expires_ms: Some(expiry(server, ttl)) });
+    pub(super) fn renew_key(&mut self, holder: Ballot, ttl: Duration) {
+        if self.key.is_none_or(|key| key.holder.is_some()) {
+            self.key = Some(StoredKey::new(Some(holder), self.server, Some(ttl)));
         }
     }
 
-    pub(super) fn lease_key(&self, server: &Server, format: u32) -> LeaseKey {
-        let Some(StoredKey { value, expires_ms }) = self.lease else { return LeaseKey::Free };
-        let left = expires_ms.map(|ms| Duration::from_millis(ms.saturating_sub(server.time_us / 1000)));
-        if value.is_foreign(format) {
-            LeaseKey::Foreign { left }
-        } else {
-            LeaseKey::Holders { left: left.unwrap_or(Duration::MAX) }
+    pub(super) fn lease_key(&self) -> LeaseKey {
+        let Some(StoredKey { holder, expires_ms }) = self.key else { return LeaseKey::Free };
+        let left = expires_ms.map(|ms| Duration::from_millis(ms.saturating_sub(self.server.time_us / 1000)));
+        match holder {
+            Some(_) => LeaseKey::Holders { left: left.unwrap_or(Duration::MAX) },
+            None => LeaseKey::Foreign { left },
         }
     }
-}
-
-pub(super) fn expiry(server: &Server, ttl: Duration) -> u64 {
-    (server.time_us / 1000).saturating_add(whole_ms(ttl))
 }

@@ -1,187 +1,245 @@
-//! The five operations, each over the record that counts.
+//! The five operations.
 
 use std::time::Duration;
 
-use super::{
-    Ballot, Bug, FORMAT, GrantTerm, Instance, LeaseKey, MemoryShown, ModelReply, Observation, Record,
-    RecordLocation, RecordVersion, Refusal, ReleasedRecord, RequestContext, Term, VoterResponse, quietly,
+use super::{ModelReply, Record, RequestContext, quietly};
+use crate::core::mark::PollOptions;
+use crate::core::planted::Bug;
+use crate::core::record::{
+    Ballot, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
+    Term, VoterResponse,
 };
+use crate::core::released::ReleasedRecord;
+use crate::core::time::whole_ms;
+use crate::core::timing::LONGEST_TTL;
+
+/// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
+/// lost its data grants nothing. Clocks that agree so well give equal terms at all voters.
+const MOST_AHEAD_MS: Term = 500;
+/// One in so many grants of a name without a record clears up.
+const GRANTS_PER_CLEARING: u128 = 32;
+/// A server counts its uptime in whole seconds, of which it may show one too many; and one more for safety.
+const UPTIME_MARGIN: Duration = Duration::from_secs(2);
 
 impl RequestContext<'_> {
-    pub(super) fn observe(&mut self, place: RecordLocation) -> VoterResponse {
-        let Some((instance, record)) = self.recall(place) else { return VoterResponse::Amnesia };
-        self.keys.cut(self.server, record.ttl, FORMAT);
-        let memory = self.live().map_or(
-            MemoryShown {
-                instance,
-                has_floor: false,
-                highest: 0,
-                waited: Duration::ZERO,
-                longest_ttl: Duration::ZERO,
-                removals: 0,
-            },
-            |memory| MemoryShown {
-                instance: memory.instance,
-                has_floor: memory.floor.is_some(),
-                highest: memory.highest,
-                waited: memory.waited,
-                longest_ttl: memory.longest_ttl,
-                removals: memory.removals,
-            },
-        );
+    pub(super) fn response(&mut self, operation: Operation) -> ModelReply {
+        let (place, record) = self.memory.recall(self.caller.election);
+        self.drop_stale_key(record.holder);
+        quietly(match operation {
+            Operation::Observe { proposal, options } => {
+                self.observe(place, record, proposal.map(|_| options))
+            }
+            Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {
+                self.grant(ballot, ttl, seen, key_did_not_expire, term)
+            }
+            Operation::Confirm { ballot, term, ttl } => self.confirm(record, ballot, term, ttl),
+            Operation::Release { ballot } => return self.release(record, ballot),
+            Operation::Join { instance, .. } if instance != self.memory.instance => {
+                VoterResponse::Refused(Refusal::Changed)
+            }
+            Operation::Join { instance: _, floor, add, waited, ttl, is_unused } => {
+                let has_floor = floor.is_some_and(|floor| self.give_floor(floor, ttl, is_unused));
+                let has_counted = self.count(waited, add);
+                self.memory.remove_released(self.caller.election, self.planted);
+                if has_floor || has_counted {
+                    self.belong();
+                    VoterResponse::Joined
+                } else {
+                    VoterResponse::Refused(Refusal::Changed)
+                }
+            }
+        })
+    }
+
+    /// Without `options` it only looks.
+    fn observe(
+        &mut self,
+        place: RecordLocation,
+        record: Record,
+        options: Option<PollOptions>,
+    ) -> VoterResponse {
+        self.cut_key(record.ttl.unwrap_or(LONGEST_TTL));
+        let unchanged = options.and_then(|options| {
+            self.mark_memory(options.asks_age);
+            self.mark_record(record, options.unchanged)
+        });
+        let asks_if_unused = options.is_some_and(|options| options.asks_if_unused) && self.has_seen_memory();
+        let stored = &*self.memory;
+        let memory = Memory {
+            instance: stored.instance,
+            has_floor: stored.floor.is_some(),
+            highest: stored.highest,
+            waited: stored.waited,
+            age: stored.age(),
+            unused_for: stored.unused_for.unwrap_or_default(),
+            longest_ttl: stored.longest_ttl,
+            lost_ttl: stored.lost_ttl(self.planted),
+            removals: stored.removals,
+        };
         let Record { version, released, term, ttl, holder } = record;
+        let marks = stored.marks_of(self.caller.election, version).filter(|_| !released);
         VoterResponse::Observed(Observation {
             standing: memory.standing(place),
             memory,
             location: place,
-            seen: RecordVersion { instance, holder, version, released },
+            seen: RecordVersion { instance: stored.instance, holder, version, released },
             term,
             ttl,
-            key: self.keys.lease_key(self.server, FORMAT),
+            key: self.lease_key(),
             time_us: self.server.time_us,
             run: self.server.run,
+            unchanged,
+            renewed_us: marks.and_then(|marks| Some(marks.holder?.at.time_us)),
+            is_unused: asks_if_unused
+                .then_some(self.server.is_unused || self.planted.has(Bug::UsedServerTrusted)),
         })
     }
 
-    pub(super) fn grant(
+    fn grant(
         &mut self,
-        place: RecordLocation,
         ballot: Ballot,
         ttl: Duration,
         seen: RecordVersion,
-        key_stood_still: bool,
+        key_did_not_expire: bool,
         term: GrantTerm,
     ) -> VoterResponse {
-        let Some((instance, mut record)) = self.recall(place) else { return VoterResponse::Amnesia };
-        let is_old_enough = self.live().is_some_and(|memory| memory.is_older_than(ttl, self.planted));
-        let may_adopt = matches!(term, GrantTerm::Adopt(_)) && seen.instance == instance;
-        if place == RecordLocation::Nowhere && !is_old_enough && !may_adopt {
+        self.mark_memory(false);
+        let (place, mut record) = self.memory.recall(self.caller.election);
+        let (is_blank, is_instance_seen) =
+            (place == RecordLocation::Nowhere, seen.instance == self.memory.instance);
+        let may_adopt = matches!(term, GrantTerm::Adopt(_)) && is_instance_seen;
+        if is_blank && !self.memory.is_older_than(ttl, self.planted) && !may_adopt {
             return VoterResponse::Refused(Refusal::Joining);
         }
         if record.holder == Some(ballot) {
-            return self.repeat_grant(place, record, ttl, term);
+            return self.repeat_grant(record, ballot, ttl, term);
         }
-        let is_version_seen = match term {
-            GrantTerm::Free(_) => {
-                let is_nowhere =
-                    place == RecordLocation::Nowhere || self.planted.has(Bug::HeldNameTakenAsFree);
-                is_nowhere && seen.version >= record.version
+        if !is_instance_seen || !self.is_as_seen(place, record, seen, term) {
+            if is_blank && is_instance_seen {
+                self.pin(record, ttl);
             }
-            GrantTerm::Proposed(_) | GrantTerm::Adopt(_) => seen.version == record.version,
-        } || self.planted.has(Bug::VersionNotCompared);
-        // A release notification may name the version of a record that is still held.
-        let is_release_false = matches!(term, GrantTerm::Proposed(_))
-            && seen.released
-            && !record.released
-            && !self.planted.has(Bug::ReleaseNotChecked);
-        if seen.instance != instance || !is_version_seen || is_release_false {
             return VoterResponse::Refused(Refusal::Changed);
         }
-        match self.keys.lease_key(self.server, FORMAT) {
+        match self.lease_key() {
             LeaseKey::Foreign { .. } if !self.planted.has(Bug::ForeignOverwritten) => {
                 return VoterResponse::Refused(Refusal::Foreign);
             }
-            LeaseKey::Holders { .. } if !key_stood_still => return VoterResponse::Refused(Refusal::Held),
+            LeaseKey::Holders { .. } if !key_did_not_expire => return VoterResponse::Refused(Refusal::Held),
             LeaseKey::Free | LeaseKey::Holders { .. } | LeaseKey::Foreign { .. } => {}
         }
-        record.term = term.over(record.term);
-        (record.holder, record.released) = (Some(ballot), false);
-        self.keys.lease = None;
+        let is_cut = !self.planted.has(Bug::SuggestionNotCut);
+        let most = if is_cut { self.server.time_us / 1000 + MOST_AHEAD_MS } else { Term::MAX };
+        record.term = match term {
+            GrantTerm::Proposed(term) | GrantTerm::Free(term) => term.min(most).max(record.term + 1),
+            GrantTerm::Adopt(term) => term.max(record.term),
+        };
+        self.key = None;
         self.belong();
         if self.planted.has(Bug::VersionReset) {
             record.version = 0;
         }
-        self.renew(place, record, ballot, ttl)
+        let Record { term, version, .. } = self.renew(record, ballot, ttl);
+        if is_blank && ballot.0 % GRANTS_PER_CLEARING == GRANTS_PER_CLEARING - 1 {
+            self.clear_up();
+        }
+        VoterResponse::Granted { term, version }
+    }
+
+    /// Whether the grant's reason is true of the record.
+    fn is_as_seen(
+        &self,
+        place: RecordLocation,
+        record: Record,
+        seen: RecordVersion,
+        term: GrantTerm,
+    ) -> bool {
+        let planted = self.planted;
+        let is_same = seen.version == record.version || planted.has(Bug::VersionNotCompared);
+        match term {
+            GrantTerm::Free(_) => {
+                (place == RecordLocation::Nowhere || planted.has(Bug::HeldNameTakenAsFree))
+                    && (seen.version > record.version || is_same)
+            }
+            // A release notification may name the version of a record that is still held.
+            GrantTerm::Proposed(_) if seen.released => {
+                is_same && (record.released || planted.has(Bug::ReleaseNotChecked))
+            }
+            GrantTerm::Proposed(_) | GrantTerm::Adopt(_) => is_same,
+        }
     }
 
     /// A duplicate of a grant: an acknowledgement always renews.
     fn repeat_grant(
         &mut self,
-        place: RecordLocation,
         mut record: Record,
+        ballot: Ballot,
         ttl: Duration,
         term: GrantTerm,
     ) -> VoterResponse {
         if record.released {
             return VoterResponse::Refused(Refusal::Released);
         }
-        if self.planted.has(Bug::RepeatedGrantNotRenewed) {
-            return VoterResponse::Granted { term: record.term, version: record.version };
+        if !self.planted.has(Bug::RepeatedGrantNotRenewed) {
+            if let GrantTerm::Adopt(adopted) = term {
+                record.term = record.term.max(adopted);
+            }
+            record = self.renew(record, ballot, ttl);
         }
-        if let GrantTerm::Adopt(adopted) = term {
-            record.term = record.term.max(adopted);
-        }
-        let Some(ballot) = record.holder else { return VoterResponse::Refused(Refusal::Changed) };
-        self.renew(place, record, ballot, ttl)
+        VoterResponse::Granted { term: record.term, version: record.version }
     }
 
-    pub(super) fn confirm(
-        &mut self,
-        place: RecordLocation,
-        ballot: Ballot,
-        term: Term,
-        ttl: Duration,
-    ) -> VoterResponse {
-        let Some((_, mut record)) = self.recall(place) else { return VoterResponse::Amnesia };
-        if place == RecordLocation::Nowhere || record.holder != Some(ballot) || record.released {
+    fn confirm(&mut self, record: Record, ballot: Ballot, term: Term, ttl: Duration) -> VoterResponse {
+        if record.holder != Some(ballot) || record.released {
             return VoterResponse::Lost;
         }
-        record.term = record.term.max(term);
-        match self.renew(place, record, ballot, ttl) {
-            VoterResponse::Granted { term, .. } => VoterResponse::Confirmed { term },
-            other => other,
-        }
+        let raised = Record { term: record.term.max(term), ..record };
+        VoterResponse::Confirmed { term: self.renew(raised, ballot, ttl).term }
     }
 
-    pub(super) fn release(&mut self, place: RecordLocation, ballot: Ballot) -> ModelReply {
-        let Some((_, mut record)) = self.recall(place) else { return quietly(VoterResponse::Amnesia) };
-        let is_ours = record.holder == Some(ballot);
-        let is_held = place != RecordLocation::Nowhere && is_ours && !record.released;
-        let has_key = is_ours && matches!(self.keys.lease_key(self.server, FORMAT), LeaseKey::Holders { .. });
-        if has_key || self.planted.has(Bug::BlindDelete) {
-            self.keys.lease = None;
+    fn release(&mut self, record: Record, ballot: Ballot) -> ModelReply {
+        let election = self.caller.election;
+        let is_held = record.holder == Some(ballot) && !record.released;
+        if self.key.is_some_and(|key| key.holder == Some(ballot)) || self.planted.has(Bug::BlindDelete) {
+            self.key = None;
         }
         if is_held {
-            record.released = true;
-            record.version += 1;
-            self.store(place, record, ballot);
+            let released = Record { released: true, version: record.version + 1, ..record };
+            self.memory.store(election, released, self.planted);
         }
-        self.remove_released();
-        let version = self.recall(self.place()).map_or(record.version, |(_, record)| record.version);
+        self.memory.remove_released(election, self.planted);
+        let version = self.memory.recall(election).1.version;
         ModelReply {
             response: VoterResponse::Released,
             notification: is_held.then_some(ReleasedRecord { holder: ballot, version }),
         }
     }
 
-    pub(super) fn join(
-        &mut self,
-        instance: Instance,
-        floor: Option<Term>,
-        (from, add): (Duration, Duration),
-        ttl: Duration,
-    ) -> VoterResponse {
-        let planted = self.planted;
-        let Some(memory) = self.live_mut() else { return VoterResponse::Amnesia };
-        if memory.instance != instance {
-            return VoterResponse::Refused(Refusal::Changed);
-        }
-        let mut is_done = false;
-        if let (Some(floor), None) = (floor, memory.floor) {
-            memory.floor = Some(floor);
-            memory.highest = memory.highest.max(floor);
-            is_done = true;
-        }
-        if !add.is_zero() && (memory.waited == from || planted.has(Bug::WaitingCountedTwice)) {
-            memory.waited += add;
-            memory.clear_up(planted);
-            is_done = true;
+    /// Returns `false` if the memory had a floor.
+    fn give_floor(&mut self, floor: Term, ttl: Duration, is_unused: bool) -> bool {
+        let memory = &mut *self.memory;
+        let is_first = memory.floor.is_none();
+        if is_first {
+            (memory.floor, memory.highest) = (Some(floor), memory.highest.max(floor));
         }
         memory.longest_ttl = memory.longest_ttl.max(ttl);
-        if is_done {
-            self.belong();
+        memory.lost_ttl = Some(memory.longest_ttl);
+        if is_unused {
+            let age = Duration::from_micros(self.server.time_us.saturating_sub(memory.instance.time_us));
+            let before =
+                self.server.uptime.saturating_sub(UPTIME_MARGIN + Duration::from_millis(whole_ms(age)));
+            memory.unused_for.get_or_insert(before);
         }
-        self.remove_released();
-        if is_done { VoterResponse::Joined } else { VoterResponse::Refused(Refusal::Changed) }
+        is_first
+    }
+
+    /// Returns `false` if there is nothing to add, or another candidate has counted this time.
+    fn count(&mut self, waited: Duration, add: Duration) -> bool {
+        if add.is_zero() || self.memory.waited != waited && !self.planted.has(Bug::WaitingCountedTwice) {
+            return false;
+        }
+        self.memory.waited += add;
+        self.clear_up();
+        self.forget_assumed_ttl();
+        true
     }
 }

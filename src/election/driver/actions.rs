@@ -56,6 +56,12 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                      to begin a new epoch stop all candidates, run `quorate reset`, and start them");
             }
             Action::Inert(mismatch) => self.inert(now, mismatch),
+            Action::TtlsApart { theirs } => {
+                let (theirs_ms, ours_ms) = (whole_ms(theirs), whole_ms(self.timing.ttl));
+                tracing::warn!(election = %self.leadership.candidate_info().election, theirs_ms, ours_ms,
+                    "the last holder's ttl differs from this candidate's by more than a factor of two, so a loss of data \
+                     at a voter may give two holders; use one ttl for this name");
+            }
         }
         None
     }
@@ -211,7 +217,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     fn epoch_reset(&mut self, now: Now, kind: ResetKind, floor: Term) {
         let mut shown = (0..self.leadership.candidate_info().voters.len())
             .filter_map(|voter| self.core.voter(voter).observation);
-        if kind == ResetKind::First && shown.any(|shown| shown.location == RecordLocation::Format1) {
+        if kind == ResetKind::First && shown.any(|shown| shown.location == RecordLocation::Memory) {
             tracing::info!(election = %self.leadership.candidate_info().election, floor,
                 "upgrade: the voters begin to store format 2; their data is kept");
             return;

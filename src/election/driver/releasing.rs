@@ -113,10 +113,8 @@ mod tests {
         let instance = Instance { proposal: 1, time_us: 0, run };
         let shown = |standing, key, holder, released| {
             let seen = RecordVersion { instance, version: 1, holder, released };
-            let (waited, longest_ttl) = (Duration::ZERO, Duration::ZERO);
-            let memory = Memory { instance, has_floor: true, highest: 1, waited, longest_ttl, removals: 0 };
-            let place = RecordLocation::Memory;
-            Observation { standing, memory, location: place, seen, term: 1, ttl: None, key, time_us: 0, run }
+            let blank = Observation::without_record(Memory::new(instance), run);
+            Observation { standing, location: RecordLocation::Memory, seen, key, ..blank }
         };
         let (ours, another) = (Ballot(1), Some(Ballot(2)));
         let foreign = LeaseKey::Foreign { left: None };

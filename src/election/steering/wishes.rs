@@ -272,7 +272,7 @@ mod tests {
     }
 
     fn clocks(seconds: u64) -> Now {
-        Now { at: at(seconds), wall_us: (1_700_000_000 + seconds) * 1_000_000 }
+        Now { at: at(seconds), wall_us: (1_700_000_000 + seconds) * 1_000_000, ..Now::default() }
     }
 
     fn pause(by: &str) -> Pause {

@@ -117,21 +117,12 @@ mod tests {
         let instance = Instance { proposal: 1, time_us: 0, run };
         let observation = Observation {
             standing: Standing::Member,
-            memory: Memory {
-                instance,
-                has_floor: true,
-                highest: 1,
-                waited: TTL,
-                longest_ttl: TTL,
-                removals: 0,
-            },
             location: RecordLocation::Memory,
             seen: RecordVersion { instance, version: 1, holder: None, released: false },
             term: 1,
             ttl: Some(TTL),
             key,
-            time_us: 0,
-            run,
+            ..Observation::without_record(Memory { has_floor: true, ..Memory::new(instance) }, run)
         };
         let view = VoterView { reachable: true, observation: Some(observation), ..VoterView::default() };
         VoterState { view, ..VoterState::default() }

@@ -5,7 +5,6 @@ use std::time::Duration;
 use super::Attempt;
 use crate::core::candidate::{Candidate, State};
 use crate::core::event::VoterIndex;
-use crate::core::planted::Bug;
 use crate::core::record::{Ballot, GrantTerm, Term};
 use crate::core::time::Moment;
 use crate::core::voter_set::VoterSet;
@@ -97,7 +96,9 @@ impl Candidate {
         let hoped_for =
             if has_waited { attempt.granted_voters() } else { attempt.open().with(attempt.awaited()) };
         if hoped_for.with(fresh).len() < quorum || attempt.has_lost_the_contest() {
-            self.fail_attempt(now);
+            if !attempt.is_paused(now) {
+                self.fail_attempt(now);
+            }
             return;
         }
         let limit = self.settings.timing.voter_timeout;
@@ -121,10 +122,6 @@ impl Candidate {
             attempt.asked.insert(voter);
             attempt.not_granted.remove(voter);
             attempt.denied.remove(voter);
-            // This grant may compare a record that a newer leader has left. Only a verification would show that.
-            if !self.settings.planted.has(Bug::LaterGrantUnverified) {
-                attempt.had_stored = VoterSet::EMPTY;
-            }
         }
         self.voters[voter].forget_notified_release();
         let term = if self.expects_free { GrantTerm::Free(proposed) } else { GrantTerm::Proposed(proposed) };

@@ -33,7 +33,8 @@ impl Candidate {
             let fresh = leadership.confirmed_after(watch.since) >= self.quorum()
                 || self.settings.planted.has(Bug::AdoptWithoutConfirms);
             let waited = now.at.leader_elapsed(watch.since);
-            let impossible = waited >= self.settings.timing.ttl / FLOOR_ADOPTION_OF_TTL;
+            let impossible =
+                waited >= self.settings.timing.ttl / FLOOR_ADOPTION_OF_TTL && !self.has_odd_voter();
             match (watch.observation.standing, fresh) {
                 (_, true) if self.has_just_sent_adopt(voter, now.at) => {}
                 (Standing::Member, true) => {

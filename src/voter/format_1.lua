@@ -1,0 +1,50 @@
+
+-- The migration of records of format 1 (docs/protocol.md, section 7): a hash for each election.
+
+-- The record of format 1, if there is one; or nil and the mismatch. It counts if it is a member's, of this life of the server.
+local function read_format_1(request)
+  -- -2: there is none. The users that programs of format 1 needed may lack the right to EXISTS.
+  if redis.call('PTTL', request.old_key) == -2 then
+    return
+  end
+  local format, voters, voter, run, standing, instance, holder, version, released, term, ttl, who = unpack(redis.call('HMGET',
+    request.old_key, 'format', 'electorate', 'voter', 'run', 'standing', 'instance', 'holder', 'version', 'released', 'term',
+    'ttl', 'who'))
+  local differs = mismatch(request, format, '1', voters, voter)
+  if differs then
+    return nil, differs
+  end
+  local function number(text, most)
+    return math.min(tonumber(string.match(text or '', '^%d+$') or '0'), most)
+  end
+  local counts = string.sub(run or '', -40) == HISTORY and standing == 'member' and instance and holder and version and released
+  return {counts = counts, has_format_1 = true, is_kept = true, version = number(version, NUMBER_LIMIT),
+    released = released == '1', term = number(term, NUMBER_LIMIT), ttl = number(ttl, LONGEST_TTL), holder = holder or '',
+    who = who or '', memory = {[':instance'] = instance, [':run'] = run, [':voters'] = voters}}
+end
+
+-- Moves the record into the memory, or keeps its numbers as hints. The program of commit 8712a15 would prefer the old key, so
+-- that goes in the same script.
+local function convert(request, old)
+  local before, rest = stored(request), rest_of(request)
+  local ttl = old.ttl >= SHORTEST_TTL and old.ttl or nil
+  if old.counts then
+    if old.holder ~= '' and redis.pcall('GET', request.lease_key) == old.holder then
+      redis.call('SET', request.lease_key, lease_value({holder = old.holder}), 'KEEPTTL')
+    end
+    -- `before` may be the note that 8712a15 keeps of the old record.
+    old.version, old.term = math.max(old.version, before.version, rest.version) + 1, math.max(old.term, before.term, rest.term)
+    old.ttl = ttl or LONGEST_TTL
+    store(request, old)
+    belong()
+  elseif old.term > rest.term or (ttl or 0) > rest.ttl then
+    rest.term, rest.ttl = math.max(rest.term, old.term), math.max(rest.ttl, ttl or 0)
+    put(request.group, text_of(rest))
+  end
+  raise(':told', ttl or 0)
+  -- Without a floor it would look as if an epoch of this memory had been lost.
+  if memory[':floor'] then
+    raise(':highest', old.term)
+  end
+  redis.call('DEL', request.old_key)
+end

@@ -1,0 +1,112 @@
+
+-- Marks: since when a host has known the memory, or one version of a record. A mark is `CLOCK,BOOT,RAW,TIME,PASSED`: when a
+-- request with these clocks arrived at this time of the server, so many ms had passed. A list has a blank before each mark.
+local MOST_HOSTS = 16
+
+-- How many ms have passed, by the marks of the caller's host; nil if it has none that proves anything.
+local function proven(marks, sent)
+  local clock, boot, raw = string.match(sent, '^(%x+),(%d+),(%d+)$')
+  local most
+  for marked_boot, marked_raw, time, passed in string.gmatch(clock and marks or '', ' ' .. (clock or '')
+    .. ',(%d+),(%d+),(%d+),(%d+)') do
+    local least = math.min(boot - marked_boot, raw - marked_raw, math.floor((time_us() - time) / 1000))
+    if least >= 0 then
+      -- Both readings were rounded down.
+      most = math.max(most or 0, passed + math.max(least - 1, 0))
+    end
+  end
+  return most
+end
+
+-- The list with a mark of the caller's host. If all places are taken, the others get the longest ttl to come back: otherwise
+-- many hosts that take turns would remove each other's marks for ever.
+local function with_mark(marks, sent, passed)
+  if proven(marks, sent) then
+    return marks
+  end
+  marks = string.gsub(marks, ' ' .. string.match(sent, '^%x*') .. ',%S+', '')
+  local _, hosts = string.gsub(marks, ' ', ' ')
+  if hosts >= MOST_HOSTS then
+    local time, others = string.match(marks, '^ %x+,%d+,%d+,(%d+)%S*(.*)$')
+    if time and math.abs(time_us() - time) < LONGEST_TTL * 1000 then
+      return marks
+    end
+    marks = others or ''
+  end
+  return marks .. ' ' .. sent .. ',' .. time_us() .. ',' .. whole(passed)
+end
+
+-- Leaves a mark on a memory that is too young for some ttl. With `asks_age` also raises its age by that mark.
+local function mark_memory(request, asks_age)
+  if request.sent == '' or age() * 100 >= LONGEST_TTL * 101 + 200 then
+    return
+  end
+  local marks = memory[':marks'] or ''
+  if request.seen_instance == memory[':instance']
+    and (asks_age or not string.find(marks, string.sub(request.sent, 1, 17), 1, true)) then
+    local more = with_mark(marks, request.sent, 0)
+    if more ~= marks then
+      put(':marks', more)
+    end
+  end
+  if asks_age then
+    raise(':age', proven(memory[':marks'], request.sent) or 0)
+  end
+end
+
+-- What is known about this version of a record: `VERSION HOLDER NOTE` and the list of the observers' marks. `-` is none.
+local function marks_of(request, version)
+  local marked, holder, note, observers = string.match(memory['~' .. request.election] or '', '^(%d+) (%S+) (%S+)(.*)$')
+  if tonumber(marked or '') ~= version then
+    return {version = version, holder = '-', note = '-', observers = ''}
+  end
+  return {version = version, holder = holder, note = note, observers = observers}
+end
+
+local function put_marks(request, marks)
+  local text = whole(marks.version) .. ' ' .. marks.holder .. ' ' .. marks.note .. marks.observers
+  if text ~= memory['~' .. request.election] then
+    put('~' .. request.election, text)
+  end
+end
+
+local function unchanged_for(marks, sent)
+  return proven(' ' .. marks.holder .. marks.observers, sent)
+end
+
+-- The server's time at the holder's last renewal.
+local function renewed_at(marks)
+  return string.match(marks.holder, '^%x+,%d+,%d+,(%d+),')
+end
+
+-- Leaves the observer's mark, if it has watched this version. Answers what its host's marks prove, if the version is new to it
+-- or it leaves one.
+local function mark_record(request, record, marks, watched)
+  if request.sent == '' or record.released then
+    return
+  end
+  if request.seen_instance == memory[':instance'] and request.seen_version == record.version then
+    if watched == '' then
+      return
+    end
+    marks.observers = with_mark(marks.observers, request.sent, number_of(watched, 'the time'))
+    put_marks(request, marks)
+  end
+  return unchanged_for(marks, request.sent)
+end
+
+-- Sets the holder's mark for the record's new version. If the same ballot held the version before, a request that was sent
+-- later may have arrived earlier: the later reading stays, and without a known one there is no mark.
+local function mark_holder(request, version, is_new_holder)
+  local sent = request.sent
+  if not is_new_holder then
+    local before = string.match(marks_of(request, version - 1).holder, '^%x+,%d+,%d+') or ''
+    if string.sub(before, 1, 16) ~= string.sub(sent, 1, 16) then
+      return
+    end
+    sent = before > sent and before or sent
+  end
+  if sent ~= '' then
+    put_marks(request, {version = version, holder = sent .. ',' .. time_us() .. ',0', note = '-', observers = ''})
+  end
+end

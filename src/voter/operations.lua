@@ -1,0 +1,222 @@
+
+-- The five operations.
+-- How far a suggested term may be ahead of the server's clock, and how much of an unused server's uptime does not count, in ms.
+local MOST_AHEAD, UPTIME_MARGIN = 500, 2000
+
+-- The one way in which a holder's time is set anew; a foreign key is left alone.
+local function renew(request, record, key, ballot, ttl)
+  local is_new_holder = record.holder ~= ballot
+  record.version, record.released, record.ttl, record.holder = record.version + 1, false, ttl, ballot
+  -- A new memory keeps it as a hint, if the server is started again on its data.
+  raise(':told', ttl)
+  raise(':highest', record.term)
+  store(request, record)
+  mark_holder(request, record.version, is_new_holder)
+  if key ~= 'foreign' then
+    redis.call('SET', request.lease_key, lease_value(record), 'PX', whole(ttl))
+  end
+end
+
+-- Whether the statistics show nothing by which this process of the server may have lost data or scripts.
+local function has_lost_nothing()
+  local commands = redis.call('INFO', 'commandstats')
+  local function calls(command)
+    return tonumber(string.match(commands, '\ncmdstat_' .. command .. ':calls=(%d+)') or '0')
+  end
+  -- Redis 6.2 counts all subcommands as `config` and `script`.
+  for _, command in ipairs({'flushall', 'flushdb', 'swapdb', 'replicaof', 'slaveof', 'debug', 'script|flush',
+    'config|resetstat', 'config'}) do
+    if calls(command) > 0 then
+      return false
+    end
+  end
+  local scripts = tonumber(string.match(redis.call('INFO', 'memory'), '\nnumber_of_cached_scripts:(%d+)') or '0')
+  return calls('info') > 0 and (calls('script') <= scripts or calls('del') + calls('unlink') == 0)
+    and string.find(redis.call('INFO', 'stats'), '\nevicted_keys:0\r', 1, true)
+    and string.find(REPLICATION, '\nsecond_repl_offset:-1\r', 1, true)
+end
+
+local operations = {}
+
+function operations.observe(request, record, key, proposal, asks_age, asks_if_unused, watched)
+  -- What is left of the key's ttl in ms (-1: it has none). The holder's may have more than its ttl if the clock stepped back.
+  local left = key == 'free' and -2 or redis.call('PTTL', request.lease_key)
+  local limit = record.ttl > 0 and record.ttl or LONGEST_TTL
+  if key == 'holder' and (left < 0 or left > limit) then
+    redis.call('PEXPIRE', request.lease_key, whole(limit))
+    left = limit
+  end
+  local marks = marks_of(request, record.version)
+  local eviction_policy, unchanged, is_unused = '', nil, ''
+  if proposal == '' then
+    -- For people, and dear: only for those that merely look.
+    eviction_policy = string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
+  else
+    mark_memory(request, asks_age == '1')
+    unchanged = mark_record(request, record, marks, watched)
+    if asks_if_unused == '1' and request.seen_instance == memory[':instance'] then
+      is_unused = has_lost_nothing() and '1' or '0'
+    end
+  end
+  return table.concat({'observed', shown_memory(request.is_lost and record.memory or memory),
+    record.is_kept and 'memory' or 'nowhere', record.holder, whole(record.version), record.released and '1' or '0',
+    whole(record.term), (record.ttl > 0 or record.is_kept and not record.has_format_1) and whole(record.ttl) or '', key,
+    whole(left), unchanged and whole(unchanged) or '', not record.released and renewed_at(marks) or '', is_unused,
+    eviction_policy, record.who}, '\t')
+end
+
+-- Whether the grant's reason is true of the record.
+local function is_as_seen(record, reason, version)
+  if reason == 'free' then
+    -- The caller has not polled this election, and gives what `:removals` was: none may have been removed since.
+    return not record.is_kept and version >= record.version
+  end
+  -- A release notification may name the version of a record that is still held.
+  return version == record.version and (reason ~= 'released' or record.released)
+end
+
+function operations.grant(request, record, key, ballot, ttl, reason, term, instance, version, stood_still, who)
+  ttl, term, version = checked_ttl(ttl), number_of(term, 'the term'), number_of(version, 'the version')
+  mark_memory(request, false)
+  local is_adopt, is_instance_seen = reason == 'adopt', instance == memory[':instance']
+  if not record.is_kept and not is_older_than(ttl) and not (is_adopt and is_instance_seen) then
+    return 'refused\tjoining'
+  end
+  if record.holder == ballot then
+    if record.released then
+      return 'refused\treleased'
+    end
+    record.term = math.max(record.term, is_adopt and term or 0)
+  elseif not is_instance_seen or not is_as_seen(record, reason, version) then
+    if not record.is_kept and is_instance_seen and is_older_than(ttl) then
+      -- Pins the name: other names of its group cannot change the version of its own record.
+      record.holder, record.ttl = '', ttl
+      store(request, record)
+      raise(':highest', record.term)
+      -- Its time keeps the pin from being cleared up before the next grant.
+      mark_holder(request, record.version, true)
+    end
+    return 'refused\tchanged'
+  elseif key == 'foreign' then
+    return 'refused\tforeign'
+  elseif key == 'holder' and stood_still ~= '1' then
+    return 'refused\theld'
+  else
+    record.term = is_adopt and math.max(term, record.term)
+      or math.max(math.min(term, math.floor(time_us() / 1000) + MOST_AHEAD), record.term + 1)
+    if record.term >= NUMBER_LIMIT then
+      error('quorate: the next term is no whole number below 2^53', 0)
+    end
+    belong()
+  end
+  record.who = who
+  renew(request, record, key, ballot, ttl)
+  if not record.is_kept and clears_up(ballot) then
+    clear_up(request, FIELDS_PER_GRANT)
+  end
+  return 'granted\t' .. whole(record.term) .. '\t' .. whole(record.version)
+end
+
+-- Raises, verifies and renews in one; an acknowledgement always renewed.
+function operations.confirm(request, record, key, ballot, term, ttl)
+  term, ttl = number_of(term, 'the term'), checked_ttl(ttl)
+  if record.holder ~= ballot or record.released then
+    return 'lost'
+  end
+  record.term = math.max(record.term, term)
+  renew(request, record, key, ballot, ttl)
+  return 'confirmed\t' .. whole(record.term)
+end
+
+function operations.release(request, record, key, ballot, channel)
+  local is_held = record.holder == ballot and not record.released
+  if key == 'holder' and record.holder == ballot then
+    redis.call('DEL', request.lease_key)
+  end
+  if is_held then
+    record.released, record.version = true, record.version + 1
+    store(request, record)
+    raise(':highest', record.term)
+  end
+  remove_released(request)
+  if is_held then
+    -- Without the right to the channel the lease is released all the same.
+    redis.pcall('PUBLISH', channel, ballot .. ' ' .. whole(stored(request).version))
+  end
+  return 'released'
+end
+
+-- Answers false if the memory had a floor.
+local function give_floor(floor, ttl, is_unused)
+  local is_first = not memory[':floor']
+  if is_first then
+    put(':floor', whole(floor))
+    raise(':highest', floor)
+  end
+  raise(':told', ttl)
+  put(':lost', memory[':told'])
+  if is_unused and not memory[':unused'] then
+    local uptime = string.match(redis.call('INFO', 'server'), '\nuptime_in_seconds:(%d+)') or 0
+    local since_begun = math.max(time_us() - string.match(memory[':instance'], '^%x+ (%d+) '), 0)
+    put(':unused', whole(math.max(uptime * 1000 - UPTIME_MARGIN - math.floor(since_begun / 1000), 0)))
+  end
+  return is_first
+end
+
+function operations.join(request, _, _, instance, floor, add, waited, ttl, is_unused)
+  floor, add = floor ~= '' and number_of(floor, 'the floor'), number_of(add, 'the time')
+  ttl = checked_ttl(ttl)
+  if instance ~= memory[':instance'] then
+    return 'refused\tchanged'
+  end
+  local is_done = floor and give_floor(floor, ttl, is_unused == '1')
+  if add > 0 and waited == memory[':waited'] then
+    put(':waited', whole(tonumber(waited) + add))
+    is_done = true
+    clear_up(request, FIELDS_PER_COUNT)
+    forget_assumed_ttl()
+  end
+  if is_done then
+    belong()
+  end
+  remove_released(request)
+  return is_done and 'joined' or 'refused\tchanged'
+end
+
+local function answer(number)
+  local at = places[number]
+  local kind = ARGV[at]
+  local request = {election = ARGV[at + 1], group = ARGV[at + 2], old_key = KEYS[2 * number],
+    lease_key = KEYS[2 * number + 1], seen_instance = ARGV[at + 3], sent = ARGV[at + 5], is_lost = is_lost}
+  local old, differs = nil, mismatch(request, memory[':format'], FORMAT, memory[':voters'], memory[':voter'])
+  if not differs then
+    old, differs = read_format_1(request)
+  end
+  if differs then
+    return differs
+  end
+  if request.seen_instance ~= '' then
+    request.seen_version = number_of(ARGV[at + 4], 'the version')
+  end
+  if request.seen_instance == memory[':instance'] and stored(request).version < request.seen_version then
+    -- Somebody put an earlier state back.
+    request.is_lost = true
+  end
+  local only_looks = kind == 'observe' and ARGV[at + 6] == ''
+  local record = only_looks and old and old.counts and old
+  if request.is_lost and not record then
+    if kind ~= 'observe' or only_looks then
+      return 'amnesia'
+    end
+    begin_memory(ARGV[at + 6])
+    request.is_lost = false
+  end
+  if old and not only_looks then
+    convert(request, old)
+  end
+  record = record or recall(request)
+  return operations[kind](request, record, look_at_lease(request, record), unpack(ARGV, at + 6, at + 5 + ARGUMENTS[kind]))
+end
+
+return answer
+end
