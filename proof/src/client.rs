@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::core::{
     Action, Caller, Candidate, CandidateSettings, Event, Instance, KnownVoter, ModelReply, Moment, Now,
-    RecordPresence, Server, VoterModel, VoterRequest,
+    Server, VoterModel, VoterRequest,
 };
 use crate::redlock::{RedlockClient, RedlockStore};
 use crate::rng::Rng;
@@ -103,16 +103,9 @@ pub enum VoterStore {
 }
 
 impl VoterStore {
-    /// Handles a request as the script does; `in_format_1`: as the released program's script does.
-    pub fn apply(
-        &mut self,
-        server: &Server,
-        caller: &Caller<'_>,
-        request: &VoterRequest,
-        in_format_1: bool,
-    ) -> ModelReply {
+    /// Handles a request as the script does.
+    pub fn apply(&mut self, server: &Server, caller: &Caller<'_>, request: &VoterRequest) -> ModelReply {
         match self {
-            Self::Quorate(voter) if in_format_1 => voter.apply_format_1(server, caller, request),
             Self::Quorate(voter) => voter.apply(server, caller, request),
             Self::Redlock(store) => {
                 ModelReply { response: store.apply(server, &request.operation), notification: None }
@@ -120,13 +113,10 @@ impl VoterStore {
         }
     }
 
-    /// What is stored about one election; nothing that matters for Redlock.
+    /// Whether there is a record of this election; never for Redlock.
     #[must_use]
-    pub fn record_presence(&self, election: &str) -> RecordPresence {
-        match self {
-            Self::Quorate(voter) => voter.record_presence(election),
-            Self::Redlock(_) => RecordPresence::default(),
-        }
+    pub fn has_record(&self, election: &str) -> bool {
+        matches!(self, Self::Quorate(voter) if voter.has_record(election))
     }
 
     /// How many names are held; none for Redlock.
@@ -154,14 +144,9 @@ impl VoterStore {
         }
     }
 
-    /// Deletes the memory, but no lease keys. If this election has a record of format 1 that the memory has noted,
-    /// deletes that record alone instead: docs/safety.md names the case without a note. Redlock has neither.
-    pub fn drop_record(&mut self, old_one_of: Option<&str>) {
-        if let Self::Quorate(voter) = self
-            && !old_one_of.is_some_and(|election| {
-                voter.record_presence(election).has_note && voter.drop_old_record(election)
-            })
-        {
+    /// Deletes the memory, but no lease keys. Redlock has none.
+    pub fn drop_record(&mut self) {
+        if let Self::Quorate(voter) = self {
             voter.drop_memory();
         }
     }

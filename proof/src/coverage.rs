@@ -30,14 +30,10 @@ counters! {
     Elected => "elections",
     /// A leadership began in another election that shares the voters.
     ElectedElsewhere => "elections of other names",
-    /// A program that writes format 1 was elected.
-    ElectedInFormat1 => "elections of programs of format 1",
     /// An attempt to be elected failed.
     AttemptFailed => "failed attempts",
     /// The q grants differed in their terms.
     Raise => "raises",
-    /// A lock was taken by its grants alone, because the voters had stored its term before.
-    StoredTermUsed => "elections without a verifying round",
     /// The verifying round or the raising round failed.
     VerifyFailed => "verifications that failed",
     /// A validity ended before it was extended.
@@ -60,10 +56,6 @@ counters! {
     RecordRemoved => "released records removed",
     /// The record of a holder that has not renewed was removed.
     ClearedUp => "records of crashed holders cleared up",
-    /// A memory noted that there is a record of format 1.
-    OldRecordNoted => "records of format 1 noted",
-    /// A record that a program of format 1 had begun became a member's.
-    OldRecordConverted => "records of format 1 converted",
     /// A leader did not poll a voter, because another election of its process did.
     PollShared => "polls shared",
     /// A voter that lost its data got a floor while a quorum of others had one.

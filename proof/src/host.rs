@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::client::Client;
 use crate::clock::{Clock, STOPPED_PPM, WallClock};
-use crate::core::{Ballot, KnownVoter, MOST_VOTERS, Moment, Now, Term, Timing, nanos};
+use crate::core::{Ballot, ClockId, KnownVoter, MOST_VOTERS, Moment, Now, Term, Timing, nanos};
 use crate::rng::Rng;
 
 /// What the simulation sees of a leadership.
@@ -42,6 +42,8 @@ pub struct Host {
     pub client: Option<Client>,
     /// Grows with each restart, so that messages for one process do not reach the next one.
     pub life: u32,
+    /// Names its measuring clocks.
+    pub clock: ClockId,
     /// `CLOCK_BOOTTIME`: goes on in suspend.
     pub boot: Clock,
     /// `CLOCK_MONOTONIC_RAW`: stops in suspend.
@@ -78,8 +80,6 @@ pub struct Host {
     pub is_inert: bool,
     /// The number of the election that it takes part in.
     pub election: usize,
-    /// Its process behaves as the program released as commit 1723ee8.
-    pub is_format_1: bool,
     /// Its processes take part for a while and end, and new ones follow: like jobs.
     pub is_visitor: bool,
     /// What its processes have seen of each voter, in this life or an earlier one.
@@ -95,6 +95,7 @@ impl Host {
         Self {
             client: None,
             life: 0,
+            clock: ClockId(rng.below(u64::MAX)),
             boot,
             raw,
             usual_ppm: (boot.rate_ppm(), raw.rate_ppm()),
@@ -113,7 +114,6 @@ impl Host {
             refused_since_ns: None,
             is_inert: false,
             election: 0,
-            is_format_1: false,
             is_visitor: false,
             known: vec![None; MOST_VOTERS],
             is_leaving: false,
@@ -134,7 +134,7 @@ impl Host {
     /// What all its clocks show.
     #[must_use]
     pub fn now(&self, true_ns: u64) -> Now {
-        Now { at: self.moment(true_ns), wall_us: self.wall.read_us(true_ns) }
+        Now { at: self.moment(true_ns), wall_us: self.wall.read_us(true_ns), clock: self.clock }
     }
 
     /// Sets when the process wakes up by itself. As with the product's alarm, that is when the first of the two clocks

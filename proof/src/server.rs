@@ -54,7 +54,7 @@ impl VoterServer {
     #[must_use]
     pub fn at(&self, true_ns: u64) -> Server {
         let time_us = self.wall.read_us(true_ns);
-        Server { run: self.run, primary: self.replica_until_ns <= true_ns, time_us }
+        Server { primary: self.replica_until_ns <= true_ns, ..Server::primary(self.run, time_us) }
     }
 
     /// Restarts the server with its data.

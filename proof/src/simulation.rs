@@ -120,7 +120,6 @@ struct RequestInTransit {
     id: RequestId,
     sent_ns: u64,
     request: VoterRequest,
-    in_format_1: bool,
 }
 
 /// A response under way.
@@ -157,8 +156,6 @@ pub struct Simulation {
     elections: Vec<SimulatedElection>,
     /// Decides which candidates campaign; without it all do.
     group: Option<Group>,
-    /// Programs of format 1 take part.
-    is_upgraded: bool,
     /// A wall clock was wrong, so that the floor of a reset may be too low.
     lied: bool,
     met_strangers: bool,
@@ -231,7 +228,6 @@ impl Simulation {
             base_ttl_ns,
             elections: names,
             group: setting.is_balanced.then(|| Group::new(setting.seed, shape.hosts)),
-            is_upgraded: shape.is_upgraded,
             lied: false,
             met_strangers: false,
             keeps_released: false,
@@ -316,11 +312,7 @@ impl Simulation {
             let mut hosts = self.hosts.iter().filter(|host| host.election == name);
             let leader = hosts.find_map(|host| host.believes(self.now_ns)?.ballot);
             let mut answering = self.servers.iter().filter(|server| server.down_until_ns <= self.now_ns);
-            // Candidates have to watch such a note for ten minutes.
-            let is_noted = |server: &VoterServer| {
-                server.memory.record_presence(&self.elections[name].name).has_longest_note
-            };
-            leader.is_some() && answering.all(|server| server.granted[name] == leader || is_noted(server))
+            leader.is_some() && answering.all(|server| server.granted[name] == leader)
         })
     }
 
@@ -458,18 +450,16 @@ impl Simulation {
             return;
         }
         let ttl = self.hosts[host].ttl;
-        let is_format_1 = self.is_upgraded && self.rng.happens(500);
-        self.hosts[host].is_format_1 = is_format_1;
-        let planted = self.scenario.planted;
         let settings = CandidateSettings {
             timing: Timing::of_ttl(ttl),
             voters: self.scenario.voters,
             on_epoch_reset: ResetPolicy::Continue,
-            planted: if is_format_1 { planted.in_format_1() } else { planted },
+            is_lock: false,
+            planted: self.scenario.planted,
         };
         let rng = self.rng.fork();
         let mut client = Client::new(self.scenario.protocol, settings, rng);
-        if !is_format_1 && self.scenario.fault == Fault::Storm && self.rng.happens(300) {
+        if self.scenario.fault == Fault::Storm && self.rng.happens(300) {
             if self.scenario.protocol == Protocol::Quorate && self.rng.happens(700) {
                 self.lock_another_name(host);
             }
@@ -477,10 +467,7 @@ impl Simulation {
             client.expect_free(now, &self.hosts[host].known[..self.scenario.voters]);
         }
         self.hosts[host].client = Some(client);
-        self.note(Trace::Changes, || {
-            let format = if is_format_1 { ", format 1" } else { "" };
-            format!("c{host} starts, ttl {ttl:?}{format}")
-        });
+        self.note(Trace::Changes, || format!("c{host} starts, ttl {ttl:?}"));
         self.tell(host, Event::Wake);
     }
 

@@ -36,7 +36,9 @@ impl Simulation {
                     ResetKind::Unreadable => Reached::ResetUnreadable,
                 });
             }
-            Action::Halted { .. } => self.note(Trace::Changes, || format!("c{host} {action:?}")),
+            Action::Halted { .. } | Action::TtlsApart { .. } => {
+                self.note(Trace::Changes, || format!("c{host} {action:?}"))
+            }
             Action::Inert(inertia) => {
                 self.note(Trace::Changes, || format!("c{host} inert: {inertia:?}"));
                 self.hosts[host].is_inert = inertia.is_some();
@@ -110,15 +112,9 @@ impl Simulation {
         if elected.attempt.granted.is_some_and(|(least, most)| least != most) {
             self.coverage.note(Reached::Raise);
         }
-        if elected.attempt.rounds == 0 {
-            self.coverage.note(Reached::StoredTermUsed);
-        }
         self.coverage.note(Reached::Elected);
         if self.hosts[host].election > 0 {
             self.coverage.note(Reached::ElectedElsewhere);
-        }
-        if self.hosts[host].is_format_1 {
-            self.coverage.note(Reached::ElectedInFormat1);
         }
         self.note(Trace::Changes, || format!("c{host} ELECTED, term {term}"));
         let name = &mut self.elections[self.hosts[host].election];

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::{RequestInTransit, ResponseInTransit, Simulation, SimulationEvent, Trace};
 use crate::client::Client;
 use crate::core::{
-    Action, Ballot, Caller, Event, GrantTerm, HeldRecord, KnownVoter, Moment, Operation, RecordPresence,
-    Refusal, RequestId, Standing, VoterRequest, VoterResponse,
+    Action, Ballot, Caller, Event, GrantTerm, KnownVoter, Moment, Operation, Refusal, RequestId,
+    VoterRequest, VoterResponse,
 };
 use crate::coverage::Reached;
 
@@ -19,8 +19,7 @@ impl Simulation {
     pub(super) fn send(&mut self, host: usize, voter: usize, id: RequestId, request: &VoterRequest) {
         let sender = &self.hosts[host];
         let (life, sent_ns) = (sender.life, self.now_ns);
-        let in_format_1 = sender.is_format_1;
-        let asked = RequestInTransit { host, life, voter, id, sent_ns, request: *request, in_format_1 };
+        let asked = RequestInTransit { host, life, voter, id, sent_ns, request: *request };
         for _ in 0..self.copies() {
             match self.arrival(host, voter, THERE) {
                 Some(at_ns) => self.event_queue.add(at_ns, SimulationEvent::RequestArrives(asked)),
@@ -38,7 +37,7 @@ impl Simulation {
             return false;
         };
         let sender = &self.hosts[host];
-        let (life, known) = (sender.life, sender.known[voter].filter(|_| !sender.is_format_1));
+        let (life, known) = (sender.life, sender.known[voter]);
         let memory = client.shares_poll(voter);
         let Some(known) = known.filter(|known| memory == Some(known.memory.instance)) else { return false };
         if !self.rng.happens(500) {
@@ -81,9 +80,9 @@ impl Simulation {
             voter: &server.name,
             election: &self.elections[sender.election].name,
         };
-        let (before, held) = (server.memory.record_presence(caller.election), server.memory.held());
-        let reply = server.memory.apply(&server.at(self.now_ns), &caller, &asked.request, asked.in_format_1);
-        let after = server.memory.record_presence(caller.election);
+        let (before, held) = (server.memory.has_record(caller.election), server.memory.held());
+        let reply = server.memory.apply(&server.at(self.now_ns), &caller, &asked.request);
+        let after = server.memory.has_record(caller.election);
         if self.keeps_released && matches!(asked.request.operation, Operation::Release { .. }) {
             server.replicate();
         }
@@ -163,16 +162,11 @@ impl Simulation {
             let (least, most) = attempt.granted.unwrap_or((term, term));
             attempt.granted = Some((least.min(term), most.max(term)));
         }
-        if let VoterResponse::Observed(observation) = &answered.response
-            && !self.hosts[host].is_format_1
-        {
+        if let VoterResponse::Observed(observation) = &answered.response {
             let round_trip = Duration::from_nanos(self.now_ns - answered.sent_ns);
             let known = &mut self.hosts[host].known[answered.voter];
-            let held = HeldRecord::after(known.and_then(|known| known.held), observation, received);
-            *known = Some(KnownVoter::after(*known, observation, received, round_trip, held));
-        } else if !self.hosts[host].is_format_1
-            && let Some(known) = &mut self.hosts[host].known[answered.voter]
-        {
+            *known = Some(KnownVoter::after(*known, observation, received, round_trip));
+        } else if let Some(known) = &mut self.hosts[host].known[answered.voter] {
             known.note_response(&answered.operation, &answered.response, received);
         }
         self.tell(host, Event::Response { id: answered.id, received, response: answered.response });
@@ -260,28 +254,22 @@ impl Simulation {
         }
     }
 
-    /// Counts how a request of this program changed the records of its election.
+    /// Counts how a request changed the records of its election.
     fn count_records(
         &mut self,
         asked: &RequestInTransit,
         response: &VoterResponse,
-        before: RecordPresence,
-        after: RecordPresence,
+        before: bool,
+        after: bool,
     ) {
-        if asked.in_format_1 {
-            return;
-        }
         let is_candidates = matches!(
             asked.request.operation,
             Operation::Grant { term: GrantTerm::Proposed(_) | GrantTerm::Free(_), .. }
         );
         let is_granted = matches!(response, VoterResponse::Granted { .. });
-        let has_begun = |kept: RecordPresence| kept.old_standing == Some(Standing::Joining);
         let reached = [
-            (Reached::FreeNameTaken, before == RecordPresence::default() && is_candidates && is_granted),
-            (Reached::RecordRemoved, before.has_record && !after.has_record),
-            (Reached::OldRecordNoted, !before.has_note && after.has_note),
-            (Reached::OldRecordConverted, has_begun(before) && after.old_standing == Some(Standing::Member)),
+            (Reached::FreeNameTaken, !before && is_candidates && is_granted),
+            (Reached::RecordRemoved, before && !after),
         ];
         for (what, _) in reached.into_iter().filter(|&(_, is_reached)| is_reached) {
             self.coverage.note(what);

@@ -2,8 +2,7 @@
 
 use super::Simulation;
 use crate::core::{
-    Ballot, Caller, GrantTerm, HeldRecord, KnownVoter, Operation, Randomness, RecordVersion, VoterRequest,
-    VoterResponse,
+    Ballot, Caller, GrantTerm, KnownVoter, Operation, Randomness, RecordVersion, VoterRequest, VoterResponse,
 };
 
 const NAME: &str = "earlier lock";
@@ -22,16 +21,15 @@ impl Simulation {
             let (electorate, at) = (&self.electorates[process.electorate], server.at(self.now_ns));
             let mut ask = |election, operation| {
                 let caller = Caller { electorate, voter: &server.name, election };
-                server.memory.apply(&at, &caller, &VoterRequest::from(operation), false).response
+                server.memory.apply(&at, &caller, &VoterRequest::from(operation)).response
             };
             let own = &self.elections[process.election].name;
             let VoterResponse::Observed(shown) = ask(own, Operation::observe(None)) else {
                 continue;
             };
             let before = process.known[voter];
-            let held = HeldRecord::after(before.and_then(|known| known.held), &shown, now.at);
             let round_trip = before.map(|known| known.round_trip).unwrap_or_default();
-            let mut known = KnownVoter::after(before, &shown, now.at, round_trip, held);
+            let mut known = KnownVoter::after(before, &shown, now.at, round_trip);
             let (instance, version) = (shown.memory.instance, shown.memory.removals);
             let seen = RecordVersion { instance, version, holder: None, released: true };
             let grant = Operation::Grant { ballot, ttl: process.ttl, seen, key_did_not_expire: false, term };

@@ -164,10 +164,7 @@ impl Simulation {
                 server.restart(rng);
             }
             FaultKind::Flush => server.memory.flush(),
-            FaultKind::RecordLost => {
-                let name = rng.index(2 * self.elections.len());
-                server.memory.drop_record(self.elections.get(name).map(|name| name.name.as_str()));
-            }
+            FaultKind::RecordLost => server.memory.drop_record(),
             FaultKind::KeyLost => server.memory.drop_key(),
             FaultKind::ForeignKey => {
                 server.met_foreigner = true;

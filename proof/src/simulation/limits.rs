@@ -77,27 +77,18 @@ pub(super) struct Topology {
     pub(super) rate_bound_ppm: i64,
     /// How many elections share the voters.
     pub(super) names: usize,
-    /// Whether programs of format 1 take part.
-    pub(super) is_upgraded: bool,
     error: Fault,
 }
 
 impl Fault {
     /// The hosts and servers of a simulation with this fault.
     pub(super) fn shape(self, rng: &mut Rng, voters: usize) -> Topology {
-        let usual = Topology {
-            hosts: 3,
-            servers: voters,
-            rate_bound_ppm: RATE_BOUND_PPM,
-            names: 1,
-            is_upgraded: false,
-            error: self,
-        };
+        let usual =
+            Topology { hosts: 3, servers: voters, rate_bound_ppm: RATE_BOUND_PPM, names: 1, error: self };
         match self {
             Self::Storm => Topology {
                 hosts: 2 + rng.index(3),
                 names: 1 + if rng.happens(400) { rng.index(MOST_ELECTIONS) } else { 0 },
-                is_upgraded: rng.happens(300),
                 ..usual
             },
             Self::Beyond(Limit::RatesBeyondBound) => Topology { rate_bound_ppm: WILD_RATE_PPM, ..usual },

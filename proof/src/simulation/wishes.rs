@@ -1,6 +1,5 @@
 //! Wishes about who leads: pauses, switchovers, priorities. Here they are wrong, old and contradictory: each candidate
-//! gets a different one at random, and a new process does not know those of the last one. Programs of format 1 get
-//! none.
+//! gets a different one at random, and a new process does not know those of the last one.
 
 use std::time::Duration;
 
@@ -50,7 +49,7 @@ impl Simulation {
     }
 
     fn wish(&mut self, host: usize, by: Duration) {
-        if self.hosts[host].is_format_1 || self.now_ns < self.hosts[host].paused_until_ns {
+        if self.now_ns < self.hosts[host].paused_until_ns {
             return;
         }
         self.note(Trace::Changes, || {
@@ -63,7 +62,7 @@ impl Simulation {
     }
 
     fn wish_hand_over(&mut self, host: usize) {
-        if self.hosts[host].is_format_1 || self.now_ns < self.hosts[host].paused_until_ns {
+        if self.now_ns < self.hosts[host].paused_until_ns {
             return;
         }
         if self.hosts[host].believes(self.now_ns).is_some() {
