@@ -41,14 +41,14 @@ pub fn storms_until_caught(bug: Bug, seeds: u64) -> Option<u64> {
 pub fn variant(bug: Bug) -> Option<Variant> {
     match bug {
         Bug::NoVerify => Some(Variant::NoVerify),
-        Bug::StoredAtOneVoter => Some(Variant::StoredAtOneVoter),
-        Bug::StoredTooLate => Some(Variant::StoredTooLate),
-        Bug::LaterGrantUnverified => Some(Variant::LaterGrantUnverified),
         Bug::EarlyReseedReads => Some(Variant::EarlyReseedReads),
+        Bug::LongestTtlNotPassedOn => Some(Variant::LongestTtlNotPassedOn),
         Bug::NoQuarantine => Some(Variant::NoQuarantine),
+        Bug::LostTtlNotChecked => Some(Variant::LostTtlNotChecked),
+        Bug::PinInYoungMemory => Some(Variant::PinInYoungMemory),
+        Bug::OwnTtlObserved => Some(Variant::OwnTtlObserved),
+        Bug::ReleaseNotChecked => Some(Variant::ReleaseNotChecked),
         Bug::QuorumOfHalf => Some(Variant::QuorumOfHalf),
-        Bug::LostOldRecordIsFree => Some(Variant::LostOldRecordIsFree),
-        Bug::TermWithoutClock => Some(Variant::TermWithoutClock),
         _ => None,
     }
 }

@@ -4,16 +4,16 @@
 //! The rules for candidates (protocol.md §4) are written again in `rules.rs` and `effects.rs`, because the times and
 //! histories of the core's candidate make too many states. Messages may be late without limit, lost and out of order.
 //!
-//! Time is left out, except for waiting. A candidate that takes a voter from another one, or one that lost its data,
-//! has waited until every validity that relies on the voter's earlier acknowledgements is over. The search shows that
-//! this is enough for *exclusion*, and that *terms* need no time at all: a leader may act here after its validity, like
-//! one whose clock has stopped.
+//! Time is left out, except for waiting. A wait for O of a ttl ends every validity of at most that ttl that relies on
+//! the voter's earlier acknowledgements. A candidate watches a held record for the ttl in it. A voter that lost its data
+//! is waited for until the model grants: candidates here leave that check to the voter. The search shows that this is
+//! enough for *exclusion*, and that *terms* need no time at all: a leader may act here after its validity, like one
+//! whose clock has stopped.
 //!
-//! Next to a program of format 1 terms do need the clock: there this program's terms are larger than all that were
-//! stored. So it does not matter what its voters remember, and their floor is 0. Locks are left to the simulation there.
+//! There are no lease keys: each is gone as soon as it was set.
 //!
-//! Left to the simulation: resets (they rely on clocks and on the double collect), rolled back memories, replicas,
-//! foreign keys, other names in the same memory (except for the terms that they store), candidates that differ in ttl.
+//! Left to the simulation: resets (they rely on clocks and on the double collect), marks, clearing up, rolled back
+//! memories, replicas, foreign keys, and other names in the same memory, except for the refusals that they cause.
 
 mod effects;
 mod explain;
@@ -25,55 +25,70 @@ mod variant;
 mod voters;
 
 use std::fmt;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use self::rules::Rules;
 use self::state::{Packed, State};
-pub use self::variant::{Format, Variant};
+pub use self::variant::Variant;
+
+/// The ttl of an attempt. The two are as far apart as those of one election may be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Ttl {
+    /// L.
+    Short,
+    /// 2·L.
+    Long,
+}
+
+impl Ttl {
+    fn duration(self) -> Duration {
+        Duration::from_secs(if self == Self::Short { 10 } else { 20 })
+    }
+
+    fn of(duration: Duration) -> Self {
+        if duration < Self::Long.duration() { Self::Short } else { Self::Long }
+    }
+}
+
+impl fmt::Display for Ttl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(if *self == Self::Short { "L" } else { "2L" })
+    }
+}
 
 /// The size of a search: two attempts to be elected, and the following.
 #[derive(Clone, Copy, Debug)]
 pub struct Bounds {
-    /// Which program makes each attempt, in the order of their beginning.
-    pub programs: [Format; 2],
+    /// The ttl of each attempt, in the order of their beginning.
+    pub ttls: [Ttl; 2],
     /// How often voters lose their data, 2 at most.
     pub amnesias: u8,
     /// Whether leaders ask for, and adopt, more voters than elected them.
     pub heals: bool,
-    /// The largest term that other elections store at the voters; 0 if there are none.
-    pub other_terms: u8,
+    /// Whether there are false release notifications, and refused requests that leave pins.
+    pub notifications: bool,
     /// How many states to search at most.
     pub most_states: usize,
 }
 
 impl Bounds {
-    /// This program alone, searched to the end: takes minutes.
-    pub const WHOLE: Self = Self {
-        programs: [Format::Two; 2],
-        amnesias: 2,
-        heals: true,
-        other_terms: 0,
-        most_states: usize::MAX,
-    };
-    /// All that is searched to the end: this program alone, next to other elections, and after and before a released one.
-    pub const ALL: [Self; 4] = [
-        Self::WHOLE,
-        Self { other_terms: 2, ..Self::WHOLE },
-        Self { programs: [Format::One, Format::Two], amnesias: 1, ..Self::WHOLE },
-        Self { programs: [Format::Two, Format::One], amnesias: 1, ..Self::WHOLE },
+    /// All that is searched to the end: takes minutes.
+    pub const ALL: [Self; 3] = [
+        Self::whole([Ttl::Short, Ttl::Short], 1, true),
+        Self::whole([Ttl::Long, Ttl::Short], 2, false),
+        Self::whole([Ttl::Short, Ttl::Long], 2, false),
     ];
 
-    /// Whether a program of format 1 takes part.
-    fn is_upgrade(&self) -> bool {
-        self.programs.contains(&Format::One)
+    const fn whole(ttls: [Ttl; 2], amnesias: u8, notifications: bool) -> Self {
+        Self { ttls, amnesias, heals: true, notifications, most_states: usize::MAX }
     }
 }
 
 impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [first, second] = self.programs.map(|format| format as usize + 1);
-        write!(f, "programs of formats {first} and {second}, voters lose data {} times", self.amnesias)?;
-        if self.other_terms > 0 { write!(f, ", other elections store terms") } else { Ok(()) }
+        let [first, second] = self.ttls;
+        write!(f, "ttls {first} and {second}, losses of data: {}", self.amnesias)?;
+        if self.notifications { write!(f, ", false notifications and pins") } else { Ok(()) }
     }
 }
 
@@ -87,7 +102,7 @@ pub struct SearchResult {
     /// Whether there are no other states.
     pub is_complete: bool,
     /// How long it took.
-    pub took: std::time::Duration,
+    pub took: Duration,
     /// Bytes that the states took.
     pub bytes: usize,
     /// The shortest way to a broken promise, step by step.
@@ -122,7 +137,7 @@ pub fn search(
 ) -> SearchResult {
     let began = Instant::now();
     let mut rules = Rules::new(variant, bounds);
-    let mut known = VisitedStates::new(State::initial(&mut rules.voters, bounds.is_upgrade()));
+    let mut known = VisitedStates::new(State::initial(&mut rules.voters));
     let mut layer = 0..1;
     let mut depth = 0;
     let mut broken = None;

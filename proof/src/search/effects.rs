@@ -1,10 +1,9 @@
 //! How each step changes a state, and which promise it breaks.
 
-use super::Variant;
 use super::rules::{AttemptIndex, QUORUM, Rules, Step, Term};
-use super::state::{AttemptState, Bits, Grant, Phase, State, VOTERS, members, name, set};
-use super::variant::Format;
+use super::state::{AttemptState, Bits, Grant, Phase, Shown, State, VOTERS, members, name, others, set};
 use super::voters::{Ask, RecordState};
+use super::{Ttl, Variant};
 use crate::invariants::Invariant;
 
 impl Rules {
@@ -12,12 +11,30 @@ impl Rules {
     pub(super) fn take(&mut self, state: &mut State, step: Step) -> Option<Invariant> {
         match step {
             Step::Begins(attempt, asked, proposed_term) => self.begin(state, attempt, asked, proposed_term),
-            Step::AsksMore(attempt, voter) => self.ask_more(state, attempt, voter),
-            Step::GrantArrives(attempt, voter) => self.grant(state, attempt, voter),
+            Step::AsksMore(attempt, voter) => self.ask_for_grant(state, attempt, voter),
+            Step::GrantArrives(attempt, voter) => {
+                let granted =
+                    self.ask(state, voter, Ask::Grant(attempt, state.attempts[attempt].proposed_term));
+                state.attempts[attempt].note_grant(voter, granted);
+            }
+            Step::NotifiedGrantArrives(attempt, voter) => {
+                let ask = Ask::NotifiedGrant(attempt, state.attempts[attempt].proposed_term);
+                // A voter that refuses may be asked again.
+                if let Some(term) = self.ask(state, voter, ask) {
+                    state.attempts[attempt].note_grant(voter, Some(term));
+                }
+            }
+            Step::RefusesGrant(attempt, voter) => {
+                self.wait_for(state, voter, attempt);
+                self.ask(state, voter, Ask::OutdatedGrant(attempt));
+            }
+            Step::RefusesAdopt(attempt, voter) => {
+                self.ask(state, voter, Ask::OutdatedAdopt(attempt));
+            }
             Step::HasQuorum(attempt, quorum) => return self.have_quorum(state, attempt, quorum),
             Step::ConfirmArrives(attempt, voter) => {
                 let now = &state.attempts[attempt];
-                let told = self.ask_for(attempt, state, voter, Ask::Confirm(attempt, now.term));
+                let told = self.ask(state, voter, Ask::Confirm(attempt, now.term));
                 // Silence is not agreement, and neither is another term.
                 if told == Some(state.attempts[attempt].term) {
                     state.attempts[attempt].confirmed |= 1 << voter;
@@ -26,32 +43,18 @@ impl Rules {
             Step::RoundEnds(attempt) => return self.end_round(state, attempt),
             Step::Fails(attempt) | Step::Ends(attempt) => state.attempts[attempt].give_up(),
             Step::ReleaseArrives(attempt, voter) => {
-                self.ask_for(attempt, state, voter, Ask::Release(attempt));
-            }
-            Step::StoresOtherTerm(voter, term) => {
-                self.ask(state, voter, Ask::StoreOtherTerm(term), Format::Two);
+                self.ask(state, voter, Ask::Release(attempt));
             }
             Step::Forgets(voter) => {
                 state.amnesias += 1;
-                self.ask(state, voter, Ask::Forget, Format::Two);
-                state.told[voter] = [0; VOTERS];
-                // A candidate polls the voter at once: to do it later would make no difference.
-                self.ask(state, voter, Ask::Observe, Format::Two);
-                if self.bounds.is_upgrade() {
-                    self.ask(state, voter, Ask::Join(0), Format::Two);
-                }
+                state.told[voter] = [Shown::default(); VOTERS];
+                self.ask(state, voter, Ask::Forget);
             }
-            Step::ForgetsOldRecord(voter) => {
-                state.amnesias += 1;
-                self.ask(state, voter, Ask::ForgetOldRecord, Format::Two);
+            Step::Joins(voter, floor, ttl) => {
+                self.ask(state, voter, Ask::Join(ttl, floor));
             }
-            Step::SeenJoining(voter) => {
-                self.ask(state, voter, Ask::Observe, self.joiner());
-            }
-            Step::Joins(voter, floor) => self.join(state, voter, floor),
             Step::LeaderConfirms(attempt, voter) => self.renew(state, attempt, voter),
             Step::LeaderSeesAndConfirms(attempt, other, voter) => {
-                self.ask_for(attempt, state, other, Ask::Observe);
                 let now = &mut state.attempts[attempt];
                 (now.target, now.fresh) = (name(other), 0);
                 self.renew(state, attempt, voter);
@@ -65,7 +68,6 @@ impl Rules {
                 self.send_adopt(state, attempt, usize::from(target) - 1, term);
             }
             Step::SendsAdoptWithFloor(attempt, voter) => {
-                self.ask_for(attempt, state, voter, Ask::Observe);
                 let floor = self.largest_term(state) + 1;
                 self.send_adopt(state, attempt, voter, floor);
             }
@@ -74,21 +76,16 @@ impl Rules {
         None
     }
 
-    fn ask_for(&mut self, attempt: AttemptIndex, state: &mut State, voter: usize, ask: Ask) -> Option<Term> {
-        self.ask(state, voter, ask, self.bounds.programs[attempt])
-    }
-
     /// Sends a request to a voter. If it changes the voter, requests that compare the earlier version will be refused.
-    fn ask(&mut self, state: &mut State, voter: usize, ask: Ask, format: Format) -> Option<Term> {
-        let told = self.voters.ask(state.voters[voter], ask, format);
-        state.voters[voter] = told.voter;
-        for (attempt, program) in state.attempts.iter_mut().zip(self.bounds.programs) {
-            if told.changed[program as usize] {
-                attempt.outdate(voter);
-            }
+    fn ask(&mut self, state: &mut State, voter: usize, ask: Ask) -> Option<Term> {
+        let outcome = self.voters.ask(state.voters[voter], ask);
+        if outcome.changed {
+            state.attempts.iter_mut().for_each(|attempt| attempt.outdate(voter));
         }
-        self.note_told(state);
-        told.yes
+        if std::mem::replace(&mut state.voters[voter], outcome.voter) != outcome.voter || outcome.changed {
+            self.note_told(state);
+        }
+        outcome.yes
     }
 
     fn begin(&mut self, state: &mut State, attempt: AttemptIndex, asked: Bits, proposed_term: Term) {
@@ -97,56 +94,33 @@ impl Rules {
         let now = &mut state.attempts[attempt];
         now.phase = Phase::Granting;
         (now.proposed_term, now.after) = (proposed_term, after);
-        members(asked).for_each(|voter| now.grants[voter] = Grant::UnderWay);
-        state.attempts[attempt].confirmed = asked & set(|voter| self.has_stored_term(state, voter, attempt));
-        members(asked).for_each(|voter| self.wait_for(state, voter, attempt));
+        members(asked).for_each(|voter| self.ask_for_grant(state, attempt, voter));
     }
 
-    /// After a later grant the attempt has to verify, whatever its voters had stored.
-    fn ask_more(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
-        let has_stored = u8::from(self.has_stored_term(state, voter, attempt)) << voter;
-        let now = &mut state.attempts[attempt];
-        now.confirmed = match self.variant {
-            Variant::StoredTooLate if now.phase == Phase::Granting => now.confirmed | has_stored,
-            Variant::LaterGrantUnverified => now.confirmed,
-            _ => 0,
-        };
-        now.grants[voter] = Grant::UnderWay;
+    fn ask_for_grant(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
         self.wait_for(state, voter, attempt);
+        state.attempts[attempt].grants[voter] = Grant::UnderWay;
     }
 
-    /// A candidate that takes a voter from another one has watched it for O; one that takes a voter that lost its data
-    /// has waited for as long since then. By then every validity that relies on the voter's last acknowledgement is
-    /// over, and so is the time of an attempt that was granted the voter.
+    /// A candidate that takes a voter from another one has watched it for O of a ttl; one that takes a voter that lost
+    /// its data has waited for O of a ttl since then. By then every validity of at most that ttl is over that relies on
+    /// the voter's last acknowledgement, and so is the time of such an attempt that was granted the voter.
     fn wait_for(&mut self, state: &mut State, voter: usize, attempt: AttemptIndex) {
-        let has_waited = match self.view(state, voter, attempt).record {
-            RecordState::Unseen | RecordState::Closed => false,
-            RecordState::Young => {
-                self.ask_for(attempt, state, voter, Ask::CountWaiting);
-                self.variant != Variant::NoQuarantine
+        let waited = match (self.record(state, voter, attempt), self.variant) {
+            (RecordState::Closed | RecordState::Free, _) | (RecordState::Held(..), Variant::NoWatch) => {
+                return;
             }
-            RecordState::HeldRecord(_) => self.variant != Variant::NoWatch,
-            RecordState::Free => self.may_have_lost_old_record(state, voter, attempt),
+            (RecordState::Young(ttl), _) => {
+                self.ask(state, voter, Ask::CountWaiting(ttl));
+                ttl
+            }
+            (RecordState::Held(..), Variant::OwnTtlObserved) => self.bounds.ttls[attempt],
+            (RecordState::Held(_, ttl), _) => ttl,
         };
-        if has_waited {
-            state.attempts.iter_mut().for_each(|attempt| attempt.outlast(voter));
-        }
-    }
-
-    fn grant(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
-        let proposed_term = state.attempts[attempt].proposed_term;
-        let granted = self.ask_for(attempt, state, voter, Ask::Grant(attempt, proposed_term));
-        let now = &mut state.attempts[attempt];
-        now.grants[voter] = match granted {
-            Some(term) if now.phase == Phase::Granting => Grant::Granted(term),
-            _ => Grant::Refused,
-        };
-        if now.phase == Phase::Granting && granted != Some(proposed_term) {
-            // Only the proposed term is known to have been stored.
-            now.confirmed &= !(1 << voter);
-        }
-        if granted.is_some() && now.phase == Phase::Leading {
-            now.ledger |= 1 << voter;
+        for (attempt, ttl) in state.attempts.iter_mut().zip(self.bounds.ttls) {
+            if ttl <= waited {
+                attempt.outlast(voter);
+            }
         }
     }
 
@@ -159,10 +133,8 @@ impl Rules {
         };
         let term = members(quorum).map(granted).max().unwrap_or_default();
         let agreed = members(quorum).all(|voter| granted(voter) == term);
-        let stored = std::mem::take(&mut now.confirmed) & quorum;
-        let was_stored = stored == quorum || (stored != 0 && self.variant == Variant::StoredAtOneVoter);
         (now.electors, now.term) = (quorum, term);
-        if agreed && (was_stored || self.variant == Variant::NoVerify) {
+        if agreed && !self.variant.verifies() {
             return self.complete(state, attempt);
         }
         now.phase = if agreed { Phase::Verifying } else { Phase::Raising };
@@ -171,7 +143,7 @@ impl Rules {
 
     fn end_round(&mut self, state: &mut State, attempt: AttemptIndex) -> Option<Invariant> {
         let now = &mut state.attempts[attempt];
-        if now.phase == Phase::Raising && self.variant != Variant::NoVerify {
+        if now.phase == Phase::Raising && self.variant.verifies() {
             (now.phase, now.confirmed) = (Phase::Verifying, 0);
             return None;
         }
@@ -198,45 +170,41 @@ impl Rules {
                 *grant = Grant::Refused;
             }
         }
-        let now = *now;
-        for (other, earlier) in state.attempts.iter().enumerate() {
-            let is_earlier = now.after & (1 << other) != 0;
-            let is_other = other != attempt && earlier.was_complete;
-            if is_other && (earlier.term == now.term || (is_earlier && earlier.term > now.term)) {
-                return Some(Invariant::Order);
-            }
-        }
-        let is_refused = state.attempts.iter().any(|other| other.was_complete && other.term > now.term);
+        self.broken_promise(state, attempt)
+    }
+
+    /// What is wrong now that this leadership is complete.
+    fn broken_promise(&self, state: &State, attempt: AttemptIndex) -> Option<Invariant> {
+        let (now, other) = (&state.attempts[attempt], &state.attempts[1 - attempt]);
+        let is_refused = other.was_complete && other.term > now.term;
+        let is_repeated = other.was_complete && other.term == now.term;
         let kept = set(|voter| self.holds(state, attempt, voter) || now.grants[voter] == Grant::UnderWay);
-        if is_refused && kept.count_ones() >= QUORUM {
-            return Some(Invariant::NoZombie);
-        }
-        let believers = state.attempts.iter().filter(|attempt| attempt.believes).count();
-        (believers > 1).then_some(Invariant::Exclusion)
+        let broken = [
+            (Invariant::Order, is_repeated || (is_refused && now.after != 0)),
+            (Invariant::NoZombie, is_refused && kept.count_ones() >= QUORUM),
+            (Invariant::Exclusion, now.believes && other.believes),
+        ];
+        broken
+            .into_iter()
+            .find(|&(promise, is)| is && self.variant.checks(promise))
+            .map(|(promise, _)| promise)
     }
 
-    /// A floor arrives. A program of format 1 has waited for O(T) before it sent one.
-    fn join(&mut self, state: &mut State, voter: usize, floor: Term) {
-        let joiner = self.joiner();
-        if joiner == Format::One {
-            state.attempts.iter_mut().for_each(|attempt| attempt.outlast(voter));
-        }
-        self.ask(state, voter, Ask::Join(floor), joiner);
-    }
-
-    /// Notes the terms that voters show now.
+    /// Notes the terms and ttls that voters show now.
     fn note_told(&self, state: &mut State) {
-        let views = [0, 1, 2].map(|voter| self.seen_by_joiner(state, voter));
+        let tells = [0, 1, 2].map(|voter| self.view(state, voter).tells);
         for (voter, told) in state.told.iter_mut().enumerate() {
-            if views[voter].tells.is_some() || views[voter].record == RecordState::Unseen {
-                *told = [0; VOTERS];
+            if tells[voter].is_some() {
+                *told = [Shown::default(); VOTERS];
                 continue;
             }
-            for other in (0..VOTERS).filter(|&other| other != voter) {
-                told[other] |= views[other].tells.map_or(0, |term| 1 << term);
+            for other in others(voter) {
+                if let Some(shown) = tells[other] {
+                    told[other].add(shown);
+                }
                 if self.variant == Variant::EarlyReseedReads {
-                    // The term at the beginning.
-                    told[other] |= 1;
+                    // What it showed at the beginning.
+                    told[other].add((0, Ttl::Short));
                 }
             }
         }
@@ -244,7 +212,7 @@ impl Rules {
 
     fn renew(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
         let term = state.attempts[attempt].term;
-        let confirmed = self.ask_for(attempt, state, voter, Ask::Confirm(attempt, term));
+        let confirmed = self.ask(state, voter, Ask::Confirm(attempt, term));
         let now = &mut state.attempts[attempt];
         if confirmed.is_none() {
             return;
@@ -262,7 +230,7 @@ impl Rules {
 
     /// Sends an adopt, which removes the voter from the ledger.
     fn send_adopt(&mut self, state: &mut State, attempt: AttemptIndex, target: usize, term: Term) {
-        if !matches!(self.view(state, target, attempt).record, RecordState::Young) {
+        if !matches!(self.record(state, target, attempt), RecordState::Young(_)) {
             self.wait_for(state, target, attempt);
         }
         let now = &mut state.attempts[attempt];
@@ -276,7 +244,7 @@ impl Rules {
     fn adopt(&mut self, state: &mut State, attempt: AttemptIndex, voter: usize) {
         let term = state.attempts[attempt].adopts[voter] - 1;
         state.attempts[attempt].adopts[voter] = 0;
-        let adopted = self.ask_for(attempt, state, voter, Ask::Adopt(attempt, term));
+        let adopted = self.ask(state, voter, Ask::Adopt(attempt, term));
         if adopted.is_some() && state.attempts[attempt].phase == Phase::Leading {
             state.attempts[attempt].ledger |= 1 << voter;
         }
@@ -284,6 +252,17 @@ impl Rules {
 }
 
 impl AttemptState {
+    /// A voter has granted with this term, or refused.
+    fn note_grant(&mut self, voter: usize, granted: Option<Term>) {
+        self.grants[voter] = match granted {
+            Some(term) if self.phase == Phase::Granting => Grant::Granted(term),
+            _ => Grant::Refused,
+        };
+        if granted.is_some() && self.phase == Phase::Leading {
+            self.ledger |= 1 << voter;
+        }
+    }
+
     /// Ends the attempt or leadership. Messages under way stay under way.
     fn give_up(&mut self) {
         let Self { grants, adopts, term, was_complete, after, proposed_term, .. } = *self;

@@ -3,7 +3,6 @@
 use super::VisitedStates;
 use super::rules::{Rules, Step};
 use super::state::{AttemptState, Bits, Grant, Phase, State, VOTERS};
-use super::variant::Format;
 use super::voters::{RecordState, View};
 use crate::invariants::Invariant;
 
@@ -12,7 +11,7 @@ use crate::invariants::Invariant;
 /// States are stored without the names of voters. So each step is found again: one that leads to the next state,
 /// whatever the names are.
 pub(super) fn path(rules: &mut Rules, known: &VisitedStates, last: usize, promise: Invariant) -> Vec<String> {
-    let mut state = State::initial(&mut rules.voters, rules.bounds.is_upgrade());
+    let mut state = State::initial(&mut rules.voters);
     let mut lines = Vec::new();
     for wanted in known.ancestry(last).into_iter().skip(1) {
         let Some((step, next)) = step_to(rules, &state, |next, _| next.canonical() == wanted) else { break };
@@ -41,33 +40,25 @@ fn step_to(
 }
 
 fn line(rules: &Rules, before: &State, step: Step, after: &State) -> String {
-    let what = words(before, step, after);
+    let what = words(rules, before, step, after);
     let voters: Vec<_> = (0..VOTERS).map(|voter| shown(rules, after, voter)).collect();
     format!("{what:<72} {}", voters.join("  "))
 }
 
 fn shown(rules: &Rules, state: &State, voter: usize) -> String {
-    let shown = |format: Format| {
-        let View { record: name, term, .. } = rules.voters.view(state.voters[voter], format);
-        match name {
-            RecordState::Unseen | RecordState::Closed | RecordState::Young => "lost its data".into(),
-            RecordState::Free => format!("free, term {term}"),
-            RecordState::HeldRecord(None) => format!("held by somebody, term {term}"),
-            RecordState::HeldRecord(Some(holder)) => format!("{}, term {term}", letter(holder)),
-        }
-    };
-    let old = if rules.bounds.is_upgrade() {
-        format!(" (format 1: {})", shown(Format::One))
-    } else {
-        String::new()
-    };
-    format!("{}: {}{old}", self::name(voter), shown(Format::Two))
+    let View { records, term, .. } = rules.view(state, voter);
+    match records {
+        [RecordState::Held(holder, _), _] => format!("{}: {}, term {term}", name(voter), letter(holder)),
+        [RecordState::Free, _] | [_, RecordState::Free] => format!("{}: free, term {term}", name(voter)),
+        _ => format!("{}: lost its data", name(voter)),
+    }
 }
 
-fn words(before: &State, step: Step, after: &State) -> String {
+fn words(rules: &Rules, before: &State, step: Step, after: &State) -> String {
     match step {
         Step::Begins(attempt, asked, proposed_term) => {
-            format!("{} has waited; asks {} for grants, term {proposed_term}", letter(attempt), names(asked))
+            let (who, ttl) = (letter(attempt), rules.bounds.ttls[attempt]);
+            format!("{who}, ttl {ttl}, has waited; asks {} for grants, term {proposed_term}", names(asked))
         }
         Step::AsksMore(attempt, voter) => {
             format!("{} asks {} for a grant, too", letter(attempt), name(voter))
@@ -77,41 +68,32 @@ fn words(before: &State, step: Step, after: &State) -> String {
             let orphan = if granted { "" } else { " (nobody waits for it)" };
             format!("{} grants {}{orphan}", name(voter), letter(attempt))
         }
+        Step::NotifiedGrantArrives(attempt, voter) => {
+            format!("{} grants {} after a FALSE NOTIFICATION", name(voter), letter(attempt))
+        }
+        Step::RefusesGrant(attempt, voter) => {
+            format!("{} refuses a grant with ttl {}, and pins", name(voter), rules.bounds.ttls[attempt])
+        }
+        Step::RefusesAdopt(attempt, voter) => {
+            format!("{} refuses an adopt of {}, and pins", name(voter), letter(attempt))
+        }
         Step::HasQuorum(attempt, quorum) => {
-            let AttemptState { term, phase, .. } = after.attempts[attempt];
-            let then = match phase {
-                Phase::Raising => "raises",
-                Phase::Verifying => "verifies",
-                _ => "LEADS",
-            };
-            format!("{} has {}; {then} term {term}", letter(attempt), names(quorum))
+            format!("{} has {}; {}", letter(attempt), names(quorum), next_round(&after.attempts[attempt]))
         }
         Step::ConfirmArrives(attempt, voter) => {
             let confirmed = after.attempts[attempt].confirmed & (1 << voter) != 0;
             let response = if confirmed { "confirms to" } else { "denies" };
             format!("{} {response} {}", name(voter), letter(attempt))
         }
-        Step::RoundEnds(attempt) => {
-            let AttemptState { term, phase, believes, .. } = after.attempts[attempt];
-            match (phase, believes) {
-                (Phase::Verifying, _) => format!("{} has raised; verifies term {term}", letter(attempt)),
-                (_, true) => format!("{} LEADS term {term}", letter(attempt)),
-                (_, false) => format!("{} was elected for term {term}, too late to lead", letter(attempt)),
-            }
-        }
+        Step::RoundEnds(attempt) => format!("{} {}", letter(attempt), next_round(&after.attempts[attempt])),
         Step::Fails(attempt) => format!("{} fails", letter(attempt)),
         Step::Ends(attempt) => {
             format!("{} stops leading term {}", letter(attempt), before.attempts[attempt].term)
         }
         Step::ReleaseArrives(attempt, voter) => format!("{} is released by {}", name(voter), letter(attempt)),
-        Step::StoresOtherTerm(voter, term) => {
-            format!("another election stores term {term} at {}", name(voter))
-        }
         Step::Forgets(voter) => format!("{} LOSES ITS DATA", name(voter)),
-        Step::ForgetsOldRecord(voter) => format!("{} LOSES ITS RECORD OF FORMAT 1", name(voter)),
-        Step::SeenJoining(voter) => format!("a program of format 1 sees {} joining", name(voter)),
-        Step::Joins(voter, floor) => {
-            format!("{} gets a floor, term {floor}, that somebody has read since", name(voter))
+        Step::Joins(voter, floor, ttl) => {
+            format!("{} gets a floor, term {floor} and ttl {ttl}, that somebody has read since", name(voter))
         }
         Step::LeaderConfirms(attempt, voter) => {
             format!("{} confirms to leader {}", name(voter), letter(attempt))
@@ -130,6 +112,16 @@ fn words(before: &State, step: Step, after: &State) -> String {
         Step::AdoptArrives(attempt, voter) => {
             format!("the adopt of {} reaches {}", letter(attempt), name(voter))
         }
+    }
+}
+
+fn next_round(attempt: &AttemptState) -> String {
+    let AttemptState { term, phase, believes, .. } = *attempt;
+    match (phase, believes) {
+        (Phase::Raising, _) => format!("raises term {term}"),
+        (Phase::Verifying, _) => format!("verifies term {term}"),
+        (_, true) => format!("LEADS term {term}"),
+        (_, false) => format!("is elected for term {term}, too late to lead"),
     }
 }
 

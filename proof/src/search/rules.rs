@@ -1,9 +1,8 @@
 //! The rules of protocol.md §4 for candidates, written for a search without time: what may happen next in a state.
 
-use super::state::{Bits, Grant, Phase, State, Terms, VOTERS, members, set};
-use super::variant::Format;
+use super::state::{Bits, Grant, Phase, Shown, State, VOTERS, members, others, set};
 use super::voters::{RecordState, View, Voters};
-use super::{Bounds, Variant};
+use super::{Bounds, Ttl, Variant};
 use crate::invariants::Invariant;
 
 /// Which attempt, in the order of their beginning.
@@ -22,6 +21,13 @@ pub(super) enum Step {
     /// It asks one more.
     AsksMore(AttemptIndex, usize),
     GrantArrives(AttemptIndex, usize),
+    /// A false notification names the voter's present version, and the attempt's grant arrives. A true one says no more
+    /// than a poll.
+    NotifiedGrantArrives(AttemptIndex, usize),
+    /// A grant with this attempt's ttl names another version: it is late, a notification was false, or another name of
+    /// the group was removed. It may be any candidate's.
+    RefusesGrant(AttemptIndex, usize),
+    RefusesAdopt(AttemptIndex, usize),
     /// The grants of these voters were received first.
     HasQuorum(AttemptIndex, Bits),
     ConfirmArrives(AttemptIndex, usize),
@@ -31,15 +37,9 @@ pub(super) enum Step {
     Fails(AttemptIndex),
     Ends(AttemptIndex),
     ReleaseArrives(AttemptIndex, usize),
-    /// Another election stores this term at the voter.
-    StoresOtherTerm(usize, Term),
     Forgets(usize),
-    /// The voter loses the record of format 1, and nothing else.
-    ForgetsOldRecord(usize),
-    /// A candidate of format 1 sees that the voter has lost its data.
-    SeenJoining(usize),
-    /// The voter gets this floor.
-    Joins(usize, Term),
+    /// The voter gets this floor, and is told this ttl.
+    Joins(usize, Term, Ttl),
     LeaderConfirms(AttemptIndex, usize),
     /// The leader sees the first voter, which it does not hold, and then the second confirms.
     LeaderSeesAndConfirms(AttemptIndex, usize, usize),
@@ -58,7 +58,7 @@ pub(super) struct Rules {
 
 impl Rules {
     pub(super) fn new(variant: Variant, bounds: Bounds) -> Self {
-        Self { voters: Voters::default(), variant, bounds }
+        Self { voters: Voters::new(bounds.ttls, variant.planted()), variant, bounds }
     }
 
     /// Calls `visit` with every step that is possible, the state it leads to, and the promise that it breaks.
@@ -80,27 +80,54 @@ impl Rules {
         let mut steps = Vec::with_capacity(32);
         for attempt in 0..state.attempts.len() {
             self.possible_of_attempt(state, attempt, &mut steps);
+            if self.bounds.notifications {
+                self.possible_without_basis(state, attempt, &mut steps);
+            }
         }
         for voter in 0..VOTERS {
             if state.amnesias < self.bounds.amnesias {
                 steps.push(Step::Forgets(voter));
-                if self.bounds.is_upgrade() {
-                    steps.push(Step::ForgetsOldRecord(voter));
-                }
             }
-            // Once both attempts have begun, such a term could only make floors larger.
-            let may_be_proposed = state.attempts.iter().any(|attempt| attempt.phase == Phase::Idle);
-            if let Some(highest) = self.seen_by_joiner(state, voter).tells.filter(|_| may_be_proposed) {
-                let larger = highest + 1..=self.bounds.other_terms;
-                steps.extend(larger.map(|term| Step::StoresOtherTerm(voter, term)));
-            }
-            if self.seen_by_joiner(state, voter).record == RecordState::Unseen {
-                steps.push(Step::SeenJoining(voter));
-            } else if self.seen_by_joiner(state, voter).tells.is_none() {
-                steps.extend(floors(state, voter).map(|floor| Step::Joins(voter, floor)));
+            if self.view(state, voter).tells.is_none() {
+                self.possible_joins(state, voter, &mut steps);
             }
         }
         steps
+    }
+
+    /// Rule 11, *reseed*: the largest term and ttl that q others may have shown since the voter lost its data. The sender
+    /// may be a third candidate, which knows no other ttl. A longer ttl than the shortest would only end more validities.
+    fn possible_joins(&self, state: &State, voter: usize, steps: &mut Vec<Step>) {
+        let [one, other] = others(voter).map(|other| state.told[voter][other]);
+        let is_passed_on = self.variant != Variant::LongestTtlNotPassedOn;
+        let ttl = if is_passed_on { one.shortest_ttl().max(other.shortest_ttl()) } else { Ttl::Short };
+        let is_largest =
+            |&term: &Term| one.has_up_to(term) && other.has_up_to(term) && (one.has(term) || other.has(term));
+        steps.extend((0..Shown::TERMS).filter(is_largest).map(|floor| Step::Joins(voter, floor, ttl)));
+    }
+
+    /// Grants and adopts that say something false about the record.
+    fn possible_without_basis(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
+        let now = &state.attempts[attempt];
+        for voter in 0..VOTERS {
+            if self.may_ask_more(state, attempt, voter) {
+                steps.push(Step::NotifiedGrantArrives(attempt, voter));
+            }
+            // A duplicate of the holder's grant would be a confirm.
+            if !matches!(self.record(state, voter, attempt), RecordState::Held(..)) {
+                steps.push(Step::RefusesGrant(attempt, voter));
+                if now.was_complete {
+                    steps.push(Step::RefusesAdopt(attempt, voter));
+                }
+            }
+        }
+    }
+
+    fn may_ask_more(&self, state: &State, attempt: AttemptIndex, voter: usize) -> bool {
+        let now = &state.attempts[attempt];
+        matches!(now.phase, Phase::Granting | Phase::Leading)
+            && now.grants[voter] == Grant::NotAsked
+            && self.is_eligible(state, voter, attempt)
     }
 
     fn possible_of_attempt(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
@@ -128,21 +155,14 @@ impl Rules {
             Phase::Leading => self.possible_of_leader(state, attempt, steps),
             Phase::Over => {
                 // A release matters only if a request compares the voter: the next candidate has waited anyway.
-                let matters = |voter: usize| self.bounds.is_upgrade() || state.is_being_compared(voter);
-                let held = (0..VOTERS).filter(|&voter| self.holds(state, attempt, voter) && matters(voter));
+                let held = (0..VOTERS)
+                    .filter(|&voter| self.holds(state, attempt, voter) && state.is_being_compared(voter));
                 steps.extend(held.map(|voter| Step::ReleaseArrives(attempt, voter)));
             }
         }
-        if self.bounds.heals && matches!(now.phase, Phase::Granting | Phase::Leading) {
-            // No attempt lasts as long as the wait after a loss of data.
-            let is_old_enough = |voter: usize| {
-                self.view(state, voter, attempt).record != RecordState::Young
-                    && !self.may_have_lost_old_record(state, voter, attempt)
-            };
-            let others = (0..VOTERS).filter(|&voter| now.grants[voter] == Grant::NotAsked);
-            let eligible =
-                others.filter(|&voter| self.is_eligible(state, voter, attempt) && is_old_enough(voter));
-            steps.extend(eligible.map(|voter| Step::AsksMore(attempt, voter)));
+        if self.bounds.heals {
+            let more = (0..VOTERS).filter(|&voter| self.may_ask_more(state, attempt, voter));
+            steps.extend(more.map(|voter| Step::AsksMore(attempt, voter)));
         }
         let grants = (0..VOTERS).filter(|&voter| now.grants[voter] == Grant::UnderWay);
         steps.extend(grants.map(|voter| Step::GrantArrives(attempt, voter)));
@@ -157,36 +177,25 @@ impl Rules {
         }
         let eligible = set(|voter| self.is_eligible(state, voter, attempt));
         let term = |voters: Bits| {
-            members(voters).map(|voter| self.view(state, voter, attempt).term).max().unwrap_or_default()
+            members(voters).map(|voter| self.view(state, voter).term).max().unwrap_or_default()
         };
         let largest = term((1 << VOTERS) - 1);
-        for asked in (1..1 << VOTERS).filter(|asked: &Bits| asked & !eligible == 0) {
-            if asked.count_ones() < self.quorum() {
-            } else if self.has_clock(attempt) {
-                steps.push(Step::Begins(attempt, asked, self.largest_term(state) + 1));
-            } else {
-                steps.push(Step::Begins(attempt, asked, term(asked) + 1));
-                if self.bounds.heals && term(asked) < largest {
-                    steps.push(Step::Begins(attempt, asked, largest + 1));
-                }
-                let of_others = term(asked) + 2..=self.bounds.other_terms;
-                steps.extend(of_others.map(|term| Step::Begins(attempt, asked, term)));
+        // After a notification a candidate begins with one voter.
+        let least = if self.bounds.notifications { 1 } else { self.quorum() };
+        for asked in
+            (1..1 << VOTERS).filter(|asked: &Bits| asked & !eligible == 0 && asked.count_ones() >= least)
+        {
+            steps.push(Step::Begins(attempt, asked, term(asked) + 1));
+            if self.bounds.heals && term(asked) < largest {
+                steps.push(Step::Begins(attempt, asked, largest + 1));
             }
         }
     }
 
-    /// Whether the attempt takes its term from the clock, which shows more than every term. Next to programs of format
-    /// 1 this program needs that. By itself it does not, and has no clock here.
-    fn has_clock(&self, attempt: AttemptIndex) -> bool {
-        let is_new = self.bounds.programs[attempt] == Format::Two;
-        self.bounds.is_upgrade() && is_new && self.variant != Variant::TermWithoutClock
-    }
-
     /// The largest term that was ever stored.
     pub(super) fn largest_term(&self, state: &State) -> Term {
-        let views =
-            (0..VOTERS).flat_map(|voter| self.voters.views(state.voters[voter]).map(|view| view.term));
-        views.chain(state.attempts.iter().map(|attempt| attempt.term)).max().unwrap_or_default()
+        let stored = (0..VOTERS).map(|voter| self.view(state, voter).term);
+        stored.chain(state.attempts.iter().map(|attempt| attempt.term)).max().unwrap_or_default()
     }
 
     fn possible_of_leader(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
@@ -201,8 +210,8 @@ impl Rules {
             return;
         }
         for other in (0..VOTERS).filter(|other| !holds(other) && now.adopts[*other] == 0) {
-            let name = self.view(state, other, attempt).record;
-            let is_joining = matches!(name, RecordState::Unseen | RecordState::Closed | RecordState::Young);
+            let is_joining =
+                matches!(self.record(state, other, attempt), RecordState::Closed | RecordState::Young(_));
             if usize::from(now.target) != other + 1 {
                 let confirming = (0..VOTERS).filter(holds);
                 steps.extend(confirming.map(|voter| Step::LeaderSeesAndConfirms(attempt, other, voter)));
@@ -220,79 +229,23 @@ impl Rules {
 
     /// Rule 2, after all waiting: released, watched for O, or without a record for long enough.
     pub(super) fn is_eligible(&self, state: &State, voter: usize, attempt: AttemptIndex) -> bool {
-        let name = self.view(state, voter, attempt).record;
-        !matches!(name, RecordState::Unseen | RecordState::Closed)
-            && name != RecordState::HeldRecord(Some(attempt))
-    }
-
-    /// Whether a voter without a record may have lost one of format 1, because another voter has one. Not if all others
-    /// are known to have no held one, and smaller terms than the attempt proposes. Only asked voters may be in reach.
-    pub(super) fn may_have_lost_old_record(
-        &self,
-        state: &State,
-        voter: usize,
-        attempt: AttemptIndex,
-    ) -> bool {
-        let is_old = |voter: usize| self.view(state, voter, attempt).is_old;
-        let now = &state.attempts[attempt];
-        let largest = if now.phase == Phase::Leading { now.term } else { now.proposed_term - 1 };
-        let is_asked = |voter: usize| now.grants[voter] != Grant::NotAsked;
-        let is_held =
-            |voter: usize| matches!(self.view(state, voter, attempt).record, RecordState::HeldRecord(_));
-        let has_old = (0..VOTERS).any(|other| is_asked(other) && is_old(other));
-        let knows_none = |other: usize| {
-            let is_behind = self.view(state, other, attempt).term > largest;
-            is_asked(other) && !is_behind && !(is_old(other) && is_held(other))
-        };
-        let others_know_none = (0..VOTERS).all(|other| other == voter || knows_none(other));
-        let is_new = self.bounds.programs[attempt] == Format::Two;
-        is_new
-            && !is_old(voter)
-            && has_old
-            && !others_know_none
-            && self.variant != Variant::LostOldRecordIsFree
-    }
-
-    /// Rule 5: whether nobody holds the name at this voter, and any floor that is read from it covers the proposed term.
-    pub(super) fn has_stored_term(&self, state: &State, voter: usize, attempt: AttemptIndex) -> bool {
-        let View { record, tells, is_old, .. } = self.view(state, voter, attempt);
-        matches!(record, RecordState::Free | RecordState::Young)
-            && !is_old
-            && tells.is_some_and(|highest| highest >= state.attempts[attempt].proposed_term)
+        self.record(state, voter, attempt) != RecordState::Closed && !self.holds(state, attempt, voter)
     }
 
     pub(super) fn holds(&self, state: &State, attempt: AttemptIndex, voter: usize) -> bool {
-        self.view(state, voter, attempt).record == RecordState::HeldRecord(Some(attempt))
+        matches!(self.record(state, voter, attempt), RecordState::Held(holder, _) if holder == attempt)
     }
 
-    /// What the program that makes this attempt sees.
-    pub(super) fn view(&self, state: &State, voter: usize, attempt: AttemptIndex) -> View {
-        self.voters.view(state.voters[voter], self.bounds.programs[attempt])
+    pub(super) fn view(&self, state: &State, voter: usize) -> View {
+        self.voters.view(state.voters[voter])
     }
 
-    /// What the program that sends joins sees.
-    pub(super) fn seen_by_joiner(&self, state: &State, voter: usize) -> View {
-        self.voters.view(state.voters[voter], self.joiner())
-    }
-
-    /// Which program sends joins: next to programs of format 1 only those. This program may take a name at once where
-    /// it has waited, and its terms are larger by the clock, whatever the floor is.
-    pub(super) fn joiner(&self) -> Format {
-        if self.bounds.is_upgrade() { Format::One } else { Format::Two }
+    /// The record, for a candidate with the ttl of this attempt.
+    pub(super) fn record(&self, state: &State, voter: usize, attempt: AttemptIndex) -> RecordState {
+        self.view(state, voter).records[attempt]
     }
 
     fn quorum(&self) -> u32 {
         if self.variant == Variant::QuorumOfHalf { 1 } else { QUORUM }
     }
-}
-
-/// Rule 11, *reseed*: the largest terms that q others may have shown since the voter lost its data.
-fn floors(state: &State, voter: usize) -> impl Iterator<Item = Term> + use<> {
-    let told = state.told[voter];
-    let others: Vec<_> = (0..VOTERS).filter(|&other| other != voter).map(|other| told[other]).collect();
-    let is_in = |terms: Terms, term: Term| terms & (1 << term) != 0;
-    let has_up_to = |terms: Terms, term: Term| u16::from(terms) & ((2 << term) - 1) != 0;
-    (0..8).filter(move |&term| {
-        others.iter().all(|&terms| has_up_to(terms, term)) && others.iter().any(|&terms| is_in(terms, term))
-    })
 }

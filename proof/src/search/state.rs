@@ -1,5 +1,6 @@
 //! A state of the search, which parts of it can still matter, and how they are packed into four words.
 
+use super::Ttl;
 use super::rules::Term;
 use super::voters::{VoterId, Voters};
 
@@ -14,8 +15,34 @@ pub(super) const VOTER_BITS: usize = 12;
 
 /// Some of the voters.
 pub(super) type Bits = u8;
-/// Some terms: those of a search are below 8.
-pub(super) type Terms = u8;
+
+/// What a voter has shown at any instant of some time: which terms, and whether a short `:told`. A floor may combine any
+/// of these terms with that ttl, which is more than the polls of a candidate can.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Shown(u16);
+
+impl Shown {
+    /// Terms are below this. Each has a bit, and the next one is for the ttl.
+    pub(super) const TERMS: Term = 11;
+    const BITS: usize = Self::TERMS as usize + 1;
+
+    pub(super) fn add(&mut self, (term, ttl): (Term, Ttl)) {
+        assert!(term < Self::TERMS, "terms of a search are small");
+        self.0 |= 1 << term | u16::from(ttl == Ttl::Short) << Self::TERMS;
+    }
+
+    pub(super) fn has(self, term: Term) -> bool {
+        self.0 & (1 << term) != 0
+    }
+
+    pub(super) fn has_up_to(self, term: Term) -> bool {
+        self.0 & ((2 << term) - 1) != 0
+    }
+
+    pub(super) fn shortest_ttl(self) -> Ttl {
+        if self.0 >> Self::TERMS == 1 { Ttl::Short } else { Ttl::Long }
+    }
+}
 
 /// How far an attempt to be elected has come.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,8 +81,7 @@ pub(super) struct AttemptState {
     /// M; kept after the end of a complete leadership.
     pub(super) term: Term,
     pub(super) was_complete: bool,
-    /// Which of W have confirmed in the present round. Before that, the voters that had stored the proposed term when
-    /// the attempt began.
+    /// Which of W have confirmed in the present round.
     pub(super) confirmed: Bits,
     /// Another candidate has waited for a voter of this attempt, which is then too late to lead.
     pub(super) expired: bool,
@@ -80,9 +106,9 @@ pub(super) struct AttemptState {
 pub(super) struct State {
     pub(super) voters: [VoterId; VOTERS],
     pub(super) attempts: [AttemptState; MOST_ATTEMPTS],
-    /// For each voter without a floor: the terms that each other voter has shown since the data was lost. A candidate
-    /// may have read any of them, and may be about to send it as a floor.
-    pub(super) told: [[Terms; VOTERS]; VOTERS],
+    /// For each voter without a floor: what each other voter has shown since the data was lost. A candidate
+    /// may have read any of it, and may be about to send it as a floor.
+    pub(super) told: [[Shown; VOTERS]; VOTERS],
     pub(super) amnesias: u8,
 }
 
@@ -98,12 +124,12 @@ impl Grant {
 }
 
 impl State {
-    /// Three voters at which the name is free; `is_old`: also for programs of format 1.
-    pub(super) fn initial(voters: &mut Voters, is_old: bool) -> Self {
+    /// Three voters at which the name is free.
+    pub(super) fn initial(voters: &mut Voters) -> Self {
         Self {
-            voters: [voters.free(is_old); VOTERS],
+            voters: [voters.free(); VOTERS],
             attempts: [AttemptState::default(); MOST_ATTEMPTS],
-            told: [[0; VOTERS]; VOTERS],
+            told: [[Shown::default(); VOTERS]; VOTERS],
             amnesias: 0,
         }
     }
@@ -182,11 +208,11 @@ impl State {
             put(u8::from(now.target == name(voter)), 1);
         }
         // Sorted, because the names of the other voters must not matter.
-        for info in [self.told[voter], self.told.map(|told| told[voter])] {
-            let mut sorted = info;
-            sorted.sort_unstable();
-            for terms in sorted {
-                put(terms, 8);
+        let [one, other] = others(voter);
+        let told = &self.told;
+        for [one, other] in [[told[voter][one], told[voter][other]], [told[one][voter], told[other][voter]]] {
+            for shown in [one.min(other), one.max(other)] {
+                all = (all << Shown::BITS) | u128::from(shown.0);
             }
         }
         all
@@ -220,7 +246,11 @@ impl State {
         let mut packer = Packer::default();
         self.voters.iter().for_each(|&voter| packer.put(voter.into(), VOTER_BITS));
         packer.put(self.amnesias.into(), 2);
-        self.told.iter().flatten().for_each(|&terms| packer.put(terms.into(), 8));
+        for (voter, told) in self.told.iter().enumerate() {
+            for other in others(voter) {
+                packer.put(told[other].0.into(), Shown::BITS);
+            }
+        }
         for attempt in &self.attempts {
             attempt.pack(&mut packer);
         }
@@ -231,7 +261,12 @@ impl State {
         let mut reader = Packer { words: packed, at: 0 };
         let voters = [(); VOTERS].map(|()| VoterId::try_from(reader.take(VOTER_BITS)).unwrap_or_default());
         let amnesias = reader.small(2);
-        let told = [(); VOTERS].map(|()| [(); VOTERS].map(|()| reader.small(8)));
+        let mut told = [[Shown::default(); VOTERS]; VOTERS];
+        for (voter, told) in told.iter_mut().enumerate() {
+            for other in others(voter) {
+                told[other] = Shown(u16::try_from(reader.take(Shown::BITS)).unwrap_or_default());
+            }
+        }
         let attempts = [(); MOST_ATTEMPTS].map(|()| AttemptState::unpack(&mut reader));
         Self { voters, attempts, told, amnesias }
     }
@@ -381,6 +416,11 @@ impl Packer {
 /// The voters of a set.
 pub(super) fn members(bits: Bits) -> impl Iterator<Item = usize> {
     (0..VOTERS).filter(move |&voter| bits & (1 << voter) != 0)
+}
+
+/// The two other voters.
+pub(super) fn others(voter: usize) -> [usize; 2] {
+    [(voter + 1) % VOTERS, (voter + 2) % VOTERS]
 }
 
 /// The set of the voters for which `is_in` is true.

@@ -49,7 +49,7 @@ fn the_state_that_stands_for_others_leads_to_what_they_lead_to() {
         let mut rules = Rules::new(variant, bounds);
         let mut rng = Rng::of_seed(1);
         for _ in 0..400 {
-            let mut state = State::initial(&mut rules.voters, bounds.is_upgrade());
+            let mut state = State::initial(&mut rules.voters);
             for _ in 0..80 {
                 let after = successors(&mut rules, &state);
                 let kept = State::unpacked(state.canonical());

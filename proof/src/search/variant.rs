@@ -1,20 +1,8 @@
-//! Rules that a search can leave out, and the formats of the programs in an election.
+//! Rules that a search can leave out.
 
-use super::Bounds;
-
-/// Which format a program writes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Format {
-    /// The program of commit 1723ee8.
-    One,
-    /// This one.
-    Two,
-}
-
-impl Format {
-    /// Both.
-    pub const BOTH: [Self; 2] = [Self::One, Self::Two];
-}
+use super::{Bounds, Ttl};
+use crate::core::{Bug, Mutation};
+use crate::invariants::Invariant;
 
 /// Which rule is left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,39 +11,43 @@ pub enum Variant {
     Whole,
     /// Leading right after the grants, or the raise.
     NoVerify,
-    /// No verification if only one voter of W had stored the term before.
-    StoredAtOneVoter,
-    /// No verification if a voter of W stored the term only after the attempt began.
-    StoredTooLate,
-    /// No verification of a stored term although a grant was sent later.
-    LaterGrantUnverified,
+    /// The same, if terms were in order for another reason. Nothing then shows that a majority knew the leader's ttl at
+    /// one instant.
+    TtlNotVerified,
     /// A reseed takes reads that began before the amnesia was seen.
     EarlyReseedReads,
-    /// A name is taken at a voter that lost its data without waiting.
+    /// A reseed passes on the floor, and not the longest ttl.
+    LongestTtlNotPassedOn,
+    /// A voter that lost its data grants a name at once.
     NoQuarantine,
+    /// A voter checks its age against the caller's ttl alone.
+    LostTtlNotChecked,
+    /// A refused request leaves a released record in a memory that is too young.
+    PinInYoungMemory,
     /// Granting without having watched for O.
     NoWatch,
+    /// Watching for O of the candidate's ttl instead of the record's.
+    OwnTtlObserved,
+    /// A grant that relies on a release takes a record that is still held.
+    ReleaseNotChecked,
     /// A quorum of one.
     QuorumOfHalf,
-    /// A name is free although another voter has a record of format 1.
-    LostOldRecordIsFree,
-    /// Terms without regard to the clock, next to programs of format 1.
-    TermWithoutClock,
 }
 
 impl Variant {
     /// Those in which the search must find a broken promise.
-    pub const BROKEN: [Self; 10] = [
+    pub const BROKEN: [Self; 11] = [
         Self::NoVerify,
-        Self::StoredAtOneVoter,
-        Self::StoredTooLate,
-        Self::LaterGrantUnverified,
+        Self::TtlNotVerified,
         Self::EarlyReseedReads,
+        Self::LongestTtlNotPassedOn,
         Self::NoQuarantine,
+        Self::LostTtlNotChecked,
+        Self::PinInYoungMemory,
         Self::NoWatch,
+        Self::OwnTtlObserved,
+        Self::ReleaseNotChecked,
         Self::QuorumOfHalf,
-        Self::LostOldRecordIsFree,
-        Self::TermWithoutClock,
     ];
 
     /// In words.
@@ -64,34 +56,69 @@ impl Variant {
         match self {
             Self::Whole => "all rules",
             Self::NoVerify => "no verify",
-            Self::StoredAtOneVoter => "no verify of a term that only one voter had stored",
-            Self::StoredTooLate => "no verify of a term that was stored after the attempt began",
-            Self::LaterGrantUnverified => "no verify of a stored term after a later grant",
+            Self::TtlNotVerified => "no verify, even if terms are in order without it",
             Self::EarlyReseedReads => "reseed reads begun too early",
-            Self::NoQuarantine => "a free name taken without waiting",
+            Self::LongestTtlNotPassedOn => "a floor without the longest ttl",
+            Self::NoQuarantine => "a free name granted without waiting",
+            Self::LostTtlNotChecked => "a free name granted after O of the caller's ttl",
+            Self::PinInYoungMemory => "a pin in a young memory",
             Self::NoWatch => "granting without watching for O",
+            Self::OwnTtlObserved => "watching for O of the candidate's ttl",
+            Self::ReleaseNotChecked => "a notified release that the voter does not check",
             Self::QuorumOfHalf => "a quorum of one of three",
-            Self::LostOldRecordIsFree => "a lost record of format 1 taken for a free name",
-            Self::TermWithoutClock => "terms without the clock, next to a program of format 1",
         }
     }
 
     /// Bounds that are large enough to show what the missing rule is for, and no larger.
     #[must_use]
     pub fn bounds(self) -> Bounds {
-        let two = Bounds { most_states: 20_000_000, ..Bounds::WHOLE };
+        let least = Bounds {
+            ttls: [Ttl::Short; 2],
+            amnesias: 0,
+            heals: false,
+            notifications: false,
+            most_states: 20_000_000,
+        };
+        let ttls = [Ttl::Long, Ttl::Short];
         match self {
-            Self::Whole => two,
-            Self::NoWatch | Self::QuorumOfHalf => Bounds { amnesias: 0, heals: false, ..two },
-            Self::NoVerify | Self::EarlyReseedReads | Self::NoQuarantine => {
-                Bounds { amnesias: 1, heals: false, ..two }
+            Self::Whole | Self::NoWatch | Self::QuorumOfHalf => least,
+            Self::NoVerify | Self::EarlyReseedReads | Self::NoQuarantine => Bounds { amnesias: 1, ..least },
+            Self::TtlNotVerified | Self::LongestTtlNotPassedOn | Self::LostTtlNotChecked => {
+                Bounds { ttls, amnesias: 1, ..least }
             }
-            Self::StoredAtOneVoter => Bounds { amnesias: 1, heals: false, other_terms: 1, ..two },
-            Self::LaterGrantUnverified => Bounds { amnesias: 0, other_terms: 1, ..two },
-            Self::StoredTooLate => Bounds { amnesias: 1, other_terms: 1, ..two },
-            Self::LostOldRecordIsFree | Self::TermWithoutClock => {
-                Bounds { amnesias: 1, heals: false, programs: [Format::One, Format::Two], ..two }
-            }
+            Self::PinInYoungMemory => Bounds { amnesias: 1, notifications: true, ..least },
+            Self::OwnTtlObserved => Bounds { ttls, ..least },
+            Self::ReleaseNotChecked => Bounds { notifications: true, ..least },
+        }
+    }
+
+    /// The promise that the missing rule is for. `None`: no rule is missing.
+    #[must_use]
+    pub fn promise(self) -> Option<Invariant> {
+        match self {
+            Self::Whole => None,
+            Self::NoVerify | Self::EarlyReseedReads | Self::QuorumOfHalf => Some(Invariant::Order),
+            _ => Some(Invariant::Exclusion),
+        }
+    }
+
+    /// Whether a search checks this promise: with all rules it checks all.
+    pub(super) fn checks(self, promise: Invariant) -> bool {
+        self.promise().is_none_or(|own| own == promise)
+    }
+
+    pub(super) fn verifies(self) -> bool {
+        !matches!(self, Self::NoVerify | Self::TtlNotVerified)
+    }
+
+    /// The bug in the product's model of a voter, if the rule is the voter's.
+    pub(super) fn planted(self) -> Mutation {
+        match self {
+            Self::NoQuarantine => Mutation::bug(Bug::NoQuarantine),
+            Self::LostTtlNotChecked => Mutation::bug(Bug::LostTtlNotChecked),
+            Self::PinInYoungMemory => Mutation::bug(Bug::PinInYoungMemory),
+            Self::ReleaseNotChecked => Mutation::bug(Bug::ReleaseNotChecked),
+            _ => Mutation::none(),
         }
     }
 }

@@ -4,72 +4,63 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
+use super::Ttl;
 use super::rules::{AttemptIndex, Term};
 use super::state::{MOST_ATTEMPTS, VOTER_BITS};
-use super::variant::Format;
 use crate::core::{
-    Ballot, Caller, GrantTerm, Observation, Operation, RecordLocation, RecordVersion, Server, ServerLife,
-    Standing, VoterModel, VoterRequest, VoterResponse,
+    Ballot, Caller, GrantTerm, Mutation, Observation, Operation, RecordVersion, Server, ServerLife,
+    VoterModel, VoterResponse, observer_wait,
 };
 
-const TTL: Duration = Duration::from_secs(10);
-/// Long enough for every ttl.
-const LONG: Duration = Duration::from_hours(1);
 const CALLER: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "n" };
-const SERVER: Server = Server {
-    run: ServerLife { process: [1; 20], history: [1; 20] },
-    primary: true,
-    time_us: 1_700_000_000_000_000,
-};
+const SERVER: Server =
+    Server::primary(ServerLife { process: [1; 20], history: [1; 20] }, 1_700_000_000_000_000);
 
 /// The number of a memory.
 pub(super) type VoterId = u16;
 
 /// Terms of a search are below this.
 const TERMS: usize = 16;
-/// How many different requests there are.
-const ASKS: usize = 4 + MOST_ATTEMPTS + 2 * TERMS + 3 * MOST_ATTEMPTS * TERMS;
+/// How many different requests there are: ten kinds, for each attempt or ttl, and each term.
+const ASKS: usize = 10 * MOST_ATTEMPTS * TERMS;
 
-/// A request to a voter. One that compares a version is sent only if nothing has changed since that was seen: otherwise
-/// it is refused, which is no different from a lost message.
+/// A request to a voter. One that compares a version names the present one, unless it is *outdated*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ask {
     Grant(AttemptIndex, Term),
+    /// Says that the record is released, whether it is or not.
+    NotifiedGrant(AttemptIndex, Term),
+    /// Names another version of the present instance.
+    OutdatedGrant(AttemptIndex),
     Adopt(AttemptIndex, Term),
+    OutdatedAdopt(AttemptIndex),
     Confirm(AttemptIndex, Term),
     Release(AttemptIndex),
-    /// For the instance that is there now.
-    Join(Term),
-    /// Adds a time that is longer than every ttl.
-    CountWaiting,
-    Observe,
-    /// Not a request: `FLUSHALL`.
+    /// A floor for the instance that is there now.
+    Join(Ttl, Term),
+    /// Makes the memory as old as O of this ttl.
+    CountWaiting(Ttl),
+    /// `FLUSHALL`, and the next poll: to do that later would make no difference.
     Forget,
-    /// Not a request: the record of format 1 is deleted, and nothing else.
-    ForgetOldRecord,
-    /// Stands for the requests of another election, which store this term.
-    StoreOtherTerm(Term),
 }
 
 impl Ask {
     /// Its index among all requests.
     fn place(self) -> usize {
-        let with_term = |kind: usize, attempt: AttemptIndex, term: Term| {
-            (kind * MOST_ATTEMPTS + attempt) * TERMS + usize::from(term)
+        let (kind, whose, term) = match self {
+            Self::Grant(attempt, term) => (0, attempt, term),
+            Self::NotifiedGrant(attempt, term) => (1, attempt, term),
+            Self::OutdatedGrant(attempt) => (2, attempt, 0),
+            Self::Adopt(attempt, term) => (3, attempt, term),
+            Self::OutdatedAdopt(attempt) => (4, attempt, 0),
+            Self::Confirm(attempt, term) => (5, attempt, term),
+            Self::Release(attempt) => (6, attempt, 0),
+            Self::Join(ttl, term) => (7, ttl as usize, term),
+            Self::CountWaiting(ttl) => (8, ttl as usize, 0),
+            Self::Forget => (9, 0, 0),
         };
-        let after = 3 * MOST_ATTEMPTS * TERMS;
-        match self {
-            Self::Grant(attempt, term) => with_term(0, attempt, term),
-            Self::Adopt(attempt, term) => with_term(1, attempt, term),
-            Self::Confirm(attempt, term) => with_term(2, attempt, term),
-            Self::Join(term) => after + usize::from(term),
-            Self::Release(attempt) => after + TERMS + attempt,
-            Self::Observe => after + TERMS + MOST_ATTEMPTS,
-            Self::Forget => after + TERMS + MOST_ATTEMPTS + 1,
-            Self::ForgetOldRecord => after + TERMS + MOST_ATTEMPTS + 2,
-            Self::CountWaiting => after + TERMS + MOST_ATTEMPTS + 3,
-            Self::StoreOtherTerm(term) => after + TERMS + MOST_ATTEMPTS + 4 + usize::from(term),
-        }
+        assert!(usize::from(term) < TERMS, "{self:?}: terms of a search are small");
+        (kind * MOST_ATTEMPTS + whose) * TERMS + usize::from(term)
     }
 }
 
@@ -77,192 +68,186 @@ impl Ask {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct RequestOutcome {
     pub(super) voter: VoterId,
-    /// The voter's term, if the response was yes.
+    /// The voter's term, if it has granted or confirmed.
     pub(super) yes: Option<Term>,
-    /// Whether a program of each format sees a change.
-    pub(super) changed: [bool; 2],
+    /// Whether instance or version have changed.
+    pub(super) changed: bool,
 }
 
-/// A voter as a program of one format sees it.
+/// What a voter shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct View {
-    pub(super) record: RecordState,
+    /// For each attempt.
+    pub(super) records: [RecordState; MOST_ATTEMPTS],
     /// The largest term that it has stored for the election, or a floor above it.
     pub(super) term: Term,
-    /// The term that a voter without a floor can get from it: at least as large as all that it has stored.
-    pub(super) tells: Option<Term>,
-    /// The record has format 1.
-    pub(super) is_old: bool,
+    /// What a voter without a floor can get from it: `:highest` and `:told`. `None`: it has no floor itself.
+    pub(super) tells: Option<(Term, Ttl)>,
 }
 
 /// The election's record at a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RecordState {
-    /// There is no data: the next poll begins a new memory, or a new record of format 1.
-    Unseen,
     /// The voter lost its data: only a leader may take it.
     Closed,
-    /// The same, but a candidate that has waited for O since then may take it, too.
-    Young,
+    /// The same, but it grants once its memory is as old as O of this ttl.
+    Young(Ttl),
     Free,
-    /// `None`: by an unknown holder, as the note of a record of format 1 says.
-    HeldRecord(Option<AttemptIndex>),
+    /// With the ttl in the record.
+    Held(AttemptIndex, Ttl),
 }
 
 /// All memories met.
-#[derive(Default)]
 pub(super) struct Voters {
+    ttls: [Ttl; MOST_ATTEMPTS],
+    planted: Mutation,
     memories: Vec<VoterModel>,
-    views: Vec<[View; 2]>,
+    views: Vec<View>,
     numbers: HashMap<VoterModel, VoterId>,
     /// For each memory, the outcome of each request that was sent before.
-    told: Vec<[Option<RequestOutcome>; 2 * ASKS]>,
+    outcomes: Vec<[Option<RequestOutcome>; ASKS]>,
 }
 
 impl Voters {
-    /// A voter with an old memory at which the name is free; `is_old`: also for programs of format 1.
-    pub(super) fn free(&mut self, is_old: bool) -> VoterId {
-        let mut voter = self.number(VoterModel::default());
-        let old: &[_] = if is_old { &[Format::One] } else { &[] };
-        for format in [Format::Two].iter().chain(old) {
-            for ask in [Ask::Observe, Ask::Join(0), Ask::CountWaiting] {
-                voter = self.ask(voter, ask, *format).voter;
-            }
-        }
-        voter
+    /// For attempts with these ttls.
+    pub(super) fn new(ttls: [Ttl; MOST_ATTEMPTS], planted: Mutation) -> Self {
+        let (memories, views, outcomes) = (Vec::new(), Vec::new(), Vec::new());
+        Self { ttls, planted, memories, views, numbers: HashMap::new(), outcomes }
     }
 
-    /// What programs of both formats see.
-    pub(super) fn views(&self, voter: VoterId) -> [View; 2] {
+    /// A voter with an old memory at which the name is free, and that has heard of no long ttl.
+    pub(super) fn free(&mut self) -> VoterId {
+        let mut memory = VoterModel::new(self.planted);
+        for ask in [Ask::Forget, Ask::Join(Ttl::Short, 0), Ask::CountWaiting(Ttl::Long)] {
+            self.apply(&mut memory, ask);
+        }
+        self.number(memory)
+    }
+
+    pub(super) fn view(&self, voter: VoterId) -> View {
         self.views[usize::from(voter)]
     }
 
-    pub(super) fn view(&self, voter: VoterId, format: Format) -> View {
-        self.views(voter)[format as usize]
-    }
-
     /// Applies a request with the product's model.
-    pub(super) fn ask(&mut self, voter: VoterId, ask: Ask, format: Format) -> RequestOutcome {
-        let (index, place) = (usize::from(voter), 2 * ask.place() + format as usize);
-        if let Some(told) = self.told[index][place] {
-            return told;
+    pub(super) fn ask(&mut self, voter: VoterId, ask: Ask) -> RequestOutcome {
+        let (index, place) = (usize::from(voter), ask.place());
+        if let Some(outcome) = self.outcomes[index][place] {
+            return outcome;
         }
         let mut memory = self.memories[index].clone();
-        let before = Format::BOTH.map(|format| observed(&memory, format).map(|shown| shown.seen));
-        let response = apply(&mut memory, ask, before[format as usize], format);
-        let after = Format::BOTH.map(|format| observed(&memory, format).map(|shown| shown.seen));
-        memory.forget_history();
-        memory.drop_keys();
-        let yes = match response {
-            VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } => Some(small(term)),
-            VoterResponse::Joined | VoterResponse::Released | VoterResponse::Observed(_) => Some(0),
-            _ => None,
-        };
-        let is_new = ask == Ask::Forget;
-        let changed = [0, 1].map(|format| is_new || after[format] != before[format]);
-        let renews = matches!(ask, Ask::Grant(..) | Ask::Adopt(..) | Ask::Confirm(..)) && yes.is_some();
-        let is_seen = [0, 1].into_iter().all(|format| changed[format] || before[format].is_none());
-        assert!(!renews || is_seen, "whoever watches a voter must see that it was renewed: {ask:?}");
-        let told = RequestOutcome { voter: self.number(memory), yes, changed };
-        self.told[index][place] = Some(told);
-        told
+        let before = observed(&memory).seen;
+        let yes = self.apply(&mut memory, ask);
+        let after = observed(&memory).seen;
+        let changed = ask == Ask::Forget || after.version != before.version;
+        assert!(ask == Ask::Forget || after.version >= before.version, "a version must not fall: {ask:?}");
+        assert!(changed || yes.is_none(), "a candidate that watches a voter must see a renewal: {ask:?}");
+        if yes.is_some() {
+            // If the name is released and keeps its record, nobody has to wait for it. So the memory may count as old.
+            self.apply(&mut memory, Ask::CountWaiting(Ttl::Long));
+        }
+        let outcome = RequestOutcome { voter: self.number(memory), yes, changed };
+        self.outcomes[index][place] = Some(outcome);
+        outcome
     }
 
-    fn number(&mut self, memory: VoterModel) -> VoterId {
+    fn number(&mut self, mut memory: VoterModel) -> VoterId {
+        memory.forget_history(self.longest_ttl().duration());
+        memory.drop_keys();
         if let Some(&number) = self.numbers.get(&memory) {
             return number;
         }
         assert!(self.memories.len() < 1 << VOTER_BITS, "a search has some hundreds of memories");
         let number = VoterId::try_from(self.memories.len()).unwrap_or(VoterId::MAX);
-        self.views.push(Format::BOTH.map(|format| view(&memory, format)));
-        self.told.push([None; 2 * ASKS]);
+        let shown = observed(&memory);
+        let told = (small(shown.memory.highest), Ttl::of(shown.memory.longest_ttl));
+        self.views.push(View {
+            records: [0, 1].map(|attempt| self.record(&memory, attempt)),
+            term: small(shown.term),
+            tells: shown.memory.has_floor.then_some(told),
+        });
+        self.outcomes.push([None; ASKS]);
         self.memories.push(memory.clone());
         self.numbers.insert(memory, number);
         number
     }
-}
 
-fn asked(memory: &mut VoterModel, operation: Operation, format: Format) -> VoterResponse {
-    let request = VoterRequest::from(operation);
-    match format {
-        Format::One => memory.apply_format_1(&SERVER, &CALLER, &request),
-        Format::Two => memory.apply(&SERVER, &CALLER, &request),
+    fn longest_ttl(&self) -> Ttl {
+        self.ttls[0].max(self.ttls[1])
     }
-    .response
-}
 
-fn observed(memory: &VoterModel, format: Format) -> Option<Observation> {
-    match asked(&mut memory.clone(), Operation::observe(None), format) {
-        VoterResponse::Observed(observation) => Some(observation),
-        _ => None,
+    /// The model decides how old a memory must be: the wait is the shortest after which it grants.
+    fn record(&self, memory: &VoterModel, attempt: AttemptIndex) -> RecordState {
+        let Observation { seen, ttl, .. } = observed(memory);
+        if let Some((holder, ttl)) = seen.holder.zip(ttl).filter(|_| !seen.released) {
+            return RecordState::Held(usize::try_from(holder.0).unwrap_or_default(), Ttl::of(ttl));
+        }
+        let grants_after = |wait: Option<Ttl>| {
+            let mut memory = memory.clone();
+            if let Some(ttl) = wait {
+                self.apply(&mut memory, Ask::CountWaiting(ttl));
+            }
+            self.apply(&mut memory, Ask::Grant(attempt, 1)).is_some()
+        };
+        if grants_after(None) {
+            return RecordState::Free;
+        }
+        let wait = [Ttl::Short, Ttl::Long].into_iter().find(|&ttl| grants_after(Some(ttl)));
+        wait.map_or(RecordState::Closed, RecordState::Young)
     }
-}
 
-fn view(memory: &VoterModel, format: Format) -> View {
-    let Some(shown) = observed(memory, format) else {
-        return View { record: RecordState::Unseen, term: 0, tells: None, is_old: false };
-    };
-    let RecordVersion { holder, released, .. } = shown.seen;
-    let name = match (shown.location, shown.standing) {
-        (RecordLocation::Nowhere, Standing::Joining) if shown.memory.has_floor => RecordState::Young,
-        (RecordLocation::Nowhere, Standing::Joining) => RecordState::Closed,
-        _ if released => RecordState::Free,
-        _ => RecordState::HeldRecord(holder.map(|ballot| usize::try_from(ballot.0).unwrap_or_default())),
-    };
-    View {
-        record: name,
-        term: small(shown.term),
-        tells: shown.memory.has_floor.then(|| small(shown.memory.highest)),
-        is_old: shown.location == RecordLocation::Format1,
-    }
-}
-
-fn apply(memory: &mut VoterModel, ask: Ask, seen: Option<RecordVersion>, format: Format) -> VoterResponse {
-    let ballot = |attempt: AttemptIndex| Ballot(attempt as u128);
-    let join = |seen: RecordVersion, floor: Option<Term>, add: Duration| {
-        let floor = floor.map(u64::from);
-        Operation::Join { instance: seen.instance, floor, add, waited: Duration::ZERO, ttl: TTL }
-    };
-    let operation = match (ask, seen) {
-        (Ask::Forget, _) => {
+    /// Returns the voter's term, if it has granted or confirmed.
+    fn apply(&self, memory: &mut VoterModel, ask: Ask) -> Option<Term> {
+        if ask == Ask::Forget {
             memory.flush();
-            return VoterResponse::Silent;
         }
-        (Ask::ForgetOldRecord, _) => {
-            memory.drop_old_record(CALLER.election);
-            return VoterResponse::Silent;
+        let operation = self.operation(ask, &observed(memory));
+        match memory.apply(&SERVER, &CALLER, &operation.into()).response {
+            VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } => Some(small(term)),
+            _ => None,
         }
-        (Ask::StoreOtherTerm(term), _) => {
-            memory.store_other_term(term.into());
-            return VoterResponse::Silent;
-        }
-        (Ask::Observe, _) => Operation::observe(Some(0)),
-        (Ask::Confirm(attempt, term), _) => {
-            Operation::Confirm { ballot: ballot(attempt), term: term.into(), ttl: TTL }
-        }
-        (Ask::Release(attempt), _) => Operation::Release { ballot: ballot(attempt) },
-        (Ask::Join(term), Some(seen)) => join(seen, Some(term), Duration::ZERO),
-        (Ask::CountWaiting, Some(seen)) => join(seen, None, LONG),
-        (Ask::Grant(attempt, term), Some(seen)) => {
-            grant(ballot(attempt), seen, GrantTerm::Proposed(term.into()))
-        }
-        (Ask::Adopt(attempt, term), Some(seen)) => {
-            grant(ballot(attempt), seen, GrantTerm::Adopt(term.into()))
-        }
-        (Ask::Join(_) | Ask::CountWaiting | Ask::Grant(..) | Ask::Adopt(..), None) => {
-            return VoterResponse::Amnesia;
-        }
-    };
-    let response = asked(memory, operation, format);
-    if let (Ask::Adopt(..), VoterResponse::Granted { .. }, Some(seen)) = (ask, response, seen) {
-        // Nobody has to wait for a name that is released after this, so the memory may count as old.
-        asked(memory, join(seen, None, LONG), Format::Two);
     }
-    response
+
+    fn operation(&self, ask: Ask, shown: &Observation) -> Operation {
+        let (seen, waited) = (shown.seen, shown.memory.waited);
+        let outdated = RecordVersion { version: seen.version + 1, ..seen };
+        let ballot = |attempt: AttemptIndex| Ballot(attempt as u128);
+        let grant = |attempt: AttemptIndex, seen: RecordVersion, term: GrantTerm| {
+            let ttl = self.ttls[attempt].duration();
+            Operation::Grant { ballot: ballot(attempt), ttl, seen, key_did_not_expire: false, term }
+        };
+        let join = |floor: Option<u64>, ttl: Ttl, add: Duration| {
+            let (instance, ttl) = (seen.instance, ttl.duration());
+            Operation::Join { instance, floor, add, waited, ttl, is_unused: false }
+        };
+        match ask {
+            Ask::Grant(attempt, term) => grant(attempt, seen, GrantTerm::Proposed(term.into())),
+            Ask::NotifiedGrant(attempt, term) => {
+                grant(attempt, RecordVersion { released: true, ..seen }, GrantTerm::Proposed(term.into()))
+            }
+            Ask::OutdatedGrant(attempt) => grant(attempt, outdated, GrantTerm::Proposed(0)),
+            Ask::Adopt(attempt, term) => grant(attempt, seen, GrantTerm::Adopt(term.into())),
+            Ask::OutdatedAdopt(attempt) => grant(attempt, outdated, GrantTerm::Adopt(0)),
+            Ask::Confirm(attempt, term) => {
+                let ttl = self.ttls[attempt].duration();
+                Operation::Confirm { ballot: ballot(attempt), term: term.into(), ttl }
+            }
+            Ask::Release(attempt) => Operation::Release { ballot: ballot(attempt) },
+            Ask::Join(ttl, floor) => join(Some(floor.into()), ttl, Duration::ZERO),
+            Ask::CountWaiting(ttl) => {
+                let age = observer_wait(ttl.min(self.longest_ttl()).duration());
+                join(None, ttl, age.saturating_sub(waited))
+            }
+            Ask::Forget => Operation::observe(Some(0)),
+        }
+    }
 }
 
-fn grant(ballot: Ballot, seen: RecordVersion, term: GrantTerm) -> Operation {
-    Operation::Grant { ballot, ttl: TTL, seen, key_did_not_expire: false, term }
+/// What a poll would show.
+fn observed(memory: &VoterModel) -> Observation {
+    match memory.clone().apply(&SERVER, &CALLER, &Operation::observe(Some(0)).into()).response {
+        VoterResponse::Observed(observation) => observation,
+        other => unreachable!("a primary with the caller's list of voters responds to a poll: {other:?}"),
+    }
 }
 
 /// Terms of a search are small: each attempt adds one, and so does each floor.

@@ -27,10 +27,12 @@ impl VoterModel {
     }
 
     /// Keeps only what the next operation depends on, for a search over memories of one election that tracks their
-    /// changes itself: versions and instances begin anew, and released records lose their holder.
+    /// changes itself: versions and instances begin anew, and released records lose their holder. `longest_ttl` is the
+    /// longest that the search has.
     #[cfg(any(test, feature = "planted-bugs"))]
-    pub fn forget_history(&mut self) {
+    pub fn forget_history(&mut self, longest_ttl: Duration) {
         use super::{Instance, Record};
+        use crate::core::timing::observer_wait;
 
         let settle = |record: &mut Record| {
             record.version = 1;
@@ -39,6 +41,9 @@ impl VoterModel {
         if let Some(memory) = &mut self.memory {
             memory.instance = Instance { proposal: 0, time_us: 0, run: memory.run };
             memory.removals = 0;
+            if memory.age() >= observer_wait(longest_ttl) {
+                memory.lost_ttl = Some(Duration::ZERO);
+            }
             memory.record_marks.clear();
             memory.records.values_mut().for_each(settle);
             // Floor and removed terms are read only if there is no record, and the larger one counts.
