@@ -195,3 +195,16 @@ fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign
     }
     assert!(unit.contains(" --election=orders-writer "), "{unit}");
 }
+
+#[test]
+fn every_test_that_tries_what_cannot_happen_exists() {
+    let page = fs::read_to_string(package().join("docs/verification.md")).unwrap();
+    let section = page.split("\n## ").find(|section| section.starts_with("What cannot happen")).unwrap();
+    let sources: String = texts(&["src", "tests", "proof/tests"]).into_values().collect();
+    let last_cells = section.lines().filter_map(|row| row.strip_suffix("` |")?.rsplit(" | ").next());
+    let tests: Vec<_> =
+        last_cells.flat_map(|cell| cell.split(", ")).map(|test| test.trim_matches('`')).collect();
+    assert!(tests.len() > 20);
+    let missing: Vec<_> = tests.iter().filter(|test| !sources.contains(&format!("fn {test}("))).collect();
+    assert!(missing.is_empty(), "{missing:?}");
+}

@@ -4,6 +4,8 @@
 #[path = "../common/mod.rs"]
 mod common;
 
+mod marks;
 mod operations;
 mod prelude;
 mod quick;
+mod unused;

@@ -36,10 +36,10 @@ on_every_server! {
             let granted = ask("grant", &[&ballot, "10000", mode, "99999", &instance, &seen, "0", "{}"]);
             let term = granted.strip_prefix("granted\t").and_then(|rest| rest.split('\t').next()).unwrap();
             assert_eq!(ask("confirm", &[&ballot, term, "10000"]), format!("confirmed\t{term}"));
-            assert!(ask("observe", &["abc", "1", "0", ""]).contains("\tmemory\t"));
+            assert!(ask("observe", &["abc", ""]).contains("\tmemory\t"));
             assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0"]), "refused\tchanged");
             assert_eq!(ask("release", &[&ballot, "quorate:{new}:hint"]), "released");
-            assert!(ask("observe", &["abc", "1", "0", ""]).contains("\tnowhere\t"));
+            assert!(ask("observe", &["abc", ""]).contains("\tnowhere\t"));
             assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0"]), "refused\tchanged");
             seen = memory(":removals");
         }

@@ -1,0 +1,200 @@
+//! Marks, and what is cleared up by them. The test gives the hosts' readings, and steps the server's clock.
+
+use std::time::Duration;
+
+use quorate::core::{
+    Ballot, ClockId, GrantTerm, HostReading, LONGEST_TTL, Observation, Operation, PollOptions,
+    RecordLocation, RecordVersion, Refusal, VoterRequest, VoterResponse,
+};
+use quorate::local::ServerOptions;
+use quorate::voter::Scope;
+
+use crate::common::wall_clock::WallClock;
+use crate::common::{NAMES, PATIENT, Rig, TTL, Version, WHO, above, grant, observation};
+use crate::on_every_server;
+
+/// More than a test takes, so that the server's clock never limits what a mark proves after such a step.
+const HOUR_US: i64 = 3_600_000_000;
+
+struct Stepped {
+    rig: Rig,
+    wall_clock: WallClock,
+}
+
+impl Stepped {
+    fn new(version: Version) -> Self {
+        let wall_clock = WallClock::new();
+        Self { rig: Rig::with(ServerOptions::new(wall_clock.program(&version.binary()))), wall_clock }
+    }
+
+    /// A request of a host whose clocks show this second.
+    async fn ask(
+        &self,
+        (host, second): (u64, u64),
+        operation: Operation,
+        seen: Option<RecordVersion>,
+    ) -> VoterResponse {
+        self.ask_about("orders", (host, second), operation, seen).await
+    }
+
+    async fn ask_about(
+        &self,
+        election: &str,
+        (host, second): (u64, u64),
+        operation: Operation,
+        seen: Option<RecordVersion>,
+    ) -> VoterResponse {
+        let sent = Some(HostReading { clock: ClockId(host), boot_ms: second * 1000, raw_ms: second * 1000 });
+        let request =
+            VoterRequest { operation, high_water: seen.map(|seen| above(seen.instance, seen.version)), sent };
+        let reply =
+            self.rig.voter.ask(&Scope::new("quorate", election, NAMES, "a"), &request, WHO, PATIENT).await;
+        assert!(reply.error.is_none(), "{:?}", reply.error);
+        reply.response
+    }
+
+    async fn poll(
+        &self,
+        at: (u64, u64),
+        seen: Option<RecordVersion>,
+        unchanged: Option<Duration>,
+    ) -> Observation {
+        let options = PollOptions { asks_age: true, asks_if_unused: false, unchanged };
+        observation(self.ask(at, Operation::Observe { proposal: Some(1), options }, seen).await)
+    }
+
+    /// What the marks of a host prove to its next process, in ms.
+    async fn proven(&self, at: (u64, u64)) -> Option<u128> {
+        self.poll(at, None, None).await.unchanged.map(|unchanged| unchanged.as_millis())
+    }
+
+    fn fields(&self, prefix: char) -> usize {
+        self.rig
+            .redis(&["HKEYS", self.rig.scope.memory_key()])
+            .lines()
+            .filter(|field| field.starts_with(prefix))
+            .count()
+    }
+}
+
+on_every_server! {
+    async fn the_holder_s_mark_counts_for_its_host_only_and_never_moves_back(version) {
+        let mut test = Stepped::new(version);
+        let seen = test.rig.join(100).await.seen;
+        test.ask((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
+        let confirm = Operation::Confirm { ballot: Ballot(1), term: 101, ttl: TTL };
+        for second in [110, 105] {
+            assert_eq!(test.ask((1, second), confirm, None).await, VoterResponse::Confirmed { term: 101 });
+        }
+        assert!(test.proven((1, 100_000)).await < Some(1_000_000), "a clone: the server's clock has not advanced so far");
+        test.wall_clock.step(HOUR_US);
+        assert_eq!((test.proven((1, 130)).await, test.proven((2, 130)).await), (Some(19_999), None));
+        // A renewal without clocks may have been sent at any time.
+        test.rig.confirm(1, 101).await;
+        test.ask((1, 111), confirm, None).await;
+        assert_eq!(test.proven((1, 130)).await, None);
+        test.rig.release(1).await;
+        assert_eq!((test.fields('='), test.fields('~')), (0, 0));
+    }
+}
+
+on_every_server! {
+    async fn an_observer_s_first_mark_stays_until_the_holder_renews_and_changes_no_version(version) {
+        let mut test = Stepped::new(version);
+        test.rig.join(100).await;
+        let seen = test.rig.taken_by(1).await.seen;
+        let watched = Some(Duration::from_secs(3));
+        for host in 1..=17 {
+            assert_eq!(test.poll((host, 100), Some(seen), watched).await.seen, seen);
+        }
+        test.poll((1, 104), Some(seen), Some(Duration::ZERO)).await;
+        test.wall_clock.step(HOUR_US);
+        assert_eq!([test.proven((1, 108)).await, test.proven((16, 108)).await], [Some(10_999); 2]);
+        assert_eq!(test.proven((17, 108)).await, None, "there was no room");
+        test.poll((17, 108), Some(seen), watched).await;
+        assert!(test.proven((17, 108)).await.is_some() && test.proven((1, 108)).await.is_none(), "the oldest has had its time");
+
+        test.rig.confirm(1, 101).await;
+        test.poll((2, 200), Some(seen), watched).await;
+        assert_eq!(test.proven((2, 300)).await, None);
+    }
+}
+
+on_every_server! {
+    async fn a_memory_is_as_old_as_the_mark_of_a_host_that_had_seen_it(version) {
+        let mut test = Stepped::new(version);
+        let seen = test.poll((1, 50), None, None).await.seen;
+        test.poll((1, 100), Some(seen), None).await;
+        test.wall_clock.step(HOUR_US);
+        assert_eq!(test.poll((2, 500), None, None).await.memory.age, Duration::ZERO);
+        let memory = test.poll((1, 130), None, None).await.memory;
+        assert_eq!((memory.age.as_millis(), memory.waited), (29_999, Duration::ZERO));
+        assert_eq!(test.rig.observe().await.memory.age, memory.age, "for everybody from now on");
+    }
+}
+
+on_every_server! {
+    async fn a_name_that_its_group_keeps_from_being_granted_gets_a_version_of_its_own(version) {
+        let test = Stepped::new(version);
+        let seen = test.rig.join(100).await.seen;
+        let group = format!(":rest:{:03x}", quorate::core::group_of("orders"));
+        let release_another = |version: u64| {
+            test.rig.redis(&["HSET", test.rig.scope.memory_key(), &group, &format!("{version} 1 700 10000 - ")]);
+        };
+        release_another(5);
+        let refused = test.ask((1, 100), grant(1, GrantTerm::Proposed(0), seen), None).await;
+        assert_eq!(refused, VoterResponse::Refused(Refusal::Changed));
+        let pinned = test.rig.observe().await;
+        assert_eq!((pinned.location, pinned.seen.released), (RecordLocation::Memory, true));
+        release_another(6);
+        let blank = RecordVersion { version: 0, ..seen };
+        test.ask_about("clears up", (1, 100), grant(31, GrantTerm::Proposed(0), blank), None).await;
+        assert_eq!(test.rig.grant(2, 0, pinned.seen).await, VoterResponse::Granted { term: 701, version: 6 });
+    }
+}
+
+on_every_server! {
+    async fn a_crash_loop_leaves_no_more_records_the_longer_it_goes_on(version) {
+        let mut test = Stepped::new(version);
+        let instance = test.rig.join(100).await.memory.instance;
+        for number in 0..1500 {
+            let removals = test.rig.field(":removals").parse().unwrap_or(0);
+            let free = RecordVersion { instance, holder: None, version: removals, released: true };
+            let taking = grant(u128::from(number), GrantTerm::Free(0), free);
+            let response = test.ask_about(&format!("job-{number}"), (1, 100 + number), taking, None).await;
+            assert!(matches!(response, VoterResponse::Granted { .. }), "{response:?}");
+            if number % 10 == 0 {
+                test.wall_clock.step(10_000_000);
+            }
+        }
+        assert!(test.fields('=') < 400 && test.fields('~') == test.fields('='), "{}", test.fields('='));
+    }
+}
+
+on_every_server! {
+    async fn an_assumed_ttl_falls_to_that_of_the_holders_once_the_memory_is_older(version) {
+        let rig = Rig::new(version);
+        let seen = rig.propose(1).await.seen;
+        let join = |floor, waited, add| {
+            Operation::Join { instance: seen.instance, floor, add, waited, ttl: LONGEST_TTL, is_unused: false }
+        };
+        rig.ask(join(Some(100), Duration::ZERO, LONGEST_TTL)).await;
+        rig.taken_by(1).await;
+        assert_eq!(rig.observe().await.memory.longest_ttl, LONGEST_TTL);
+        rig.ask(join(None, LONGEST_TTL, TTL)).await;
+        assert_eq!(rig.observe().await.memory.longest_ttl, TTL);
+    }
+}
+
+on_every_server! {
+    async fn a_suggested_term_is_cut_to_the_server_s_clock_and_a_leader_s_is_not(version) {
+        let rig = Rig::joined(version).await;
+        let far = 4_000_000_000_000;
+        let VoterResponse::Granted { term, .. } = rig.grant(1, far, rig.observe().await.seen).await else { panic!("refused") };
+        assert!(term <= rig.observe().await.time_us / 1000 + 500, "{term}");
+        assert_eq!(rig.confirm(1, far).await, VoterResponse::Confirmed { term: far });
+        rig.release(1).await;
+        let adopted = rig.ask(grant(2, GrantTerm::Adopt(2 * far), rig.observe().await.seen)).await;
+        assert!(matches!(adopted, VoterResponse::Granted { term, .. } if term == 2 * far));
+    }
+}

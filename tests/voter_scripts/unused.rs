@@ -1,0 +1,91 @@
+//! Which servers count as unused.
+
+use std::time::Duration;
+
+use quorate::core::{Operation, PollOptions, VoterResponse};
+use quorate::local::{RestartData, ServerOptions};
+use quorate::voter::Voter;
+
+use crate::common::wall_clock::WallClock;
+use crate::common::{RIGHTS, Rig, TTL, above, observation, settings};
+use crate::on_every_server;
+
+/// What a new process finds.
+async fn is_unused(rig: &mut Rig, login: &str) -> bool {
+    rig.voter = Voter::new(settings(&rig.server.url().replace("://", &format!("://{login}"))));
+    let instance = rig.propose(1).await.memory.instance;
+    let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+    let asking = Operation::Observe { proposal: Some(1), options };
+    observation(rig.put(asking, Some(above(instance, 0))).await.response).is_unused.unwrap()
+}
+
+on_every_server! {
+    async fn a_server_is_unused_until_it_gets_a_floor_and_again_after_a_restart(version) {
+        let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {RIGHTS}")));
+        rig.redis(&["SET", "somebody else's", "data"]);
+        assert_eq!(rig.ask(Operation::observe(None)).await, VoterResponse::Amnesia, "as status and check do");
+        assert!(is_unused(&mut rig, "quorate:secret@").await);
+        rig.join(100).await;
+        rig.redis(&["DEL", rig.scope.memory_key()]);
+        assert!(!is_unused(&mut rig, "quorate:secret@").await);
+        rig.redis(&["DEL", rig.scope.memory_key()]);
+        rig.redis(&["SCRIPT", "FLUSH"]);
+        assert!(!is_unused(&mut rig, "").await);
+        rig.server.restart(RestartData::Empty).unwrap();
+        assert!(is_unused(&mut rig, "").await);
+    }
+}
+
+on_every_server! {
+    async fn a_server_that_may_have_lost_data_is_not_unused(version) {
+        let evicts: &[&[&str]] = &[
+            &["SET", "a", "b"],
+            &["CONFIG", "SET", "maxmemory-policy", "allkeys-random"],
+            &["CONFIG", "SET", "maxmemory", "1"],
+            &["CONFIG", "SET", "maxmemory", "0"],
+        ];
+        let is_promoted: &[&[&str]] = &[&["REPLICAOF", "127.0.0.1", "1"], &["REPLICAOF", "NO", "ONE"]];
+        let others: [&[&[&str]]; 4] = [&[&["FLUSHALL"]], &[&["FLUSHDB"]], &[&["SWAPDB", "0", "1"]], &[&["CONFIG", "RESETSTAT"]]];
+        for commands in others.into_iter().chain([evicts, is_promoted]) {
+            let mut rig = Rig::new(version);
+            for words in commands {
+                rig.redis(words);
+            }
+            assert!(!is_unused(&mut rig, "").await, "{commands:?}");
+        }
+    }
+}
+
+on_every_server! {
+    async fn a_process_that_has_seen_a_floor_trusts_no_server_at_that_address(version) {
+        let mut rig = Rig::joined(version).await;
+        rig.server.restart(RestartData::Empty).unwrap();
+        // The old connection may be found dead only by using it.
+        rig.put(Operation::observe(None), None).await;
+        let instance = rig.propose(2).await.memory.instance;
+        let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+        let reply = rig.put(Operation::Observe { proposal: Some(2), options }, Some(above(instance, 0))).await;
+        assert_eq!(observation(reply.response).is_unused, Some(false));
+    }
+}
+
+on_every_server! {
+    async fn only_the_uptime_before_the_memory_began_is_stored_less_two_seconds(version) {
+        let mut wall_clock = WallClock::new();
+        let rig = Rig::with(ServerOptions::new(wall_clock.program(&version.binary())));
+        wall_clock.step(100_000_000);
+        let instance = rig.propose(1).await.memory.instance;
+        wall_clock.step(1_000_000_000);
+        let uptime = || {
+            let info = rig.redis(&["INFO", "server"]);
+            info.split("uptime_in_seconds:").nth(1).unwrap().split('\r').next().unwrap().parse::<u64>().unwrap()
+        };
+        crate::common::eventually("the server has read its clock", || uptime() >= 1100).await;
+        let (add, waited) = (Duration::ZERO, Duration::ZERO);
+        rig.ask(Operation::Join { instance, floor: Some(1), add, waited, ttl: TTL, is_unused: true }).await;
+        let memory = rig.observe().await.memory;
+        assert!((96..=uptime() - 1002).contains(&memory.unused_for.as_secs()), "{memory:?}");
+        assert_eq!(memory.age, Duration::ZERO, "elections do not count it");
+        rig.taken_by(1).await;
+    }
+}
