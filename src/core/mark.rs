@@ -39,7 +39,7 @@ impl fmt::Display for HostReading {
 /// What a poll asks for in addition to the record.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PollOptions {
-    /// Raise the memory's age to what the mark of this host proves.
+    /// Raise the memory's age to what this host's mark proves, and show the marks of a held record.
     pub asks_age: bool,
     /// Check whether the server has never granted anything since it started.
     pub asks_if_unused: bool,

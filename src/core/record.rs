@@ -144,9 +144,10 @@ pub struct Observation {
     pub time_us: u64,
     /// The server's life.
     pub run: ServerLife,
-    /// For how long a held record has had its version, if a mark of the caller's host proves that.
+    /// For how long a held record has had its version, if the poll asked for marks or left one, and one of the
+    /// caller's host proves that.
     pub unchanged: Option<Duration>,
-    /// The server's `TIME` at the holder's last renewal, if the holder left a mark.
+    /// The server's `TIME` at the holder's last renewal, if the poll asked for marks or left one, and the holder has one.
     pub renewed_us: Option<u64>,
     /// Whether the server has granted nothing since it started; `None` unless the poll asked that of this instance.
     pub is_unused: Option<bool>,

@@ -25,7 +25,7 @@ use super::record::{
     Ballot, HighWater, Instance, Operation, RecordLocation, ServerLife, Term, VoterRequest, VoterResponse,
 };
 use super::released::ReleasedRecord;
-use super::timing::observer_wait;
+use super::timing::{LONGEST_TTL, observer_wait};
 
 /// How many groups there are for removed records; the election's name decides which one.
 pub const GROUPS: u16 = 4096;
@@ -129,12 +129,19 @@ struct StoredMemory {
 
 impl StoredMemory {
     fn age(&self) -> Duration {
-        self.waited.max(self.marked_age)
+        if self.is_old() { self.waited } else { self.waited.max(self.marked_age) }
+    }
+
+    /// Whether so much time has been counted that the other fields about its age decide nothing, and are not read.
+    fn is_old(&self) -> bool {
+        self.waited >= observer_wait(LONGEST_TTL)
     }
 
     /// The longest ttl of a leader whose record may have been lost here.
     fn lost_ttl(&self, planted: Mutation) -> Duration {
-        self.lost_ttl.filter(|_| !planted.has(Bug::LaterTtlsWaitedFor)).unwrap_or(self.longest_ttl)
+        self.lost_ttl
+            .filter(|_| !self.is_old() && !planted.has(Bug::LaterTtlsWaitedFor))
+            .unwrap_or(self.longest_ttl)
     }
 
     /// Whether this memory began so long ago that no leader of an election with this ttl can rely on an earlier one.

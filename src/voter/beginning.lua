@@ -9,7 +9,7 @@
 local MEMORY, OUR_VOTERS, OUR_VOTER = KEYS[1], ARGV[1], ARGV[2]
 local FORMAT = '2'
 -- How many arguments of its own each kind has.
-local ARGUMENTS = {observe = 4, grant = 8, confirm = 3, release = 2, join = 6}
+local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 6}
 
 -- Not a primary: write nothing.
 local REPLICATION = redis.call('INFO', 'replication')
@@ -26,23 +26,32 @@ while ARGV[next_place] do
   local kind, election = ARGV[next_place], ARGV[next_place + 1]
   places[#places + 1] = next_place
   wanted[#wanted + 1] = '=' .. election
-  wanted[#wanted + 1] = '~' .. election
-  wanted[#wanted + 1] = ARGV[next_place + 2]
-  only_renews = only_renews and kind == 'confirm'
+  -- The rules read what is left out here.
+  if kind ~= 'observe' then
+    wanted[#wanted + 1] = '~' .. election
+  end
+  if kind ~= 'confirm' then
+    wanted[#wanted + 1], only_renews = ARGV[next_place + 2], false
+  end
   next_place = next_place + 6 + ARGUMENTS[kind]
 end
 if not only_renews then
-  for _, field in ipairs({':floor', ':removals', ':age', ':marks', ':unused', ':lost'}) do
-    wanted[#wanted + 1] = field
-  end
+  wanted[#wanted + 1] = ':floor'
+  wanted[#wanted + 1] = ':removals'
 end
 
--- The memory as it is now, and what of it is to be written at the end.
+-- The memory as it is now, and what of it is to be written at the end. A field is false if absent, and nil if not read yet.
 local read = redis.call('HMGET', MEMORY, unpack(wanted))
 local memory = {[':format'] = read[1], [':voters'] = read[2], [':voter'] = read[3], [':run'] = read[4],
   [':instance'] = read[5], [':highest'] = read[6], [':waited'] = read[7], [':told'] = read[8]}
 for index = 9, #wanted do
   memory[wanted[index]] = read[index]
+end
+-- O of the longest ttl. Once so much time has been counted, the other fields about the memory's age decide nothing.
+local OLD = 606002
+if not only_renews and (tonumber(read[7]) or 0) < OLD then
+  memory[':age'], memory[':marks'], memory[':unused'], memory[':lost'] =
+    unpack(redis.call('HMGET', MEMORY, ':age', ':marks', ':unused', ':lost'))
 end
 local changed, removed = {}, {}
 
@@ -59,14 +68,11 @@ local function time_us()
   return now
 end
 
-local function age()
-  return math.max(tonumber(memory[':waited']), tonumber(memory[':age']) or 0)
-end
-
 -- The memory began so long ago that no leader of an election with this ttl can rely on an earlier one.
 local function is_older_than(ttl)
-  ttl = math.min(math.max(ttl, tonumber(memory[':lost'] or memory[':told']) or 0), 2 * ttl, 600000)
-  return memory[':floor'] and (age() + (tonumber(memory[':unused']) or 0)) * 100 >= ttl * 101 + 200
+  local age = math.max(memory[':waited'], tonumber(memory[':age']) or 0) + (tonumber(memory[':unused']) or 0)
+  return memory[':floor'] and (age >= OLD
+    or age * 100 >= math.min(math.max(ttl, tonumber(memory[':lost'] or memory[':told']) or 0), 2 * ttl) * 101 + 200)
 end
 
 -- The first fields of an observation.
@@ -75,9 +81,4 @@ local function shown_memory(shown)
     .. (shown[':waited'] or '0') .. '\t' .. (shown[':age'] or '0') .. '\t' .. (shown[':unused'] or '0') .. '\t'
     .. (shown[':told'] or '0') .. '\t' .. (shown[':lost'] or shown[':told'] or '0') .. '\t' .. (shown[':removals'] or '0')
     .. '\t' .. time_us() .. '\t' .. shown[':run'] .. '\t' .. (shown[':voters'] or '')
-end
-
--- One in 32 grants of a name without a record clears up.
-local function clears_up(ballot)
-  return (tonumber(string.sub(ballot, -2), 16) or 0) % 32 == 31
 end

@@ -57,16 +57,14 @@ local function clear_up_one(election, sent)
     store(other, record)
   end
   other.group = group_of(election)
-  if memory[other.group] == nil then
-    memory[other.group] = redis.call('HMGET', MEMORY, other.group)[1]
-  end
+  fetch(other.group)
   remove_released(other)
 end
 
 -- Goes through the next page of the memory, and through the records that this script has written.
 local function clear_up(request, count)
-  local cursor = memory[':cursor'] or redis.call('HMGET', MEMORY, ':cursor')[1] or '0'
-  local page = fields_left > 0 and redis.pcall('HSCAN', MEMORY, cursor, 'MATCH', '[=~]*', 'COUNT', count)
+  fetch(':cursor')
+  local page = fields_left > 0 and redis.pcall('HSCAN', MEMORY, memory[':cursor'] or '0', 'MATCH', '[=~]*', 'COUNT', count)
   -- The user may lack this right: then nothing is cleared up.
   if not page or page.err then
     return
@@ -92,12 +90,7 @@ local function clear_up(request, count)
   fields_left = fields_left - #elections
   table.sort(elections)
   for _, election in ipairs(elections) do
-    local record, marks = '=' .. election, '~' .. election
-    if memory[record] == nil or memory[marks] == nil then
-      local both = redis.call('HMGET', MEMORY, record, marks)
-      memory[record] = memory[record] == nil and both[1] or memory[record] or false
-      memory[marks] = memory[marks] == nil and both[2] or memory[marks] or false
-    end
+    fetch('=' .. election, '~' .. election)
     -- A damaged record of another election must stop neither this request nor the clearing of others.
     pcall(clear_up_one, election, request.sent)
   end

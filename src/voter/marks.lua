@@ -36,20 +36,20 @@ local function with_mark(marks, sent, passed)
   return marks .. ' ' .. sent .. ',' .. time_us() .. ',' .. whole(passed)
 end
 
--- Leaves a mark on a memory that is too young for some ttl. With `asks_age` also raises its age by that mark.
-local function mark_memory(request, asks_age)
-  if request.sent == '' or age() * 100 >= LONGEST_TTL * 101 + 200 then
+-- Leaves a mark on a memory that is too young for some ttl. With `asks_marks` also raises its age by that mark.
+local function mark_memory(request, asks_marks)
+  if request.sent == '' or math.max(memory[':waited'], tonumber(memory[':age']) or 0) >= OLD then
     return
   end
   local marks = memory[':marks'] or ''
   if request.seen_instance == memory[':instance']
-    and (asks_age or not string.find(marks, string.sub(request.sent, 1, 17), 1, true)) then
+    and (asks_marks or not string.find(marks, string.sub(request.sent, 1, 17), 1, true)) then
     local more = with_mark(marks, request.sent, 0)
     if more ~= marks then
       put(':marks', more)
     end
   end
-  if asks_age then
+  if asks_marks then
     raise(':age', proven(memory[':marks'], request.sent) or 0)
   end
 end
@@ -79,20 +79,12 @@ local function renewed_at(marks)
   return string.match(marks.holder, '^%x+,%d+,%d+,(%d+),')
 end
 
--- Leaves the observer's mark, if it has watched this version. Answers what its host's marks prove, if the version is new to it
--- or it leaves one.
-local function mark_record(request, record, marks, watched)
-  if request.sent == '' or record.released then
-    return
-  end
-  if request.seen_instance == memory[':instance'] and request.seen_version == record.version then
-    if watched == '' then
-      return
-    end
+-- Leaves the observer's mark, if it has watched this version for so long.
+local function mark_record(request, marks, watched)
+  if request.sent ~= '' and request.seen_instance == memory[':instance'] and request.seen_version == marks.version then
     marks.observers = with_mark(marks.observers, request.sent, number_of(watched, 'the time'))
     put_marks(request, marks)
   end
-  return unchanged_for(marks, request.sent)
 end
 
 -- Sets the holder's mark for the record's new version. If the same ballot held the version before, a request that was sent

@@ -38,7 +38,8 @@ end
 
 local operations = {}
 
-function operations.observe(request, record, key, proposal, asks_age, asks_if_unused, watched)
+-- The options: `m` asks for what marks prove, `u` whether the server is unused, and a number leaves a mark.
+function operations.observe(request, record, key, proposal, options)
   -- What is left of the key's ttl in ms (-1: it has none). The holder's may have more than its ttl if the clock stepped back.
   local left = key == 'free' and -2 or redis.call('PTTL', request.lease_key)
   local limit = record.ttl > 0 and record.ttl or LONGEST_TTL
@@ -46,22 +47,28 @@ function operations.observe(request, record, key, proposal, asks_age, asks_if_un
     redis.call('PEXPIRE', request.lease_key, whole(limit))
     left = limit
   end
-  local marks = marks_of(request, record.version)
-  local eviction_policy, unchanged, is_unused = '', nil, ''
+  local eviction_policy, is_unused, unchanged, renewed = '', ''
   if proposal == '' then
     -- For people, and dear: only for those that merely look.
     eviction_policy = string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
   else
-    mark_memory(request, asks_age == '1')
-    unchanged = mark_record(request, record, marks, watched)
-    if asks_if_unused == '1' and request.seen_instance == memory[':instance'] then
+    local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(.*)$')
+    mark_memory(request, asks_marks ~= '')
+    if not record.released and asks_marks .. watched ~= '' then
+      local marks = marks_of(request, record.version)
+      if watched ~= '' then
+        mark_record(request, marks, watched)
+      end
+      unchanged, renewed = unchanged_for(marks, request.sent), renewed_at(marks)
+    end
+    if asks_if_unused ~= '' and request.seen_instance == memory[':instance'] then
       is_unused = has_lost_nothing() and '1' or '0'
     end
   end
   return table.concat({'observed', shown_memory(request.is_lost and record.memory or memory),
     record.is_kept and 'memory' or 'nowhere', record.holder, whole(record.version), record.released and '1' or '0',
     whole(record.term), (record.ttl > 0 or record.is_kept and not record.has_format_1) and whole(record.ttl) or '', key,
-    whole(left), unchanged and whole(unchanged) or '', not record.released and renewed_at(marks) or '', is_unused,
+    whole(left), unchanged and whole(unchanged) or '', renewed or '', is_unused,
     eviction_policy, record.who}, '\t')
 end
 
@@ -111,7 +118,8 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
   end
   record.who = who
   renew(request, record, key, ballot, ttl)
-  if not record.is_kept and clears_up(ballot) then
+  -- One in 32.
+  if not record.is_kept and string.find(ballot, '[13579bdf]f$') then
     clear_up(request, FIELDS_PER_GRANT)
   end
   return 'granted\t' .. whole(record.term) .. '\t' .. whole(record.version)
@@ -155,7 +163,7 @@ local function give_floor(floor, ttl, is_unused)
   end
   raise(':told', ttl)
   put(':lost', memory[':told'])
-  if is_unused and not memory[':unused'] then
+  if is_unused and not memory[':unused'] and tonumber(memory[':waited']) < OLD then
     local uptime = string.match(redis.call('INFO', 'server'), '\nuptime_in_seconds:(%d+)') or 0
     local since_begun = math.max(time_us() - string.match(memory[':instance'], '^%x+ (%d+) '), 0)
     put(':unused', whole(math.max(uptime * 1000 - UPTIME_MARGIN - math.floor(since_begun / 1000), 0)))
@@ -188,6 +196,7 @@ local function answer(number)
   local kind = ARGV[at]
   local request = {election = ARGV[at + 1], group = ARGV[at + 2], old_key = KEYS[2 * number],
     lease_key = KEYS[2 * number + 1], seen_instance = ARGV[at + 3], sent = ARGV[at + 5], is_lost = is_lost}
+  fetch('~' .. request.election, request.group, ':floor')
   local old, differs = nil, mismatch(request, memory[':format'], FORMAT, memory[':voters'], memory[':voter'])
   if not differs then
     old, differs = read_format_1(request)

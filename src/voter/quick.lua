@@ -4,11 +4,10 @@
 local is_ours = not is_lost and memory[':format'] == FORMAT and memory[':voters'] == OUR_VOTERS
   and memory[':voter'] == OUR_VOTER
 
--- Whether the request leaves the marks of the memory as they are: it is older than O of the longest ttl, or this host has one.
-local function needs_no_mark(at, asks_age)
-  local sent = ARGV[at + 5]
-  return sent == '' or age() >= 606002
-    or not asks_age and (ARGV[at + 3] ~= memory[':instance'] or string.find(memory[':marks'] or '', string.sub(sent, 1, 17), 1, true))
+-- Whether the request leaves no mark on the memory: it is old, or the caller has not seen it, or its host has one.
+local function needs_no_mark(at)
+  return memory[':marks'] == nil or ARGV[at + 3] ~= memory[':instance'] or ARGV[at + 5] == ''
+    or string.find(memory[':marks'] or '', string.sub(ARGV[at + 5], 1, 17), 1, true) or (tonumber(memory[':age']) or 0) >= OLD
 end
 
 -- A poll of a name that has no record.
@@ -33,26 +32,17 @@ end
 local function poll(number)
   local at = places[number]
   local text, lease_key = memory['=' .. ARGV[at + 1]], KEYS[2 * number + 1]
-  if ARGV[at + 6] == '' or ARGV[at + 8] == '1' or ARGV[at + 9] ~= '' or not needs_no_mark(at, ARGV[at + 7] == '1') then
+  -- Marks have nothing to prove about a name without a record in an old memory.
+  local asks_more = ARGV[at + 7] ~= '' and (ARGV[at + 7] ~= 'm' or text or memory[':marks'] ~= nil)
+  if ARGV[at + 6] == '' or asks_more or not needs_no_mark(at) then
     return
   end
   if not text then
     return look_at_free(number)
   end
   local version, term, ttl, holder, who = string.match(text, '^(%d+) 0 (%d+) (%d+) quorate(:%x+) (.*)$')
-  local seen_version = ARGV[at + 3] == memory[':instance'] and ARGV[at + 4]
-  if not version or seen_version and tonumber(version) < tonumber(seen_version) then
+  if not version or ARGV[at + 3] == memory[':instance'] and tonumber(version) < tonumber(ARGV[at + 4]) then
     return
-  end
-  local marks, sent = memory['~' .. ARGV[at + 1]] or '', ARGV[at + 5]
-  local marked, clock, boot, raw, renewed, others = string.match(marks, '^(%d+) (%x+),(%d+),(%d+),(%d+),0 %S+(.*)$')
-  if marks ~= '' and (marked ~= version or others ~= '') then
-    return
-  end
-  local unchanged = ''
-  if clock == string.sub(sent, 1, 16) and seen_version ~= version then
-    local least = math.min(string.sub(sent, 18, 31) - boot, string.sub(sent, 33) - raw, math.floor((time_us() - renewed) / 1000))
-    unchanged = least >= 0 and string.format('%.0f', math.max(least - 1, 0)) or ''
   end
   local lease = redis.call('GET', lease_key)
   local left = lease and redis.call('PTTL', lease_key) or -2
@@ -60,7 +50,7 @@ local function poll(number)
     return
   end
   return 'observed\t' .. shown_memory(memory) .. '\tmemory\tquorate' .. holder .. '\t' .. version .. '\t0\t' .. term .. '\t' .. ttl
-    .. (lease and '\tholder\t' or '\tfree\t') .. left .. '\t' .. unchanged .. '\t' .. (renewed or '') .. '\t\t\t' .. who
+    .. (lease and '\tholder\t' or '\tfree\t') .. left .. '\t\t\t\t\t' .. who
 end
 
 local function renew(number)
@@ -109,7 +99,7 @@ local function take_or_release(number)
   local lease_value = 'quorate2' .. string.sub(ballot, 8)
   if kind == 'grant' and not text then
     local ttl, reason, term, version = ARGV[at + 7], ARGV[at + 8], ARGV[at + 9], ARGV[at + 11]
-    if ARGV[at + 10] ~= memory[':instance'] or rest_holder == ballot or clears_up(ballot) or not needs_no_mark(at)
+    if ARGV[at + 10] ~= memory[':instance'] or rest_holder == ballot or not needs_no_mark(at) or string.find(ballot, '[13579bdf]f$')
       or not string.find(ttl .. ' ' .. term .. ' ' .. version, '^[1-9]%d* [1-9]%d* %d+$')
       or string.find(version, '^0.') then
       return

@@ -46,6 +46,20 @@ local function remove(field, text)
   memory[field], changed[field], removed[field] = false, nil, text
 end
 
+-- Reads fields that have not been read yet.
+local function fetch(...)
+  local fields = {...}
+  for _, field in ipairs(fields) do
+    if memory[field] == nil then
+      for index, value in ipairs(redis.call('HMGET', MEMORY, ...)) do
+        if memory[fields[index]] == nil then
+          memory[fields[index]] = value
+        end
+      end
+    end
+  end
+end
+
 local function mismatch(request, format, ours, voters, voter)
   if (format and format ~= ours) or (voters and voters ~= OUR_VOTERS) or (voter and voter ~= OUR_VOTER) then
     local lease = redis.pcall('GET', request.lease_key)
@@ -68,6 +82,7 @@ local function begin_memory(proposal)
       put(field, before[field])
     end
   end
+  memory[':age'], memory[':marks'], memory[':unused'], memory[':lost'] = false, false, false, false
   put(':run', run)
   -- The time keeps a late duplicate of an old proposal from bringing an old instance back.
   put(':instance', proposal .. ' ' .. time_us() .. ' ' .. run)

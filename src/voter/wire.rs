@@ -26,9 +26,12 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
                 Some(bits) => args.show(format_args!("{bits:032x}")),
                 None => args.text(""),
             }
-            args.flag(options.asks_age);
-            args.flag(options.asks_if_unused);
-            args.optional(options.unchanged.map(|unchanged| unchanged.as_millis()));
+            let letter = |is_set, letter| if is_set { letter } else { "" };
+            let (marks, unused) = (letter(options.asks_age, "m"), letter(options.asks_if_unused, "u"));
+            match options.unchanged {
+                Some(unchanged) => args.show(format_args!("{marks}{unused}{}", unchanged.as_millis())),
+                None => args.show(format_args!("{marks}{unused}")),
+            }
         }
         Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
             args.show(ballot);

@@ -3,8 +3,8 @@
 //! The voter marks its memory for any caller that has seen it. A record is marked only on request, because most are
 //! renewed a moment later.
 
-use super::Candidate;
 use super::voter_memory::{VoterTracker, WatchedRecord};
+use super::{Candidate, State};
 use crate::core::event::VoterIndex;
 use crate::core::mark::PollOptions;
 use crate::core::time::Moment;
@@ -40,8 +40,13 @@ impl Candidate {
             // Leaders renew more than twice in a ttl.
             (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
         });
+        // What it has watched itself, a candidate need not ask. A lock that expected a free name has watched nothing.
+        let is_lock_waiting = self.settings.is_lock && matches!(self.state, State::Standby);
+        let may_learn = |watch: &WatchedRecord| {
+            !self.is_free(&watch.observation.memory) || is_lock_waiting && !watch.is_held()
+        };
         PollOptions {
-            asks_age: watched.record.as_ref().is_none_or(|watch| !self.is_free(&watch.observation.memory)),
+            asks_age: watched.record.as_ref().is_none_or(may_learn),
             asks_if_unused: self.wonders_if_unused(voter),
             unchanged,
         }

@@ -149,9 +149,11 @@ impl Candidate {
         let is_marked = observation.unchanged.is_some() || unchanged.is_some_and(|watch| watch.is_marked);
         let wait = self.wait_for(self.ttl_of(observation));
         let waited = [unchanged_since.plus(wait), unchanged_since.plus(2 * wait)];
+        let renewed_us = observation.renewed_us.or(unchanged.and_then(|watch| watch.observation.renewed_us));
         let is_same_server = before.is_some_and(|watch| watch.observation.run == observation.run);
+        let observation = Observation { renewed_us, ..*observation };
         self.voters[voter].record =
-            Some(WatchedRecord { observation: *observation, since, unchanged_since, is_marked, waited });
+            Some(WatchedRecord { observation, since, unchanged_since, is_marked, waited });
         if !is_same_server {
             self.note_same_servers();
         }

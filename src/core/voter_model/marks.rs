@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::clearing::Note;
-use super::{Record, RequestContext, StoredMemory};
+use super::{RequestContext, StoredMemory};
 use crate::core::mark::HostReading;
 use crate::core::planted::{Bug, Mutation};
 use crate::core::time::whole_ms;
@@ -130,22 +130,13 @@ impl RequestContext<'_> {
         }
     }
 
-    /// Leaves the observer's mark, if it has watched this version for `watched`. Returns what its host's marks prove, if
-    /// the version is new to it or it leaves one.
-    pub(super) fn mark_record(&mut self, record: Record, watched: Option<Duration>) -> Option<Duration> {
-        let now = self.clocks().filter(|_| !record.released)?;
-        let is_any = self.planted.has(Bug::MarkOfAnyVersion);
-        let is_seen =
-            self.has_seen_memory() && self.high_water.is_some_and(|seen| seen.version == record.version);
-        match watched {
-            Some(watched) if is_seen || is_any => {
-                let marks = self.memory.marks_of_mut(self.caller.election, record.version);
-                marks.observers.leave(now, watched, self.planted);
-            }
-            None if is_seen => return None,
-            _ => {}
+    /// Leaves the observer's mark, if it has watched this version for so long.
+    pub(super) fn mark_record(&mut self, version: u64, watched: Duration) {
+        let is_seen = self.has_seen_memory() && self.high_water.is_some_and(|seen| seen.version == version);
+        if let Some(now) = self.clocks().filter(|_| is_seen || self.planted.has(Bug::MarkOfAnyVersion)) {
+            let marks = self.memory.marks_of_mut(self.caller.election, version);
+            marks.observers.leave(now, watched, self.planted);
         }
-        self.memory.marks_of(self.caller.election, record.version)?.prove(now, self.planted)
     }
 
     /// Sets the holder's mark for the record's new version. If the same ballot held the version before, a request that

@@ -59,10 +59,13 @@ impl RequestContext<'_> {
         options: Option<PollOptions>,
     ) -> VoterResponse {
         self.cut_key(record.ttl.unwrap_or(LONGEST_TTL));
-        let unchanged = options.and_then(|options| {
+        if let Some(options) = options {
             self.mark_memory(options.asks_age);
-            self.mark_record(record, options.unchanged)
-        });
+            if let Some(watched) = options.unchanged.filter(|_| !record.released) {
+                self.mark_record(record.version, watched);
+            }
+        }
+        let shows_marks = options.is_some_and(|options| options.asks_age || options.unchanged.is_some());
         let asks_if_unused = options.is_some_and(|options| options.asks_if_unused) && self.has_seen_memory();
         let stored = &*self.memory;
         let memory = Memory {
@@ -71,13 +74,13 @@ impl RequestContext<'_> {
             highest: stored.highest,
             waited: stored.waited,
             age: stored.age(),
-            unused_for: stored.unused_for.unwrap_or_default(),
+            unused_for: stored.unused_for.filter(|_| !stored.is_old()).unwrap_or_default(),
             longest_ttl: stored.longest_ttl,
             lost_ttl: stored.lost_ttl(self.planted),
             removals: stored.removals,
         };
         let Record { version, released, term, ttl, holder } = record;
-        let marks = stored.marks_of(self.caller.election, version).filter(|_| !released);
+        let marks = stored.marks_of(self.caller.election, version).filter(|_| shows_marks && !released);
         VoterResponse::Observed(Observation {
             standing: memory.standing(place),
             memory,
@@ -88,7 +91,7 @@ impl RequestContext<'_> {
             key: self.lease_key(),
             time_us: self.server.time_us,
             run: self.server.run,
-            unchanged,
+            unchanged: marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.planted)),
             renewed_us: marks.and_then(|marks| Some(marks.holder?.at.time_us)),
             is_unused: asks_if_unused
                 .then_some(self.server.is_unused || self.planted.has(Bug::UsedServerTrusted)),
