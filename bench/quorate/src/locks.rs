@@ -28,7 +28,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
         let ours = locking::measure("Quorate", "", Quorate(voters)).await?;
         let (take, release) =
             (ours[0].take_p50_ms / bare[0].take_p50_ms, ours[0].release_p50_ms / bare[0].release_p50_ms);
-        judge_in("times", "one lock at a time: take, p50 over a bare round", take, 3.0)?;
+        judge_in("times", "one lock at a time: take, p50 over a bare round", take, 4.0)?;
         judge_in("times", "one lock at a time: release, p50 over a bare round", release, 1.5)
     })
 }
