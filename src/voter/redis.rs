@@ -17,6 +17,7 @@ use redis::{
     AsyncConnectionConfig, Cmd, ErrorKind, ProtocolVersion, PushInfo, PushKind, RedisConnectionInfo,
     RedisError, RedisResult, ServerErrorKind, Value, cmd,
 };
+use tokio::sync::OnceCell;
 use tokio::task::AbortHandle;
 
 use super::batches::Batches;
@@ -99,8 +100,8 @@ pub(super) struct VoterConnection {
     pub(super) has_subscribed: AtomicBool,
     /// The limit for confirming a subscription.
     patience: Duration,
-    /// The marker was loaded through this connection.
-    is_marked: AtomicBool,
+    /// Set once the marker was loaded through this connection.
+    marker: OnceCell<()>,
     pub(super) batches: Batches,
 }
 
@@ -142,7 +143,7 @@ impl VoterConnection {
             liveness: Arc::default(),
             has_subscribed: AtomicBool::new(false),
             patience,
-            is_marked: AtomicBool::new(false),
+            marker: OnceCell::new(),
             batches: Batches::default(),
         };
         link.get_ready(login.database).await?;

@@ -2,7 +2,6 @@
 //! (protocol.md §3). A server keeps its scripts until it ends, or until a command that its statistics show.
 
 use std::sync::LazyLock;
-use std::sync::atomic::Ordering;
 
 use futures_util::future::join_all;
 use redis::{ServerErrorKind, Value, cmd};
@@ -41,11 +40,8 @@ impl VoterConnection {
                 options.asks_if_unused = may_be_unused && !self.knows_quorate().await?;
                 return Ok(!options.asks_if_unused);
             }
-            Operation::Join { floor: Some(_), .. } | Operation::Grant { term: GrantTerm::Adopt(_), .. }
-                if !self.is_marked.load(Ordering::Relaxed) =>
-            {
-                self.load(&MARKER).await?;
-                self.is_marked.store(true, Ordering::Relaxed);
+            Operation::Join { floor: Some(_), .. } | Operation::Grant { term: GrantTerm::Adopt(_), .. } => {
+                self.marker.get_or_try_init(|| self.load(&MARKER)).await?;
             }
             _ => {}
         }
