@@ -211,7 +211,8 @@ fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
 #[test]
 fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so_long() {
     let voters = Voters::experienced(3, TTL);
-    let ttl = u64::MAX.to_string();
+    // A number that Lua carries exactly.
+    let ttl = (1_u128 << 64).to_string();
     for server in &voters.servers {
         let record = format!("7 0 1000 {ttl} quorate:{} {{}}", "a".repeat(32));
         server.command(&["HSET", MEMORY, "=orders", &record, ":told", &ttl]).unwrap();

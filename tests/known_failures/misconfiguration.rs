@@ -76,7 +76,9 @@ fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
 #[test]
 fn a_candidate_of_another_format_is_inert_and_says_so() {
     let voters = Voters::experienced(3, TTL);
-    voters.servers[1].command(&["HSET", "quorate:memory", ":format", "3"]).unwrap();
+    for server in &voters.servers[1..] {
+        server.command(&["HSET", "quorate:memory", ":format", "3"]).unwrap();
+    }
     let misfit = candidate("misfit", &voters.urls());
     eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
     let told = lines(&misfit.log(), "inert");
