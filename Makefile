@@ -16,6 +16,9 @@ CLUSTER_THREADS ?= 3
 # How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
 SEEDS ?= 5000
 SEED ?=
+# Not empty: `make spin` also runs its long searches. Or one row of proof/spin/cases.txt, with a trace.
+LONG ?=
+CASE ?=
 # How long `make chaos` goes on, and from which seed.
 CHAOS_SECONDS ?= 300
 CHAOS_SEED ?= 1
@@ -159,6 +162,11 @@ exhaustive: ## every order of events on three voters, and the rules without whic
 	@scripts/tools.sh rust
 	$(PROOF) exhaustive
 
+.PHONY: spin
+spin: ## a second model of the protocol, searched by Spin with all rules and without each (LONG=yes, CASE=no-verification)
+	@scripts/tools.sh spin
+	proof/spin/check.sh $(if $(LONG),--long) $(CASE)
+
 .PHONY: mutants
 mutants: ## leave out each safety rule and say which tests notice
 	@scripts/tools.sh rust
@@ -212,7 +220,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, and what
 	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
 	cargo clippy --locked --lib --no-default-features -- -D warnings
-	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh charts/quorate/files/*.sh .ci/run
+	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh .ci/run
 	.tools/actionlint/actionlint
 	scripts/check-tree.sh
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what a make target needs, and nothing that is there already.
 #
-# usage: scripts/tools.sh [rust] [server] [servers] [newer] [neighbours] [resources] [lint] [etcd] [recording] [picture] [chart] [deny] [sbom] [network] [browser] [images] [cluster] [python] [oldest] [wrappers]
+# usage: scripts/tools.sh [rust] [server] [servers] [newer] [neighbours] [resources] [lint] [etcd] [recording] [picture] [chart] [deny] [sbom] [network] [browser] [images] [cluster] [python] [oldest] [wrappers] [spin]
 #   rust        rustup's toolchain of rust-toolchain.toml and a C compiler      (what building needs)
 #   server      one redis-server or valkey-server                               (what the demo needs)
 #   servers     Redis 6.2, Redis 7.0 and Valkey 8.1                             (what the tests need)
@@ -23,6 +23,7 @@
 #   python      maturin, mypy, ruff, pytest, and other people's packages        (what the Python package needs)
 #   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
 #   wrappers    single-beat, and Consul if there is a micromamba                (what the comparison needs)
+#   spin        the model checker Spin and a C compiler                         (what the model for Spin needs)
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -219,6 +220,12 @@ compile_actionlint() { # version, folder
     printf 'tools: compiling actionlint %s\n' "$1"
     CGO_ENABLED=0 GOBIN=$2 GOFLAGS=-modcacherw "$(scripts/cluster/go.sh)" install -trimpath -gcflags 'all=-l -dwarf=false' \
         "github.com/rhysd/actionlint/cmd/actionlint@$1"
+}
+
+# Spin calls gcc as its preprocessor.
+spin() {
+    have spin || debian spin
+    have gcc || debian gcc libc6-dev
 }
 
 network() { have ip || debian iproute2; }
@@ -429,7 +436,7 @@ chart() {
 [ $# -gt 0 ] || set -- rust servers
 for what in "$@"; do
     case $what in
-    rust | server | servers | newer | neighbours | resources | lint | etcd | recording | picture | chart | deny | sbom | network | browser | images | cluster | golang | python | oldest | wrappers) "$what" ;;
+    rust | server | servers | newer | neighbours | resources | lint | etcd | recording | picture | chart | deny | sbom | network | browser | images | cluster | golang | python | oldest | wrappers | spin) "$what" ;;
     *) die "no such thing to install: $what" ;;
     esac
 done
