@@ -14,13 +14,22 @@ local function read_format_1(request)
   if differs then
     return nil, differs
   end
-  local function number(text, most)
-    return math.min(tonumber(string.match(text or '', '^%d+$') or '0'), most)
+  -- A damaged number counts as none. It must not reach the fields that all elections share.
+  local function number(text, limit)
+    local found = tonumber(string.match(text or '', '^%d+$') or '0')
+    return found < limit and found or 0
   end
   local counts = string.sub(run or '', -40) == HISTORY and standing == 'member' and instance and holder and version and released
-  return {counts = counts, has_format_1 = true, is_kept = true, version = number(version, NUMBER_LIMIT),
-    released = released == '1', term = number(term, NUMBER_LIMIT), ttl = number(ttl, LONGEST_TTL), holder = holder or '',
-    who = who or '', memory = {[':instance'] = instance, [':run'] = run, [':voters'] = voters}}
+  local old = {has_format_1 = true, released = released == '1', ttl = number(ttl, LONGEST_TTL + 1), who = who or '',
+    holder = string.match(holder or '', '^quorate:' .. string.rep('%x', 32) .. '$') or ''}
+  local before = old.released and not is_lost and stored(request)
+  if before and before.holder ~= '' and not before.released then
+    -- A program of format 1 that was started by mistake has begun the old record, next to a holder that it cannot see.
+    old = before
+  end
+  old.version, old.term = number(version, NUMBER_LIMIT / 2), math.max(number(term, NUMBER_LIMIT), old.term or 0)
+  old.counts, old.is_kept, old.memory = counts, true, {[':instance'] = instance, [':run'] = run, [':voters'] = voters}
+  return old
 end
 
 -- Moves the record into the memory, or keeps its numbers as hints. The program of commit 8712a15 would prefer the old key, so

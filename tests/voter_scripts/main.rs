@@ -5,6 +5,7 @@
 mod common;
 
 mod marks;
+mod migration;
 mod operations;
 mod prelude;
 mod quick;
