@@ -242,6 +242,59 @@ fn locks_of_other_clients_and_voters_that_forgot_are_found() {
 }
 
 #[test]
+fn a_young_memory_is_judged_for_the_configured_ttl() {
+    let voters = Voters::experienced(3, TTL);
+    let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
+    let standing = |fields: &[&str], ttl: &str| {
+        voters.servers[2].command(&[&["HSET", MEMORY], fields].concat()).unwrap();
+        let (verdict, _) = json(&urls, &["--ttl", ttl]);
+        let mut findings = verdict["findings"].as_array().unwrap().iter();
+        findings.find(|one| one["topic"] == "standing").map(Value::to_string).unwrap_or_default()
+    };
+    let says = |finding: String, words: [&str; 2]| {
+        assert!(words.iter().all(|word| finding.contains(word)), "no {words:?} in {finding:?}");
+    };
+    // Marks prove the age. A long ttl that came after the floor concerns no lost data.
+    assert_eq!(standing(&[":waited", "0", ":age", "21000", ":told", "600000"], "10s"), "");
+    says(standing(&[":age", "21000"], "30s"), ["\"warning\"", "older than the ttl"]);
+    // As after a reset that could not read the other voters: at most twice the configured ttl counts.
+    assert_eq!(standing(&[":lost", "600000"], "10s"), "");
+    says(standing(&[":age", "19000"], "10s"), ["\"warning\"", "for the present leader only"]);
+    says(standing(&[":unused", "60000"], "10s"), ["\"warning\"", "locks can use it"]);
+}
+
+#[test]
+fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
+    let trio =
+        Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
+    let mut urls = trio.urls.clone();
+    urls[0] = urls[0].replace("://", "://quorate:secret@");
+    let lead = |server: &LocalServer, election: &str| {
+        let (record, lease) =
+            (format!("quorate:{{{election}}}:record"), format!("quorate:{{{election}}}:lease"));
+        server.command(&["HSET", &record, "format", "1", "electorate", "1 a,b,c", "released", "0"]).unwrap();
+        server.command(&["SET", &lease, "quorate:00000000000000000000000000000001", "PX", "600000"]).unwrap();
+    };
+    lead(&trio.servers[0], "orders");
+    // A later program runs other elections of the prefix, and keeps one record of format 1 with a note in the memory.
+    lead(&trio.servers[1], "billing");
+    lead(&trio.servers[2], "billing");
+    trio.servers[1].command(&["HSET", MEMORY, ":floor", "7"]).unwrap();
+    trio.servers[2].command(&["HSET", MEMORY, ":floor", "7", "=billing", "9 0 7 20000 - "]).unwrap();
+    let (verdict, code) = json(&urls, &[]);
+    is_found(
+        &verdict,
+        "a",
+        "format",
+        "failure",
+        "(commit 1723ee8) holds orders | stop all such programs before",
+    );
+    is_found(&verdict, "b", "format", "failure", "holds billing");
+    is_found(&verdict, "c", "format", "note", "billing | nothing, if no program of commit 1723ee8 runs");
+    assert_eq!(code, Some(1));
+}
+
+#[test]
 fn servers_that_are_no_independent_voters_are_found() {
     let trio = Trio::new();
     let mut urls = trio.urls.clone();

@@ -6,6 +6,7 @@
 mod election;
 mod examine;
 mod finding;
+mod format_1;
 mod report;
 mod server;
 mod table;

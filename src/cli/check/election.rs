@@ -9,7 +9,7 @@ use super::server;
 use crate::cli::status::report::{Condition, Report, State, VoterReport};
 use crate::cli::style::some_of;
 use crate::config::duration;
-use crate::core::whole_ms;
+use crate::core::{Observation, VoterResponse, whole_ms};
 use crate::voter::{VoterError, VoterErrorKind};
 
 /// A leader and a candidate may differ in ttl by this factor at most.
@@ -21,6 +21,7 @@ pub(super) fn look_at(
     told: &VoterReport,
     electorate: &str,
     is_first: bool,
+    ttl: Duration,
     findings: &mut Findings<'_>,
 ) {
     let is_unsuitable = |(_, error): &(String, VoterError)| error.kind == VoterErrorKind::Unsuitable;
@@ -40,27 +41,30 @@ pub(super) fn look_at(
         Condition::Mismatch => findings.failure(
             Topic::Electorate,
             voter.sight.error.clone().unwrap_or_else(|| "stores data of other voters".to_owned()),
-            "a candidate with this configuration cannot be elected once it has read this",
+            "it does not vote for this configuration, and no new epoch begins next to it. Candidates are inert while it shows a \
+             holder of their election, or while no majority stores their list of voters",
             "if both lists of voters are in use: stop all candidates of one list, give them a `keyPrefix` of their own, start \
-             them. Else give the configuration that wrote it; or stop all candidates and run `quorate reset`",
+             them. If a stray client wrote to this voter alone: stop that client, and DEL {keyPrefix}:memory there. Else give the \
+             configuration that wrote it; or stop all candidates and run `quorate reset`",
         ),
         Condition::Joining => findings.add(
             if is_first { Severity::Note } else { Severity::Warning },
             Topic::Standing,
             "has not joined yet: it is new, or lost its data".to_owned(),
-            "until then it counts for the present leader only",
+            why_joining(&voter.sight.response, ttl),
             "run a candidate and wait for about one ttl; do not restart other voters meanwhile",
         ),
         Condition::Amnesia if is_first => findings.note(
             Topic::Standing,
             "no data for this key prefix",
-            "it may vote when a running candidate has let it join, after about one ttl",
+            "it may vote about one ttl after the first request of a candidate. Locks need not wait if Quorate has used none of the \
+             servers, and all have been running for a ttl and 3 s",
             "nothing, before the first start; else find out why the data was lost",
         ),
         Condition::Amnesia => findings.warning(
             Topic::Standing,
             "no data for this key prefix, which other voters have: it is new, or lost its data",
-            "it may vote when a running candidate has let it join, after about one ttl",
+            "it may vote about one ttl after the first request of a candidate",
             "find out why the data was lost; run a candidate, and do not restart other voters meanwhile",
         ),
     }
@@ -79,6 +83,22 @@ pub(super) fn look_at(
             "until then the voter cannot vote: two kinds of clients compete for one name",
             "nothing, if the two take turns on purpose (docs/redlock.md); else give one of them another name",
         ),
+    }
+}
+
+/// Why a voter that is joining cannot be used yet by a candidate with this ttl (protocol.md §4.2).
+fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
+    match response {
+        VoterResponse::Observed(Observation { memory, .. }) if memory.has_floor => {
+            if memory.unused_for >= memory.missing_age(ttl) {
+                "locks can use it, because the server was unused. Elections wait until its memory is older than the ttl"
+            } else {
+                "it counts for the present leader only, until a candidate has seen that its memory is older than the ttl"
+            }
+        }
+        _ => {
+            "it counts for the present leader only, until a candidate has given it a floor and about one ttl has passed"
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::cli::status::report::PollResult;
 use crate::cli::voters::VoterClients;
 use crate::election::ScopedVoter;
-use crate::voter::{Address, Inspection, Survey, VoterError};
+use crate::voter::{Address, Inspection, Scope, Survey, Voter, VoterError, VoterErrorKind};
 
 /// How many round trips are measured at each voter; the median counts.
 const LOOKS: usize = 5;
@@ -23,6 +23,8 @@ pub(super) struct Examined {
     pub(super) inspection: Result<Inspection, VoterError>,
     /// What it stores for the key prefix, other elections included.
     pub(super) survey: Result<Survey, VoterError>,
+    /// What it stores for the configured election, if the user may not look for others.
+    pub(super) narrow_survey: Option<Survey>,
     /// Its response about the election.
     pub(super) sight: PollResult,
     /// The median of a few.
@@ -58,7 +60,7 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let (inspections, first) = futures_util::future::join(inspecting, voters.poll()).await;
     let surveying = voters.ask(async |voter, scope| {
         match &inspections.iter().find(|inspected| inspected.name == voter.name())?.result {
-            Ok(_) => Some(voter.survey_all(scope, patience).await),
+            Ok(_) => Some(Ok(survey(voter, scope, patience).await)),
             Err(error) => Some(Err(error.clone())),
         }
     });
@@ -77,12 +79,38 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
         .map(|(((sight, inspection), survey), info)| {
             let of_it = looks.iter().filter(|look| look.name == sight.name);
             let round_trip = middle(of_it.filter_map(|look| look.round_trip).collect());
-            let (inspection, survey) = (inspection.result, survey.result);
+            let inspection = inspection.result;
+            let (survey, narrow_survey) = survey.result.unwrap_or_else(|error| (Err(error), None));
             let About { host, username, prefix, look_up } = info;
             let name = sight.name.clone();
-            Examined { name, host, inspection, survey, sight, round_trip, look_up, username, prefix }
+            Examined {
+                name,
+                host,
+                inspection,
+                survey,
+                narrow_survey,
+                sight,
+                round_trip,
+                look_up,
+                username,
+                prefix,
+            }
         })
         .collect()
+}
+
+/// [`Examined::survey`] and [`Examined::narrow_survey`].
+async fn survey(
+    voter: &Voter,
+    scope: &Scope,
+    patience: Duration,
+) -> (Result<Survey, VoterError>, Option<Survey>) {
+    match voter.survey_all(scope, patience).await {
+        Err(error) if error.kind == VoterErrorKind::NoPerm => {
+            (Err(error), voter.survey(scope, None, patience).await.ok())
+        }
+        survey => (survey, None),
+    }
 }
 
 /// What is known of a voter without a request.

@@ -54,6 +54,8 @@ pub(super) enum Topic {
     Standing,
     /// The list of voters that the stored data belongs to.
     Electorate,
+    /// Records of format 1, and programs that write them.
+    Format,
     /// Another client's lock in the place of the lease key.
     ForeignKey,
     /// Whether release notifications arrive.

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::examine::Examined;
 use super::finding::{Finding, Findings, Severity, Topic};
-use super::{election, server};
+use super::{election, format_1, server};
 use crate::cli::status::report::{Condition, LeaderReport, Report, State};
 use crate::config::Loaded;
 use crate::election::{ForeignKey, HolderInfo, printable};
@@ -87,7 +87,8 @@ impl CheckReport {
         for (voter, told) in voters.iter().zip(&report.voter) {
             let found = &mut Findings::info(Some(&voter.name), &mut findings);
             server::look_at(voter, &config.timing.core, found);
-            election::look_at(voter, told, electorate, is_first, found);
+            election::look_at(voter, told, electorate, is_first, config.timing.core.ttl, found);
+            format_1::look_at(voter, electorate, found);
         }
         election::look_at_all(voters, &report, config.timing.core.ttl, &mut findings);
         // The worst first. The sort is stable, so equally bad findings keep their order.

@@ -111,6 +111,14 @@ impl Survey {
         self.held.contains(election)
     }
 
+    /// Whether that holder is a program of format 1. One of format 2 that keeps such a record also gives the memory a
+    /// floor, and a field for the election.
+    #[must_use]
+    pub fn is_held_by_format_1(&self, election: &str) -> bool {
+        let lacks_field = self.is_complete && !self.stamp.fields.contains_key(&format!("={election}"));
+        self.is_held_in_format_1(election) && (!self.has_floor || lacks_field)
+    }
+
     /// An election whose record differs from that of an earlier survey.
     #[must_use]
     pub fn changed_since(&self, before: &Self) -> Option<(&str, SurveyedRecord)> {
