@@ -255,7 +255,7 @@ data:
     {
         printf 'user default off\n'
         printf 'user quorate on %s ~%s:* resetchannels &%s:* %s\n' "$present${previous:+ $previous}" "$KEY_PREFIX" "$KEY_PREFIX" "$rights"
-        # For the probe: it may read the memory and records of format 1, and write nothing.
+        # For the probe: it may read the memory, and write nothing. After a rollback it also reads records of format 1.
         printf 'user probe on %s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
             "$present" "$KEY_PREFIX" "$KEY_PREFIX"
     } >"$acl"
@@ -298,7 +298,7 @@ data:
         [ "$listened_to" = 0 ]
         exit
     fi
-    # How many seconds ago the memory or record of an instance began, by the server's clock.
+    # How many seconds ago the memory of an instance began, by the server's clock.
     age() { began=${1#* }; began=${began%% *}; echo $(((now - ${began:-$now}) / 1000000)); }
     is_up_for_long=
     if [ "$uptime" -ge "$FORGOTTEN_AFTER" ]; then
@@ -307,24 +307,9 @@ data:
         is_up_for_long=yes
     fi
     
-    # Programs of format 1 keep a record for each election. A voter that has one has not lost its data, though a new program may just
-    # have begun the memory.
-    is_member=
-    for record in $(ask --scan --pattern "$KEY_PREFIX:{*}:record"); do
-        standing=$(ask hget "$record" standing)
-        if [ "$standing" = member ]; then
-            is_member=yes
-        # A candidate that runs lets it join sooner: else this election was given up.
-        elif [ "$(age "$(ask hget "$record" instance)")" -lt $((3 * FORGOTTEN_AFTER)) ]; then
-            echo "$record: ${standing:-unreadable}"
-            exit 1
-        fi
-    done
-    [ -n "$is_member" ] && exit 0
-    
     # A line each, empty if there is none.
-    { read -r instance; read -r waited; read -r longest; read -r floor; } <<END || :
-    $(ask hmget "$KEY_PREFIX:memory" :instance :waited :told :floor)
+    { read -r instance; read -r waited; read -r marked; read -r told; read -r lost; read -r floor; } <<END || :
+    $(ask hmget "$KEY_PREFIX:memory" :instance :waited :age :told :lost :floor)
     END
     if [ -n "$instance" ]; then
         if [ -z "$floor" ]; then
@@ -334,6 +319,13 @@ data:
             echo "joining: the memory has no floor yet"
             exit 1
         fi
+        # Its age is what candidates have counted, or what marks prove. The time of an unused server counts for locks only.
+        [ "${marked:-0}" -le "$waited" ] || waited=$marked
+        # It has to outlast the leaders whose records it may have lost, and the ttl of this release.
+        told=${told:-0}
+        longest=$((1000 * FORGOTTEN_AFTER))
+        [ "$longest" -le "$told" ] || longest=$told
+        [ "$longest" -ge "${lost:-$told}" ] || longest=${lost:-$told}
         # A candidate of this release waits for no longer than twice its ttl, also where nobody can tell how long others have.
         most=$((2000 * FORGOTTEN_AFTER))
         [ "$most" = 0 ] || [ "$longest" -le "$most" ] || longest=$most
@@ -595,7 +587,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: 245f6101c4cc4064cb56495449fb2fdf63cb4ef95e1754a7359d0ac63560ded8
+        quorate.dev/configuration: c2dcf29385860d7996b04d7da6c471ea4c36de0051fb6d917f9d94005b2ecf1e
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:

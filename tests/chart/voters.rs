@@ -425,29 +425,27 @@ fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
     }
 }
 
-/// As the candidates of the release before write them.
 #[test]
-fn a_record_of_format_1_that_is_joining_keeps_a_voter_unready_for_a_while() {
+fn the_probe_judges_the_age_of_a_memory_as_an_election_does() {
     let voter = Boxed::start(Version::Redis70);
+    let _listener = listener(&voter);
     let time = voter.cli("quorate", "sesame", &["time"]);
-    let instance = format!("00 {}000000 run", time.lines().next().unwrap());
-    let write = |standing| {
-        let fields = ["hset", "quorate:{x}:record", "standing", standing, "instance", &instance];
-        voter.cli("quorate", "sesame", &fields);
+    // Begun in an hour, so that the server's clock decides nothing.
+    let seconds: u64 = time.lines().next().unwrap().parse().unwrap();
+    let instance = format!("00 {}000000 run", seconds + 3600);
+    let is_ready = |fields: &[&str]| {
+        voter.cli("quorate", "sesame", &[&["hset", "quorate:memory"], fields].concat());
+        // That of a ttl of 10 s.
+        voter.may_vote(12).0
     };
-    write("joining");
-    let (ready, told) = voter.may_vote(3600);
-    assert!(!ready && told.contains("quorate:{x}:record: joining"), "{told}");
-    eventually("it was given up", || voter.may_vote(1).0);
-    write("member");
-    assert!(voter.may_vote(3600).0);
-    // A new candidate next to the old ones.
-    voter.cli(
-        "quorate",
-        "sesame",
-        &["hset", "quorate:memory", ":instance", &instance, ":waited", "0", ":told", "1000"],
-    );
-    assert!(voter.may_vote(3600).0);
+    assert!(!is_ready(&[":instance", &instance, ":floor", "7", ":waited", "500", ":told", "10000"]));
+    voter.cli("quorate", "sesame", &["hset", "quorate:{x}:record", "standing", "member"]);
+    assert!(!is_ready(&[":unused", "60000"]), "that counts for locks only");
+    assert!(is_ready(&[":age", "13000"]), "marks prove it");
+    assert!(!is_ready(&[":told", "600000"]), "the version before gave the floor");
+    assert!(is_ready(&[":lost", "10000"]), "a longer ttl came after the floor");
+    assert!(!is_ready(&[":lost", "1000", ":age", "2000"]), "the ttl of this release counts");
+    assert!(is_ready(&[":lost", "600000", ":age", "25000"]), "at most twice that ttl counts");
 }
 
 #[test]

@@ -32,7 +32,7 @@ if [ "${1-}" = unused ]; then
     [ "$listened_to" = 0 ]
     exit
 fi
-# How many seconds ago the memory or record of an instance began, by the server's clock.
+# How many seconds ago the memory of an instance began, by the server's clock.
 age() { began=${1#* }; began=${began%% *}; echo $(((now - ${began:-$now}) / 1000000)); }
 is_up_for_long=
 if [ "$uptime" -ge "$FORGOTTEN_AFTER" ]; then
@@ -41,24 +41,9 @@ if [ "$uptime" -ge "$FORGOTTEN_AFTER" ]; then
     is_up_for_long=yes
 fi
 
-# Programs of format 1 keep a record for each election. A voter that has one has not lost its data, though a new program may just
-# have begun the memory.
-is_member=
-for record in $(ask --scan --pattern "$KEY_PREFIX:{*}:record"); do
-    standing=$(ask hget "$record" standing)
-    if [ "$standing" = member ]; then
-        is_member=yes
-    # A candidate that runs lets it join sooner: else this election was given up.
-    elif [ "$(age "$(ask hget "$record" instance)")" -lt $((3 * FORGOTTEN_AFTER)) ]; then
-        echo "$record: ${standing:-unreadable}"
-        exit 1
-    fi
-done
-[ -n "$is_member" ] && exit 0
-
 # A line each, empty if there is none.
-{ read -r instance; read -r waited; read -r longest; read -r floor; } <<END || :
-$(ask hmget "$KEY_PREFIX:memory" :instance :waited :told :floor)
+{ read -r instance; read -r waited; read -r marked; read -r told; read -r lost; read -r floor; } <<END || :
+$(ask hmget "$KEY_PREFIX:memory" :instance :waited :age :told :lost :floor)
 END
 if [ -n "$instance" ]; then
     if [ -z "$floor" ]; then
@@ -68,6 +53,13 @@ if [ -n "$instance" ]; then
         echo "joining: the memory has no floor yet"
         exit 1
     fi
+    # Its age is what candidates have counted, or what marks prove. The time of an unused server counts for locks only.
+    [ "${marked:-0}" -le "$waited" ] || waited=$marked
+    # It has to outlast the leaders whose records it may have lost, and the ttl of this release.
+    told=${told:-0}
+    longest=$((1000 * FORGOTTEN_AFTER))
+    [ "$longest" -le "$told" ] || longest=$told
+    [ "$longest" -ge "${lost:-$told}" ] || longest=${lost:-$told}
     # A candidate of this release waits for no longer than twice its ttl, also where nobody can tell how long others have.
     most=$((2000 * FORGOTTEN_AFTER))
     [ "$most" = 0 ] || [ "$longest" -le "$most" ] || longest=$most

@@ -62,7 +62,7 @@ umask 077
 {
     printf 'user default off\n'
     printf 'user quorate on %s ~%s:* resetchannels &%s:* %s\n' "$present${previous:+ $previous}" "$KEY_PREFIX" "$KEY_PREFIX" "$rights"
-    # For the probe: it may read the memory and records of format 1, and write nothing.
+    # For the probe: it may read the memory, and write nothing. After a rollback it also reads records of format 1.
     printf 'user probe on %s ~%s:memory ~%s:*:record resetchannels +scan +hget +hmget +info +ping\n' \
         "$present" "$KEY_PREFIX" "$KEY_PREFIX"
 } >"$acl"
