@@ -60,6 +60,8 @@ test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 an
 	cargo test --locked --features planted-bugs --no-run
 	cargo test --locked --profile proof --package quorate-proof --no-run
 	@scripts/dependencies.sh put
+	@# Else the tests of upgrades would compile them next to the others. 3: the repository's history is missing.
+	@for commit in $(if $(TESTS),,1723ee8 8712a15); do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
 	$(RUN_TESTS) -- $(TESTS)
 
 .PHONY: test-busy

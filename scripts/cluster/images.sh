@@ -33,9 +33,9 @@ for which in "$@"; do
         quorate) scripts/image.sh "$folder/quorate.tar" ;;
         released)
             # Without the repository's history there is none, and the test of an upgrade is left out.
-            if program=$(scripts/released.sh 1723ee8); then
+            if program=$(scripts/released.sh 8712a15); then
                 strip --strip-debug -o target/released "$program"
-                image released docker.io/library/quorate:1723ee8 --entry /quorate --user 65532:65532 \
+                image released docker.io/library/quorate:8712a15 --entry /quorate --user 65532:65532 \
                     --program "$PWD/target/released" target/released=/quorate
             else
                 [ $? -eq 3 ]

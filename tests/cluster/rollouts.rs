@@ -66,14 +66,14 @@ fn an_update_of_the_voters_waits_for_one_that_is_rejoining() {
     watch.end().was_only_handed_over(0..=0);
 }
 
-/// The chart of the version whose records have format 1; none where the repository's history is missing.
+/// The chart of the version before; none where the repository's history is missing.
 fn released_chart() -> Option<TempDir> {
     if !package().join("target/cluster-images/released.tar").exists() {
         println!("LEFT OUT: there is no image of the released version");
         return None;
     }
     let folder = tempfile::tempdir().unwrap();
-    let archive = "git archive 1723ee8 charts/quorate | tar --extract --directory \"$0\"";
+    let archive = "git archive 8712a15 charts/quorate | tar --extract --directory \"$0\"";
     said(
         Command::new("bash")
             .args(["-o", "pipefail", "-c", archive])
@@ -90,7 +90,7 @@ fn an_upgrade_from_the_released_chart_and_its_rollback_only_hand_over() {
     let _alone = Alone::new();
     let space = Space::new("upgrade");
     let release = Release::of(&space, HELMS[1]);
-    release.become_version(&released.path().join("charts/quorate"), "1723ee8");
+    release.become_version(&released.path().join("charts/quorate"), "8712a15");
     let watch = Watch::over(&space);
     eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
     release.become_version(&package().join("charts/quorate"), "");

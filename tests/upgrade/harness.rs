@@ -1,0 +1,210 @@
+//! The released programs, and candidates of one election that are of any program.
+
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::common::Version;
+use crate::common::candidate::{Agent, Launch, Voters, boot, count, eventually, lines, since, voter_timeout};
+use crate::common::onlookers::Onlookers;
+
+pub const TTL: Duration = Duration::from_secs(4);
+/// Where each leader hands over: waiting for a lease to expire would take seconds also on a busy machine.
+pub const LONG_TTL: Duration = Duration::from_secs(10);
+pub const MEMORY: &str = "quorate:memory";
+/// The record of format 1.
+pub const RECORD: &str = "quorate:{orders}:record";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Program {
+    /// Commit 1723ee8. This version only opens what it stored.
+    Format1,
+    /// Commit 8712a15. It runs next to this version.
+    Previous,
+    Present,
+}
+
+/// In the order of [`Program`], built once. `None` if the repository's history is missing, as in an unpacked archive.
+static PROGRAMS: LazyLock<Option<[PathBuf; 3]>> = LazyLock::new(|| {
+    Some([released("1723ee8")?, released("8712a15")?, PathBuf::from(env!("CARGO_BIN_EXE_quorate"))])
+});
+
+/// A missing commit is reported past the harness, which shows nothing of a test that passes.
+#[expect(clippy::explicit_write, reason = "the harness would keep the words of a macro")]
+fn released(commit: &str) -> Option<PathBuf> {
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/released.sh");
+    let built = Command::new(script).arg(commit).output().unwrap();
+    let said = String::from_utf8_lossy(&built.stderr);
+    if built.status.code() == Some(3) {
+        writeln!(io::stderr(), "LEFT OUT, the tests of upgrades: {said}").unwrap();
+        return None;
+    }
+    assert!(built.status.success(), "{said}");
+    Some(PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end()))
+}
+
+impl Program {
+    pub fn are_there() -> bool {
+        PROGRAMS.is_some()
+    }
+
+    pub fn path(self) -> &'static Path {
+        &PROGRAMS.as_ref().unwrap()[self as usize]
+    }
+
+    /// The one that runs next to it.
+    pub fn other(self) -> Self {
+        if self == Self::Present { Self::Previous } else { Self::Present }
+    }
+}
+
+pub struct Rollout {
+    pub voters: Voters,
+    /// The oldest first.
+    pub agents: Vec<Agent>,
+    /// Of each leadership so far.
+    pub terms: Vec<u64>,
+    ttl: Duration,
+    started: u32,
+}
+
+impl Rollout {
+    /// On one server of each version; `None` without the released programs.
+    pub fn new(ttl: Duration) -> Option<Self> {
+        Program::are_there().then(|| {
+            let servers = [Version::Redis62, Version::Redis70, Version::Valkey81].map(Version::start).into();
+            Self { voters: Voters { servers }, agents: Vec::new(), terms: Vec::new(), ttl, started: 0 }
+        })
+    }
+
+    /// Starts a candidate that would halt at an epoch reset, and waits until it takes part.
+    pub fn start(&mut self, program: Program) {
+        self.started += 1;
+        let launch = Launch::new(&format!("{program:?}-{}", self.started), self.voters.urls(), self.ttl);
+        let agent = launch.environment("QUORATE_ON_EPOCH_RESET", "halt").by(program.path()).start();
+        eventually("it takes part", || agent.code("/readyz") == 200);
+        self.agents.push(agent);
+    }
+
+    /// Starts the only candidate, and waits until it leads.
+    pub fn lead(&mut self, program: Program) {
+        self.start(program);
+        self.await_leader();
+    }
+
+    pub fn leader(&self) -> &Agent {
+        self.agents.iter().find(|agent| agent.leads()).unwrap()
+    }
+
+    /// Waits for a new leadership that holds all voters.
+    pub fn await_leader(&mut self) {
+        let mut term = None;
+        eventually("a leader holds all voters", || {
+            term = self.agents.iter().find(|agent| agent.holds(3)).and_then(Agent::term);
+            term.is_some()
+        });
+        assert!(self.terms.last().copied() < term, "{term:?} after {:?}", self.terms);
+        self.terms.extend(term);
+    }
+
+    /// Checks that the last leadership goes on.
+    pub fn is_undisturbed(&self) {
+        assert_eq!(self.leader().term(), self.terms.last().copied());
+    }
+
+    pub fn onlookers(&self) -> Onlookers {
+        Onlookers::watch(&self.agents.iter().collect::<Vec<_>>())
+    }
+
+    fn leading(&self) -> Option<usize> {
+        self.agents.iter().position(Agent::leads)
+    }
+
+    /// Ends a candidate cleanly.
+    pub fn end(&mut self, index: usize) {
+        let (code, log) = self.agents.remove(index).end();
+        assert_eq!((code, count(&log, "lost")), (Some(0), 0), "{log}");
+        raised_no_alarm(&log);
+    }
+
+    /// Kills the leader. Returns an instant until which it was entitled to lead, on `CLOCK_BOOTTIME`.
+    pub fn crash(&mut self) -> Duration {
+        let leader = self.agents.remove(self.leading().unwrap());
+        let asked = boot();
+        let validity = leader.status()["validityRemainingMs"].as_u64().unwrap();
+        raised_no_alarm(&leader.log());
+        leader.crash();
+        asked + Duration::from_millis(validity)
+    }
+
+    /// Waits for the successor of a crashed leader, who must not lead before `until`.
+    pub fn await_successor(&mut self, until: Duration) {
+        let onlookers = self.onlookers();
+        self.await_leader();
+        let first = onlookers.finish().iter().map(|yes| yes.received).min().unwrap();
+        assert!(first > until, "it led {:?} too early", until.saturating_sub(first));
+    }
+
+    /// As a rolling update does: the next candidate is ready before one of another program ends, the leader first.
+    pub fn replace(&mut self, program: Program) {
+        self.start(program);
+        let onlookers = self.onlookers();
+        let is_replaced = |agent: &Agent| !agent.identity.starts_with(&format!("{program:?}"));
+        let leader = self.leading().filter(|&leader| is_replaced(&self.agents[leader]));
+        let ended = boot();
+        self.end(leader.or_else(|| self.agents.iter().position(is_replaced)).unwrap());
+        eventually("another one leads", || self.leading().is_some());
+        assert!(since(ended) < self.ttl / 2, "nobody led for {:?}", since(ended));
+        if leader.is_some() {
+            self.await_leader();
+        }
+        self.is_undisturbed();
+        onlookers.finish();
+    }
+
+    /// Ends all candidates cleanly, the leader last.
+    pub fn end_all(&mut self) {
+        while !self.agents.is_empty() {
+            self.end(self.agents.iter().position(|agent| !agent.leads()).unwrap_or_default());
+        }
+    }
+
+    /// The replies of all voters to a command.
+    pub fn redis(&self, words: &[&str]) -> Vec<String> {
+        self.voters.servers.iter().map(|server| server.command(words).unwrap()).collect()
+    }
+
+    pub fn records_of_format_1(&self) -> usize {
+        self.redis(&["EXISTS", RECORD]).iter().filter(|exists| *exists == "1").count()
+    }
+
+    /// Runs a command about the election. Returns its exit code and all that it printed.
+    pub fn command(&self, program: Program, words: &[&str]) -> (Option<i32>, String) {
+        let mut command = Command::new(program.path());
+        command.env_clear().stdin(Stdio::null()).arg(words[0]).arg("--election=orders");
+        command.arg(format!("--ttl={}ms", self.ttl.as_millis()));
+        command.env("QUORATE_TIMING_VOTER_TIMEOUT", format!("{}ms", voter_timeout(self.ttl).as_millis()));
+        command.args(self.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")));
+        let output = command.args(&words[1..]).output().unwrap();
+        (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+    }
+
+    /// The JSON of `status` or `check`.
+    pub fn json(&self, program: Program, command: &str) -> Value {
+        let (_, said) = self.command(program, &[command, "-o", "json"]);
+        let first = serde_json::Deserializer::from_str(&said).into_iter().next();
+        assert!(matches!(first, Some(Ok(_))), "{said}");
+        first.unwrap().unwrap()
+    }
+}
+
+/// An upgrade is no loss of data.
+fn raised_no_alarm(log: &str) {
+    for alarm in ["epoch reset", "halted", "inert"] {
+        assert_eq!(lines(log, alarm), Vec::<Value>::new());
+    }
+}
