@@ -27,6 +27,7 @@ mod status;
 pub mod steering;
 mod verify;
 mod voter_health;
+mod waiting;
 
 use std::io;
 use std::sync::Arc;
@@ -58,6 +59,7 @@ pub use resigning::Resigner;
 pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
 pub use steering::{Pause, Tenure};
 pub use verify::Verifier;
+pub(crate) use waiting::seconds;
 
 use crate::clock;
 use crate::core::{Candidate, ResetPolicy, Timing};
@@ -79,8 +81,9 @@ pub struct ElectionSettings {
     pub on_epoch_reset: ResetPolicy,
     /// How long the work may take to stop when the process ends.
     pub drain_timeout: Duration,
-    /// Whether this is a lock: short work on one of many names. A lock expects its name to be free if the process knows
-    /// the voters already. It releases all voters at once, because the process may be about to end.
+    /// Whether this is a lock: short work, whose process may end at any moment. A lock expects its name to be free if
+    /// the process knows the voters already, and counts the uptime of unused servers. It releases all voters at once,
+    /// and leaves marks when it gives up.
     pub is_lock: bool,
 }
 
@@ -111,6 +114,14 @@ pub enum ElectionError {
     Randomness(#[from] getrandom::Error),
 }
 
+/// Where a lock of the library logs its few warnings. Its task runs under a subscriber that discards all other lines.
+pub(crate) struct LockLog {
+    /// The subscriber of the caller.
+    pub(crate) dispatch: tracing::Dispatch,
+    /// The lock does not wait, so it logs no wait.
+    pub(crate) is_one_try: bool,
+}
+
 /// An election that is ready to [`run`](Self::run). Its handles work before that.
 pub struct ElectionTask {
     /// Reads the state of the election.
@@ -124,6 +135,7 @@ pub struct ElectionTask {
     pub resigner: Resigner,
     settings: ElectionSettings,
     member: Option<u64>,
+    lock_log: Option<LockLog>,
     rounds: verify::Rounds,
     resignations: mpsc::Receiver<resigning::Resignation>,
 }
@@ -159,6 +171,7 @@ impl ElectionTask {
             resigner: Resigner { requests },
             settings,
             member: None,
+            lock_log: None,
             rounds,
             resignations,
         }
@@ -170,8 +183,13 @@ impl ElectionTask {
         Self { member, ..self }
     }
 
+    pub(crate) fn with_lock_log(self, lock_log: Option<LockLog>) -> Self {
+        Self { lock_log, ..self }
+    }
+
     /// Campaigns, leads and campaigns again until the shutdown token is cancelled. Then stops the work, releases, and
-    /// returns when the voters have acknowledged that or the voter timeout has passed. A standby returns at once.
+    /// returns when the voters have acknowledged that or the voter timeout has passed. A standby returns at once, a
+    /// lock once it has left its marks.
     ///
     /// Must be called within the tokio runtime that runs it.
     ///
@@ -207,6 +225,7 @@ impl ElectionTask {
         }
         let asked = driver::TaskInputs {
             member: self.member,
+            lock_log: self.lock_log,
             rounds: self.rounds,
             control: self.control_receiver,
             resignations: self.resignations,

@@ -134,7 +134,7 @@ pub use election::{
 };
 pub use library::{
     Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Leadership, Lock,
-    LockBuilder, Onlooker, Voters, VotersBuilder,
+    LockBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };
 
 /// The bug in each test of the core: none. `make mutants` runs them from another crate (proof/src/lib.rs).

@@ -18,7 +18,7 @@ mod voters;
 pub use self::builder::ElectionBuilder;
 pub use self::election::Election;
 pub use self::elections::{Assignment, Balance, Elections, ElectionsBuilder};
-pub use self::error::Error;
+pub use self::error::{Error, NotAcquired};
 pub use self::leadership::Leadership;
 pub use self::lock::{Lock, LockBuilder};
 pub use self::onlooker::Onlooker;

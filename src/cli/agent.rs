@@ -79,16 +79,18 @@ pub(super) struct AgentExtension {
     pub(super) outlasts: bool,
 }
 
-/// Campaigns until the process ends. `follow` is called once, within the runtime.
+/// Campaigns until the process ends. `follow` is called once, within the runtime. `is_lock`: see
+/// [`ElectionSettings::is_lock`].
 pub(super) fn campaign(
     config: &Config,
     taken_port: TakenPort,
     stops: Stops,
+    is_lock: bool,
     follow: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension>,
 ) -> anyhow::Result<Exit> {
     let port = Port::bind(config, taken_port)?;
     let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
-    let exit = main.block_on(run(config, port, stops, follow));
+    let exit = main.block_on(run(config, port, stops, is_lock, follow));
     // A look-up of a host name that hangs must not delay the exit.
     main.shutdown_background();
     exit
@@ -98,11 +100,12 @@ async fn run(
     config: &Config,
     port: Port,
     stops: Stops,
+    is_lock: bool,
     follow: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension>,
 ) -> anyhow::Result<Exit> {
     let (shutdown, address) = (CancellationToken::new(), port.address);
     end_on_signals(shutdown.clone(), stops, config.log)?;
-    let election = ElectionTask::new(settings(config, address));
+    let election = ElectionTask::new(ElectionSettings { is_lock, ..settings(config, address) });
     let leadership = election.leadership.clone();
     let closing = CancellationToken::new();
     let voters = voters::scoped(config);

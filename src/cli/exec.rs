@@ -216,7 +216,8 @@ pub(super) fn execute(
     let (config, _written_at_the_end) = agent::begin(loaded)?;
     fences::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
     let on_exit = arguments.on_exit;
-    agent::campaign(&config, TakenPort::Replace, stops, |handles: AgentContext| {
+    let is_lock = arguments.acquire_timeout.is_some();
+    agent::campaign(&config, TakenPort::Replace, stops, is_lock, |handles: AgentContext| {
         // For the election's thread, and for the command's thread, which it starts. The other threads already run.
         let nice = processes::raise_priority();
         let plan = plan(&config, arguments, isolation, nice, Some(handles.address));

@@ -72,7 +72,7 @@ pub(super) fn execute(
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;
-    agent::campaign(&config, TakenPort::Refuse, stops, |handles: AgentContext| {
+    agent::campaign(&config, TakenPort::Refuse, stops, false, |handles: AgentContext| {
         let surround = fence::surround(handles.context.leadership, kind, deadline_sender);
         let beside = Box::pin(async {
             surround.await.context("the kernel refuses a timer")?;

@@ -65,6 +65,8 @@ impl CandidateInfo {
             node: self.node.clone(),
             address: self.address.clone(),
             term,
+            renewed_ago: None,
+            retry_in: None,
         }
     }
 }

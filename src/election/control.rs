@@ -22,6 +22,7 @@ pub struct DesiredState {
 
 /// How far the election has followed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub struct ElectionProgress {
     /// The latest leadership that is released at enough voters for another candidate to be elected.
     pub released: Term,
@@ -29,8 +30,14 @@ pub struct ElectionProgress {
     pub settled: Term,
     /// Others hold so many voters that nobody can be elected before one of these leases ends.
     pub is_taken: bool,
-    /// A record that makes this candidate inert for good.
+    /// A single try need not go on: young voters, or a holder that may have crashed, have to be waited for.
+    pub is_hopeless: bool,
+    /// A lock campaigns, or has given up and waits for the voters to take its marks.
+    pub is_trying: bool,
+    /// The data of another configuration, for as long as it makes this candidate inert.
     pub foreign: Option<ForeignRecord>,
+    /// This candidate is inert, and no majority shows its list of voters: a person has to act.
+    pub is_outvoted: bool,
 }
 
 /// How a record differs from the configuration of this candidate.

@@ -8,6 +8,7 @@ mod quorum_log;
 mod releasing;
 mod requests;
 mod shutdown;
+mod waiting;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -19,7 +20,7 @@ pub(super) use self::event_loop::{Running, TaskInputs, run};
 use self::quorum_log::QuorumLog;
 use self::releasing::Releasing;
 use self::shutdown::ShutdownState;
-use super::ElectionSettings;
+use self::waiting::LoggedWaits;
 use super::control::ElectionProgress;
 use super::in_flight::{CompletedRequest, InFlight};
 use super::leadership::ElectionHandle;
@@ -29,6 +30,7 @@ use super::predecessor::Predecessor;
 use super::renewals::Renewals;
 use super::verify::Rounds;
 use super::voter_health::VoterHealth;
+use super::{ElectionSettings, LockLog};
 use crate::clock;
 use crate::core::{
     Ballot, Candidate, Cooldown, EndReason, Event, Mismatch, Moment, Now, Term, Timing, VoterResponse,
@@ -72,11 +74,17 @@ impl From<Mismatch> for InertSetting {
     }
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 struct Driver<V: ?Sized, W> {
     timing: Timing,
     drain_timeout: Duration,
-    /// How long releases beyond a quorum are delayed; `None` for a lock.
-    rest_waits: Option<Duration>,
+    is_lock: bool,
+    lock_log: Option<LockLog>,
+    /// Until when a lock that has stopped campaigning waits for its last requests.
+    parting_ends: Option<Moment>,
+    /// Others can read that this candidate waits.
+    waits: bool,
+    logged_waits: LoggedWaits,
     /// The number of this candidate in its group.
     member: Option<u64>,
     core: Candidate,
@@ -155,7 +163,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             last_turn: clock::now().at,
             timing: settings.timing,
             drain_timeout: settings.drain_timeout,
-            rest_waits: (!settings.is_lock).then_some(releasing::REST_WAITS),
+            is_lock: settings.is_lock,
+            lock_log: None,
+            parting_ends: None,
+            waits: false,
+            logged_waits: LoggedWaits::default(),
         }
     }
 
@@ -205,6 +217,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let renewed = self.voter_health.note(now, answered, &*self.metrics_sink);
         let voter = answered.sent.voter;
         self.voter_health.note_warnings(now, voter, self.in_flight.warnings(voter), &*self.metrics_sink);
+        self.log_odd_voter(answered);
         self.note_release(answered);
         if let (Some(holder), VoterResponse::Granted { .. }) = (answered.sent.over, answered.reply.response) {
             self.predecessor.taken_over(holder, voter, answered.reply.received);
@@ -214,9 +227,6 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.turn(Event::Response { id: request, received, response });
         self.watch_voter(now, answered);
         self.watch_leader(now, answered, renewed);
-        let is_taken = self.leading_term.is_none() && self.leadership.is_taken();
-        self.progress
-            .send_if_modified(|progress| std::mem::replace(&mut progress.is_taken, is_taken) != is_taken);
     }
 
     fn work_stopped(&mut self, reason: EndReason) {

@@ -1,12 +1,14 @@
 //! The JSON types of events on `/watch`, and of leaders and transitions in `/status`.
 
+use std::time::Duration;
+
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::core::Term;
 
 /// What can be said about a leader. Only the term is certain: the rest is what the leader wrote about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Serialize)]
 #[non_exhaustive]
 pub struct Leader {
     /// Its name.
@@ -23,7 +25,25 @@ pub struct Leader {
     pub address: Option<String>,
     /// The number of its leadership.
     pub term: Term,
+    /// Only in [`Error::Locked`](crate::Error::Locked): how long ago it last renewed its lease, if the voters know.
+    #[serde(skip)]
+    pub renewed_ago: Option<Duration>,
+    /// Only in [`Error::Locked`](crate::Error::Locked): from when a try on this host can succeed, unless the lease is
+    /// renewed or released before.
+    #[serde(skip)]
+    pub retry_in: Option<Duration>,
 }
+
+/// The same leadership is equal to itself whenever it was seen, so the two durations are not compared.
+impl PartialEq for Leader {
+    fn eq(&self, other: &Self) -> bool {
+        let Self { identity, cluster, namespace, node, address, term, renewed_ago: _, retry_in: _ } = self;
+        (identity, cluster, namespace) == (&other.identity, &other.cluster, &other.namespace)
+            && (node, address, term) == (&other.node, &other.address, &other.term)
+    }
+}
+
+impl Eq for Leader {}
 
 /// What a holder writes about itself into the record, for people; no decision uses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,7 +93,7 @@ impl HolderInfo {
     #[must_use]
     pub fn leading(self, term: Term) -> Leader {
         let Self { identity, cluster, namespace, node, address, since: _, member: _ } = self;
-        Leader { identity, cluster, namespace, node, address, term }
+        Leader { identity, cluster, namespace, node, address, term, renewed_ago: None, retry_in: None }
     }
 }
 

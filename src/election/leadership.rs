@@ -23,6 +23,7 @@ use super::claim::Claim;
 use super::events::{ElectionEvent, Leader, rfc3339};
 use super::observed::Observations;
 use super::status::{InertReason, Phase, Role, Snapshot};
+use super::waiting::Wait;
 use crate::core::{Moment, Now, Term, whole_ms};
 
 /// Reads the state of an election. Clones share it.
@@ -132,6 +133,11 @@ impl ElectionHandle {
     pub(crate) fn leased_until(&self, now: Now) -> Option<String> {
         let left = self.observations().observed.as_ref()?.lease_left(now.at);
         Some(rfc3339(now.wall_us.saturating_add(u64::try_from(left.as_micros()).unwrap_or(u64::MAX))))
+    }
+
+    /// What this standby waits for, if the voters show that.
+    pub(crate) fn wait(&self) -> Option<Wait> {
+        self.observations().wait.as_deref().cloned()
     }
 
     /// Whether others hold so many voters that nobody can be elected before one of these leases ends.

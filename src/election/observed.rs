@@ -8,6 +8,7 @@ use super::claim::Claim;
 use super::events::{Leader, Transition, rfc3339};
 use super::leadership::Steered;
 use super::status::{ForeignKey, InertReason, Phase, StandingWord, VoterStatus};
+use super::waiting::Wait;
 use crate::core::{Ballot, LeaseKey, Moment, Now, Standing, Term, VoterIndex, VoterView, observer_wait};
 
 /// How many of the latest changes `/status` shows.
@@ -94,12 +95,10 @@ struct LastObservation {
     holder: Option<Ballot>,
     is_own: bool,
     is_released: bool,
-    /// How long it cannot elect a candidate with this ttl yet, if it is joining.
-    missing_age: Duration,
 }
 
 impl Voter {
-    fn new(state: VoterState, ttl: Duration) -> Self {
+    fn new(state: VoterState) -> Self {
         let VoterState { view, is_own, clock_offset, version, error } = state;
         let shown = view.observation.map(|observation| LastObservation {
             standing: observation.standing,
@@ -107,7 +106,6 @@ impl Voter {
             holder: observation.seen.holder,
             is_own,
             is_released: observation.seen.released,
-            missing_age: observation.memory.missing_age(ttl),
         });
         let (is_reachable, is_twin) = (view.reachable, view.same_server.is_some());
         let VoterView { held_until, round_trip, .. } = view;
@@ -115,14 +113,12 @@ impl Voter {
     }
 }
 
-/// How many voters count, and how long until they can vote.
+/// How many voters count.
 pub(super) struct Strength {
     /// How many respond now. Voters that are one server do not count.
     pub(super) answering: usize,
     /// How many are separate servers, as far as is known.
     pub(super) distinct: usize,
-    /// About how long nobody can be elected, because the voters have not kept their data for long enough. Set once.
-    pub(super) wait: Option<Duration>,
 }
 
 pub(super) struct Observations {
@@ -135,7 +131,8 @@ pub(super) struct Observations {
     pub(super) is_jeopardy_told: bool,
     pub(super) event_id: u64,
     pub(super) steered: Steered,
-    is_wait_told: bool,
+    /// Boxed, because a leader has none.
+    pub(super) wait: Option<Box<Wait>>,
     voters: Vec<Voter>,
     transitions: VecDeque<Transition>,
 }
@@ -151,7 +148,7 @@ impl Observations {
             is_jeopardy_told: false,
             event_id: 0,
             steered: Steered::default(),
-            is_wait_told: false,
+            wait: None,
             voters: std::iter::repeat_with(Voter::default).take(voters).collect(),
             transitions: VecDeque::new(),
         }
@@ -192,37 +189,15 @@ impl Observations {
         self.transitions.iter().cloned().collect()
     }
 
-    /// Stores the state of a voter. Returns how many voters count now, for a candidate with this ttl.
-    pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState, ttl: Duration) -> Strength {
+    /// Stores the state of a voter. Returns how many voters count now.
+    pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState) -> Strength {
         if let Some(place) = self.voters.get_mut(voter) {
-            *place = Voter::new(state, ttl);
+            *place = Voter::new(state);
         }
-        let wait = self.wait();
-        let was_told = self.is_wait_told;
-        // If voters are away for a moment, `None` keeps the flag, so that the message is not repeated.
-        self.is_wait_told = wait.map_or(was_told, |wait| !wait.is_zero());
         Strength {
-            wait: wait.filter(|wait| !was_told && !wait.is_zero()),
             answering: self.voters.iter().filter(|voter| voter.counts()).count(),
             distinct: self.voters.iter().filter(|voter| !voter.is_twin).count(),
         }
-    }
-
-    /// Time until a quorum can vote. `None` before each voter has responded or failed, and without a quorum.
-    fn wait(&self) -> Option<Duration> {
-        let is_heard = |voter: &Voter| voter.shown.is_some() || voter.error.is_some();
-        if !self.voters.iter().all(is_heard) {
-            return None;
-        }
-        let shown = self.voters.iter().filter(|voter| voter.counts()).filter_map(|voter| voter.shown);
-        let mut waits: Vec<Duration> = shown
-            .map(|shown| match shown.standing {
-                Standing::Member => Duration::ZERO,
-                Standing::Joining => shown.missing_age,
-            })
-            .collect();
-        waits.sort_unstable();
-        waits.get(self.voters.len() / 2).copied()
     }
 
     pub(super) fn is_same_leader(&self, observed: Option<&ObservedLeader>) -> bool {

@@ -180,6 +180,13 @@ impl Predecessor {
         }
     }
 
+    /// Notes that this leader last renewed at `latest` or before. A mark may prove that of a time before the first poll.
+    pub(super) fn renewed_by(&mut self, ballot: Ballot, latest: Moment) {
+        if let Some(seen) = self.seen.as_mut().filter(|seen| seen.ballot == ballot) {
+            seen.last_sign = seen.last_sign.earliest(latest);
+        }
+    }
+
     /// When the leader with this ballot last showed that it lives.
     pub(super) fn last_sign(&self, ballot: Ballot) -> Option<Moment> {
         self.seen.as_ref().filter(|seen| seen.ballot == ballot).map(|seen| seen.last_sign)

@@ -105,6 +105,11 @@ impl VoterHealth {
         self.voters.first().is_none_or(|entry| self.log_source.is_first(&entry.log, message, at))
     }
 
+    /// Whether no lock of this process has logged this message lately.
+    pub(super) fn is_new(&self, message: Message, at: Moment) -> bool {
+        self.voters.first().is_none_or(|entry| entry.log.is_new(message, at, SHORTEST_LOG_INTERVAL))
+    }
+
     pub(super) fn name(&self, voter: VoterIndex) -> &str {
         self.voters.get(voter).map_or("?", |entry| &entry.name)
     }

@@ -153,9 +153,9 @@ pub(super) fn ready(
     let mut standbys = leaderships().filter(|leadership| !leadership.leads_before_soft(now));
     let inert_reason = standbys.find_map(ElectionHandle::inert_reason);
     Ok(if let Some(inert_reason) = inert_reason.filter(|_| is_ready && role != LEADING) {
-        // These reasons last until a restart: a rollout of such candidates must stop while the old ones still lead.
-        let is_for_good = matches!(inert_reason, InertReason::Electorate | InertReason::Format);
-        let code = if is_for_good { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
+        // These reasons do not end with the leader: a rollout of such candidates must stop while the old ones still lead.
+        let needs_repair = matches!(inert_reason, InertReason::Electorate | InertReason::Format);
+        let code = if needs_repair { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
         (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.sentence()))
     } else if is_ready {
         (StatusCode::OK, role.to_owned())

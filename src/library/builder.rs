@@ -16,7 +16,7 @@ use super::releases::ReleaseListener;
 use super::voters::Voters;
 use crate::core::{LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, required_ttl};
 use crate::election::steering::follow_pauses;
-use crate::election::{self as driver, CandidateInfo, Dependencies, Margins};
+use crate::election::{self as driver, CandidateInfo, Dependencies, LockLog, Margins};
 use crate::voter::{check_election, check_key_prefix, check_text_for_people};
 
 const DEFAULT_TTL: Duration = Duration::from_secs(10);
@@ -168,16 +168,17 @@ impl ElectionBuilder {
     ///
     /// [`Error::Setting`] for the first invalid setting, [`Error::NoRuntime`].
     pub fn start(self, voters: &Voters) -> Result<Election, Error> {
-        let (election, run) = self.prepare(voters, false)?;
+        let (election, run) = self.prepare(voters, None)?;
         election.hear_of_releases();
         tokio::spawn(run);
         Ok(election)
     }
 
-    /// The same for a lock. It subscribes to release notifications only when it has to wait. It logs nothing, because
-    /// there may be thousands of locks a second, and the caller gets every error.
-    pub(super) fn start_lock(self, voters: &Voters) -> Result<Election, Error> {
-        let (election, run) = self.prepare(voters, true)?;
+    /// The same for a lock. It subscribes to release notifications only when it has to wait. It logs only long waits
+    /// and settings that do not fit, because there may be thousands of locks a second, and the caller gets every error.
+    pub(super) fn start_lock(self, voters: &Voters, is_one_try: bool) -> Result<Election, Error> {
+        let dispatch = tracing::dispatcher::get_default(Dispatch::clone);
+        let (election, run) = self.prepare(voters, Some(LockLog { dispatch, is_one_try }))?;
         tokio::spawn(run.with_subscriber(SILENCE.clone()));
         Ok(election)
     }
@@ -186,12 +187,13 @@ impl ElectionBuilder {
     fn prepare(
         self,
         voters: &Voters,
-        is_lock: bool,
+        lock_log: Option<LockLog>,
     ) -> Result<(Election, impl Future<Output = ()> + use<>), Error> {
+        let is_lock = lock_log.is_some();
         let settings = self.settings(voters, is_lock)?;
         let longest_question = settings.timing.voter_timeout;
         Handle::try_current().map_err(|_| Error::NoRuntime)?;
-        let election = driver::ElectionTask::new(settings).as_member(self.member);
+        let election = driver::ElectionTask::new(settings).as_member(self.member).with_lock_log(lock_log);
         let (handle, verifier, control) =
             (election.leadership.clone(), election.verifier.clone(), election.control.clone());
         control.stop_campaigning();

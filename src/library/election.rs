@@ -9,7 +9,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::builder::{ElectionBuilder, QUESTIONS_OF_ONE_TRY};
-use super::error::Error;
+use super::error::{Error, NotAcquired};
 use super::holding::{LeadershipSlot, SlotState};
 use super::leadership::Leadership;
 use super::onlooker::Onlooker;
@@ -22,6 +22,16 @@ use crate::election::{
 
 /// How long a lock is waited for before the log says that voters are missing.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// What ends a campaign before its limit, besides a list of voters that is wrong.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum GiveUp {
+    Never,
+    /// Somebody holds a lease that has not expired.
+    IfTaken,
+    /// That, or anything else that would have to be waited for.
+    AtOnce,
+}
 
 /// One candidate in one election.
 ///
@@ -65,14 +75,16 @@ impl Election {
     ///
     /// # Errors
     ///
-    /// [`Error::StillHeld`], [`Error::OtherVoters`], [`Error::OtherFormat`], [`Error::Ended`].
+    /// [`Error::StillHeld`], [`Error::Ended`]. [`Error::OtherVoters`] or [`Error::OtherFormat`] while no majority of the
+    /// voters has data that fits this candidate; it can campaign again once that is repaired.
     pub async fn campaign(&mut self) -> Result<Leadership, Error> {
-        // Without `only_if_free` the result is never `None`.
-        self.campaign_for(false).await?.ok_or_else(|| self.ended())
+        // The result is never `None` here.
+        self.campaign_for(GiveUp::Never).await?.ok_or_else(|| self.ended())
     }
 
     /// As [`campaign`](Self::campaign), but for at most `limit`, even if no voter responds. Zero is a single try: it
-    /// gives up when it sees another leader, or after four times the [`voter_timeout`](ElectionBuilder::voter_timeout).
+    /// gives up as soon as the voters show that it would have to wait, or after four times the
+    /// [`voter_timeout`](ElectionBuilder::voter_timeout).
     ///
     /// # Errors
     ///
@@ -80,7 +92,20 @@ impl Election {
     /// [`Error::VotersStarted`], [`Error::Paused`] or [`Error::Undecided`]. Before it, the errors of
     /// [`campaign`](Self::campaign).
     pub async fn campaign_within(&mut self, limit: Duration) -> Result<Leadership, Error> {
-        if limit.is_zero() { self.try_once(None).await } else { self.campaign_until(limit, false).await }
+        self.campaign_explained(limit).await.map_err(|refused| refused.error)
+    }
+
+    /// As [`campaign_within`](Self::campaign_within), with an error that also says when to try again.
+    ///
+    /// # Errors
+    ///
+    /// The same, in a [`NotAcquired`].
+    pub async fn campaign_explained(&mut self, limit: Duration) -> Result<Leadership, NotAcquired> {
+        if limit.is_zero() {
+            self.try_once(None).await
+        } else {
+            self.campaign_until(limit, GiveUp::Never).await
+        }
     }
 
     /// Campaigns, and logs if there are too few voters for it.
@@ -90,27 +115,36 @@ impl Election {
         if let Ok(ended) = tokio::time::timeout(PATIENCE, &mut campaign).await {
             return ended;
         }
-        if let error @ Error::VotersMissing { .. } = inner.why_not(PATIENCE) {
+        if let error @ Error::VotersMissing { .. } = inner.why_not(PATIENCE).error {
             warn!(%error, "still waiting for a lock");
         }
         campaign.await
     }
 
-    /// Gives up as soon as another leader is seen.
-    pub(super) async fn try_once(&mut self, limit: Option<Duration>) -> Result<Leadership, Error> {
-        self.campaign_until(limit.unwrap_or(self.inner.longest_try), true).await
-    }
-
-    async fn campaign_until(&mut self, limit: Duration, only_if_free: bool) -> Result<Leadership, Error> {
-        match tokio::time::timeout(limit, self.campaign_for(only_if_free)).await {
-            Ok(Ok(Some(leadership))) => Ok(leadership),
-            Ok(Err(error)) => Err(error),
-            Ok(Ok(None)) | Err(_) => Err(self.inner.why_not(limit)),
+    /// Gives up as soon as another leader is seen. Only with a limit it waits for young voters or a crashed holder.
+    pub(super) async fn try_once(&mut self, limit: Option<Duration>) -> Result<Leadership, NotAcquired> {
+        match limit {
+            Some(limit) => self.campaign_until(limit, GiveUp::IfTaken).await,
+            None => self.campaign_until(self.inner.longest_try, GiveUp::AtOnce).await,
         }
     }
 
-    /// Campaigns. With `only_if_free` returns `None` as soon as another leader is seen.
-    async fn campaign_for(&mut self, only_if_free: bool) -> Result<Option<Leadership>, Error> {
+    async fn campaign_until(&mut self, limit: Duration, give_up: GiveUp) -> Result<Leadership, NotAcquired> {
+        let refused = match tokio::time::timeout(limit, self.campaign_for(give_up)).await {
+            Ok(Ok(Some(leadership))) => return Ok(leadership),
+            Ok(Err(error)) => return Err(error.into()),
+            Ok(Ok(None)) | Err(_) => self.inner.why_not(limit),
+        };
+        // The process may end right after the error, so a lock first leaves its marks. Its task limits that wait; the
+        // limit here is for a task that does not run.
+        let mut progress = self.inner.control.progress();
+        let has_left = progress.wait_for(|progress| !progress.is_trying);
+        let _ = tokio::time::timeout(self.inner.longest_try, has_left).await;
+        Err(refused)
+    }
+
+    /// Campaigns. Returns `None` when it gives up.
+    async fn campaign_for(&mut self, give_up: GiveUp) -> Result<Option<Leadership>, Error> {
         let inner = &self.inner;
         if let SlotState::Held { term, .. } = inner.slot.state() {
             return Err(Error::StillHeld { term });
@@ -122,11 +156,13 @@ impl Election {
                 campaign.won();
                 return Ok(Some(Leadership::new(term, Arc::clone(inner))));
             }
-            let ElectionProgress { foreign, is_taken, .. } = progress.borrow_and_update().clone();
-            if let Some(foreign) = foreign {
-                return Err(self.in_vain(&foreign));
+            let ElectionProgress { foreign, is_outvoted, is_taken, is_hopeless, .. } =
+                progress.borrow_and_update().clone();
+            // Next to a majority with this candidate's list, the odd voter only counts while it shows a holder.
+            if let Some(foreign) = foreign.filter(|_| is_outvoted || give_up != GiveUp::Never) {
+                return Err(inner.in_vain(&foreign));
             }
-            if is_taken && only_if_free {
+            if is_taken && give_up != GiveUp::Never || is_hopeless && give_up == GiveUp::AtOnce {
                 return Ok(None);
             }
             if is_taken {
@@ -156,6 +192,11 @@ impl Election {
         self.inner.handle.clone()
     }
 
+    /// Returns when no data of another configuration makes this candidate inert, or its task has ended.
+    pub(super) async fn repaired(&self) {
+        let _ = self.inner.control.progress().wait_for(|progress| progress.foreign.is_none()).await;
+    }
+
     pub(super) fn hear_of_releases(&self) {
         self.inner.releases.hear();
     }
@@ -164,19 +205,6 @@ impl Election {
     #[must_use]
     pub fn status(&self) -> Snapshot {
         self.inner.handle.snapshot(clock::now())
-    }
-
-    fn in_vain(&self, foreign: &ForeignRecord) -> Error {
-        match foreign {
-            ForeignRecord::Voters(theirs) => {
-                let mut ours = self.inner.handle.candidate_info().voters.to_vec();
-                ours.sort_unstable();
-                // In a record, a generation precedes the names.
-                let theirs = theirs.split_once(' ').map_or(theirs.as_str(), |(_, names)| names);
-                Error::OtherVoters { theirs: theirs.to_owned(), ours: ours.join(",") }
-            }
-            ForeignRecord::Format(theirs) => Error::OtherFormat { theirs: theirs.clone() },
-        }
     }
 
     fn ended(&self) -> Error {
@@ -197,29 +225,51 @@ impl fmt::Debug for Election {
 }
 
 impl SharedElection {
+    fn in_vain(&self, foreign: &ForeignRecord) -> Error {
+        match foreign {
+            ForeignRecord::Voters(theirs) => {
+                let mut ours = self.handle.candidate_info().voters.to_vec();
+                ours.sort_unstable();
+                // In a record, a generation precedes the names.
+                let theirs = theirs.split_once(' ').map_or(theirs.as_str(), |(_, names)| names);
+                Error::OtherVoters { theirs: theirs.to_owned(), ours: ours.join(",") }
+            }
+            ForeignRecord::Format(theirs) => Error::OtherFormat { theirs: theirs.clone() },
+        }
+    }
+
     /// Why this candidate does not lead, according to the voters' latest responses.
-    fn why_not(&self, waited: Duration) -> Error {
-        let Snapshot { election: lock, quorum, leader, voter: voters, .. } =
-            self.handle.snapshot(clock::now());
+    fn why_not(&self, waited: Duration) -> NotAcquired {
+        if let Some(foreign) = &self.control.progress().borrow().foreign {
+            return self.in_vain(foreign).into();
+        }
+        let (now, wait) = (clock::now(), self.handle.wait());
+        let Snapshot { election: lock, quorum, leader, voter: voters, .. } = self.handle.snapshot(now);
+        let retry_in = wait.as_ref().map(|wait| wait.left(now.at));
+        let renewed_ago = wait.as_ref().and_then(|wait| wait.renewed_ago(now.at));
+        let holder = leader.map(Box::new).or_else(|| wait?.holder);
+        let holder = holder.map(|holder| Box::new(Leader { renewed_ago, retry_in, ..*holder }));
         let (answering, silent): (Vec<_>, Vec<_>) = voters.into_iter().partition(|voter| voter.reachable);
         let joining = answering.iter().filter(|voter| voter.standing == Some(StandingWord::Joining)).count();
         let has_no_news = answering.is_empty() && silent.iter().all(|voter| voter.error.is_none());
         if let Some(pause) = self.handle.pause() {
-            Error::Paused { election: lock, details: pause.details() }
-        } else if has_no_news && waited < self.longest_try / QUESTIONS_OF_ONE_TRY {
+            return Error::Paused { election: lock, details: pause.details() }.into();
+        }
+        let error = if has_no_news && waited < self.longest_try / QUESTIONS_OF_ONE_TRY {
             // The limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if answering.len() < quorum {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| "no answer yet".to_owned());
             let missing = silent.into_iter().map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
-        } else if leader.is_some() || self.handle.is_taken() {
-            Error::Locked { lock, holder: leader.map(Box::new) }
+        } else if holder.is_some() || self.handle.is_taken() {
+            Error::Locked { lock, holder }
         } else if answering.len() - joining < quorum {
             Error::VotersStarted { lock }
         } else {
             Error::Undecided { lock, waited }
-        }
+        };
+        NotAcquired { error, retry_in }
     }
 }
 

@@ -81,8 +81,8 @@ impl Elections {
     ///
     /// # Errors
     ///
-    /// [`Error::OtherVoters`] or [`Error::OtherFormat`] for one of the elections, in which this program then no longer
-    /// takes part; [`Error::Ended`].
+    /// [`Error::OtherVoters`] or [`Error::OtherFormat`] for one of the elections, in which this program then takes no
+    /// part until that is repaired; [`Error::Ended`].
     pub async fn next(&mut self) -> Result<Assignment, Error> {
         let ended = || Error::Ended { cause: "because its runtime is shutting down".to_owned() };
         self.assignments.recv().await.unwrap_or_else(|| Err(ended()))

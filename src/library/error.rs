@@ -1,9 +1,10 @@
 //! What can go wrong for a program that takes part in an election.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::time::Duration;
 
-use crate::election::Leader;
+use crate::election::{Leader, seconds};
 use crate::voter::InvalidText;
 
 /// Why there is no [`Voters`](crate::Voters), [`Election`](crate::Election), [`Leadership`](crate::Leadership) or
@@ -35,10 +36,11 @@ pub enum Error {
         /// Its term.
         term: u64,
     },
-    /// The voters serve an election of the same name for another list of voters. This candidate no longer campaigns.
+    /// The voters serve an election of the same name for another list of voters. This candidate can campaign again
+    /// once that is repaired.
     #[error(
         "the voters serve this election for other voters ({theirs}) than the configured ones ({ours}): correct \
-         the list, or stop all candidates, run `quorate reset` with it, and start them"
+         the list, or stop the candidates that use the other one and run `quorate reset`"
     )]
     OtherVoters {
         /// The list in the record that was read.
@@ -46,7 +48,8 @@ pub enum Error {
         /// The configured list.
         ours: String,
     },
-    /// The voters' records are written by another version of Quorate. This candidate no longer campaigns.
+    /// The voters' records are written by another version of Quorate. This candidate can campaign again once that is
+    /// repaired.
     #[error(
         "the voters' records have the format {theirs} of another version of Quorate: run one version everywhere"
     )]
@@ -59,7 +62,8 @@ pub enum Error {
     Locked {
         /// Its name.
         lock: String,
-        /// The holder. `None`: it is another kind of Redis lock, or too few voters have shown the holder yet.
+        /// The holder, with when it last renewed and from when a try can succeed. `None`: it is
+        /// another kind of Redis lock, or too few voters have shown the holder yet.
         holder: Option<Box<Leader>>,
     },
     /// Fewer than a majority of the voters respond, so nobody can lock anything.
@@ -70,10 +74,11 @@ pub enum Error {
         /// Each voter that does not respond, by name, and why.
         missing: BTreeMap<String, String>,
     },
-    /// A majority of the voters have just been started, or have lost their data.
+    /// A majority of the voters have just been started, or have lost their data. [`NotAcquired`] says for how long that
+    /// prevents locks.
     #[error(
         "{lock} cannot be locked yet, because the voters have just been started or have lost their data: \
-         they can after about one ttl, while somebody waits for a lock or an election"
+         try again after about one ttl, or wait longer"
     )]
     VotersStarted {
         /// The lock's name.
@@ -101,6 +106,41 @@ pub enum Error {
         /// Why.
         cause: String,
     },
+}
+
+/// An [`Error`], and when to try again.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct NotAcquired {
+    /// Why there is no lock or leadership.
+    pub error: Error,
+    /// From when a try on this host can succeed, unless a holder renews or releases its lease before. `None` if the
+    /// voters do not show that.
+    pub retry_in: Option<Duration>,
+}
+
+impl fmt::Display for NotAcquired {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.error, self.retry_in.map(seconds)) {
+            (Error::VotersStarted { lock }, Some(wait)) => write!(
+                f,
+                "{lock} cannot be locked yet, because the voters have just been started or have lost their data: \
+                 a try can succeed in {wait}"
+            ),
+            (error @ (Error::Locked { holder: None, .. } | Error::Undecided { .. }), Some(wait)) => {
+                write!(f, "{error}; a try can succeed in {wait}")
+            }
+            (error, _) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for NotAcquired {}
+
+impl From<Error> for NotAcquired {
+    fn from(error: Error) -> Self {
+        Self { error, retry_in: None }
+    }
 }
 
 impl Error {
@@ -135,7 +175,15 @@ impl Error {
 
 fn by(holder: &Leader) -> String {
     let identity = holder.identity.as_deref().unwrap_or("somebody unknown");
-    format!(" by {identity} (term {})", holder.term)
+    let renewed = holder.renewed_ago.map(|ago| format!(", last renewed {} ago", seconds(ago)));
+    let retry =
+        holder.retry_in.map(|wait| format!("; unless it is renewed, a try can succeed in {}", seconds(wait)));
+    format!(
+        " by {identity} (term {}){}{}",
+        holder.term,
+        renewed.unwrap_or_default(),
+        retry.unwrap_or_default()
+    )
 }
 
 fn listed(missing: &BTreeMap<String, String>) -> String {

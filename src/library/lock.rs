@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use super::builder::{ElectionBuilder, SILENCE};
-use super::error::Error;
+use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
 use super::voters::Voters;
 use crate::core::EndReason;
@@ -48,8 +48,9 @@ pub struct LockBuilder {
 }
 
 impl LockBuilder {
-    /// How long to wait for the lock at most, even if no voter responds. Then [`take`](Self::take) returns why it has
-    /// no lock. Without a limit it waits until it has the lock. Zero is one try, as [`try_take`](Self::try_take).
+    /// How long to wait for the lock at most, even if no voter responds. Then [`take`](Self::take) takes one more
+    /// round trip, so that the next try of this host counts on from here, and returns why it has no lock.
+    /// Without a limit it waits until it has the lock. Zero is one try, as [`try_take`](Self::try_take).
     pub fn wait(mut self, limit: Duration) -> Self {
         self.wait = Some(limit);
         self
@@ -78,7 +79,8 @@ impl LockBuilder {
     }
 
     /// Takes the lock, and waits while somebody else has it. All who wait are notified of a release at once. There is
-    /// no queue: any of them may be next. If it waits without a limit because voters do not respond, it logs a warning.
+    /// no queue: any of them may be next. It logs a warning if it waits for voters that have just been started or for a
+    /// holder that may have crashed, or without a limit for voters that do not respond.
     ///
     /// Dropping the future gives up; what it had taken by then is released.
     ///
@@ -88,9 +90,18 @@ impl LockBuilder {
     /// [`Error::VotersStarted`] or [`Error::Undecided`]. At once: [`Error::Setting`], [`Error::NoRuntime`],
     /// [`Error::OtherVoters`], [`Error::OtherFormat`].
     pub async fn take(self) -> Result<Lock, Error> {
-        let mut election = self.candidate.start_lock(&self.voters)?;
+        self.take_explained().await.map_err(|refused| refused.error)
+    }
+
+    /// As [`take`](Self::take), with an error that also says when to try again.
+    ///
+    /// # Errors
+    ///
+    /// The same, in a [`NotAcquired`].
+    pub async fn take_explained(self) -> Result<Lock, NotAcquired> {
+        let mut election = self.candidate.start_lock(&self.voters, self.wait == Some(Duration::ZERO))?;
         let leadership = match self.wait {
-            Some(limit) => election.campaign_within(limit).await?,
+            Some(limit) => election.campaign_explained(limit).await?,
             None => election.campaign_patiently().await?,
         };
         Ok(Lock { leadership })
@@ -98,16 +109,25 @@ impl LockBuilder {
 
     /// Takes the lock if it is free, and gives up as soon as another holder is seen.
     ///
-    /// That takes a few round trips. It waits only if voters do not respond, or if a process crashed with the lock: for
-    /// the limit of [`wait`](Self::wait), or a fifth of the ttl by default. The lock of a crashed process is free after
-    /// about one ttl, so set a longer limit for a job that runs now and then.
+    /// That takes a few round trips, or a fifth of the ttl if voters do not respond. Time passes between tries: the lock
+    /// of a crashed process is free one ttl after the crash on the same host, and one ttl after its first try on another.
+    /// With a limit of [`wait`](Self::wait) it waits so long for voters, and for a crashed holder whose lease has expired.
     ///
     /// # Errors
     ///
     /// As [`take`](Self::take).
     pub async fn try_take(self) -> Result<Lock, Error> {
+        self.try_take_explained().await.map_err(|refused| refused.error)
+    }
+
+    /// As [`try_take`](Self::try_take), with an error that also says when to try again.
+    ///
+    /// # Errors
+    ///
+    /// The same, in a [`NotAcquired`].
+    pub async fn try_take_explained(self) -> Result<Lock, NotAcquired> {
         let limit = self.wait.filter(|limit| !limit.is_zero());
-        let mut election = self.candidate.start_lock(&self.voters)?;
+        let mut election = self.candidate.start_lock(&self.voters, limit.is_none())?;
         Ok(Lock { leadership: election.try_once(limit).await? })
     }
 }

@@ -28,6 +28,16 @@ impl SharedLog {
         }
         !by_another
     }
+
+    /// Whether nobody has logged the message for `interval`. For locks, each of which is too short to know that.
+    pub fn is_new(&self, message: Message, now: Moment, interval: Duration) -> bool {
+        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_new = logged.get(&message).is_none_or(|(_, at)| now.observer_elapsed(*at) >= interval);
+        if is_new {
+            logged.insert(message, (String::new(), now));
+        }
+        is_new
+    }
 }
 
 #[cfg(test)]

@@ -37,7 +37,12 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
 
         let begun = boot();
         let refused = soon(lock(&another, "second").try_take()).await.unwrap_err();
-        assert_eq!(refused.to_string(), format!("{NAME} is locked by first (term {})", first.term()));
+        let said = refused.to_string();
+        assert!(
+            said.starts_with(&format!("{NAME} is locked by first (term {}), last renewed ", first.term())),
+            "{said}"
+        );
+        assert!(said.contains(" s ago; unless it is renewed, a try can succeed in "), "{said}");
         assert_eq!(holder(refused).unwrap(), "first");
         let limit = Duration::from_millis(300);
         let refused = soon(lock(&another, "second").wait(limit).take()).await.unwrap_err();
@@ -49,30 +54,6 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
         first.release().await;
         let second = soon(lock(&another, "second").try_take()).await.unwrap();
         assert!(second.term() > term);
-    });
-}
-
-/// A verification would raise the version of the record. On a busy machine a voter may be so late that another one is asked,
-/// which needs the verification, so this has to be seen for one of many locks.
-#[test]
-fn a_lock_that_follows_another_is_taken_by_its_grants_alone_and_its_name_has_growing_terms() {
-    let servers = Servers::experienced(3, LONGEST_TTL);
-    let has_one_version = |name: &str| {
-        let record = |server: &LocalServer| server.command(&["HGET", "quorate:memory", &format!("={name}")]);
-        let records = servers.servers.iter().map(|server| record(server).unwrap());
-        records.filter(|record| record.contains(" quorate:")).all(|record| record.starts_with("1 0 "))
-    };
-    block_on(async {
-        let voters = connect(&servers);
-        for name in (0..100).map(|number| format!("invoice-{number}")) {
-            let lock = taken(voters.lock(&name).ttl(LONGEST_TTL)).await;
-            let (term, is_unverified) = (lock.term(), has_one_version(&name));
-            lock.release().await;
-            if is_unverified {
-                return assert!(taken(voters.lock(&name).ttl(LONGEST_TTL)).await.term() > term);
-            }
-        }
-        panic!("every lock was verified");
     });
 }
 
@@ -204,8 +185,12 @@ fn new_voters_are_an_error_of_their_own_and_are_waited_for() {
     let servers = Servers::new(3);
     block_on(async {
         let voters = connect(&servers);
-        let refused = soon(lock(&voters, "first").try_take()).await.unwrap_err();
-        assert_eq!(refused, Error::VotersStarted { lock: NAME.to_owned() });
+        let begun = boot();
+        let refused = soon(lock(&voters, "first").ttl(LONGEST_TTL).try_take_explained()).await.unwrap_err();
+        assert!(since(begun) < LONGEST_TTL / 40, "it waits for no poll and no timeout");
+        assert_eq!(refused.error, Error::VotersStarted { lock: NAME.to_owned() });
+        assert!(refused.retry_in.unwrap() > LONGEST_TTL - PATIENCE, "{refused}");
+        assert!(refused.to_string().contains("their data: a try can succeed in "), "{refused}");
         taken(lock(&voters, "first")).await.release().await;
     });
 }

@@ -10,7 +10,9 @@ mod giving_up;
 mod locks;
 mod many;
 mod names;
+mod odd_voter;
 mod settings;
+mod short_tries;
 mod spread;
 mod stream;
 

@@ -1,5 +1,7 @@
 //! Short-lived names, such as those of invoices or tenants: free at once, and nothing remains of them.
 
+use std::time::Duration;
+
 use quorate::Election;
 use quorate::core::{
     Ballot, GrantTerm, Instance, LONGEST_TTL, Operation, RecordVersion, TERM_LIMIT, VoterRequest,
@@ -9,7 +11,7 @@ use quorate::local::LocalServer;
 use quorate::voter::{Scope, Voter};
 use tokio::task::JoinSet;
 
-use crate::common::candidate::{Launch, Voters as Servers, boot, eventually, since};
+use crate::common::candidate::{Launch, Voters as Servers, boot, eventually};
 use crate::common::{PATIENT, Version, WHO, grant, observation, ripen, settings};
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
 
@@ -96,12 +98,13 @@ fn the_name_of_a_crashed_holder_is_led_again_after_its_ttl() {
     let holder = Launch::new("holder", servers.urls(), TTL).start();
     eventually("it holds all", || holder.holds(3));
     let term = holder.term().unwrap();
+    let believes_until =
+        boot() + Duration::from_millis(holder.status()["validityRemainingMs"].as_u64().unwrap());
     holder.crash();
-    let crashed = boot();
     block_on(async {
         let mut next = candidate("next").start(&connect(&servers)).unwrap();
         let leadership = elected(&mut next).await;
-        assert!(since(crashed) >= TTL && leadership.term() > term);
+        assert!(boot() >= believes_until && leadership.term() > term);
         eventually("it holds all", || next.status().voters_held == 3);
         soon(leadership.resign()).await;
     });

@@ -37,6 +37,15 @@ impl Candidate {
             && !self.settings.planted.has(Bug::ResetNextToOddVoter)
     }
 
+    /// Whether no majority can show a floor for this candidate's list of voters. Only `handle` changes this.
+    #[must_use]
+    pub fn is_outvoted(&self) -> bool {
+        let may_be_ours = |watched: &&VoterTracker| {
+            watched.is_unheard() || watched.record.is_some() && !watched.lacks_floor()
+        };
+        self.voters.iter().filter(may_be_ours).count() < self.quorum()
+    }
+
     pub(super) fn update_mismatch(&mut self, now: Moment) {
         let mismatch = self.other_electorate(now).or_else(|| self.other_ttl(now));
         // The same ttl at another voter is no news.
@@ -55,11 +64,8 @@ impl Candidate {
     /// One odd voter counts as silent, unless it shows a holder of the name or no majority shows this candidate's list.
     fn other_electorate(&mut self, now: Moment) -> Option<Mismatch> {
         let first = self.voters.iter().position(|watched| watched.odd.is_some())?;
-        let (planted, quorum) = (self.settings.planted, self.quorum());
-        let is_ours = |watched: &&VoterTracker| watched.record.is_some() && !watched.lacks_floor();
-        let ours = self.voters.iter().filter(is_ours).count();
-        let unheard = self.voters.iter().filter(|watched| watched.is_unheard()).count();
-        if ours + unheard < quorum && !planted.has(Bug::ResetNextToOddVoter)
+        let planted = self.settings.planted;
+        if self.is_outvoted() && !planted.has(Bug::ResetNextToOddVoter)
             || planted.has(Bug::OneOddVoterStopsAll)
         {
             return Some(Mismatch::Electorate { voter: first });

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::requests::RequestKind;
 use super::voter_memory::{VoterTracker, WatchedRecord};
 use super::{Candidate, State};
 use crate::core::event::VoterIndex;
@@ -15,12 +16,17 @@ pub struct Outlook {
     pub wait: Duration,
     /// Somebody holds a voter that is needed. Else that voter is too young.
     pub is_held: bool,
+    /// That voter, if the holder has a record there. Else the holder is another kind of Redis lock.
+    pub held_at: Option<VoterIndex>,
+    /// That holder has not renewed for half its ttl, so it may have crashed.
+    pub is_overdue: bool,
     /// How long ago that holder last renewed, by the voter's clock; `None` if the voter does not know.
     pub renewed_ago: Option<Duration>,
 }
 
 impl Outlook {
-    const AT_ONCE: Self = Self { wait: Duration::ZERO, is_held: false, renewed_ago: None };
+    const AT_ONCE: Self =
+        Self { wait: Duration::ZERO, is_held: false, held_at: None, is_overdue: false, renewed_ago: None };
 }
 
 impl Candidate {
@@ -43,6 +49,7 @@ impl Candidate {
         let watched = &self.voters[voter];
         if watched.is_unheard()
             || watched.reachable && !(watched.is_up_to_date() && watched.shows_last_join())
+            || watched.reachable && self.is_asking(voter, now, |asked| asked == RequestKind::Join)
         {
             return Some(Outlook::AT_ONCE);
         }
@@ -52,12 +59,15 @@ impl Candidate {
             return Some(Outlook {
                 wait: left?.saturating_sub(since_poll),
                 is_held: true,
-                renewed_ago: None,
+                ..Outlook::AT_ONCE
             });
         }
         if watch.is_held() && !shown.seen.holder.is_some_and(|holder| self.dead_ballots.contains(&holder)) {
             let renewed_ago = renewed_ago(watch).map(|ago| ago + since_poll);
-            return Some(Outlook { wait: watch.waited[0].leader_elapsed(now), is_held: true, renewed_ago });
+            // As of the last poll: a voter that was not polled since may have been renewed.
+            let is_overdue = renewed_ago.zip(shown.ttl).is_none_or(|(ago, ttl)| ago >= ttl / 2 + since_poll);
+            let wait = watch.waited[0].leader_elapsed(now);
+            return Some(Outlook { wait, is_held: true, held_at: Some(voter), is_overdue, renewed_ago });
         }
         let wait = match shown.standing {
             Standing::Member => Duration::ZERO,

@@ -64,6 +64,14 @@ impl Candidate {
         })
     }
 
+    /// The latest instant at which this holder may have renewed a voter, by polls and by marks of this host.
+    #[must_use]
+    pub fn last_renewal(&self, holder: Ballot) -> Option<Moment> {
+        let records = self.voters.iter().filter_map(|watched| watched.record.as_ref());
+        let held = records.filter(|watch| watch.is_held() && watch.observation.seen.holder == Some(holder));
+        held.map(|watch| watch.unchanged_since).reduce(Moment::latest)
+    }
+
     /// A voter's holder and term, unless the record is released or has stayed unchanged for O.
     pub(super) fn live_holder(&self, voter: VoterIndex, now: Moment) -> Option<(Ballot, Term)> {
         let watch = self.voters[voter].record.as_ref()?;

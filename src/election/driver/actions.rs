@@ -56,12 +56,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                      to begin a new epoch stop all candidates, run `quorate reset`, and start them");
             }
             Action::Inert(mismatch) => self.inert(now, mismatch),
-            Action::TtlsApart { theirs } => {
-                let (theirs_ms, ours_ms) = (whole_ms(theirs), whole_ms(self.timing.ttl));
-                tracing::warn!(election = %self.leadership.candidate_info().election, theirs_ms, ours_ms,
-                    "the last holder's ttl differs from this candidate's by more than a factor of two, so a loss of data \
-                     at a voter may give two holders; use one ttl for this name");
-            }
+            Action::TtlsApart { theirs } => self.ttls_apart(now, theirs),
         }
         None
     }
@@ -241,15 +236,16 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return;
         }
         let election = &self.leadership.candidate_info().election;
+        self.found(None);
         match mismatch {
             None => tracing::info!(%election, "no longer inert"),
-            Some(Mismatch::Electorate { voter }) => self.tell_of_another_record(voter),
-            Some(Mismatch::Ttl { voter, theirs, ours }) => {
+            Some(Mismatch::Electorate { voter }) => self.tell_of_another_record(now, voter),
+            Some(Mismatch::Ttl { voter, theirs, ours }) => self.log_rarely(("lock", "ttl"), now.at, || {
                 let (name, theirs_ms, ours_ms) =
                     (self.voter_health.name(voter), whole_ms(theirs), whole_ms(ours));
                 tracing::error!(%election, voter = name, theirs_ms, ours_ms,
                     "inert: timing.ttl differs from the leader's ttl by more than a factor of two; change it in smaller steps");
-            }
+            }),
         }
         let inert_reason = mismatch.map(|mismatch| match mismatch {
             Mismatch::Electorate { voter } if self.voter_health.foreign_format(voter).is_some() => {
@@ -263,23 +259,35 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.leadership.remember(now, "inert", None, inert_reason.map_or("ended", InertReason::word));
     }
 
+    fn ttls_apart(&self, now: Now, theirs: Duration) {
+        let (theirs_ms, ours_ms) = (whole_ms(theirs), whole_ms(self.timing.ttl));
+        self.log_rarely(("lock", "former ttl"), now.at, || {
+            tracing::warn!(election = %self.leadership.candidate_info().election, theirs_ms, ours_ms,
+                "the last holder's ttl differs from this candidate's by more than a factor of two, so a loss of data \
+                 at a voter may give two holders; use one ttl for this name");
+        });
+    }
+
     /// Reports a record that other candidates wrote for other voters or in another format, and logs the remedy.
-    fn tell_of_another_record(&self, voter: VoterIndex) {
+    fn tell_of_another_record(&self, now: Now, voter: VoterIndex) {
         let election = &self.leadership.candidate_info().election;
         let name = self.voter_health.name(voter);
         if let Some(theirs) = self.voter_health.foreign_format(voter) {
-            self.found(ForeignRecord::Format(theirs.to_owned()));
-            tracing::error!(%election, voter = name, theirs, ours = FORMAT,
-                "inert until restarted: this voter's record has the format of another version of Quorate; \
-                 run one version everywhere");
+            self.found(Some(ForeignRecord::Format(theirs.to_owned())));
+            self.log_rarely(("lock", "format"), now.at, || {
+                tracing::error!(%election, voter = name, theirs, ours = FORMAT,
+                    "inert: this voter's record has the format of another version of Quorate; run one version everywhere");
+            });
             return;
         }
         let theirs = self.voter_health.electorate(voter).unwrap_or("unreadable");
         let ours = electorate(&self.leadership.candidate_info().voters);
-        self.found(ForeignRecord::Voters(theirs.to_owned()));
-        tracing::error!(%election, voter = name, theirs, ours,
-            "inert until restarted: this voter's record belongs to another list of voters; configure that \
-             list, or stop all candidates, run `quorate reset` with the configured one, and start them");
+        self.found(Some(ForeignRecord::Voters(theirs.to_owned())));
+        self.log_rarely(("lock", "electorate"), now.at, || {
+            tracing::error!(%election, voter = name, theirs, ours,
+                "inert: this voter's record belongs to another list of voters; configure that list, or stop the \
+                 candidates that use it and run `quorate reset` with the configured one");
+        });
     }
 
     /// Notes which other candidate leads, and whether it still renews its lease.
@@ -293,6 +301,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             let (voter, received) = (answered.sent.voter, answered.reply.received);
             let ballot = leader.map(|(ballot, ..)| ballot);
             self.predecessor.observed(ballot, ObservedRecord { voter, observation, received, renewed });
+        }
+        if let Some((ballot, ..)) = leader
+            && let Some(renewal) = self.core.last_renewal(ballot)
+        {
+            self.predecessor.renewed_by(ballot, renewal);
         }
         let observed = leader.and_then(|(ballot, term, voter)| {
             let who = self.voter_health.who(voter).map(HolderInfo::parse).unwrap_or_default();
@@ -313,7 +326,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                 leader = leader.identity.as_deref().unwrap_or("unknown"), until = until(), "leader changed"),
             LeaderChange::ToNobody => tracing::info!(%election, "no leader is seen"),
         }
-        if ballot.is_some_and(|ballot| self.predecessor.falls_silent(ballot, now.at))
+        // A lock logs this wait as a warning.
+        if !self.is_lock
+            && ballot.is_some_and(|ballot| self.predecessor.falls_silent(ballot, now.at))
             && let Some(leader) = self.leadership.leader(now.at)
         {
             let name = leader.identity.as_deref().unwrap_or("unknown");

@@ -21,7 +21,7 @@ use crate::election::metrics_sink::Fact;
 use crate::election::port::{VoterPort, Work};
 use crate::election::resigning::Resignation;
 use crate::election::verify::Rounds;
-use crate::election::{Alarm, Dependencies, ElectionError, ElectionSettings};
+use crate::election::{Alarm, Dependencies, ElectionError, ElectionSettings, LockLog};
 use crate::voter::Notification;
 
 /// The loop turns at least this often within a ttl.
@@ -46,6 +46,7 @@ enum Woken {
 pub(in crate::election) struct TaskInputs {
     /// The number by which the others of the group recognize this candidate.
     pub(in crate::election) member: Option<u64>,
+    pub(in crate::election) lock_log: Option<LockLog>,
     pub(in crate::election) rounds: Rounds,
     pub(in crate::election) control: ControlReceiver,
     pub(in crate::election) resignations: mpsc::Receiver<Resignation>,
@@ -87,9 +88,15 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
         dependencies: Dependencies<V, W>,
     ) -> Result<Box<Self>, ElectionError> {
         let Dependencies { voters, notifications, work, metrics_sink: report, shutdown } = dependencies;
-        let TaskInputs { member, rounds, control: ControlReceiver { wish, progress }, resignations } = asked;
+        let TaskInputs {
+            member,
+            lock_log,
+            rounds,
+            control: ControlReceiver { wish, progress },
+            resignations,
+        } = asked;
         let mut driver = Driver::new(core, settings, leadership, voters, work, report, progress);
-        (driver.member, driver.rounds) = (member, rounds);
+        (driver.member, driver.lock_log, driver.rounds) = (member, lock_log, rounds);
         Ok(Box::new(Self {
             driver,
             alarm: Alarm::new().map_err(ElectionError::Timer)?,
@@ -114,6 +121,7 @@ pub(in crate::election) async fn run<V: VoterPort + ?Sized, W: Work>(
     loop {
         driver.settle();
         let now = clock::now().at;
+        driver.report_obstacles(now);
         if driver.is_over(now) {
             return Ok(());
         }
@@ -202,7 +210,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let claim = self.leadership.claim();
         let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
         let ending = self.shutdown.as_ref().map(ShutdownState::patience_ends);
-        ours.chain(self.core.poll_timeout()).chain(ending).fold(heartbeat, Moment::earliest)
+        let parting = self.parting_ends.filter(|_| self.is_parting(now));
+        ours.chain(self.core.poll_timeout()).chain(ending).chain(parting).fold(heartbeat, Moment::earliest)
     }
 
     /// Whether an attempt to be elected has begun less than [`AWAKE_LIMIT`] ago.

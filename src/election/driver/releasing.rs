@@ -68,7 +68,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             reachable && observation.is_some_and(|shown| can_vote_without(ballot, &shown))
         };
         let of_use = releasing.asked.iter().filter(is_of_use).count();
-        self.rest_waits.filter(|_| of_use > self.leadership.candidate_info().quorum())
+        (!self.is_lock && of_use > self.leadership.candidate_info().quorum()).then_some(REST_WAITS)
     }
 
     /// Notes the end of a request. It may be the release after which another candidate can be elected.

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::clock;
 use crate::core::{Cooldown, Event};
 use crate::election::control::{DesiredState, ForeignRecord};
 use crate::election::driver::{Driver, WorkState};
@@ -28,6 +29,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                 self.resigning = Some(Cooldown::For(Duration::ZERO));
             }
             self.turn(Event::Campaign);
+        }
+        if !campaign && !only_watched {
+            self.begin_parting(clock::now().at);
         }
         let is_over = self.leading_term.is_some_and(|term| term <= over);
         // During a handover, other changes of the desired state come here, too. They must not resign again.
@@ -57,9 +61,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.note_resigned();
     }
 
-    /// Reports to the owner why this candidate cannot be elected.
-    pub(super) fn found(&self, foreign: ForeignRecord) {
-        self.progress.send_modify(|progress| progress.foreign = Some(foreign));
+    /// Reports to the owner which data makes this candidate inert, or that none does any more.
+    pub(super) fn found(&self, foreign: Option<ForeignRecord>) {
+        self.progress.send_modify(|progress| progress.foreign = foreign);
     }
 
     /// Reports the release of the last leadership to the owner once it has ended, even if the next one has begun by

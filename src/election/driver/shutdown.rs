@@ -34,6 +34,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             released: None,
             owes_release: self.leading_term.is_some(),
         });
+        if !self.only_watches {
+            self.begin_parting(now);
+        }
         self.leadership.drain();
         self.resigning = Some(Cooldown::ForGood);
         self.turn(Event::Resign { cooldown: Cooldown::ForGood });
@@ -56,7 +59,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if releasing > 0 {
             ending.owes_release = false;
         } else if !ending.owes_release {
-            return true;
+            return !self.is_parting(now);
         }
         let patience = REST_WAITS + self.timing.voter_timeout;
         let end = *ending.released.get_or_insert_with(|| now.plus(patience));

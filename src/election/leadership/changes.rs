@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use super::ElectionHandle;
-use crate::core::{EndReason, Moment, Now, Term, VoterIndex, whole_ms};
+use crate::core::{EndReason, Moment, Now, Term, VoterIndex};
 use crate::election::claim::Claim;
 #[cfg(feature = "cli")]
 use crate::election::claim::StopDecision;
@@ -12,6 +12,7 @@ use crate::election::events::{ElectionEventKind, Leader};
 use crate::election::metrics_sink::{ElectionReason, end_word};
 use crate::election::observed::{CandidateActivity, Observations, ObservedLeader, Strength, VoterState};
 use crate::election::status::InertReason;
+use crate::election::waiting::Wait;
 
 /// Whether the leader has changed.
 pub(in crate::election) enum LeaderChange {
@@ -117,14 +118,7 @@ impl ElectionHandle {
     /// Stores what is known about a voter. Returns whether a quorum of voters responds.
     pub(crate) fn set_voter(&self, voter: VoterIndex, state: VoterState) -> bool {
         let info = &self.shared.candidate_info;
-        let Strength { answering, distinct, wait } = self.observations().set_voter(voter, state, info.ttl);
-        // Not for a leader: it may not have polled the voters since it was elected.
-        if let Some(wait) = wait
-            && self.claim().is_none()
-        {
-            tracing::info!(election = %info.election, ttl_ms = whole_ms(info.ttl), wait_ms = whole_ms(wait),
-                "waiting: nobody can be elected before a quorum of voters has kept its data for a little more than one ttl");
-        }
+        let Strength { answering, distinct } = self.observations().set_voter(voter, state);
         let quorum = info.quorum();
         if answering >= quorum {
             self.shared.able.store(true, Ordering::Relaxed);
@@ -154,6 +148,10 @@ impl ElectionHandle {
 
     pub(in crate::election) fn set_inert_reason(&self, inert_reason: Option<InertReason>) {
         self.observations().inert_reason = inert_reason;
+    }
+
+    pub(in crate::election) fn set_wait(&self, wait: Option<Wait>) {
+        self.observations().wait = wait.map(Box::new);
     }
 
     /// Notes a change that is no event of `/watch`.

@@ -320,7 +320,7 @@ mod tests {
 
     fn leader(identity: &str) -> Leader {
         let identity = Some(identity.to_owned());
-        Leader { identity, cluster: None, namespace: None, node: None, address: None, term: 7 }
+        crate::election::HolderInfo { identity, ..Default::default() }.leading(7)
     }
 
     #[test]

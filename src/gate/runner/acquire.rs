@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::ExecOutcome;
 use crate::clock;
-use crate::core::Now;
+use crate::core::{Now, whole_ms};
 use crate::election::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus};
 
 /// Between two checks whether another candidate leads. An election takes less than a millisecond.
@@ -20,7 +20,7 @@ pub enum Acquire {
     Forever,
     /// For this long, and then until another candidate is seen to lead, or fewer than a quorum of voters answer after
     /// half a ttl. Voters that were just started, and the lease of a crashed leader, get more time: otherwise a nightly
-    /// job that waits for less than a ttl would fail for the same reason every night.
+    /// job would be skipped although nobody runs it.
     Within(Duration),
 }
 
@@ -75,6 +75,9 @@ fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> Strin
 /// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
 fn tell_why(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) {
     let election = &snapshot.election;
+    let wait = leadership.wait();
+    let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
+    let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
     if let Some(inert_reason) = leadership.inert_reason() {
         tracing::warn!(%election, "not elected: {}", inert_reason.sentence());
     } else if answering(snapshot) < snapshot.quorum {
@@ -86,7 +89,7 @@ fn tell_why(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) {
     } else if let Some(leader) = leadership.leader(now.at) {
         let identity = leader.identity.as_deref().unwrap_or("unknown");
         let until = leadership.leased_until(now);
-        tracing::info!(%election, leader = identity, term = leader.term, until,
+        tracing::info!(%election, leader = identity, term = leader.term, until, renewed_ago_ms, retry_in_ms,
             "not elected: another candidate leads until then, and longer if it renews its lease");
     } else if leadership.is_taken() {
         let voters = names(snapshot, |voter| voter.foreign_key.is_some());
@@ -94,7 +97,7 @@ fn tell_why(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) {
         tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");
     } else {
         let joining = names(snapshot, |voter| voter.standing == Some(StandingWord::Joining));
-        tracing::warn!(%election, joining,
+        tracing::warn!(%election, joining, retry_in_ms,
             "not elected: voters that have just been started cannot vote yet, or the lease of a crashed leader has \
             not expired; try again after one ttl");
     }

@@ -36,11 +36,14 @@ impl Seat {
             let leadership = match won {
                 Ok(leadership) => leadership,
                 Err(error) => {
+                    let may_pass = matches!(error, Error::OtherVoters { .. } | Error::OtherFormat { .. });
                     // The program may have dropped the receiver.
                     let _ = self.tell.send(Err(error));
                     // Keeps the election until its name is removed, because others may read its status.
-                    let _ = self.orders.wait_for(|_| false).await;
-                    return;
+                    tokio::select! {
+                        _ = self.orders.wait_for(|_| false) => return,
+                        () = self.election.repaired(), if may_pass => continue,
+                    }
                 }
             };
             let (term, inner) = (leadership.term(), leadership.inner());

@@ -1,0 +1,84 @@
+//! Voters with the data of another list of voters: one of them stops nobody, and inertness ends with its cause.
+
+use quorate::local::LocalServer;
+use quorate::{Assignment, Elections, Error};
+
+use crate::common::candidate::{Launch, Voters as Servers, count, eventually, lines};
+use crate::{PATIENCE, TTL, VOTER_TIMEOUT, block_on, candidate, connect, soon};
+
+fn store_list(server: &LocalServer, list: &str) {
+    server.command(&["HSET", "quorate:memory", ":voters", list]).unwrap();
+}
+
+#[test]
+fn one_odd_voter_is_reported_and_stops_nobody() {
+    let servers = Servers::experienced(3, TTL);
+    store_list(&servers.servers[0], "1 a");
+    let agent = Launch::new("agent", servers.urls(), TTL).start();
+    eventually("it leads", || agent.leads());
+    let error = || agent.status()["voter"][0]["error"].as_str().unwrap_or_default().to_owned();
+    eventually("its status shows the voter", || error().contains("another configuration"));
+    assert!(agent.metric("quorate_voter_errors_total{voter=\"a\",kind=\"mismatch\"}") > 0.0);
+    assert_eq!(agent.code("/readyz"), 200);
+    let is_about_a = |line: &serde_json::Value| line["voter"] == "a" && line["kind"] == "mismatch";
+    eventually("it is logged", || lines(&agent.log(), "voter error").iter().any(is_about_a));
+    assert_eq!(count(&agent.log(), "inert"), 0);
+
+    let options = ["--acquire-timeout", "0", "--on-exit", "exit"];
+    let job = Launch::exec("job", servers.urls(), TTL, &options, &["true"]).election("job").start();
+    assert_eq!(job.ended().0, Some(0));
+    block_on(async { soon(connect(&servers).lock("lock").try_take()).await.unwrap().release().await });
+}
+
+#[test]
+fn a_lock_waits_while_the_odd_voter_shows_a_holder_of_its_name() {
+    let servers = Servers::experienced(3, TTL);
+    let (odd, key) = (&servers.servers[0], "quorate:{orders}:lease");
+    store_list(odd, "1 a");
+    odd.command(&["SET", key, "quorate2:1"]).unwrap();
+    block_on(async {
+        let mut election = candidate("waits").start(&connect(&servers)).unwrap();
+        eventually("it has read the voter", || {
+            election.status().last_transitions.iter().any(|transition| transition.event == "inert")
+        });
+        let refused = soon(election.campaign_within(TTL / 3)).await.unwrap_err();
+        assert_eq!(refused, Error::OtherVoters { theirs: "a".to_owned(), ours: "a,b,c".to_owned() });
+        let waiting =
+            tokio::spawn(async move { election.campaign().await.map(|leadership| leadership.term()) });
+        tokio::time::sleep(TTL / 3).await;
+        assert!(!waiting.is_finished());
+        odd.command(&["DEL", key]).unwrap();
+        soon(waiting).await.unwrap().unwrap();
+    });
+}
+
+#[test]
+fn agents_elections_and_sets_take_part_again_once_the_voters_are_repaired() {
+    let servers = Servers::experienced(3, TTL);
+    let store = |list| servers.servers.iter().for_each(|server| store_list(server, list));
+    store("1 x,y,z");
+    let agent = Launch::new("agent", servers.urls(), TTL).election("agent").start();
+    eventually("it is inert", || agent.metric("quorate_inert{reason=\"electorate\"}") > 0.0);
+    assert_eq!(agent.code("/readyz"), 503);
+    block_on(async {
+        let voters = connect(&servers);
+        let mut election = candidate("one").start(&voters).unwrap();
+        assert!(matches!(soon(election.campaign()).await, Err(Error::OtherVoters { .. })));
+        let set = Elections::builder(["shard"]).each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT));
+        let mut set = set.start(&voters).unwrap();
+        assert!(matches!(soon(set.next()).await, Err(Error::OtherVoters { .. })));
+
+        store("1 a,b,c");
+        soon(async {
+            while election.campaign_within(PATIENCE).await.is_err() {
+                tokio::time::sleep(TTL / 20).await;
+            }
+            while !matches!(set.next().await, Ok(Assignment::Lead(_))) {}
+        })
+        .await;
+    });
+    eventually("the agent leads", || agent.leads());
+    assert_eq!(agent.code("/readyz"), 200);
+    assert!(agent.metric("quorate_inert{reason=\"electorate\"}") < 1.0);
+    assert!(count(&agent.log(), "no longer inert") > 0);
+}
