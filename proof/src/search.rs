@@ -13,7 +13,7 @@
 //! There are no lease keys: each is gone as soon as it was set.
 //!
 //! Left to the simulation: resets (they rely on clocks and on the double collect), marks, clearing up, rolled back
-//! memories, replicas, foreign keys, and other names in the same memory, except for the refusals that they cause.
+//! memories, replicas, foreign keys, and other names in the same memory, except for the refusals and pins that they cause.
 
 mod effects;
 mod explain;
@@ -57,7 +57,7 @@ impl fmt::Display for Ttl {
 }
 
 /// The size of a search: two attempts to be elected, and the following.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Bounds {
     /// The ttl of each attempt, in the order of their beginning.
     pub ttls: [Ttl; 2],
@@ -65,7 +65,7 @@ pub struct Bounds {
     pub amnesias: u8,
     /// Whether leaders ask for, and adopt, more voters than elected them.
     pub heals: bool,
-    /// Whether there are false release notifications, and refused requests that leave pins.
+    /// Whether there are release notifications, true and false. An attempt may then ask each voter at another time.
     pub notifications: bool,
     /// How many states to search at most.
     pub most_states: usize,
@@ -73,8 +73,11 @@ pub struct Bounds {
 
 impl Bounds {
     /// All that is searched to the end: takes minutes.
-    pub const ALL: [Self; 3] = [
+    pub const ALL: [Self; 6] = [
         Self::whole([Ttl::Short, Ttl::Short], 1, true),
+        Self::whole([Ttl::Long, Ttl::Short], 1, true),
+        Self::whole([Ttl::Short, Ttl::Long], 1, true),
+        Self::whole([Ttl::Short, Ttl::Short], 2, false),
         Self::whole([Ttl::Long, Ttl::Short], 2, false),
         Self::whole([Ttl::Short, Ttl::Long], 2, false),
     ];
@@ -88,14 +91,14 @@ impl fmt::Display for Bounds {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [first, second] = self.ttls;
         write!(f, "ttls {first} and {second}, losses of data: {}", self.amnesias)?;
-        if self.notifications { write!(f, ", false notifications and pins") } else { Ok(()) }
+        if self.notifications { write!(f, ", false notifications") } else { Ok(()) }
     }
 }
 
 /// What a search found.
 #[derive(Debug)]
 pub struct SearchResult {
-    /// Different states found; equivalent ones count once.
+    /// Different states in which a leadership can still be completed; equivalent ones count once.
     pub states: usize,
     /// How many steps lead to the furthest of them.
     pub depth: usize,
@@ -141,21 +144,18 @@ pub fn search(
     let mut layer = 0..1;
     let mut depth = 0;
     let mut broken = None;
+    let mut successors = Vec::new();
     while !layer.is_empty() && broken.is_none() && known.len() < bounds.most_states {
         progress(depth, known.len(), layer.len());
         for index in layer.clone() {
-            let state = known.state(index);
-            if !state.may_complete() {
-                continue;
-            }
-            rules.for_each_step(&state, |_, next, breaks| {
-                let is_new = known.add(next, index);
-                if broken.is_none()
-                    && let Some(promise) = breaks
-                {
-                    broken = Some((is_new.unwrap_or(index), index, promise));
+            rules.for_each_step(&known.state(index), |_, next, breaks| {
+                broken = broken.or(breaks.map(|promise| (index, promise)));
+                if next.may_complete() {
+                    successors.push(next.canonical());
                 }
             });
+            known.add_all(&successors, index);
+            successors.clear();
             if broken.is_some() {
                 break;
             }
@@ -163,7 +163,7 @@ pub fn search(
         layer = layer.end..known.len();
         depth += 1;
     }
-    let counterexample = broken.map(|(_, last, promise)| explain::path(&mut rules, &known, last, promise));
+    let counterexample = broken.map(|(last, promise)| explain::path(&mut rules, &known, last, promise));
     SearchResult {
         states: known.len(),
         depth,
@@ -185,7 +185,7 @@ struct VisitedStates {
 impl VisitedStates {
     fn new(initial: State) -> Self {
         let mut known = Self { states: Vec::new(), parents: Vec::new(), places: vec![0; 1 << 16] };
-        let _first = known.add(initial, 0);
+        known.add(initial.canonical(), 0);
         known
     }
 
@@ -201,23 +201,30 @@ impl VisitedStates {
         size_of::<Packed>() * self.states.capacity() + 4 * (self.parents.capacity() + self.places.capacity())
     }
 
-    /// Adds a state. Returns its index if it is new.
-    fn add(&mut self, state: State, parent: usize) -> Option<usize> {
+    fn add_all(&mut self, states: &[Packed], parent: usize) {
+        // Reads that do not depend on each other wait for the main memory together, and `add` finds them in the cache.
+        let first = states.iter().map(|&packed| self.places[self.first_place(packed)].saturating_sub(1));
+        std::hint::black_box(first.fold(0, |sum, index| sum ^ self.states[index as usize][0]));
+        for &packed in states {
+            self.add(packed, parent);
+        }
+    }
+
+    /// Adds a state if it is new.
+    fn add(&mut self, packed: Packed, parent: usize) {
         if 3 * self.states.len() > 2 * self.places.len() {
             self.grow();
         }
-        let packed = state.canonical();
         let mut place = self.first_place(packed);
         while self.places[place] != 0 {
             if self.states[self.places[place] as usize - 1] == packed {
-                return None;
+                return;
             }
             place = (place + 1) & (self.places.len() - 1);
         }
         self.states.push(packed);
         self.parents.push(u32::try_from(parent).unwrap_or(u32::MAX));
         self.places[place] = u32::try_from(self.states.len()).unwrap_or(u32::MAX);
-        Some(self.states.len() - 1)
     }
 
     fn first_place(&self, packed: Packed) -> usize {

@@ -1,10 +1,10 @@
 //! Every order of events on three voters: where a rule is left out, the search finds how a promise breaks; with all
 //! rules it finds nothing. `make exhaustive` searches to the end.
 
-use quorate_proof::search::{Bounds, Variant, search};
+use quorate_proof::search::{Bounds, Ttl, Variant, search};
 
-/// Of the whole search, so that it takes some seconds; that next to a released program is complete.
-const MOST_STATES: usize = 2_000_000;
+/// Of each whole search, so that it takes some seconds.
+const MOST_STATES: usize = 1_000_000;
 
 #[test]
 fn each_rule_that_is_left_out_is_missed() {
@@ -12,6 +12,17 @@ fn each_rule_that_is_left_out_is_missed() {
         let found = search(variant, variant.bounds(), |_, _, _| {});
         println!("without a rule ({}): {found}", variant.words());
         assert!(found.counterexample.is_some(), "{variant:?} was not missed");
+    }
+}
+
+/// So the second ttl and the false notifications are what finds these faults.
+#[test]
+fn with_one_ttl_and_no_notifications_the_rules_for_the_others_are_not_missed() {
+    let plain = |bounds| Bounds { ttls: [Ttl::Short; 2], notifications: false, ..bounds };
+    let needs_more = |variant: &Variant| variant.bounds() != plain(variant.bounds());
+    for variant in Variant::BROKEN.into_iter().filter(needs_more) {
+        let found = search(variant, plain(variant.bounds()), |_, _, _| {});
+        assert!(found.is_complete, "{variant:?}: {found}");
     }
 }
 

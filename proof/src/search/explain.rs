@@ -69,7 +69,7 @@ fn words(rules: &Rules, before: &State, step: Step, after: &State) -> String {
             format!("{} grants {}{orphan}", name(voter), letter(attempt))
         }
         Step::NotifiedGrantArrives(attempt, voter) => {
-            format!("{} grants {} after a FALSE NOTIFICATION", name(voter), letter(attempt))
+            format!("{} grants {}, which was notified of a release", name(voter), letter(attempt))
         }
         Step::RefusesGrant(attempt, voter) => {
             format!("{} refuses a grant with ttl {}, and pins", name(voter), rules.bounds.ttls[attempt])

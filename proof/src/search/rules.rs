@@ -80,9 +80,7 @@ impl Rules {
         let mut steps = Vec::with_capacity(32);
         for attempt in 0..state.attempts.len() {
             self.possible_of_attempt(state, attempt, &mut steps);
-            if self.bounds.notifications {
-                self.possible_without_basis(state, attempt, &mut steps);
-            }
+            self.possible_without_basis(state, attempt, &mut steps);
         }
         for voter in 0..VOTERS {
             if state.amnesias < self.bounds.amnesias {
@@ -110,10 +108,10 @@ impl Rules {
     fn possible_without_basis(&self, state: &State, attempt: AttemptIndex, steps: &mut Vec<Step>) {
         let now = &state.attempts[attempt];
         for voter in 0..VOTERS {
-            if self.may_ask_more(state, attempt, voter) {
+            if self.bounds.notifications && self.may_ask_more(state, attempt, voter) {
                 steps.push(Step::NotifiedGrantArrives(attempt, voter));
             }
-            // A duplicate of the holder's grant would be a confirm.
+            // A voter with a holder refuses without a pin.
             if !matches!(self.record(state, voter, attempt), RecordState::Held(..)) {
                 steps.push(Step::RefusesGrant(attempt, voter));
                 if now.was_complete {

@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::invariants::Invariant;
 use crate::rng::Rng;
-use state::Phase;
+use state::{Phase, VOTERS};
 
 /// The states that can follow, except for those that are equivalent to this one.
 fn successors(rules: &mut Rules, state: &State) -> BTreeSet<(Packed, Option<Invariant>)> {
@@ -19,11 +19,12 @@ fn successors(rules: &mut Rules, state: &State) -> BTreeSet<(Packed, Option<Inva
 }
 
 /// States from which at least as much can follow: with a leader that still believes and another one that is too late,
-/// with a renewal that counts all voters that the leader holds, or also with those that have just confirmed.
+/// with a renewal that counts all voters that the leader holds, or also with some that have just confirmed.
 fn at_least(state: Packed) -> impl Iterator<Item = Packed> {
-    (0..16).map(move |choice| {
+    const CHOICES: u8 = 3 + (1 << VOTERS);
+    (0..CHOICES * CHOICES).map(move |choice| {
         let mut state = State::unpacked(state);
-        for (attempt, choice) in [choice % 4, choice / 4].into_iter().enumerate() {
+        for (attempt, choice) in [choice % CHOICES, choice / CHOICES].into_iter().enumerate() {
             let now = &mut state.attempts[attempt];
             match choice {
                 _ if now.phase != Phase::Leading => {}
@@ -32,7 +33,7 @@ fn at_least(state: Packed) -> impl Iterator<Item = Packed> {
                     state.attempts[1 - attempt].expired = true;
                 }
                 2 => now.renewal.0 |= now.ledger,
-                3 => now.renewal = (now.ledger, now.renewal.1 | now.fresh & now.ledger),
+                3.. => now.renewal = (now.ledger, now.renewal.1 | now.fresh & now.ledger & (choice - 3)),
                 _ => {}
             }
         }

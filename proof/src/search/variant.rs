@@ -82,11 +82,12 @@ impl Variant {
         let ttls = [Ttl::Long, Ttl::Short];
         match self {
             Self::Whole | Self::NoWatch | Self::QuorumOfHalf => least,
-            Self::NoVerify | Self::EarlyReseedReads | Self::NoQuarantine => Bounds { amnesias: 1, ..least },
+            Self::NoVerify | Self::EarlyReseedReads | Self::NoQuarantine | Self::PinInYoungMemory => {
+                Bounds { amnesias: 1, ..least }
+            }
             Self::TtlNotVerified | Self::LongestTtlNotPassedOn | Self::LostTtlNotChecked => {
                 Bounds { ttls, amnesias: 1, ..least }
             }
-            Self::PinInYoungMemory => Bounds { amnesias: 1, notifications: true, ..least },
             Self::OwnTtlObserved => Bounds { ttls, ..least },
             Self::ReleaseNotChecked => Bounds { notifications: true, ..least },
         }
