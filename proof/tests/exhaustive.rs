@@ -1,10 +1,7 @@
 //! Every order of events on three voters: where a rule is left out, the search finds how a promise breaks; with all
-//! rules it finds nothing. `make exhaustive` searches to the end.
+//! rules it finds nothing. `make exhaustive` adds the searches with two losses of data.
 
 use quorate_proof::search::{Bounds, Ttl, Variant, search};
-
-/// Of each whole search, so that it takes some seconds.
-const MOST_STATES: usize = 1_000_000;
 
 #[test]
 fn each_rule_that_is_left_out_is_missed() {
@@ -27,11 +24,10 @@ fn with_one_ttl_and_no_notifications_the_rules_for_the_others_are_not_missed() {
 }
 
 #[test]
-fn with_all_rules_no_promise_breaks_as_far_as_the_search_goes() {
-    for bounds in Bounds::ALL {
-        let found = search(Variant::Whole, Bounds { most_states: MOST_STATES, ..bounds }, |_, _, _| {});
+fn with_all_rules_and_one_loss_of_data_no_promise_can_be_broken() {
+    for bounds in Bounds::ALL.into_iter().filter(|bounds| bounds.amnesias == 1) {
+        let found = search(Variant::Whole, bounds, |_, _, _| {});
         println!("{bounds}: {found}");
-        assert!(found.counterexample.is_none());
-        assert!(found.states >= MOST_STATES || found.is_complete);
+        assert!(found.is_complete);
     }
 }
