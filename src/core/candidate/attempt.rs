@@ -209,7 +209,9 @@ impl Candidate {
                         // The other voters are asked only now.
                         attempt.step_begun = now;
                     }
-                    if term > self.wall_ms + MOST_AHEAD_MS && !self.settings.planted.has(Bug::NoPauseAhead) {
+                    // A voter cuts a proposal only if that is ahead of its own clock.
+                    let is_ahead = term > self.wall_ms + MOST_AHEAD_MS || term < attempt.proposed_term;
+                    if is_ahead && !self.settings.planted.has(Bug::NoPauseAhead) {
                         attempt.paused_until.get_or_insert(now.plus(PAUSE_AHEAD));
                     }
                 } else {

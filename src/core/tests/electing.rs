@@ -193,6 +193,8 @@ fn an_answer_to_an_earlier_attempt_does_not_count_for_this_one() {
         lab.pass(TTL / 100);
         let since = lab.now();
         lab.deliver_oldest_held(1, 3);
+        // Their terms are below the proposed one, so the attempt pauses.
+        lab.pass(TTL / 1000);
         lab.count_asked(since, |_, _, op| matches!(op, Operation::Confirm { .. })) > 0
     });
 }

@@ -70,3 +70,13 @@ fn a_lock_of_a_host_whose_clock_is_ahead_does_not_take_terms_ahead() {
         lab.try_lock(0, TTL, 3 * observer_wait(TTL)).unwrap() > before
     });
 }
+
+#[test]
+fn nor_do_thousands_of_its_locks_a_second() {
+    only_without(Bug::NoPauseAhead, |planted| {
+        let mut lab = Lab::new(1, 2, planted);
+        lab.try_lock(1, SHORT, 2 * SHORT).unwrap();
+        lab.participants[0].wall_ahead = Duration::from_hours(1);
+        lock_quickly(&mut lab, 10_000) < term_after_a_restart(&mut lab)
+    });
+}
