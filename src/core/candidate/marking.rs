@@ -41,7 +41,8 @@ impl Candidate {
             (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
         });
         // What it has watched itself, a candidate need not ask. A lock that expected a free name has watched nothing.
-        let is_lock_waiting = self.settings.is_lock && matches!(self.state, State::Standby);
+        let is_lock_waiting =
+            self.settings.is_lock && matches!(self.state, State::Standby | State::Electing(_));
         let may_learn = |watch: &WatchedRecord| {
             !self.is_free(&watch.observation.memory) || is_lock_waiting && !watch.is_held()
         };

@@ -207,3 +207,20 @@ fn a_crash_loop_clears_up_what_it_leaves() {
         VoterResponse::Lost
     );
 }
+
+/// Voter 1 has died unnoticed, and voter 2 is slow. So the attempt lasts, and voter 0 is polled during it.
+#[test]
+fn a_lock_that_expected_a_free_name_reads_the_marks_of_a_crashed_holder() {
+    let mut lab = Lab::with_leader(3, 1, Mutation::none());
+    lab.crash(0);
+    lab.pass(2 * TTL);
+    lab.get_to_know_voters(0);
+    lab.cut(0, [1], Link::Cut);
+    lab.cut(0, [2], Link::OnlyObservationsAnswered);
+    lab.start_with_what_is_known(0);
+    lab.pass(ONE_TRY / 3);
+    lab.cut(0, [2], Link::Up);
+    lab.deliver_held(0);
+    lab.pass(TTL / 5);
+    assert!(lab.leads(0));
+}
