@@ -53,7 +53,12 @@ function operations.observe(request, record, key, proposal, options)
     eviction_policy = string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
   else
     local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(.*)$')
+    local was_old = is_older_than(LONGEST_TTL)
     mark_memory(request, asks_marks ~= '')
+    -- Short locks count no time.
+    if not was_old then
+      forget_assumed_ttl()
+    end
     if not record.released and asks_marks .. watched ~= '' then
       local marks = marks_of(request, record.version)
       if watched ~= '' then
@@ -182,9 +187,9 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, is_un
     put(':waited', whole(tonumber(waited) + add))
     is_done = true
     clear_up(request, FIELDS_PER_COUNT)
-    forget_assumed_ttl()
   end
   if is_done then
+    forget_assumed_ttl()
     belong()
   end
   remove_released(request)

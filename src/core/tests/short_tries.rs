@@ -181,3 +181,19 @@ fn the_ttl_of_a_crashed_holder_is_reported_if_it_is_too_far_from_the_own() {
         lab.participants[0].told.iter().filter(|&&action| action == Action::TtlsApart { theirs: TTL });
     assert_eq!(reports.count(), 1);
 }
+
+/// No process lives long enough to count time.
+#[test]
+fn an_assumed_ttl_goes_although_all_locks_are_short() {
+    for without_floor in [3 * TTL, 2 * LONGEST_TTL] {
+        let mut lab = idle(2, Mutation::none());
+        lab.cut_for_all([0], Link::Cut);
+        lab.restart_empty(1);
+        assert_eq!(lab.try_lock(1, TTL, ONE_TRY), None);
+        for pause in [without_floor, LONGEST_TTL] {
+            lab.pass(pause);
+            assert!(lab.try_lock(1, TTL, Duration::from_millis(300)).is_some());
+        }
+        assert_eq!(lab.observe(1).memory.longest_ttl, TTL, "{without_floor:?}");
+    }
+}

@@ -42,6 +42,7 @@ impl RequestContext<'_> {
                 let has_counted = self.count(waited, add);
                 self.memory.remove_released(self.caller.election, self.planted);
                 if has_floor || has_counted {
+                    self.forget_assumed_ttl();
                     self.belong();
                     VoterResponse::Joined
                 } else {
@@ -60,7 +61,12 @@ impl RequestContext<'_> {
     ) -> VoterResponse {
         self.cut_key(record.ttl.unwrap_or(LONGEST_TTL));
         if let Some(options) = options {
+            let was_old = self.memory.is_older_than(LONGEST_TTL, self.planted);
             self.mark_memory(options.asks_age);
+            // Short locks count no time.
+            if !was_old && self.memory.is_older_than(LONGEST_TTL, self.planted) {
+                self.forget_assumed_ttl();
+            }
             if let Some(watched) = options.unchanged.filter(|_| !record.released) {
                 self.mark_record(record.version, watched);
             }
@@ -242,7 +248,6 @@ impl RequestContext<'_> {
         }
         self.memory.waited += add;
         self.clear_up();
-        self.forget_assumed_ttl();
         true
     }
 }
