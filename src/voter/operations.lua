@@ -212,7 +212,9 @@ local function answer(number)
   if request.seen_instance ~= '' then
     request.seen_version = number_of(ARGV[at + 4], 'the version')
   end
-  if request.seen_instance == memory[':instance'] and stored(request).version < request.seen_version then
+  -- A poll that only looked has shown the version of a record of format 1.
+  if request.seen_instance == memory[':instance']
+    and math.max(stored(request).version, old and old.counts and old.version or 0) < request.seen_version then
     -- Somebody put an earlier state back.
     request.is_lost = true
   end

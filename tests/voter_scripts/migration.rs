@@ -9,7 +9,7 @@ use quorate::core::{
 use quorate::local::RestartData;
 use quorate::voter::Voter;
 
-use crate::common::{FORMER_RIGHTS, Rig, TTL, grant, observation, settings};
+use crate::common::{FORMER_RIGHTS, Rig, TTL, above, grant, observation, settings};
 use crate::on_every_server;
 
 const RECORD: &str = "quorate:{orders}:record";
@@ -259,5 +259,16 @@ on_every_server! {
             assert_eq!(rig.ask(Operation::observe(None)).await != VoterResponse::Amnesia, has_memory);
             assert_eq!(writes(&rig), before);
         }
+    }
+}
+
+on_every_server! {
+    async fn the_version_that_such_a_poll_has_shown_is_no_sign_of_a_rollback(version) {
+        let rig = Rig::joined(version).await;
+        write_record(&rig, &[]);
+        let seen = observation(rig.put(Operation::observe(None), None).await.response).seen;
+        let reply = rig.put(Operation::observe(Some(9)), Some(above(seen.instance, seen.version))).await;
+        let shown = observation(reply.response);
+        assert_eq!((shown.seen.instance, shown.seen.version, shown.memory.has_floor), (seen.instance, 41, true));
     }
 }
