@@ -31,6 +31,10 @@ end
 if #fields > 0 and type(redis.pcall('HDEL', MEMORY, unpack(fields))) == 'table' then
   -- The user may lack this right, which programs of format 1 did not need: the released record stays.
   for field, text in pairs(removed) do
+    if groups[field] then
+      -- A later request of this script may have shown the group's version for it, and less would look like a rollback.
+      text = string.match(memory[groups[field]], '^%d+') .. string.match(text, ' .*')
+    end
     redis.call('HSET', MEMORY, field, text)
   end
 end

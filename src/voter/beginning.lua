@@ -53,7 +53,8 @@ if not only_renews and (tonumber(read[7]) or 0) < OLD then
   memory[':age'], memory[':marks'], memory[':unused'], memory[':lost'] =
     unpack(redis.call('HMGET', MEMORY, ':age', ':marks', ':unused', ':lost'))
 end
-local changed, removed = {}, {}
+-- `groups` has the group of each record that is to be removed.
+local changed, removed, groups = {}, {}, {}
 
 -- It is from an earlier life of the server, or was never there.
 local is_lost = string.sub(memory[':run'] or '', -40) ~= HISTORY or not memory[':instance'] or not memory[':waited']

@@ -145,7 +145,7 @@ local function take_or_release(number)
     rest = removals .. ' 1 ' .. (tonumber(rest_term) > tonumber(term) and rest_term or term) .. ' '
       .. (tonumber(rest_ttl) > tonumber(ttl) and rest_ttl or ttl) .. ' ' .. ballot .. ' '
     memory[group], changed[group] = rest, rest
-    memory[field], changed[field] = false, nil
+    memory[field], changed[field], groups[field] = false, nil, group
     removed[field] = removals .. ' 1 ' .. term .. ' ' .. ttl .. ' ' .. ballot .. ' ' .. who
     if memory[marks_field] then
       memory[marks_field], changed[marks_field], removed[marks_field] = false, nil, ''

@@ -162,6 +162,7 @@ local function remove_released(request)
   record.version = removals
   store(request, record)
   remove('=' .. request.election, text_of(record))
+  groups['=' .. request.election] = request.group
 end
 
 -- Classic Redlock clients see the lease key.

@@ -48,3 +48,27 @@ on_every_server! {
         assert!(rig.server.command(&unusual).unwrap_err().to_string().contains("the rules were asked"));
     }
 }
+
+on_every_server! {
+    async fn a_record_that_may_not_be_removed_keeps_the_version_that_its_batch_has_shown(version) {
+        let rig = Rig::joined(version).await;
+        rig.redis(&["HSET", "quorate:memory", ":told", "600000", ":waited", "1000000", ":highest", "1000"]);
+        let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
+        let (script, [voters, voter]) = (without_rules(), [":voters", ":voter"].map(memory));
+        let ballot = format!("quorate:{}", "1".repeat(32));
+        let held = format!("1 0 5 10000 {ballot} who");
+        rig.redis(&["HSET", "quorate:memory", "=x", &held, "=y", &held]);
+        rig.redis(&["ACL", "SETUSER", "default", "-hdel"]);
+        let mut words: Vec<&str> = vec!["EVAL", script.as_str(), "5", "quorate:memory"];
+        words.extend(["quorate:{x}:record", "quorate:{x}:lease", "quorate:{y}:record", "quorate:{y}:lease"]);
+        words.extend([voters.as_str(), voter.as_str()]);
+        for name in ["x", "y"] {
+            words.extend(["release", name, ":rest:7", "", "", "", ballot.as_str(), "quorate:{x}:hint"]);
+        }
+        rig.redis(&words);
+        // A poll of the first name at the end of that batch would have shown the group's.
+        for field in [":rest:7", "=x", "=y"] {
+            assert!(memory(field).starts_with("3 1 5 "), "{field}: {}", memory(field));
+        }
+    }
+}
