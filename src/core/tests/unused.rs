@@ -78,3 +78,15 @@ fn one_used_server_is_enough_to_wait() {
 fn replacing_all_voters_by_running_servers_is_beyond_the_limits() {
     assert!(is_taken_twice(Mutation::none(), 3));
 }
+
+#[test]
+fn so_is_replacing_two_while_the_third_restarts() {
+    let mut lab = unused(3, LONG_ENOUGH, Mutation::none());
+    lab.start_lock(0, TTL);
+    lab.pass(ONE_TRY);
+    lab.cut(0, 0..3, Link::Cut);
+    (0..3).for_each(|voter| lab.restart_empty(voter));
+    lab.servers.iter_mut().for_each(|server| server.is_unused = true);
+    lab.servers[2].uptime = Duration::ZERO;
+    assert!(lab.try_lock(1, TTL, ONE_TRY).is_some() && lab.leads(0));
+}
