@@ -16,6 +16,9 @@ use crate::runtime::Service;
 /// How soon to ask again whether a lost leadership is over. A running `verify` keeps it.
 const STILL_HELD: Duration = Duration::from_millis(20);
 
+/// How soon to ask again whether the voters' data fits this candidate. It has logged what does not fit.
+const INERT: Duration = Duration::from_millis(200);
+
 /// Campaigns again after each loss, until it is stopped or dropped.
 #[derive(Clone)]
 pub struct Background {
@@ -75,9 +78,13 @@ async fn lead(candidate: &Candidate, present: &Present, service: &'static Servic
             () = service.ending.cancelled() => return Ok(()),
             won = candidate.campaign(None) => won,
         };
-        let leadership = match won {
+        let leadership = match won.map_err(|refused| refused.error) {
             Err(Error::StillHeld { .. }) => {
                 sleep(STILL_HELD).await;
+                continue;
+            }
+            Err(Error::OtherVoters { .. } | Error::OtherFormat { .. }) => {
+                sleep(INERT).await;
                 continue;
             }
             won => won?,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
-use quorate::{ElectionBuilder, Error, Leadership, Onlooker};
+use quorate::{ElectionBuilder, Error, Leadership, NotAcquired, Onlooker};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
@@ -41,12 +41,12 @@ pub struct Candidate {
 }
 
 impl Candidate {
-    pub async fn campaign(&self, wait: Option<Duration>) -> Result<Leadership, Error> {
+    pub async fn campaign(&self, wait: Option<Duration>) -> Result<Leadership, NotAcquired> {
         // Another thread may campaign with this candidate, or a cancelled campaign may still hold the mutex.
         let mut election = self.election.lock().await;
         match wait {
-            None => election.campaign().await,
-            Some(limit) => election.campaign_within(limit).await,
+            None => Ok(election.campaign().await?),
+            Some(limit) => election.campaign_explained(limit).await,
         }
     }
 
@@ -68,7 +68,7 @@ impl Election {
             let election = self.builder.clone().start(&voters)?;
             Ok(Candidate { onlooker: election.onlooker(), election: Arc::new(Mutex::new(election)) })
         };
-        self.candidate.get(start).map_err(|error| errors::raised(py, error))
+        self.candidate.get(start).map_err(|error: Error| errors::raised(py, error))
     }
 }
 
@@ -105,7 +105,7 @@ impl Election {
                 Some(limit) => {
                     let longest = if limit.is_zero() { longest_try } else { limit } + LATE;
                     let ended = timeout(longest, candidate.campaign(wait)).await;
-                    ended.unwrap_or_else(|_| Err(candidate.in_vain(limit)))
+                    ended.unwrap_or_else(|_| Err(candidate.in_vain(limit).into()))
                 }
             };
             won.map(|leadership| Lease::of_election(leadership, service))

@@ -1,11 +1,15 @@
 //! The library's errors as Python's exceptions, whose classes and texts are in package/quorate/errors.py.
 
+use std::time::Duration;
+
 use pyo3::call::PyCallArgs;
 use pyo3::prelude::*;
-use quorate::Error;
+use quorate::{Error, NotAcquired};
 
 /// The exception for an error.
-pub fn raised(py: Python<'_>, error: Error) -> PyErr {
+pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
+    let NotAcquired { error, retry_in, .. } = error.into();
+    let retry_in = retry_in.as_ref().map(Duration::as_secs_f64);
     match error {
         Error::Setting { .. } => exception(py, "SettingError", (error.to_string(),)),
         Error::StillHeld { term } => exception(py, "StillHeldError", (term,)),
@@ -13,12 +17,15 @@ pub fn raised(py: Python<'_>, error: Error) -> PyErr {
             exception(py, "OtherVotersError", (error.to_string(),))
         }
         Error::Locked { lock, holder } => {
+            let renewed_ago = holder.as_ref().and_then(|holder| Some(holder.renewed_ago?.as_secs_f64()));
             let (identity, term) = holder.map_or((None, None), |holder| (holder.identity, Some(holder.term)));
-            exception(py, "TakenError", (lock, identity, term))
+            exception(py, "TakenError", (lock, identity, term, renewed_ago, retry_in))
         }
         Error::VotersMissing { lock, missing } => exception(py, "VotersMissingError", (lock, missing)),
-        Error::VotersStarted { lock } => exception(py, "VotersStartedError", (lock,)),
-        Error::Undecided { lock, waited } => exception(py, "UndecidedError", (lock, waited.as_secs_f64())),
+        Error::VotersStarted { lock } => exception(py, "VotersStartedError", (lock, retry_in)),
+        Error::Undecided { lock, waited } => {
+            exception(py, "UndecidedError", (lock, waited.as_secs_f64(), retry_in))
+        }
         Error::Paused { election, details } => exception(py, "PausedError", (election, details)),
         _ => exception(py, "QuorateError", (error.to_string(),)),
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
-use quorate::{EndReason, Error, Leadership, Lock};
+use quorate::{EndReason, Leadership, Lock, NotAcquired};
 use tokio::time::Sleep;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -133,7 +133,7 @@ impl Lease {
     }
 
     /// Passes the result of an attempt to Python.
-    pub fn show(py: Python<'_>, attempt: Result<Self, Error>) -> PyResult<Py<PyAny>> {
+    pub fn show(py: Python<'_>, attempt: Result<Self, NotAcquired>) -> PyResult<Py<PyAny>> {
         let mut lease = attempt.map_err(|error| errors::raised(py, error))?;
         lease.is_shown = true;
         lease.into_py_any(py)

@@ -77,7 +77,8 @@ impl Voters {
         lock = set_if_given(lock, identity, quorate::LockBuilder::identity);
         let service = Service::current()?;
         let take = async move {
-            let taken = if only_if_free { lock.try_take().await } else { lock.take().await };
+            let taken =
+                if only_if_free { lock.try_take_explained().await } else { lock.take_explained().await };
             taken.map(|lock| Lease::of_lock(lock, Duration::from_millis(hold_at_least), service))
         };
         Pending::begin(take, Lease::show)

@@ -86,7 +86,7 @@ class Servers(list[Server]):
     """The voters of some tests."""
 
     def urls(self) -> str | dict[str, str]:
-        return self[0].url if len(self) == 1 else {name: server.url for name, server in zip("abc", self)}
+        return self[0].url if len(self) == 1 else {name: server.url for name, server in zip("abcde", self)}
 
     def voters(self) -> quorate.Voters:
         return quorate.Voters(self.urls())

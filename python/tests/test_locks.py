@@ -70,8 +70,10 @@ def test_who_waits_without_a_limit_is_told_that_servers_are_missing(caplog: pyte
 
 def test_new_servers_are_an_error_of_their_own_and_are_waited_for(new_servers: Callable[..., Servers]) -> None:
     voters = new_servers(1, is_new=True).voters()
-    with pytest.raises(quorate.VotersStartedError, match="wait for longer than one ttl"):
-        voters.lock("new", wait=0.5, ttl=2).acquire()
+    with pytest.raises(quorate.VotersStartedError, match=r"try again in \d+\.\d s") as young:
+        voters.lock("new", wait=0, ttl=60).acquire()
+    assert young.value.retry_in is not None and 30 < young.value.retry_in < 61
+    voters = new_servers(1, is_new=True).voters()
     voters.lock("new", ttl=2).acquire().release()
 
 
@@ -245,7 +247,7 @@ def test_a_wrong_url_is_refused_without_its_password() -> None:
 
 def test_logs_go_to_logging(one: Servers, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, logger="quorate")
-    # Locks log nothing, and must not silence the elections after them.
+    # Locks log hardly anything, and must not silence the elections after them.
     one.voters().lock("silent").acquire().release()
     for _ in one.voters().election("logged"):
         break
@@ -255,10 +257,13 @@ def test_logs_go_to_logging(one: Servers, caplog: pytest.LogCaptureFixture) -> N
 def test_errors_and_voters_can_be_pickled(one: Servers) -> None:
     errors = [
         quorate.TakenError("a", "b", 3),
+        quorate.TakenError("a", "b", 3, 0.5, 9.5),
         quorate.VotersMissingError("a", {"b": "c"}),
         quorate.VotersStartedError("a"),
+        quorate.VotersStartedError("a", 9.5),
         quorate.PausedError("a", "by somebody"),
         quorate.UndecidedError("a", 1.5),
+        quorate.UndecidedError("a", 1.5, 9.5),
         quorate.LeaseLostError("a", 3),
         quorate.StillHeldError(3),
         quorate.NotHeldError(),

@@ -139,7 +139,7 @@ def test_what_a_crashed_program_had_is_free_to_the_next_one_that_tries_later(
         assert time.monotonic() - begun < PATIENCE
 
 
-@shows("servers that are new to Quorate, know only shorter ttls or have lost their data")
+@shows("servers that have just been started or have lost their data")
 def test_lost_data_grants_no_lock_twice(new_servers: Callable[..., Servers]) -> None:
     servers = new_servers(1)
     ours = [quorate.compat.Redlock(connections(servers)) for _ in range(2)]

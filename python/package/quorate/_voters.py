@@ -99,10 +99,10 @@ class Voters:
         lock is waited for. While the lock is held it is extended by itself. `ttl`, 1 s to 10 min, is for how long the
         name stays locked after a crash. `identity` is shown to others who want the lock; the host name unless given.
 
-        `only_if_free` gives up as soon as somebody is seen to have the lock. Then `wait` is for what a process had that
-        crashed: so it is longer than the ttl for a job that only one host has to do. The others have to find the lock
-        taken, however short the job is: a `with` block that ends without an error keeps it until `hold_at_least` has
-        passed since it was taken.
+        `only_if_free` gives up as soon as somebody is seen to have the lock. Then `wait` is only for servers that have
+        just been started, and for a holder that crashed on another host. If only one host has to do a job, the others
+        have to find the lock taken, however short the job is: a `with` block that ends without an error keeps it until
+        `hold_at_least` has passed since it was taken.
 
         >>> with voters.lock("invoice-42", wait=5) as lease:
         ...     charge("invoice 42", token=lease.term)

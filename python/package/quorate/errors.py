@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 
 class QuorateError(Exception):
     """Any error of this package."""
@@ -12,7 +14,10 @@ class SettingError(QuorateError, ValueError):
 
 
 class OtherVotersError(QuorateError):
-    """The servers serve other programs with another list of voters, or another version of Quorate."""
+    """The servers serve other programs with another list of voters, or another version of Quorate.
+
+    The same objects work again once that is repaired.
+    """
 
 
 class StillHeldError(QuorateError, RuntimeError):
@@ -63,29 +68,51 @@ class LeaseLostError(QuorateError):
         return type(self), (self.name, self.term)
 
 
-class NotAcquiredError(QuorateError, TimeoutError):
-    """The time to `wait` has passed. The subclasses say why."""
+def _seconds(duration: float) -> str:
+    """Rounds up to a tenth."""
+    return f"{math.ceil(duration * 10) / 10:.1f} s"
 
-    def __init__(self, name: str, text: str) -> None:
+
+class NotAcquiredError(QuorateError, TimeoutError):
+    """The time to `wait` has passed. The subclasses say why.
+
+    `retry_in` is the number of seconds after which a try on this host can succeed, unless a holder renews or releases
+    its lease before. It is `None` if the servers do not show that.
+    """
+
+    def __init__(self, name: str, text: str, retry_in: float | None = None) -> None:
         super().__init__(text)
         self.name = name
+        self.retry_in = retry_in
 
 
 class TakenError(NotAcquiredError):
-    """Somebody else has the lock, or leads.
+    """Somebody else has the lock, or leads; or has crashed with it.
 
-    `holder` is the identity that it gave, and `term` its term. Both are `None` if another kind of Redis lock has the
-    name.
+    `holder` is the identity that it gave, `term` its term, and `renewed_ago` the seconds since it last renewed its
+    lease. They are `None` if another kind of Redis lock has the name; `renewed_ago` also if the servers do not know it.
     """
 
-    def __init__(self, name: str, holder: str | None = None, term: int | None = None) -> None:
+    def __init__(
+        self,
+        name: str,
+        holder: str | None = None,
+        term: int | None = None,
+        renewed_ago: float | None = None,
+        retry_in: float | None = None,
+    ) -> None:
         who = "another kind of Redis lock" if term is None else f"{holder or 'somebody without a name'} (term {term})"
-        super().__init__(name, f"{name!r} is held by {who}: wait longer, or leave the work to it")
+        renewed = "" if renewed_ago is None else f", last renewed {_seconds(renewed_ago)} ago"
+        retry = "" if retry_in is None else f". Unless it is renewed, a try can succeed in {_seconds(retry_in)}"
+        super().__init__(
+            name, f"{name!r} is held by {who}{renewed}: wait longer, or leave the work to it{retry}", retry_in
+        )
         self.holder = holder
         self.term = term
+        self.renewed_ago = renewed_ago
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.name, self.holder, self.term)
+        return type(self), (self.name, self.holder, self.term, self.renewed_ago, self.retry_in)
 
 
 class VotersMissingError(NotAcquiredError):
@@ -103,18 +130,19 @@ class VotersMissingError(NotAcquiredError):
 
 
 class VotersStartedError(NotAcquiredError):
-    """A majority of the voters are new to Quorate, have lost their data, or know only shorter ttls."""
+    """A majority of the voters have just been started or have lost their data."""
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, retry_in: float | None = None) -> None:
+        wait = "about one ttl (10 s unless given)" if retry_in is None else _seconds(retry_in)
         super().__init__(
             name,
-            f"nobody can have {name!r} yet, because the Redis servers are new to Quorate, have lost their data, "
-            "or know only shorter ttls: wait for longer than one ttl (10 s unless given). It passes only while "
-            "somebody waits",
+            f"nobody can have {name!r} yet, because the Redis servers have just been started or have lost their data: "
+            f"try again in {wait}, or wait that long",
+            retry_in,
         )
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.name,)
+        return type(self), (self.name, self.retry_in)
 
 
 class PausedError(NotAcquiredError):
@@ -129,15 +157,13 @@ class PausedError(NotAcquiredError):
 
 
 class UndecidedError(NotAcquiredError):
-    """Nobody is seen to have it, but the time was too short: its holder may have crashed."""
+    """Nobody is seen to have it, but the time was too short."""
 
-    def __init__(self, name: str, waited: float) -> None:
-        super().__init__(
-            name,
-            f"{name!r} was not free within {waited:g} s, and nobody is seen to have it: wait longer. "
-            "What a crashed holder had is free after about one ttl in which somebody waits",
-        )
+    def __init__(self, name: str, waited: float, retry_in: float | None = None) -> None:
+        text = f"{name!r} was not free within {waited:g} s, and nobody is seen to have it: wait longer"
+        retry = "" if retry_in is None else f". A try can succeed in {_seconds(retry_in)}"
+        super().__init__(name, text + retry, retry_in)
         self.waited = waited
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.name, self.waited)
+        return type(self), (self.name, self.waited, self.retry_in)

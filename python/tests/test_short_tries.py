@@ -1,0 +1,171 @@
+"""Programs that are started anew for each run: their first lock, crashed holders, and what they are told."""
+
+from __future__ import annotations
+
+import json
+import logging
+import time
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+import quorate
+from conftest import Program, Servers, eventually
+
+#: It leaves by `os._exit`, so nothing is done after the error. Logging is not configured.
+JOB = """
+import json, os, sys, time, quorate
+voters = quorate.Voters(json.loads(sys.argv[1]))
+name, settings, work = sys.argv[2], json.loads(sys.argv[3]), sys.argv[4]
+try:
+    with voters.lock(name, identity="job", **settings):
+        print(json.dumps({"error": None}))
+        time.sleep(float(work))
+except quorate.NotAcquiredError as error:
+    print(json.dumps({"error": type(error).__name__, "text": str(error), **vars(error)}))
+    os._exit(0)
+"""
+#: Another host: a time namespace with other offsets. It has to be entered before the package starts threads.
+ELSEWHERE = f"""
+import os, sys
+namespaces = ["--user", "--map-root-user", "--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"]
+os.execvp("unshare", ["unshare", *namespaces, sys.executable, "-u", "-c", {JOB!r}, *sys.argv[1:]])
+"""
+#: On a busy machine a server may answer too late to count as unused, so each way gets several sets of servers.
+SETS = 3
+WAYS: dict[str, tuple[int, dict[str, float]]] = {
+    "one server and no limit": (1, {}),
+    "three servers and a short wait": (3, {"wait": 0.3}),
+    "five servers": (5, {"wait": 5}),
+    "a wait as long as the ttl": (1, {"wait": 10, "ttl": 10}),
+    "many processes at once": (3, {"wait": 0}),
+}
+#: What a busy machine may cause. It shows nothing about the name, so the try is repeated.
+TIMED_OUT = ("UndecidedError", "VotersMissingError")
+
+Run = Callable[..., Program]
+
+
+def start(run: Run, servers: Servers, name: str, work: float = 0, code: str = JOB, **settings: float) -> Program:
+    return run(code, json.dumps(servers.urls()), name, json.dumps(settings), str(work))
+
+
+def outcome(program: Program) -> dict[str, Any]:
+    """What the job has printed, and its log."""
+    code, output = program.ended()
+    assert code == 0, output
+    line, _, log = output.partition("\n")
+    return {**json.loads(line), "log": log}
+
+
+def try_once(run: Run, servers: Servers, name: str, ttl: float) -> dict[str, Any]:
+    def decided() -> dict[str, Any] | None:
+        tried = outcome(start(run, servers, name, wait=0, ttl=ttl))
+        return None if tried["error"] in TIMED_OUT else tried
+
+    tried: dict[str, Any] = eventually("a try is decided", decided)
+    return tried
+
+
+def crash(holder: Program) -> None:
+    assert json.loads(holder.line()) == {"error": None}
+    holder.kill()
+    holder.wait()
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_the_first_lock_on_unused_servers_is_there_at_once(
+    way: str, new_servers: Callable[..., Servers], run: Run
+) -> None:
+    count, settings = WAYS[way]
+    sets = [new_servers(count, is_new=True) for _ in range(SETS)]
+    # The default ttl and 3 s.
+    time.sleep(13)
+    names = [f"invoice-{number}" for number in range(8 if "many" in way else 1)]
+    for servers in sets:
+        # They begin together, after the time that Python takes to start.
+        begin = time.time() + len(names) / 4
+        code = JOB.replace("try:", f"time.sleep(max(0, {begin} - time.time()))\ntry:")
+        jobs = [start(run, servers, name, 0, code, **settings) for name in names]
+        outcomes = [outcome(job) for job in jobs]
+        for place, name in enumerate(names):
+            while outcomes[place]["error"] in TIMED_OUT and time.time() < begin + 10:
+                outcomes[place] = outcome(start(run, servers, name, 0, JOB, **settings))
+        if time.time() < begin + 10 and all(tried == {"error": None, "log": ""} for tried in outcomes):
+            return
+    pytest.fail(str(outcomes))
+
+
+def test_on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds(three: Servers, run: Run) -> None:
+    crash(start(run, three, "crashed here", 60, ttl=3))
+    time.sleep(3)
+    assert try_once(run, three, "crashed here", 3) == {"error": None, "log": ""}
+
+
+def test_on_another_host_the_first_try_says_when_the_next_one_succeeds(three: Servers, run: Run) -> None:
+    crash(start(run, three, "crashed elsewhere", 60, ELSEWHERE, ttl=3))
+    time.sleep(3.3)
+    first = try_once(run, three, "crashed elsewhere", 3)
+    assert (first["error"], first["holder"], first["log"]) == ("TakenError", "job", "")
+    assert first["renewed_ago"] >= 3 and 1.5 < first["retry_in"] < 3.1
+    assert "last renewed" in first["text"] and "a try can succeed in" in first["text"]
+    time.sleep(first["retry_in"] + 0.3)
+    assert try_once(run, three, "crashed elsewhere", 3)["error"] is None
+
+
+def test_a_lock_that_has_to_wait_says_so_once_without_any_setup_of_logging(
+    new_servers: Callable[..., Servers], run: Run
+) -> None:
+    servers = new_servers(1)
+    servers[0].client.flushall()
+    (line,) = outcome(start(run, servers, "waits", ttl=3))["log"].splitlines()
+    assert line.startswith("waiting ") and " s for the lock: the voters have just been started" in line
+
+    crash(start(run, servers, "waits", 60, ELSEWHERE, ttl=3))
+    (line,) = outcome(start(run, servers, "waits", ttl=3))["log"].splitlines()
+    assert line.startswith("waiting ") and "may have crashed" in line and 'holder="job"' in line
+
+
+def test_ordinary_contention_is_not_logged(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level(logging.INFO, logger="quorate")
+    with voters.lock("contended", ttl=6), pytest.raises(quorate.TakenError) as taken:
+        voters.lock("contended", ttl=6, wait=4).acquire()
+    assert taken.value.renewed_ago is not None and taken.value.renewed_ago < 3
+    assert "contended" not in caplog.text
+
+
+def test_ttls_that_are_too_far_apart_are_logged(new_servers: Callable[..., Servers], run: Run) -> None:
+    servers = new_servers(1)
+    holder = start(run, servers, "apart", 60, ttl=2)
+    assert json.loads(holder.line()) == {"error": None}
+    waiting = start(run, servers, "apart", ttl=20)
+    assert waiting.stderr is not None
+    assert "more than a factor of two" in waiting.stderr.readline()
+    waiting.kill()
+    holder.kill()
+    time.sleep(2.2)
+    tried = try_once(run, servers, "apart", 20)
+    assert tried["error"] is None and "use one ttl for this name" in tried["log"]
+
+
+def test_one_odd_voter_is_logged_once_and_stops_no_lock(
+    new_servers: Callable[..., Servers], caplog: pytest.LogCaptureFixture
+) -> None:
+    servers = new_servers(3)
+    servers[0].client.hset("quorate:memory", ":voters", "1 a")
+    voters = servers.voters()
+    for number in range(20):
+        voters.lock(f"odd-{number}", wait=5).acquire().release()
+    eventually("it is logged", lambda: "another configuration" in caplog.text)
+    assert caplog.text.count("another configuration") < 5
+
+
+def test_the_background_takes_part_again_once_the_voters_are_repaired(
+    new_servers: Callable[..., Servers], caplog: pytest.LogCaptureFixture
+) -> None:
+    servers = new_servers(1)
+    servers[0].client.hset("quorate:memory", ":voters", "1 x")
+    with servers.voters().election("repaired", ttl=4) as election:
+        eventually("it is inert", lambda: "inert: this voter's record belongs to another list" in caplog.text)
+        servers[0].client.hset("quorate:memory", ":voters", "1 a")
+        eventually("it leads", lambda: election.leadership)
