@@ -54,6 +54,12 @@ impl Client {
         }
     }
 
+    /// Whether it knows that it cannot attempt yet.
+    #[must_use]
+    pub fn must_wait(&self, now: Moment) -> bool {
+        matches!(self, Self::Quorate(candidate) if candidate.outlook(now).is_some())
+    }
+
     /// Handles an event.
     pub fn handle(&mut self, now: Now, event: Event) {
         match self {

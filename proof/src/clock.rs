@@ -26,6 +26,12 @@ impl Clock {
         Self { changed_ns: 0, shown_ns, rate_ppm: rng.either_way(bound_ppm) }
     }
 
+    /// A clock that shows `shown_ns` at `true_ns`.
+    #[must_use]
+    pub fn started(true_ns: u64, shown_ns: u64, rate_ppm: i64) -> Self {
+        Self { changed_ns: true_ns, shown_ns, rate_ppm }
+    }
+
     /// What it shows at `true_ns`, which is not before the last change.
     #[must_use]
     pub fn read(&self, true_ns: u64) -> u64 {

@@ -30,6 +30,26 @@ counters! {
     Elected => "elections",
     /// A leadership began in another election that shares the voters.
     ElectedElsewhere => "elections of other names",
+    /// A lock was taken.
+    LockTaken => "locks taken",
+    /// A lock gave up, or was killed at the end of its try.
+    GaveUp => "tries given up",
+    /// A name was taken although only short tries had come since the faults ended.
+    TrySucceeded => "names taken by short tries alone",
+    /// A process took a voter from a holder that it had not watched for a ttl itself.
+    RecordMarkUsed => "held records taken by a mark",
+    /// A free name was granted in a memory that was old enough only by marks.
+    MemoryMarkUsed => "free names taken by a mark",
+    /// A free name was granted in a memory that was old enough only with the server's uptime.
+    UptimeCounted => "free names taken by the uptime",
+    /// A refused grant gave a free name a record.
+    Pinned => "names pinned",
+    /// An attempt paused because its term was ahead of the clock.
+    PausedAhead => "pauses of terms that were ahead",
+    /// `:told` fell from the ttl that a reset assumes.
+    ToldFell => "assumed ttls forgotten",
+    /// A candidate was elected after all faults had ended, while a voter stored another list.
+    ElectedNextToOdd => "elections next to an odd voter",
     /// An attempt to be elected failed.
     AttemptFailed => "failed attempts",
     /// The q grants differed in their terms.

@@ -15,6 +15,8 @@ pub enum FaultKind {
     CandidatePause,
     /// A candidate's machine is suspended: one of its two clocks stops for that time.
     CandidateSuspend,
+    /// A candidate's machine reboots: its clocks begin anew, under another id.
+    Reboot,
     /// A candidate's wall clock steps.
     CandidateWallStep,
     /// A candidate is asked to hand over.
@@ -23,6 +25,8 @@ pub enum FaultKind {
     Verify,
     /// A candidate is restarted with another set of voters in its configuration.
     Stranger,
+    /// The same, but it reaches only one voter, which has just restarted without data.
+    Stray,
     /// A voter's server restarts with its data.
     VoterRestart,
     /// A voter's server restarts without data.
@@ -53,18 +57,22 @@ pub enum FaultKind {
     Isolation,
     /// A candidate is flooded with release notifications.
     HintFlood,
+    /// Lease keys vanish, and false notifications name the present version of each record, or the next.
+    FalseRelease,
 }
 
 impl FaultKind {
     /// All of them.
-    pub const ALL: [Self; 22] = [
+    pub const ALL: [Self; 25] = [
         Self::CandidateCrash,
         Self::CandidatePause,
         Self::CandidateSuspend,
+        Self::Reboot,
         Self::CandidateWallStep,
         Self::Resign,
         Self::Verify,
         Self::Stranger,
+        Self::Stray,
         Self::VoterRestart,
         Self::VoterRestartEmpty,
         Self::VoterRestartOldData,
@@ -80,6 +88,7 @@ impl FaultKind {
         Self::LinkCut,
         Self::Isolation,
         Self::HintFlood,
+        Self::FalseRelease,
     ];
 
     /// In words.
@@ -89,10 +98,12 @@ impl FaultKind {
             Self::CandidateCrash => "candidates crash",
             Self::CandidatePause => "candidates are suspended",
             Self::CandidateSuspend => "candidates' machines sleep",
+            Self::Reboot => "candidates' machines reboot",
             Self::CandidateWallStep => "candidates' wall clocks step",
             Self::Resign => "leaders hand over",
             Self::Verify => "leaders are asked to verify",
             Self::Stranger => "candidates with another set of voters",
+            Self::Stray => "a voter restarts empty, and a stray candidate writes first",
             Self::VoterRestart => "voters restart on their data",
             Self::VoterRestartEmpty => "voters restart empty",
             Self::VoterRestartOldData => "voters restart on old data",
@@ -108,6 +119,7 @@ impl FaultKind {
             Self::LinkCut => "links cut, one way or both",
             Self::Isolation => "candidates cut off from several voters",
             Self::HintFlood => "floods of false release notifications",
+            Self::FalseRelease => "lease keys vanish, with false notifications of the present version",
         }
     }
 }

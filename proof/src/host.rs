@@ -1,10 +1,12 @@
-//! A candidate's host: a process that may be paused, and clocks of its own.
+//! A candidate's host: a process that may be paused, and the clocks of its machine.
+//!
+//! Several hosts may be on one machine. Each then has a copy of the clocks, and faults of the machine change all copies.
 
 use std::time::Duration;
 
 use crate::client::Client;
 use crate::clock::{Clock, STOPPED_PPM, WallClock};
-use crate::core::{Ballot, ClockId, KnownVoter, MOST_VOTERS, Moment, Now, Term, Timing, nanos};
+use crate::core::{Ballot, ClockId, KnownVoter, MOST_VOTERS, Moment, Now, Randomness, Term, Timing, nanos};
 use crate::rng::Rng;
 
 /// What the simulation sees of a leadership.
@@ -35,6 +37,24 @@ pub struct ObservedAttempt {
     pub granted: Option<(Term, Term)>,
 }
 
+/// How long a lock tries.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Try {
+    /// For a few round trips, whatever it is doing then.
+    RoundTrips,
+    /// Until it knows that it would have to wait, and at most for 0.3 s.
+    Once,
+    /// For 0.3 s.
+    Briefly,
+    /// For half its ttl.
+    HalfTtl,
+}
+
+impl Try {
+    /// All of them.
+    pub const ALL: [Self; 4] = [Self::RoundTrips, Self::Once, Self::Briefly, Self::HalfTtl];
+}
+
 /// A candidate's host.
 #[expect(clippy::struct_excessive_bools, reason = "what it is like: none follows from another")]
 pub struct Host {
@@ -42,8 +62,24 @@ pub struct Host {
     pub client: Option<Client>,
     /// Grows with each restart, so that messages for one process do not reach the next one.
     pub life: u32,
-    /// Names its measuring clocks.
+    /// Hosts with the same number share their clocks.
+    pub machine: u64,
+    /// Names the measuring clocks of its machine, until a reboot.
     pub clock: ClockId,
+    /// Its processes cannot read that id, and each takes one of its own.
+    pub has_private_clock: bool,
+    /// Its requests carry no clock readings, like those of the program of commit 8712a15.
+    pub sends_no_clocks: bool,
+    /// Its machine is suspended, and starts no process before this.
+    pub asleep_until_ns: u64,
+    /// When its process started.
+    pub started_ns: u64,
+    /// Its candidates are locks that try for so long.
+    pub tries: Option<Try>,
+    /// No process starts here any more.
+    pub is_retired: bool,
+    /// The only voter that its process reaches, if that is a stray one.
+    pub reaches_only: Option<usize>,
     /// `CLOCK_BOOTTIME`: goes on in suspend.
     pub boot: Clock,
     /// `CLOCK_MONOTONIC_RAW`: stops in suspend.
@@ -84,7 +120,7 @@ pub struct Host {
     pub is_visitor: bool,
     /// What its processes have seen of each voter, in this life or an earlier one.
     pub known: Vec<Option<KnownVoter>>,
-    /// It has done its job, and ends when its work has stopped.
+    /// It has done its job or given up, and is about to end.
     pub is_leaving: bool,
 }
 
@@ -92,10 +128,19 @@ impl Host {
     /// A host whose clocks are off by at most `bound_ppm` and whose candidate does not run yet.
     pub fn drawn(rng: &mut Rng, ttl: Duration, bound_ppm: i64) -> Self {
         let (boot, raw) = (Clock::drawn(rng, bound_ppm), Clock::drawn(rng, bound_ppm));
+        let machine = rng.bits();
         Self {
             client: None,
             life: 0,
-            clock: ClockId(rng.below(u64::MAX)),
+            machine,
+            clock: ClockId(machine),
+            has_private_clock: false,
+            sends_no_clocks: false,
+            asleep_until_ns: 0,
+            started_ns: 0,
+            tries: None,
+            is_retired: false,
+            reaches_only: None,
             boot,
             raw,
             usual_ppm: (boot.rate_ppm(), raw.rate_ppm()),
@@ -120,6 +165,12 @@ impl Host {
         }
     }
 
+    /// Puts it on the machine of another host.
+    pub fn move_to(&mut self, other: &Self) {
+        (self.machine, self.clock, self.usual_ppm) = (other.machine, other.clock, other.usual_ppm);
+        (self.boot, self.raw, self.wall) = (other.boot, other.raw, other.wall);
+    }
+
     /// Sets the ttl of the next candidate that runs here.
     pub fn set_ttl(&mut self, ttl: Duration) {
         (self.ttl, self.voter_timeout_ns) = (ttl, patience_ns(ttl));
@@ -134,7 +185,9 @@ impl Host {
     /// What all its clocks show.
     #[must_use]
     pub fn now(&self, true_ns: u64) -> Now {
-        Now { at: self.moment(true_ns), wall_us: self.wall.read_us(true_ns), clock: self.clock }
+        let private = ClockId(self.machine ^ ((u64::from(self.life) + 1) << 8) ^ (self.started_ns << 24));
+        let clock = if self.has_private_clock { private } else { self.clock };
+        Now { at: self.moment(true_ns), wall_us: self.wall.read_us(true_ns), clock }
     }
 
     /// Sets when the process wakes up by itself. As with the product's alarm, that is when the first of the two clocks
@@ -188,9 +241,11 @@ impl Host {
 
     /// Lets all clocks go on from where they stopped.
     pub fn start_clocks(&mut self, true_ns: u64) {
-        self.boot.run_at(true_ns, self.usual_ppm.0);
-        self.raw.run_at(true_ns, self.usual_ppm.1);
-        self.wall.go_on(true_ns);
+        if self.raw.rate_ppm() == STOPPED_PPM {
+            self.boot.run_at(true_ns, self.usual_ppm.0);
+            self.raw.run_at(true_ns, self.usual_ppm.1);
+            self.wall.go_on(true_ns);
+        }
         self.reckon_again(true_ns);
     }
 
@@ -204,6 +259,7 @@ impl Host {
         self.refused_since_ns = None;
         self.is_inert = false;
         self.is_leaving = false;
+        self.reaches_only = None;
         self.paused_until_ns = 0;
         self.wake = None;
         self.wake_ns = u64::MAX;

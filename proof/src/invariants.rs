@@ -27,11 +27,13 @@ pub enum Invariant {
     Liveness,
     /// Once all faults have ended, the leader takes back every voter that responds.
     Healing,
+    /// With q voters and nobody holding, one of the short tries of a host succeeds within the bound.
+    Progress,
 }
 
 impl Invariant {
     /// All of them.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Exclusion,
         Self::Order,
         Self::Resource,
@@ -41,6 +43,7 @@ impl Invariant {
         Self::NoSpinning,
         Self::Liveness,
         Self::Healing,
+        Self::Progress,
     ];
 
     /// In a word or two.
@@ -56,6 +59,7 @@ impl Invariant {
             Self::NoSpinning => "wake-ups lie ahead",
             Self::Liveness => "a leader within the bound",
             Self::Healing => "a leader that holds all voters again",
+            Self::Progress => "a short try succeeds within the bound",
         }
     }
 }

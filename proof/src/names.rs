@@ -6,6 +6,8 @@ use crate::rng::Rng;
 
 /// The most elections of a simulation.
 pub const MOST_ELECTIONS: usize = 3;
+/// A name in the group of the first election.
+pub const BUSY_NAME: &str = "busy-13356";
 /// A ttl that is many times that of the others.
 const LONG_TTL_NS: u64 = 300_000_000_000;
 
@@ -27,6 +29,10 @@ pub struct SimulatedElection {
     pub order_is_lost: bool,
     /// Whether there has been a leader since all faults ended.
     pub has_led_since_healing: bool,
+    /// No candidate starts before this.
+    pub no_try_before_ns: u64,
+    /// When the first try started after the faults had ended, if only short tries come.
+    pub first_try_ns: Option<u64>,
 }
 
 impl SimulatedElection {
@@ -40,6 +46,8 @@ impl SimulatedElection {
             newest_acted: 0,
             order_is_lost: false,
             has_led_since_healing: false,
+            no_try_before_ns: 0,
+            first_try_ns: None,
         }
     }
 
@@ -72,5 +80,16 @@ impl SimulatedElection {
             self.completed.forget();
         }
         is_lost
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_busy_name_is_in_the_group_of_the_first_election() {
+        let elections = SimulatedElection::drawn(&mut Rng::of_seed(1), 1, 1);
+        assert_eq!(group_of(BUSY_NAME), group_of(&elections[0].name));
     }
 }

@@ -1,12 +1,15 @@
 //! A voter's server: a pair of processes of which one is the primary, their data, and a wall clock.
 
+use std::time::Duration;
+
 use crate::client::VoterStore;
 use crate::clock::WallClock;
-use crate::core::{Ballot, Randomness, Server, ServerLife};
+use crate::core::{Ballot, Instance, Randomness, Server, ServerLife};
 use crate::names::MOST_ELECTIONS;
 use crate::rng::Rng;
 
 /// A voter's server.
+#[expect(clippy::struct_excessive_bools, reason = "what has happened to it: none follows from another")]
 pub struct VoterServer {
     /// What the primary stores.
     pub memory: VoterStore,
@@ -22,6 +25,14 @@ pub struct VoterServer {
     pub down_until_ns: u64,
     /// The clock by which its keys expire.
     pub wall: WallClock,
+    /// What that clock showed when the process started: Redis counts its uptime by it.
+    pub started_us: u64,
+    /// It knows no marker, and its statistics show no loss of data.
+    pub is_unused: bool,
+    /// It still stores another list of voters after all faults have ended.
+    pub is_odd: bool,
+    /// `:told` in the last response that shows it.
+    pub told: Option<(Instance, Duration)>,
     /// A client that is not Quorate has taken a lease key here.
     pub met_foreigner: bool,
     /// Whether the memory had a floor in the last response that shows it.
@@ -35,6 +46,7 @@ pub struct VoterServer {
 impl VoterServer {
     /// A server without data.
     pub fn drawn(rng: &mut Rng, memory: VoterStore, name: String) -> Self {
+        let wall = WallClock::drawn(rng);
         Self {
             stale: memory.clone(),
             memory,
@@ -42,7 +54,11 @@ impl VoterServer {
             other_process: drawn_id(rng),
             replica_until_ns: 0,
             down_until_ns: 0,
-            wall: WallClock::drawn(rng),
+            wall,
+            started_us: wall.read_us(0),
+            is_unused: true,
+            is_odd: false,
+            told: None,
             met_foreigner: false,
             is_member: false,
             granted: [None; MOST_ELECTIONS],
@@ -54,17 +70,33 @@ impl VoterServer {
     #[must_use]
     pub fn at(&self, true_ns: u64) -> Server {
         let time_us = self.wall.read_us(true_ns);
-        Server { primary: self.replica_until_ns <= true_ns, ..Server::primary(self.run, time_us) }
+        let uptime = Duration::from_secs((time_us / 1_000_000).saturating_sub(self.started_us / 1_000_000));
+        let primary = self.replica_until_ns <= true_ns;
+        Server { run: self.run, primary, time_us, uptime, is_unused: self.is_unused }
     }
 
     /// Restarts the server with its data.
-    pub fn restart(&mut self, rng: &mut Rng) {
+    pub fn restart(&mut self, rng: &mut Rng, true_ns: u64) {
         self.run = ServerLife { process: drawn_id(rng), history: drawn_id(rng) };
+        (self.started_us, self.is_unused) = (self.wall.read_us(true_ns), true);
+    }
+
+    /// `FLUSHALL`, which the statistics show until a restart.
+    pub fn flush(&mut self) {
+        self.memory.flush();
+        self.is_unused = false;
+    }
+
+    /// Steps the wall clock. A step forward would add to the uptime of an unused server, which is beyond the limits; so
+    /// the server counts as used.
+    pub fn step_wall(&mut self, step_us: i64) {
+        self.wall.off_us += step_us;
+        self.is_unused &= step_us <= 0;
     }
 
     /// Makes the other process the primary, with the data that it has.
     pub fn fail_over(&mut self, rng: &mut Rng) {
-        self.run.history = drawn_id(rng);
+        (self.run.history, self.is_unused) = (drawn_id(rng), false);
         std::mem::swap(&mut self.run.process, &mut self.other_process);
         std::mem::swap(&mut self.memory, &mut self.stale);
     }
@@ -76,7 +108,7 @@ impl VoterServer {
 
     /// Makes the server the primary again, with a new history.
     pub fn promote(&mut self, rng: &mut Rng) {
-        self.run.history = drawn_id(rng);
+        (self.run.history, self.is_unused) = (drawn_id(rng), false);
         self.memory.clone_from(&self.stale);
     }
 }

@@ -4,17 +4,22 @@
 //! the resource), one timer of a process, or one fault. Lost messages and moved wake-ups do not count.
 //!
 //! This file has the state of a simulation and its main loop. The submodules have the messages (`delivery`), the
-//! effects of a candidate's actions (`acting`), groups that share elections (`balance`), the faults (`faults`), the
-//! simulations beyond the protocol's limits (`limits`), wishes about who leads (`wishes`), and the parameters
-//! (`setting`).
+//! effects of a candidate's actions (`acting`), groups that share elections (`balance`), the faults (`faults`) and their
+//! end (`healing`), hosts that share clocks (`machines`), locks that make short tries (`tries`), locks that are not
+//! followed (`other_names`), the simulations beyond the protocol's limits (`limits`), wishes about who leads (`wishes`),
+//! what voters' responses show of the coverage (`counting`), and the parameters (`setting`).
 
 mod acting;
 mod balance;
+mod counting;
 mod delivery;
-mod earlier_locks;
 mod faults;
+mod healing;
 mod limits;
+mod machines;
+mod other_names;
 mod setting;
+mod tries;
 mod wishes;
 
 use std::fmt::Write as _;
@@ -22,15 +27,15 @@ use std::time::Duration;
 
 use crate::client::{Client, Protocol, VoterStore};
 use crate::core::{
-    CandidateSettings, Cooldown, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term,
-    Timing, VoterModel, VoterRequest, VoterResponse, observer_wait,
+    CandidateSettings, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term, Timing,
+    VoterModel, VoterRequest, VoterResponse, observer_wait,
 };
-use crate::coverage::Coverage;
+use crate::coverage::{Coverage, Reached};
 use crate::event_queue::EventQueue;
 use crate::fault_rates::FaultRates;
 use crate::host::Host;
 use crate::invariants::{Invariant, Violation, seconds};
-use crate::names::SimulatedElection;
+use crate::names::{BUSY_NAME, SimulatedElection};
 use crate::redlock::RedlockStore;
 use crate::rng::Rng;
 use crate::server::VoterServer;
@@ -46,6 +51,11 @@ const RATE_BOUND_PPM: i64 = 5_000;
 const BASE_TTLS_MS: [u64; 4] = [1_000, 2_000, 5_000, 10_000];
 /// How long faults go on: 6 times the longest ttl there may be.
 const STORM_NS: u64 = 120_000 * MS;
+/// In some storms the faults pause after that, and then go on for as long again: voters forget an assumed ttl only after
+/// ten minutes.
+const LULL_NS: u64 = 620_000 * MS;
+/// Only storms with at least this base ttl have a lull: with shorter ones it would be most of the work.
+const LEAST_TTL_OF_LULL_NS: u64 = 5_000 * MS;
 
 /// A future event.
 #[derive(Clone, Copy, Debug)]
@@ -72,6 +82,14 @@ enum SimulationEvent {
         life: u32,
     },
     Leaves {
+        host: usize,
+        life: u32,
+    },
+    GivesUp {
+        host: usize,
+        life: u32,
+    },
+    Ends {
         host: usize,
         life: u32,
     },
@@ -120,6 +138,8 @@ struct RequestInTransit {
     id: RequestId,
     sent_ns: u64,
     request: VoterRequest,
+    /// The list of voters of the process that sent it.
+    electorate: usize,
 }
 
 /// A response under way.
@@ -159,6 +179,14 @@ pub struct Simulation {
     /// A wall clock was wrong, so that the floor of a reset may be too low.
     lied: bool,
     met_strangers: bool,
+    /// The voter that stray candidates reach, once there has been one.
+    stray_voter: Option<usize>,
+    /// A name that is taken and released all the time.
+    busy_name: Option<&'static str>,
+    /// Only short tries come after the faults have ended.
+    ends_with_tries: bool,
+    /// When the faults end.
+    storm_ns: u64,
     /// Whether replicas are kept at the state in which they were last released.
     keeps_released: bool,
     /// Random numbers for wishes about who leads; separate, so that simulations without wishes stay the same.
@@ -192,8 +220,7 @@ impl Simulation {
             let name = (host + 2).saturating_sub(shape.hosts) / 2;
             let ttl = shape.ttl(host, names[name].base_ttl_ns, &mut rng);
             let drawn = Host::drawn(&mut rng, ttl, shape.rate_bound_ppm);
-            let is_visitor = setting.fault == Fault::Storm && rng.happens(150);
-            hosts.push(Host { election: name, is_visitor, ..drawn });
+            hosts.push(Host { election: name, ..drawn });
         }
         let servers: Vec<_> = (0..shape.servers)
             .map(|index| {
@@ -230,6 +257,10 @@ impl Simulation {
             group: setting.is_balanced.then(|| Group::new(setting.seed, shape.hosts)),
             lied: false,
             met_strangers: false,
+            stray_voter: None,
+            busy_name: None,
+            ends_with_tries: false,
+            storm_ns: STORM_NS,
             keeps_released: false,
             wishes: Self::drawn_wishes(&setting),
             healed_ns: None,
@@ -241,8 +272,28 @@ impl Simulation {
         simulation
     }
 
+    /// Decides what a storm has besides its faults. Each number is per 1000.
+    fn vary_storm(&mut self) {
+        self.ends_with_tries = self.rng.happens(350) && self.scenario.protocol == Protocol::Quorate;
+        self.busy_name = self.rng.happens(200).then_some(BUSY_NAME);
+        if self.rng.happens(300) && self.base_ttl_ns >= LEAST_TTL_OF_LULL_NS {
+            self.storm_ns += LULL_NS + STORM_NS;
+        }
+        if self.rng.happens(500) {
+            for server in &mut self.servers {
+                server.started_us -= self.rng.magnitude(1_000_000, 10_000_000_000);
+            }
+        }
+        self.vary_hosts();
+    }
+
     /// Adds the events that are certain to happen.
     fn set_out(&mut self) {
+        match self.scenario.fault {
+            Fault::Storm => self.vary_storm(),
+            Fault::Beyond(Limit::CloneAndStep) => self.clone_machines(),
+            _ => {}
+        }
         for host in 0..self.hosts.len() {
             let start_ns = self.first_start_ns(host);
             if start_ns < u64::MAX {
@@ -262,7 +313,7 @@ impl Simulation {
         if self.group.is_some() {
             self.event_queue.add(self.base_ttl_ns, SimulationEvent::Balances);
         }
-        self.event_queue.add(STORM_NS, SimulationEvent::Heals);
+        self.event_queue.add(self.storm_ns, SimulationEvent::Heals);
         if self.wishes.is_some() {
             self.event_queue.add(0, SimulationEvent::Wishes);
         }
@@ -271,10 +322,11 @@ impl Simulation {
     /// Runs the storm, and then until a leader holds all voters again, or until a promise is broken.
     #[must_use]
     pub fn run(mut self) -> Outcome {
-        let bound_ns = STORM_NS + self.liveness_bound_ns();
+        let bound_ns = self.storm_ns + self.liveness_bound_ns();
         while !self.is_over() {
-            if self.now_ns > bound_ns {
-                let after = seconds(bound_ns - STORM_NS);
+            // Each short try checks its own bound.
+            if self.now_ns > bound_ns && !self.ends_with_tries {
+                let after = seconds(bound_ns - self.storm_ns);
                 if self.quick_names().all(|name| name.has_led_since_healing) {
                     self.report_violation(Invariant::Healing, || {
                         format!("no leader held all voters {after:.3} s after healing")
@@ -294,6 +346,7 @@ impl Simulation {
 
     fn is_over(&self) -> bool {
         (self.scenario.ends_when_broken && !self.violations.is_empty())
+            || self.violations.iter().any(|broken| broken.invariant == Invariant::Progress)
             || (self.healed_ns.is_some()
                 && self.quick_names().all(|name| name.has_led_since_healing)
                 && self.has_healed())
@@ -303,16 +356,23 @@ impl Simulation {
         self.elections.iter().filter(|name| name.is_quick())
     }
 
-    /// Whether the leader holds every voter that responds. Quorate promises this, within its limits.
+    /// The servers that respond with the right list of voters, once the faults have ended.
+    fn answering(&self) -> impl Iterator<Item = &VoterServer> {
+        self.servers.iter().filter(|server| server.down_until_ns <= self.now_ns && !server.is_odd)
+    }
+
+    /// Whether the leader holds every voter that responds. Quorate promises this, within its limits; a lock is over before.
     fn has_healed(&self) -> bool {
-        if self.scenario.protocol == Protocol::Redlock || matches!(self.scenario.fault, Fault::Beyond(_)) {
+        if self.scenario.protocol == Protocol::Redlock
+            || self.ends_with_tries
+            || matches!(self.scenario.fault, Fault::Beyond(_))
+        {
             return true;
         }
         (0..self.elections.len()).filter(|&name| self.elections[name].is_quick()).all(|name| {
             let mut hosts = self.hosts.iter().filter(|host| host.election == name);
             let leader = hosts.find_map(|host| host.believes(self.now_ns)?.ballot);
-            let mut answering = self.servers.iter().filter(|server| server.down_until_ns <= self.now_ns);
-            leader.is_some() && answering.all(|server| server.granted[name] == leader)
+            leader.is_some() && self.answering().all(|server| server.granted[name] == leader)
         })
     }
 
@@ -359,7 +419,7 @@ impl Simulation {
                 if self.is_awake(host, life, happening) {
                     self.hosts[host].work_running = false;
                     self.tell(host, Event::WorkStopped);
-                    if self.hosts[host].is_leaving && self.healed_ns.is_none() {
+                    if self.hosts[host].is_leaving && self.comes_and_goes(host) {
                         self.crash(host, 0);
                     }
                 }
@@ -370,6 +430,12 @@ impl Simulation {
                 }
             }
             SimulationEvent::Leaves { host, life } => self.leave(host, life, happening),
+            SimulationEvent::GivesUp { host, life } => self.give_up(host, life, happening),
+            SimulationEvent::Ends { host, life } => {
+                if self.is_awake(host, life, happening) {
+                    self.crash(host, 0);
+                }
+            }
             SimulationEvent::Acts { host, life } => self.on_act(host, life, happening),
             SimulationEvent::ActArrives { host, leadership, term } => {
                 self.on_act_arrives(host, leadership, term);
@@ -390,19 +456,6 @@ impl Simulation {
                 self.dissolve();
             }
             SimulationEvent::Wishes => self.on_wishes(),
-        }
-    }
-
-    /// A job is done: its process releases the lease and ends, and another one follows later.
-    fn leave(&mut self, host: usize, life: u32, happening: &SimulationEvent) {
-        if self.healed_ns.is_some() || !self.is_awake(host, life, happening) {
-            return;
-        }
-        if self.hosts[host].work_running {
-            self.hosts[host].is_leaving = true;
-            self.tell(host, Event::Resign { cooldown: Cooldown::ForGood });
-        } else {
-            self.crash(host, 0);
         }
     }
 
@@ -427,12 +480,18 @@ impl Simulation {
             Event::Response { response: VoterResponse::Observed(shown), .. } => shown.seen.holder,
             _ => None,
         };
+        let (is_wake, rounds) = (matches!(event, Event::Wake), self.hosts[host].attempt.rounds);
         client.handle(self.hosts[host].now(self.now_ns), event);
         while let Some(action) = client.poll_action() {
             if !self.share_poll(host, &client, &action) {
                 self.act(host, &action, shown_holder);
             }
         }
+        // Without a pause, the first confirms follow a response.
+        if is_wake && (rounds, self.hosts[host].attempt.rounds) == (0, 1) {
+            self.coverage.note(Reached::PausedAhead);
+        }
+        self.give_up_if_in_vain(host, &client);
         let wake = client.poll_timeout();
         let told = &mut self.hosts[host];
         told.client = Some(client);
@@ -446,15 +505,22 @@ impl Simulation {
     }
 
     fn start(&mut self, host: usize) {
-        if self.hosts[host].client.is_some() {
+        let starting = &mut self.hosts[host];
+        if starting.client.is_some() || starting.is_retired {
             return;
         }
+        let start_ns = starting.asleep_until_ns.max(self.elections[starting.election].no_try_before_ns);
+        if self.now_ns < start_ns {
+            return self.event_queue.add(start_ns, SimulationEvent::Starts { host });
+        }
+        starting.started_ns = self.now_ns;
+        let tries = starting.tries;
         let ttl = self.hosts[host].ttl;
         let settings = CandidateSettings {
             timing: Timing::of_ttl(ttl),
             voters: self.scenario.voters,
             on_epoch_reset: ResetPolicy::Continue,
-            is_lock: false,
+            is_lock: tries.is_some(),
             planted: self.scenario.planted,
         };
         let rng = self.rng.fork();
@@ -467,7 +533,11 @@ impl Simulation {
             client.expect_free(now, &self.hosts[host].known[..self.scenario.voters]);
         }
         self.hosts[host].client = Some(client);
-        self.note(Trace::Changes, || format!("c{host} starts, ttl {ttl:?}"));
+        self.note(Trace::Changes, || format!("c{host} starts, ttl {ttl:?}, tries {tries:?}"));
+        if let Some(kind) = tries {
+            self.check_progress(host);
+            self.begin_try(host, kind);
+        }
         self.tell(host, Event::Wake);
     }
 

@@ -102,7 +102,7 @@ impl Storms {
 }
 
 /// Whether storms of this size must exercise it. A resource must never accept an act of a deposed leader. A single
-/// voter has no others whose terms differ, that can give it a floor, or that can be adopted. Its loss of data is the
+/// voter has no others whose terms differ, that can give it a floor, that can be adopted, or that can do without it. Its loss of data is the
 /// loss of all, which the next poll proves, so that no candidate waits for unreadable voters. It is released only after
 /// its grant has arrived, and a candidate takes the name of a crashed holder before it is cleared up.
 fn is_expected(what: Reached, voters: usize) -> bool {
@@ -111,6 +111,7 @@ fn is_expected(what: Reached, voters: usize) -> bool {
         Reached::ClearedUp
         | Reached::Raise
         | Reached::Reseed
+        | Reached::ElectedNextToOdd
         | Reached::AdoptedMember
         | Reached::AdoptedJoining
         | Reached::ResetUnreadable

@@ -50,3 +50,18 @@ fn voters_rolled_back_unseen_vote_for_another_leader_at_once() {
 fn a_leader_with_a_ttl_three_times_as_long_is_not_waited_for_where_all_forget() {
     breaks_as_stated_and_holds_at_the_resource(Limit::TtlsTooFarApart);
 }
+
+#[test]
+fn a_clone_believes_the_mark_of_a_leader_if_the_clocks_of_the_servers_step() {
+    breaks_as_stated_and_holds_at_the_resource(Limit::CloneAndStep);
+}
+
+#[test]
+fn a_lock_waits_for_nobody_if_all_voters_are_replaced_by_running_unused_servers() {
+    breaks_as_stated_and_holds_at_the_resource(Limit::ReplacedByUnused);
+}
+
+#[test]
+fn a_voter_whose_old_primary_still_answers_the_leader_votes_twice() {
+    breaks_as_stated_and_holds_at_the_resource(Limit::SplitFailover);
+}

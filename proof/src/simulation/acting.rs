@@ -51,6 +51,13 @@ impl Simulation {
 
     /// Follows attempts by their requests, and checks the promise about releases.
     fn watch_question(&mut self, host: usize, request: &VoterRequest, shown_holder: Option<Ballot>) {
+        if let Operation::Join { floor: Some(term), .. }
+        | Operation::Grant { term: GrantTerm::Adopt(term), .. } = request.operation
+        {
+            // A clock that is ahead is harmless until a floor is taken from it.
+            let wall = self.hosts[host].wall;
+            self.lied |= wall.off_us > 1_000_000 && term >= wall.read_us(self.now_ns) / 1000;
+        }
         let asking = &mut self.hosts[host];
         match request.operation {
             Operation::Grant { ballot, term: GrantTerm::Proposed(_) | GrantTerm::Free(_), .. }
@@ -116,6 +123,16 @@ impl Simulation {
         if self.hosts[host].election > 0 {
             self.coverage.note(Reached::ElectedElsewhere);
         }
+        if self.hosts[host].tries.is_some() {
+            self.coverage.note(if self.healed_ns.is_some() {
+                Reached::TrySucceeded
+            } else {
+                Reached::LockTaken
+            });
+        }
+        if self.servers.iter().any(|server| server.is_odd) {
+            self.coverage.note(Reached::ElectedNextToOdd);
+        }
         self.note(Trace::Changes, || format!("c{host} ELECTED, term {term}"));
         let name = &mut self.elections[self.hosts[host].election];
         name.has_led_since_healing |= self.healed_ns.is_some();
@@ -127,7 +144,7 @@ impl Simulation {
         self.check_exclusion(host);
         // The leader claims the resource first.
         self.event_queue.add(self.now_ns, SimulationEvent::Acts { host, life });
-        if self.hosts[host].is_visitor && self.healed_ns.is_none() {
+        if self.comes_and_goes(host) {
             let leaves_ns = self.now_ns + self.rng.below(self.base_ttl_ns);
             self.event_queue.add(leaves_ns, SimulationEvent::Leaves { host, life });
         }

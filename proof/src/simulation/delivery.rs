@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::{RequestInTransit, ResponseInTransit, Simulation, SimulationEvent, Trace};
 use crate::client::Client;
 use crate::core::{
-    Action, Ballot, Caller, Event, GrantTerm, KnownVoter, Moment, Operation, Refusal, RequestId,
-    VoterRequest, VoterResponse,
+    Action, Ballot, Caller, Event, GrantTerm, KnownVoter, Moment, Operation, RequestId, VoterRequest,
+    VoterResponse,
 };
 use crate::coverage::Reached;
 
@@ -19,7 +19,9 @@ impl Simulation {
     pub(super) fn send(&mut self, host: usize, voter: usize, id: RequestId, request: &VoterRequest) {
         let sender = &self.hosts[host];
         let (life, sent_ns) = (sender.life, self.now_ns);
-        let asked = RequestInTransit { host, life, voter, id, sent_ns, request: *request };
+        let (electorate, sent) = (sender.electorate, request.sent.filter(|_| !sender.sends_no_clocks));
+        let request = VoterRequest { sent, ..*request };
+        let asked = RequestInTransit { host, life, voter, id, sent_ns, request, electorate };
         for _ in 0..self.copies() {
             match self.arrival(host, voter, THERE) {
                 Some(at_ns) => self.event_queue.add(at_ns, SimulationEvent::RequestArrives(asked)),
@@ -64,8 +66,10 @@ impl Simulation {
         let RequestInTransit { host, voter, .. } = *asked;
         self.coverage.event(self.now_ns, 16 + voter as u64);
         let index = self.addresses[host][voter];
-        let server = &mut self.servers[index];
-        if self.now_ns < server.down_until_ns {
+        // Connections with another list of voters were closed when the faults ended.
+        if self.now_ns < self.servers[index].down_until_ns
+            || self.healed_ns.is_some() && asked.electorate != 0
+        {
             // A machine whose server is down refuses at once. A request to a machine that is gone is lost.
             if self.rng.happens(500) {
                 self.reply(asked, &VoterResponse::Silent);
@@ -74,9 +78,13 @@ impl Simulation {
             }
             return;
         }
-        let sender = &self.hosts[host];
+        if matches!(asked.request.operation, Operation::Grant { .. }) {
+            self.lock_busy_name(index);
+        }
+        let (sender, server) = (&self.hosts[host], &mut self.servers[index]);
+        server.is_unused &= !loads_marker(&asked.request);
         let caller = Caller {
-            electorate: &self.electorates[sender.electorate],
+            electorate: &self.electorates[asked.electorate],
             voter: &server.name,
             election: &self.elections[sender.election].name,
         };
@@ -90,7 +98,7 @@ impl Simulation {
             self.coverage.note(Reached::ClearedUp);
         }
         self.count_reply(asked, index, &reply.response);
-        self.count_records(asked, &reply.response, before, after);
+        self.count_records(asked, index, &reply.response, before, after);
         let level = match asked.request.operation {
             Operation::Observe { .. } => Trace::Everything,
             _ => Trace::Changes,
@@ -197,92 +205,21 @@ impl Simulation {
         }
     }
 
-    fn count_reply(&mut self, asked: &RequestInTransit, server: usize, response: &VoterResponse) {
-        let name = self.hosts[asked.host].election;
-        let was_member = self.servers[server].is_member;
-        let is_current = |ballot| {
-            let host = &self.hosts[asked.host];
-            host.life == asked.life && host.ballot == Some(ballot)
-        };
-        let reached = match (&asked.request.operation, response) {
-            (Operation::Join { floor: Some(_), .. }, VoterResponse::Joined) => {
-                let others = self.addresses[asked.host].iter().filter(|&&other| other != server);
-                let members = others.filter(|&&other| self.servers[other].is_member).count();
-                (members > self.scenario.voters / 2).then_some(Reached::Reseed)
-            }
-            (Operation::Join { .. }, VoterResponse::Refused(_)) => Some(Reached::JoinRefused),
-            (Operation::Grant { term: GrantTerm::Adopt(_), .. }, VoterResponse::Granted { .. }) => {
-                Some(if was_member { Reached::AdoptedMember } else { Reached::AdoptedJoining })
-            }
-            (Operation::Grant { ballot, .. }, VoterResponse::Granted { .. }) if !is_current(*ballot) => {
-                Some(Reached::OrphanGrant)
-            }
-            (Operation::Grant { ballot, .. }, VoterResponse::Granted { .. })
-                if self.servers[server].granted[name] == Some(*ballot) =>
-            {
-                Some(Reached::RepeatedGrant)
-            }
-            (Operation::Grant { key_did_not_expire: true, .. }, VoterResponse::Granted { .. }) => {
-                Some(Reached::KeyStoodStill)
-            }
-            (Operation::Grant { .. }, VoterResponse::Refused(refusal)) => match refusal {
-                Refusal::Foreign => Some(Reached::ForeignRefused),
-                Refusal::Released => Some(Reached::ReleasedGrantRefused),
-                Refusal::Changed => Some(Reached::GrantChanged),
-                Refusal::Joining | Refusal::Held => None,
-            },
-            _ => None,
-        };
-        if let Some(reached) = reached {
-            self.coverage.note(reached);
-        }
-        let member_now = match response {
-            VoterResponse::Observed(observation) => observation.memory.has_floor,
-            VoterResponse::Joined
-                if matches!(asked.request.operation, Operation::Join { floor: Some(_), .. }) =>
-            {
-                true
-            }
-            VoterResponse::Amnesia => false,
-            _ => was_member,
-        };
-        self.servers[server].is_member = member_now;
-        if let (Some(ballot), VoterResponse::Granted { .. } | VoterResponse::Confirmed { .. }) =
-            (ballot_of(&asked.request.operation), response)
-        {
-            self.servers[server].granted[name] = Some(ballot);
-        }
-    }
-
-    /// Counts how a request changed the records of its election.
-    fn count_records(
-        &mut self,
-        asked: &RequestInTransit,
-        response: &VoterResponse,
-        before: bool,
-        after: bool,
-    ) {
-        let is_candidates = matches!(
-            asked.request.operation,
-            Operation::Grant { term: GrantTerm::Proposed(_) | GrantTerm::Free(_), .. }
-        );
-        let is_granted = matches!(response, VoterResponse::Granted { .. });
-        let reached = [
-            (Reached::FreeNameTaken, !before && is_candidates && is_granted),
-            (Reached::RecordRemoved, before && !after),
-        ];
-        for (what, _) in reached.into_iter().filter(|&(_, is_reached)| is_reached) {
-            self.coverage.note(what);
-        }
-    }
-
     fn copies(&mut self) -> usize {
         if self.rng.happens(self.fault_rates.duplicated) { 2 } else { 1 }
     }
 
+    /// A stray candidate reaches one voter only.
+    pub(super) fn reaches(&self, host: usize, voter: usize) -> bool {
+        self.hosts[host].reaches_only.is_none_or(|only| only == voter)
+    }
+
     /// When a message arrives, if it does.
     fn arrival(&mut self, host: usize, voter: usize, way: usize) -> Option<u64> {
-        if self.now_ns < self.cuts[host][voter][way] || self.rng.happens(self.fault_rates.dropped) {
+        if self.now_ns < self.cuts[host][voter][way]
+            || !self.reaches(host, voter)
+            || self.rng.happens(self.fault_rates.dropped)
+        {
             return None;
         }
         Some(self.now_ns + self.delay_ns())
@@ -313,7 +250,16 @@ fn answered(asked: &RequestInTransit, response: &VoterResponse) -> SimulationEve
     })
 }
 
-fn ballot_of(operation: &Operation) -> Option<Ballot> {
+/// Whether the server is known as used from now on. Any script of the released program shows that, too.
+fn loads_marker(request: &VoterRequest) -> bool {
+    request.sent.is_none()
+        || matches!(
+            request.operation,
+            Operation::Join { floor: Some(_), .. } | Operation::Grant { term: GrantTerm::Adopt(_), .. }
+        )
+}
+
+pub(super) fn ballot_of(operation: &Operation) -> Option<Ballot> {
     match *operation {
         Operation::Grant { ballot, .. }
         | Operation::Confirm { ballot, .. }
@@ -344,8 +290,11 @@ fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
         }
         Operation::Confirm { ballot, term, .. } => format!("confirm {}, term {term}", short(ballot)),
         Operation::Release { ballot } => format!("release {}", short(ballot)),
-        Operation::Join { instance, floor, add, waited, .. } => {
-            format!("join instance {:04x}, floor {floor:?}, {waited:?} + {add:?}", instance.proposal >> 112)
+        Operation::Join { instance, floor, add, waited, ttl, .. } => {
+            format!(
+                "join instance {:04x}, floor {floor:?}, ttl {ttl:?}, {waited:?} + {add:?}",
+                instance.proposal >> 112
+            )
         }
     };
     let said = match response {
@@ -354,13 +303,17 @@ fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
             let (standing, released) = (shown.standing, if shown.seen.released { ", released" } else { "" });
             let instance = shown.seen.instance.proposal >> 112;
             format!(
-                "{standing:?} {:?} {instance:04x}, version {} of {holder}{released}, term {}, key {:?}, floor {}, waited {:?}",
+                "{standing:?} {:?} {instance:04x}, version {} of {holder}{released}, term {}, key {:?}, floor {}, waited {:?}, age {:?} + {:?}, lost {:?}, unchanged {:?}",
                 shown.location,
                 shown.seen.version,
                 shown.term,
                 shown.key,
                 shown.memory.has_floor,
-                shown.memory.waited
+                shown.memory.waited,
+                shown.memory.age,
+                shown.memory.unused_for,
+                shown.memory.lost_ttl,
+                shown.unchanged
             )
         }
         other => format!("{other:?}"),

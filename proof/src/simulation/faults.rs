@@ -1,17 +1,19 @@
-//! What each fault does, and how all faults end.
+//! What each fault does.
 
 use std::time::Duration;
 
-use super::{MS, Simulation, SimulationEvent, Trace};
-use crate::core::{Ballot, Randomness};
-use crate::core::{Cooldown, Event, ReleasedRecord};
-use crate::fault_rates::{FaultKind, FaultRates};
+use super::{LULL_NS, MS, STORM_NS, Simulation, SimulationEvent, Trace};
+use crate::core::{Ballot, Cooldown, Event, Operation, Randomness, ReleasedRecord, VoterResponse};
+use crate::fault_rates::FaultKind;
 use crate::rng::Rng;
 
 impl Simulation {
     pub(super) fn on_fault(&mut self) {
         if self.healed_ns.is_some() || self.fault_rates.faults.is_empty() {
             return;
+        }
+        if (STORM_NS..STORM_NS + LULL_NS).contains(&self.now_ns) {
+            return self.event_queue.add(STORM_NS + LULL_NS, SimulationEvent::Fault);
         }
         let between_ns = self.fault_rates.between_ns;
         let next_ns = self.now_ns + self.rng.between(between_ns / 2, between_ns + between_ns / 2);
@@ -42,6 +44,8 @@ impl Simulation {
                 self.met_strangers = true;
                 self.crash(host, 1);
             }
+            FaultKind::Stray => self.stray(host, voter, while_ns),
+            FaultKind::Reboot => self.reboot(host),
             FaultKind::CandidatePause => {
                 self.hosts[host].reads_while_paused = self.rng.happens(500);
                 self.hosts[host].pause(self.now_ns, while_ns);
@@ -49,7 +53,8 @@ impl Simulation {
             FaultKind::CandidateSuspend => self.stop_clocks(host, while_ns, false),
             FaultKind::CandidateWallStep => {
                 self.lied = true;
-                self.hosts[host].wall.off_us += self.rng.either_way(60_000_000);
+                let step_us = self.rng.either_way(60_000_000);
+                self.step_wall(host, step_us);
             }
             FaultKind::Resign => {
                 let (life, again_ns) = (self.hosts[host].life, self.now_ns + while_ns);
@@ -73,6 +78,7 @@ impl Simulation {
                 }
             }
             FaultKind::HintFlood => self.flood(host, voter),
+            FaultKind::FalseRelease => self.feign_release(self.hosts[host].election),
             FaultKind::VoterWallStep if self.rng.happens(200) => self.step_all_walls(),
             _ => self.strike_server(fault, voter, while_ns),
         }
@@ -82,7 +88,7 @@ impl Simulation {
     fn step_all_walls(&mut self) {
         self.lied = true;
         let step_us = self.rng.either_way(60_000_000);
-        self.servers.iter_mut().for_each(|server| server.wall.off_us += step_us);
+        self.servers.iter_mut().for_each(|server| server.step_wall(step_us));
     }
 
     pub(super) fn tell_if_awake(&mut self, host: usize, event: Event) {
@@ -99,28 +105,58 @@ impl Simulation {
         }
     }
 
-    /// Stops the process and its raw clock; with `boot_too` also the boot clock, so that the process does not notice.
-    pub(super) fn stop_clocks(&mut self, host: usize, while_ns: u64, boot_too: bool) {
-        if self.hosts[host].raw.rate_ppm() != self.hosts[host].usual_ppm.1 {
-            return;
-        }
-        self.hosts[host].reads_while_paused = false;
-        self.hosts[host].pause(self.now_ns, while_ns);
-        self.hosts[host].stop_clocks(self.now_ns, boot_too);
-        self.event_queue.add(self.now_ns + while_ns, SimulationEvent::ClocksStart { host });
-    }
-
     /// The process crashes, and a new one follows, sometimes with another ttl.
     pub(super) fn crash(&mut self, host: usize, electorate: usize) {
         self.hosts[host].die();
-        self.hosts[host].start_clocks(self.now_ns);
         self.hosts[host].electorate = electorate;
+        if self.healed_ns.is_some() {
+            let next_ns = self.now_ns + self.pause_between_tries_ns(host);
+            return self.event_queue.add(next_ns, SimulationEvent::Starts { host });
+        }
         if self.rng.happens(300) {
             let ttl = drawn_ttl(&mut self.rng, self.elections[self.hosts[host].election].base_ttl_ns);
             self.hosts[host].set_ttl(ttl);
         }
         let back_ns = self.now_ns + self.rng.magnitude(self.base_ttl_ns / 1000, 2 * self.base_ttl_ns);
         self.event_queue.add(back_ns, SimulationEvent::Starts { host });
+    }
+
+    /// One voter, always the same, restarts empty. For a while only a candidate with another list of voters reaches it.
+    fn stray(&mut self, host: usize, voter: usize, while_ns: u64) {
+        let voter = *self.stray_voter.get_or_insert(voter);
+        self.strike_server(FaultKind::VoterRestartEmpty, voter, 0);
+        for other in (0..self.hosts.len()).filter(|&other| other != host) {
+            self.cut(other, voter, 3, while_ns);
+        }
+        self.crash(host, 1);
+        self.hosts[host].reaches_only = Some(voter);
+        self.start(host);
+    }
+
+    /// The lease keys vanish, and each voter seems to publish a release with the version that the record has, or will have
+    /// after the next renewal. Channels are shared by all databases of a server, so another election can do that.
+    fn feign_release(&mut self, election: usize) {
+        let (name, ahead) = (self.elections[election].name.clone(), u64::from(self.rng.happens(300)));
+        for voter in 0..self.scenario.voters {
+            self.strike_server(FaultKind::KeyLost, voter, 0);
+            let VoterResponse::Observed(shown) = self.ask_at_once(voter, 0, &name, Operation::observe(None))
+            else {
+                continue;
+            };
+            let released = shown
+                .seen
+                .holder
+                .map(|holder| ReleasedRecord { holder, version: shown.seen.version + ahead });
+            for host in 0..self.hosts.len() {
+                let (life, at_ns) = (self.hosts[host].life, self.now_ns + self.delay_ns());
+                if self.hosts[host].election == election {
+                    self.event_queue.add(
+                        at_ns,
+                        SimulationEvent::NotificationArrives { host, life, server: voter, voter, released },
+                    );
+                }
+            }
+        }
     }
 
     /// Floods a candidate with release notifications: some true, some late, most invented.
@@ -147,25 +183,31 @@ impl Simulation {
             server.replicate();
         }
         match fault {
-            FaultKind::VoterRestart => server.restart(rng),
+            FaultKind::VoterRestart => server.restart(rng, now_ns),
             FaultKind::VoterRestartEmpty => {
                 server.memory.flush();
-                server.restart(rng);
+                server.restart(rng, now_ns);
             }
             FaultKind::VoterRestartOldData => {
                 server.memory.clone_from(&server.stale);
-                server.restart(rng);
+                server.restart(rng, now_ns);
             }
             FaultKind::VoterDown => {
                 server.down_until_ns = server.down_until_ns.max(now_ns + while_ns);
                 if rng.happens(500) {
                     server.memory.flush();
                 }
-                server.restart(rng);
+                server.restart(rng, now_ns);
             }
-            FaultKind::Flush => server.memory.flush(),
-            FaultKind::RecordLost => server.memory.drop_record(),
-            FaultKind::KeyLost => server.memory.drop_key(),
+            FaultKind::Flush => server.flush(),
+            FaultKind::RecordLost => {
+                server.memory.drop_record();
+                server.is_unused = false;
+            }
+            FaultKind::KeyLost => {
+                server.memory.drop_key();
+                server.is_unused = false;
+            }
             FaultKind::ForeignKey => {
                 server.met_foreigner = true;
                 let ttl = rng.happens(800).then_some(Duration::from_nanos(while_ns));
@@ -174,7 +216,7 @@ impl Simulation {
             }
             FaultKind::VoterWallStep => {
                 self.lied = true;
-                server.wall.off_us += rng.either_way(60_000_000);
+                server.step_wall(rng.either_way(60_000_000));
             }
             FaultKind::VoterWallFreeze => {
                 self.lied = true;
@@ -193,58 +235,6 @@ impl Simulation {
                 self.event_queue.add(now_ns + while_ns, SimulationEvent::Promoted { server: index });
             }
             _ => {}
-        }
-    }
-
-    /// Ends all faults, except that some voters stay dead. Does also what is left to operators.
-    pub(super) fn heal(&mut self) {
-        self.note(Trace::Changes, || "HEALED".into());
-        self.healed_ns = Some(self.now_ns);
-        self.fault_rates =
-            FaultRates { driver_times_out: self.fault_rates.driver_times_out, ..FaultRates::calm() };
-        self.cuts.iter_mut().flatten().for_each(|cut| *cut = [0; 2]);
-        let dead = if self.rng.happens(500) { self.rng.index(self.scenario.voters / 2 + 1) } else { 0 };
-        for (index, server) in self.servers.iter_mut().enumerate() {
-            server.wall.go_on(self.now_ns);
-            if server.replica_until_ns > self.now_ns {
-                server.replica_until_ns = 0;
-                server.promote(&mut self.rng);
-            }
-            if server.met_foreigner {
-                server.memory.drop_foreign();
-            }
-            if self.met_strangers {
-                // The way to change the set of voters: stop all candidates, reset, start.
-                server.memory.flush();
-            }
-            server.granted = Default::default();
-            let stays_dead = index < dead || server.down_until_ns == u64::MAX;
-            server.down_until_ns = if stays_dead { u64::MAX } else { 0 };
-        }
-        let only_one = self.rng.happens(500);
-        for name in 0..self.elections.len() {
-            let hosts = (0..self.hosts.len()).filter(|&host| self.hosts[host].election == name);
-            let hosts: Vec<_> = hosts.collect();
-            let survivor = hosts[self.rng.index(hosts.len())];
-            for host in hosts {
-                self.revive(host, only_one && host != survivor);
-            }
-        }
-    }
-
-    fn revive(&mut self, host: usize, stays_dead: bool) {
-        if self.hosts[host].raw.rate_ppm() != self.hosts[host].usual_ppm.1 {
-            self.hosts[host].start_clocks(self.now_ns);
-        }
-        self.hosts[host].paused_until_ns = 0;
-        self.hosts[host].reckon_again(self.now_ns);
-        if stays_dead || self.met_strangers || self.hosts[host].electorate != 0 {
-            self.hosts[host].die();
-            self.hosts[host].electorate = 0;
-        }
-        if !stays_dead {
-            self.start(host);
-            self.tell(host, Event::Campaign);
         }
     }
 }

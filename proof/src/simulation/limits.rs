@@ -6,14 +6,19 @@ use std::time::Duration;
 
 use super::faults::drawn_ttl;
 use super::{Fault, MS, RATE_BOUND_PPM, Simulation, SimulationEvent};
+use crate::host::Try;
 use crate::invariants::Invariant;
 use crate::names::MOST_ELECTIONS;
 use crate::rng::Rng;
+use crate::server::VoterServer;
 
 /// Clock rates that differ by far more than ρ: 30 %.
 const WILD_RATE_PPM: i64 = 300_000;
 /// How far clocks are set back when all voters lose their data: an hour.
 const SET_BACK_US: i64 = 3_600_000_000;
+
+/// How far the clocks of servers step, and how long unused ones have been running: a minute.
+const MINUTE_US: i64 = 60_000_000;
 
 /// Something that the protocol does not withstand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,11 +37,17 @@ pub enum Limit {
     RolledBack,
     /// ttls that differ by more than a factor of two, while a quorum of voters loses its data.
     TtlsTooFarApart,
+    /// Machines are clones with one boot id, and the servers' clocks step forward: a mark of one misleads the other.
+    CloneAndStep,
+    /// All voters are replaced by servers that have been running, and that Quorate has never used.
+    ReplacedByUnused,
+    /// A voter fails over, and its old primary still answers the leader.
+    SplitFailover,
 }
 
 impl Limit {
     /// All of them.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 10] = [
         Self::ClockStops,
         Self::RatesBeyondBound,
         Self::ForgottenWithClocksBack,
@@ -44,6 +55,9 @@ impl Limit {
         Self::MovedVoter,
         Self::RolledBack,
         Self::TtlsTooFarApart,
+        Self::CloneAndStep,
+        Self::ReplacedByUnused,
+        Self::SplitFailover,
     ];
 
     /// Which promise breaks.
@@ -66,6 +80,9 @@ impl Limit {
             Self::MovedVoter => "a voter moved while its old server lives",
             Self::RolledBack => "a quorum's memory rolled back unseen",
             Self::TtlsTooFarApart => "ttls a factor of three apart, a quorum loses its data",
+            Self::CloneAndStep => "cloned machines, and the servers' clocks step forward",
+            Self::ReplacedByUnused => "all voters replaced by unused servers that were already running",
+            Self::SplitFailover => "a voter fails over, and its old primary still answers the leader",
         }
     }
 }
@@ -93,7 +110,9 @@ impl Fault {
             },
             Self::Beyond(Limit::RatesBeyondBound) => Topology { rate_bound_ppm: WILD_RATE_PPM, ..usual },
             Self::Beyond(Limit::TwoSets) => Topology { hosts: 4, servers: 2 * voters, ..usual },
-            Self::Beyond(Limit::MovedVoter) => Topology { servers: voters + 1, ..usual },
+            Self::Beyond(Limit::MovedVoter | Limit::SplitFailover) => {
+                Topology { servers: voters + 1, ..usual }
+            }
             Self::Only(_) | Self::Network { .. } | Self::Beyond(_) => usual,
         }
     }
@@ -126,8 +145,10 @@ impl Topology {
 impl Simulation {
     /// When a host's first candidate starts: the one that is to lead goes first.
     pub(super) fn first_start_ns(&mut self, host: usize) -> u64 {
-        let one_leads_first =
-            matches!(self.scenario.fault, Fault::Beyond(Limit::MovedVoter | Limit::TtlsTooFarApart));
+        let one_leads_first = matches!(
+            self.scenario.fault,
+            Fault::Beyond(Limit::MovedVoter | Limit::TtlsTooFarApart | Limit::ReplacedByUnused)
+        );
         if one_leads_first && host > 0 { u64::MAX } else { self.rng.below(2 * self.base_ttl_ns) }
     }
 
@@ -150,6 +171,9 @@ impl Simulation {
             (Limit::RolledBack, Some(leader)) if step == 3 => self.roll_back(leader),
             (Limit::RolledBack, Some(leader)) if step == 2 => self.hand_over(leader),
             (Limit::TtlsTooFarApart, Some(0)) => self.forget_a_long_ttl(),
+            (Limit::CloneAndStep, Some(leader)) => self.step_under_clones(leader),
+            (Limit::ReplacedByUnused, Some(0)) => self.replace_by_unused(),
+            (Limit::SplitFailover, Some(leader)) if step == 0 => self.split_failover(leader),
             _ => {}
         }
         let next_ns = self.now_ns + self.rng.between(4 * self.base_ttl_ns, 8 * self.base_ttl_ns);
@@ -164,8 +188,8 @@ impl Simulation {
     fn forget_everything(&mut self) {
         for server in &mut self.servers {
             server.memory.flush();
-            server.restart(&mut self.rng);
             server.wall.off_us -= SET_BACK_US;
+            server.restart(&mut self.rng, self.now_ns);
         }
         for host in 0..self.hosts.len() {
             self.hosts[host].wall.off_us -= SET_BACK_US;
@@ -207,10 +231,49 @@ impl Simulation {
             .for_each(|host| self.crash(host, 0));
     }
 
+    /// The leader is cut off, all servers' clocks step, and the processes of its clones restart and read its mark.
+    fn step_under_clones(&mut self, leader: usize) {
+        self.isolate(leader, 0..self.scenario.voters);
+        self.servers.iter_mut().for_each(|server| server.step_wall(MINUTE_US));
+        for host in (0..self.hosts.len()).filter(|&host| host != leader) {
+            self.hosts[host].die();
+            self.start(host);
+        }
+    }
+
+    /// The leader is cut off, and locks find other servers under the addresses of all voters.
+    fn replace_by_unused(&mut self) {
+        self.isolate(0, 0..self.scenario.voters);
+        for server in &mut self.servers {
+            server.flush();
+            server.restart(&mut self.rng, self.now_ns);
+            server.started_us -= MINUTE_US.unsigned_abs();
+        }
+        for host in 1..self.hosts.len() {
+            self.hosts[host].tries = Some(Try::Briefly);
+            self.start(host);
+        }
+    }
+
+    /// One lasting partition. The leader keeps the first voter's old primary and half of the other voters. The standbys have
+    /// its promoted replica and the other half.
+    fn split_failover(&mut self, leader: usize) {
+        let (voters, half) = (self.scenario.voters, self.scenario.voters / 2);
+        let data = self.servers[0].memory.clone();
+        (self.servers[voters].memory, self.servers[voters].is_unused) = (data, false);
+        for host in 0..self.hosts.len() {
+            let lost = if host == leader { half + 1..voters } else { 1..half + 1 };
+            lost.for_each(|voter| self.cuts[host][voter] = [u64::MAX; 2]);
+            if host != leader {
+                self.addresses[host][0] = voters;
+            }
+        }
+    }
+
     /// A leader with a long ttl is cut off, all voters lose their data, and candidates start that have never seen it.
     fn forget_a_long_ttl(&mut self) {
         self.isolate(0, 0..self.scenario.voters);
-        self.servers.iter_mut().for_each(|server| server.memory.flush());
+        self.servers.iter_mut().for_each(VoterServer::flush);
         for host in 1..self.hosts.len() {
             self.event_queue.add(self.now_ns + MS, SimulationEvent::Starts { host });
         }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{Fault, STORM_NS, Scenario, Simulation, SimulationEvent, Trace};
+use super::{Fault, Scenario, Simulation, SimulationEvent, Trace};
 use crate::client::Protocol;
 use crate::core::{Cooldown, Event};
 use crate::coverage::Reached;
@@ -37,8 +37,8 @@ impl Simulation {
                 self.wish_hand_over(host);
             }
             let next_ns = self.now_ns + rng.magnitude(self.base_ttl_ns / 10, 4 * self.base_ttl_ns);
-            self.event_queue.add(next_ns.min(STORM_NS + 1), SimulationEvent::Wishes);
-        } else {
+            self.event_queue.add(next_ns.min(self.storm_ns + 1), SimulationEvent::Wishes);
+        } else if !self.ends_with_tries {
             // A pause ends by itself. Priorities and switchovers go on, and must not keep everybody from leading.
             for host in 0..self.hosts.len() {
                 let by = rng.below(self.base_ttl_ns / LONGEST_AT_THE_END);

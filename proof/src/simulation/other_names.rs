@@ -1,0 +1,76 @@
+//! Locks on names that the simulation does not follow: one that a process had before, and a busy one. Their messages
+//! take no time.
+
+use std::time::Duration;
+
+use super::Simulation;
+use crate::core::{
+    Ballot, Caller, GrantTerm, KnownVoter, Operation, Randomness, RecordVersion, VoterRequest, VoterResponse,
+};
+
+const EARLIER: &str = "earlier lock";
+
+impl Simulation {
+    /// A request that arrives at this server at once, from a caller with this list of voters.
+    pub(super) fn ask_at_once(
+        &mut self,
+        server: usize,
+        electorate: usize,
+        election: &str,
+        operation: Operation,
+    ) -> VoterResponse {
+        let server = &mut self.servers[server];
+        let caller = Caller { electorate: &self.electorates[electorate], voter: &server.name, election };
+        server.memory.apply(&server.at(self.now_ns), &caller, &VoterRequest::from(operation)).response
+    }
+
+    /// Polls most voters, takes a name there and releases it.
+    pub(super) fn lock_another_name(&mut self, host: usize) {
+        let now = self.hosts[host].now(self.now_ns);
+        let (ballot, term) = (Ballot(self.rng.bits_128()), GrantTerm::Free(now.wall_us / 1000));
+        let (electorate, ttl) = (self.hosts[host].electorate, self.hosts[host].ttl);
+        let own = self.elections[self.hosts[host].election].name.clone();
+        for voter in 0..self.scenario.voters {
+            let server = self.addresses[host][voter];
+            if self.now_ns < self.servers[server].down_until_ns
+                || !self.reaches(host, voter)
+                || self.rng.happens(100)
+            {
+                continue;
+            }
+            let VoterResponse::Observed(shown) =
+                self.ask_at_once(server, electorate, &own, Operation::observe(None))
+            else {
+                continue;
+            };
+            let before = self.hosts[host].known[voter];
+            let round_trip = before.map(|known| known.round_trip).unwrap_or_default();
+            let mut known = KnownVoter::after(before, &shown, now.at, round_trip);
+            let (instance, version) = (shown.memory.instance, shown.memory.removals);
+            let seen = RecordVersion { instance, version, holder: None, released: true };
+            let grant = Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term };
+            known.note_response(&grant, &self.ask_at_once(server, electorate, EARLIER, grant), now.at);
+            self.ask_at_once(server, electorate, EARLIER, Operation::Release { ballot });
+            self.hosts[host].known[voter] = Some(known);
+        }
+    }
+
+    /// Takes and releases the busy name at one server, if the simulation has one. It is in the group of the first election,
+    /// and this happens just before each grant arrives: no name can be busier.
+    pub(super) fn lock_busy_name(&mut self, server: usize) {
+        let Some(name) = self.busy_name else { return };
+        let VoterResponse::Observed(shown) = self.ask_at_once(server, 0, name, Operation::observe(None))
+        else {
+            return;
+        };
+        let (ballot, ttl) = (Ballot(self.rng.bits_128()), Duration::from_nanos(self.base_ttl_ns));
+        let (seen, term) = (shown.seen, GrantTerm::Proposed(shown.term + 1));
+        self.ask_at_once(
+            server,
+            0,
+            name,
+            Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term },
+        );
+        self.ask_at_once(server, 0, name, Operation::Release { ballot });
+    }
+}
