@@ -118,6 +118,8 @@ bugs! {
     MarkWithoutServerTime,
     /// A name that is refused because of its group gets no record of its own.
     NoPin,
+    /// The release of a failed attempt removes a pin.
+    PinRemovedByRelease,
     /// A name gets a released record in a memory that is too young.
     PinInYoungMemory,
     /// A suggested term is not cut down to the server's clock.

@@ -17,6 +17,18 @@ local function renew(request, record, key, ballot, ttl)
   end
 end
 
+-- Only a pin is released and has a holder's mark.
+local function is_pinned(request, record)
+  return record.released and marks_of(request, record.version).holder ~= '-'
+end
+
+-- Leaves pins to clearing up: an attempt needs them at a quorum at once, and may fail before it has all of them.
+local function remove_unless_pinned(request)
+  if not is_pinned(request, (stored(request))) then
+    remove_released(request)
+  end
+end
+
 -- Whether the statistics show nothing by which this process of the server may have lost data or scripts.
 local function has_lost_nothing()
   local commands = redis.call('INFO', 'commandstats')
@@ -122,7 +134,13 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
     belong()
   end
   record.who = who
+  local is_over_pin = request.sent ~= '' and is_pinned(request, record)
   renew(request, record, key, ballot, ttl)
+  if is_over_pin then
+    local marks = marks_of(request, record.version)
+    marks.note = 'pin'
+    put_marks(request, marks)
+  end
   -- One in 32.
   if not record.is_kept and string.find(ballot, '[13579bdf]f$') then
     clear_up(request, FIELDS_PER_GRANT)
@@ -147,11 +165,19 @@ function operations.release(request, record, key, ballot, channel)
     redis.call('DEL', request.lease_key)
   end
   if is_held then
+    -- A grant over a pin that was never confirmed leaves a pin.
+    local is_pin = marks_of(request, record.version).note == 'pin'
     record.released, record.version = true, record.version + 1
+    if is_pin then
+      record.holder, record.who = '', ''
+    end
     store(request, record)
+    if is_pin then
+      mark_holder(request, record.version, true)
+    end
     raise(':highest', record.term)
   end
-  remove_released(request)
+  remove_unless_pinned(request)
   if is_held then
     -- Without the right to the channel the lease is released all the same.
     redis.pcall('PUBLISH', channel, ballot .. ' ' .. whole(stored(request).version))
@@ -192,7 +218,7 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, is_un
     forget_assumed_ttl()
     belong()
   end
-  remove_released(request)
+  remove_unless_pinned(request)
   return is_done and 'joined' or 'refused\tchanged'
 end
 

@@ -130,6 +130,7 @@ local function take_or_release(number)
   elseif kind == 'release' and text then
     local version, term, ttl, holder, who = string.match(text, '^(%d+) 0 (%d+) (%d+) (%S+) (.*)$')
     if holder ~= ballot or is_seen and tonumber(version) < seen_version
+      or string.find(memory[marks_field] or '', ' pin', 1, true)
       or not is_older_than(tonumber(ttl)) or tonumber(term) > (tonumber(memory[':highest']) or 0) then
       return
     end

@@ -91,6 +91,23 @@ fn a_busy_name_keeps_no_other_of_its_group_from_being_granted() {
     });
 }
 
+/// Two of three voters are up, and the first attempt pins the name at only one of them.
+#[test]
+fn failed_attempts_keep_their_pins_until_a_quorum_has_one() {
+    only_without(Bug::PinRemovedByRelease, |planted| {
+        let mut lab = idle(2, planted);
+        let [busy, _] = other_names();
+        lab.cut_for_all([0], Link::Refused);
+        lab.start_lock(1, TTL);
+        (0..2000).any(|_| {
+            let has_failed = lab.participants[1].told.contains(&Action::AttemptFailed);
+            (1..if has_failed { 3 } else { 2 }).for_each(|voter| come_and_go(&mut lab, &busy, voter));
+            lab.pass(ONE_WAY);
+            lab.leads(1)
+        })
+    });
+}
+
 #[test]
 fn a_refused_adopt_does_not_make_a_name_free_in_a_young_memory() {
     only_with(Bug::PinInYoungMemory, |planted| {

@@ -8,13 +8,15 @@ use super::{Record, RequestContext};
 use crate::core::planted::Bug;
 use crate::core::timing::{LONGEST_TTL, SHORTEST_TTL, observer_wait};
 
-/// What `waited` was when a version was noted.
+/// What is noted about a version: mostly what `waited` was then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Note {
     /// The time that is added next may have begun before the version did.
     Before(Duration),
     /// This value arose after the version, so all time that is added to it has passed since.
     Since(Duration),
+    /// The version is a grant over a pin. If it is released without a confirm, the record becomes a pin again.
+    OverPin,
 }
 
 impl RequestContext<'_> {
@@ -51,7 +53,7 @@ impl RequestContext<'_> {
         if marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, planted)) >= Some(wait) {
             return true;
         }
-        let note = match marks.and_then(|marks| marks.note) {
+        let note = match marks.and_then(|marks| marks.note).filter(|&note| note != Note::OverPin) {
             None if planted.has(Bug::NoteCountedAtOnce) => Note::Since(waited),
             None if planted.has(Bug::ClearedUpUnseen) => Note::Since(Duration::ZERO),
             None => Note::Before(waited),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::clearing::Note;
 use super::{ModelReply, Record, RequestContext, quietly};
 use crate::core::mark::PollOptions;
 use crate::core::planted::Bug;
@@ -40,7 +41,7 @@ impl RequestContext<'_> {
             Operation::Join { instance: _, floor, add, waited, ttl, is_unused } => {
                 let has_floor = floor.is_some_and(|floor| self.give_floor(floor, ttl, is_unused));
                 let has_counted = self.count(waited, add);
-                self.memory.remove_released(self.caller.election, self.planted);
+                self.remove_unless_pinned();
                 if has_floor || has_counted {
                     self.forget_assumed_ttl();
                     self.belong();
@@ -144,10 +145,14 @@ impl RequestContext<'_> {
         };
         self.key = None;
         self.belong();
+        let is_over_pin = self.is_pinned(record) && self.sent.is_some();
         if self.planted.has(Bug::VersionReset) {
             record.version = 0;
         }
         let Record { term, version, .. } = self.renew(record, ballot, ttl);
+        if is_over_pin {
+            self.memory.marks_of_mut(self.caller.election, version).note = Some(Note::OverPin);
+        }
         if is_blank && ballot.0 % GRANTS_PER_CLEARING == GRANTS_PER_CLEARING - 1 {
             self.clear_up();
         }
@@ -212,10 +217,15 @@ impl RequestContext<'_> {
             self.key = None;
         }
         if is_held {
-            let released = Record { released: true, version: record.version + 1, ..record };
+            let note = self.memory.marks_of(election, record.version).and_then(|marks| marks.note);
+            let holder = record.holder.filter(|_| note != Some(Note::OverPin));
+            let released = Record { released: true, version: record.version + 1, holder, ..record };
             self.memory.store(election, released, self.planted);
+            if holder.is_none() {
+                self.mark_holder(released.version, true);
+            }
         }
-        self.memory.remove_released(election, self.planted);
+        self.remove_unless_pinned();
         let version = self.memory.recall(election).1.version;
         ModelReply {
             response: VoterResponse::Released,

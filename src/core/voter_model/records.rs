@@ -38,6 +38,19 @@ impl RequestContext<'_> {
             self.mark_holder(pinned.version, true);
         }
     }
+
+    /// Only a pin is released and has a holder's mark.
+    pub(super) fn is_pinned(&self, record: Record) -> bool {
+        let marks = self.memory.marks_of(self.caller.election, record.version);
+        record.released && marks.is_some() && !self.planted.has(Bug::PinRemovedByRelease)
+    }
+
+    /// Leaves pins to clearing up: an attempt needs them at a quorum at once, and may fail before it has all of them.
+    pub(super) fn remove_unless_pinned(&mut self) {
+        if !self.is_pinned(self.memory.recall(self.caller.election).1) {
+            self.memory.remove_released(self.caller.election, self.planted);
+        }
+    }
 }
 
 impl StoredMemory {
