@@ -124,7 +124,9 @@ impl Candidate {
             attempt.denied.remove(voter);
         }
         self.voters[voter].forget_notified_release();
-        let term = if self.expects_free { GrantTerm::Free(proposed) } else { GrantTerm::Proposed(proposed) };
+        // A poll may have shown a record since, such as a pin.
+        let is_free = self.expects_free && !self.voters[voter].shows_a_record();
+        let term = if is_free { GrantTerm::Free(proposed) } else { GrantTerm::Proposed(proposed) };
         self.grant(now, voter, ballot, basis, term);
     }
 
