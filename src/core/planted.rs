@@ -116,6 +116,8 @@ bugs! {
     HolderMarkFalls,
     /// A mark counts for more than the server's clock has advanced.
     MarkWithoutServerTime,
+    /// The marks of 16 hosts that never come back leave no place for another.
+    NoPlaceForAMark,
     /// A name that is refused because of its group gets no record of its own.
     NoPin,
     /// The release of a failed attempt removes a pin.

@@ -19,8 +19,9 @@ local function proven(marks, sent)
 end
 
 -- The list with a mark of the caller's host. If all places are taken, the others get the longest ttl to come back: otherwise
--- many hosts that take turns would remove each other's marks for ever.
-local function with_mark(marks, sent, passed)
+-- many hosts that take turns would remove each other's marks for ever. But they may never come back, so a host that is
+-- waiting takes the last place.
+local function with_mark(marks, sent, passed, is_waiting)
   if proven(marks, sent) then
     return marks
   end
@@ -28,10 +29,13 @@ local function with_mark(marks, sent, passed)
   local _, hosts = string.gsub(marks, ' ', ' ')
   if hosts >= MOST_HOSTS then
     local time, others = string.match(marks, '^ %x+,%d+,%d+,(%d+)%S*(.*)$')
-    if time and math.abs(time_us() - time) < LONGEST_TTL * 1000 then
+    if not time or math.abs(time_us() - time) >= LONGEST_TTL * 1000 then
+      marks = others or ''
+    elseif is_waiting then
+      marks = string.match(marks, '^(.*) ')
+    else
       return marks
     end
-    marks = others or ''
   end
   return marks .. ' ' .. sent .. ',' .. time_us() .. ',' .. whole(passed)
 end
@@ -44,7 +48,7 @@ local function mark_memory(request, asks_marks)
   local marks = memory[':marks'] or ''
   if request.seen_instance == memory[':instance']
     and (asks_marks or not string.find(marks, string.sub(request.sent, 1, 17), 1, true)) then
-    local more = with_mark(marks, request.sent, 0)
+    local more = with_mark(marks, request.sent, 0, asks_marks)
     if more ~= marks then
       put(':marks', more)
     end
@@ -82,7 +86,7 @@ end
 -- Leaves the observer's mark, if it has watched this version for so long.
 local function mark_record(request, marks, watched)
   if request.sent ~= '' and request.seen_instance == memory[':instance'] and request.seen_version == marks.version then
-    marks.observers = with_mark(marks.observers, request.sent, number_of(watched, 'the time'))
+    marks.observers = with_mark(marks.observers, request.sent, number_of(watched, 'the time'), true)
     put_marks(request, marks)
   end
 end

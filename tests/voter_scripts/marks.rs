@@ -109,10 +109,10 @@ on_every_server! {
         }
         test.poll((1, 104), Some(seen), Some(Duration::ZERO)).await;
         test.wall_clock.step(HOUR_US);
-        assert_eq!([test.proven((1, 108)).await, test.proven((16, 108)).await], [Some(10_999); 2]);
-        assert_eq!(test.proven((17, 108)).await, None, "there was no room");
-        test.poll((17, 108), Some(seen), watched).await;
-        assert!(test.proven((17, 108)).await.is_some() && test.proven((1, 108)).await.is_none(), "the oldest has had its time");
+        assert_eq!([test.proven((1, 108)).await, test.proven((17, 108)).await], [Some(10_999); 2]);
+        assert_eq!(test.proven((16, 108)).await, None, "the next host took the last place");
+        test.poll((16, 108), Some(seen), watched).await;
+        assert!(test.proven((16, 108)).await.is_some() && test.proven((1, 108)).await.is_none(), "the oldest has had its time");
 
         test.rig.confirm(1, 101).await;
         test.poll((2, 200), Some(seen), watched).await;
@@ -150,6 +150,26 @@ on_every_server! {
         let blank = RecordVersion { version: 0, ..seen };
         test.ask_about("clears up", (1, 100), grant(31, GrantTerm::Proposed(0), blank), None).await;
         assert_eq!(test.rig.grant(2, 0, pinned.seen).await, VoterResponse::Granted { term: 701, version: 6 });
+    }
+}
+
+on_every_server! {
+    async fn a_pin_stays_until_a_grant_over_it_is_confirmed(version) {
+        let test = Stepped::new(version);
+        let seen = test.rig.join(100).await.seen;
+        let release = |ballot| test.ask((1, 100), Operation::Release { ballot: Ballot(ballot) }, None);
+        test.ask((1, 100), grant(1, GrantTerm::Proposed(0), RecordVersion { version: 7, ..seen }), None).await;
+        release(1).await;
+        assert_eq!(test.fields('='), 1, "after the release of a ballot that was refused");
+        for (ballot, records) in [(2, 1), (3, 0)] {
+            let taking = grant(ballot, GrantTerm::Proposed(0), test.rig.observe().await.seen);
+            assert!(matches!(test.ask((1, 100), taking, None).await, VoterResponse::Granted { .. }));
+            if records == 0 {
+                test.ask((1, 100), Operation::Confirm { ballot: Ballot(ballot), term: 1, ttl: TTL }, None).await;
+            }
+            release(ballot).await;
+            assert_eq!(test.fields('='), records);
+        }
     }
 }
 

@@ -175,6 +175,24 @@ fn hosts_that_take_turns_do_not_remove_each_other_s_marks() {
     assert!(is_taken && lab.now() - begun < 2 * TTL);
 }
 
+/// Each process that cannot read a boot id is a host of its own.
+#[test]
+fn hosts_that_never_come_back_leave_a_place_for_one_that_does() {
+    for is_flushed in [false, true] {
+        only_without(Bug::NoPlaceForAMark, |planted| {
+            let mut lab = Lab::with_leader(3, 2, planted);
+            lab.crash(0);
+            lab.voters.iter_mut().filter(|_| is_flushed).for_each(VoterModel::flush);
+            for host in 100..120 {
+                lab.participants[1].clock = ClockId(host);
+                assert_eq!(lab.try_lock(1, TTL, ONE_TRY), None);
+            }
+            lab.pass(TTL + TTL / 50);
+            lab.try_lock(1, TTL, ONE_TRY).is_some()
+        });
+    }
+}
+
 #[test]
 fn a_lock_knows_how_long_it_has_to_wait_and_when_the_holder_renewed() {
     let mut lab = Lab::with_leader(3, 2, Mutation::none());

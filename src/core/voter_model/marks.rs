@@ -56,17 +56,21 @@ impl Marks {
     }
 
     /// Keeps a mark of this host that proves something. If all places are taken, the others get the longest ttl to come
-    /// back: otherwise many hosts that take turns would remove each other's marks for ever.
-    fn leave(&mut self, now: Clocks, passed: Duration, planted: Mutation) {
+    /// back: otherwise many hosts that take turns would remove each other's marks for ever. But they may never come back,
+    /// so a host that `is_waiting` takes the last place.
+    fn leave(&mut self, now: Clocks, passed: Duration, is_waiting: bool, planted: Mutation) {
         if self.prove(now, planted).is_some() {
             return;
         }
         self.0.retain(|mark| mark.at.sent.clock != now.sent.clock);
         if self.0.len() >= MOST_HOSTS {
-            if Duration::from_micros(now.time_us.abs_diff(self.0[0].at.time_us)) < LONGEST_TTL {
+            if Duration::from_micros(now.time_us.abs_diff(self.0[0].at.time_us)) >= LONGEST_TTL {
+                self.0.remove(0);
+            } else if is_waiting && !planted.has(Bug::NoPlaceForAMark) {
+                self.0.pop();
+            } else {
                 return;
             }
-            self.0.remove(0);
         }
         self.0.push(Mark { at: now, passed: Duration::from_millis(whole_ms(passed)) });
     }
@@ -122,7 +126,7 @@ impl RequestContext<'_> {
         let may_mark = self.has_seen_memory() || self.planted.has(Bug::MarkBeforeSeen);
         let memory = &mut *self.memory;
         if may_mark && (asks_age || !memory.marks.has_host(now)) {
-            memory.marks.leave(now, Duration::ZERO, self.planted);
+            memory.marks.leave(now, Duration::ZERO, asks_age, self.planted);
         }
         if asks_age {
             memory.marked_age =
@@ -135,7 +139,7 @@ impl RequestContext<'_> {
         let is_seen = self.has_seen_memory() && self.high_water.is_some_and(|seen| seen.version == version);
         if let Some(now) = self.clocks().filter(|_| is_seen || self.planted.has(Bug::MarkOfAnyVersion)) {
             let marks = self.memory.marks_of_mut(self.caller.election, version);
-            marks.observers.leave(now, watched, self.planted);
+            marks.observers.leave(now, watched, true, self.planted);
         }
     }
 
