@@ -50,6 +50,8 @@ counters! {
     ToldFell => "assumed ttls forgotten",
     /// A candidate was elected after all faults had ended, while a voter stored another list.
     ElectedNextToOdd => "elections next to an odd voter",
+    /// The simulation ended at a stated limit: a majority lost its data, and nobody knew the leader's longer ttl.
+    LongerTtlForgotten => "simulations ended because a longer ttl was forgotten",
     /// An attempt to be elected failed.
     AttemptFailed => "failed attempts",
     /// The q grants differed in their terms.

@@ -35,6 +35,8 @@ pub struct ObservedAttempt {
     pub round_ns: u64,
     /// The smallest and the largest term that were granted.
     pub granted: Option<(Term, Term)>,
+    /// A majority has lost its data since, and was told a shorter ttl than that of this attempt.
+    pub is_ttl_forgotten: bool,
 }
 
 /// How long a lock tries.
@@ -74,6 +76,8 @@ pub struct Host {
     pub asleep_until_ns: u64,
     /// When its process started.
     pub started_ns: u64,
+    /// The longest ttl that its process has read for its election.
+    pub longest_ttl_read: Duration,
     /// Its candidates are locks that try for so long.
     pub tries: Option<Try>,
     /// No process starts here any more.
@@ -138,6 +142,7 @@ impl Host {
             sends_no_clocks: false,
             asleep_until_ns: 0,
             started_ns: 0,
+            longest_ttl_read: Duration::ZERO,
             tries: None,
             is_retired: false,
             reaches_only: None,
@@ -260,6 +265,7 @@ impl Host {
         self.is_inert = false;
         self.is_leaving = false;
         self.reaches_only = None;
+        self.longest_ttl_read = Duration::ZERO;
         self.paused_until_ns = 0;
         self.wake = None;
         self.wake_ns = u64::MAX;

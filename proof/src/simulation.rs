@@ -346,6 +346,7 @@ impl Simulation {
 
     fn is_over(&self) -> bool {
         (self.scenario.ends_when_broken && !self.violations.is_empty())
+            || self.coverage.count(Reached::LongerTtlForgotten) > 0
             || self.violations.iter().any(|broken| broken.invariant == Invariant::Progress)
             || (self.healed_ns.is_some()
                 && self.quick_names().all(|name| name.has_led_since_healing)

@@ -18,7 +18,7 @@ const BALANCED: u64 = 300;
 
 /// N and seed of simulations that broke a promise once. A seed makes another simulation once anything draws random numbers in another
 /// order; what each found is kept in words, and by a directed test where one could be made.
-const SEEDS_THAT_FAILED: [(usize, u64); 5] = [
+const SEEDS_THAT_FAILED: [(usize, u64); 7] = [
     // Standbys passed a voter on from one to the next, and the leader never got it back.
     (3, 1342),
     // The record of a leader was removed, and the largest term of its voter was that of an older record: a term came twice.
@@ -29,6 +29,10 @@ const SEEDS_THAT_FAILED: [(usize, u64); 5] = [
     (7, 1780),
     // An old record was lost twice, and the time for which its note had been watched after the first loss still counted.
     (3, 3868),
+    // With a bare majority and a busy name in the group, each failed attempt removed the pins that the next one needed.
+    (5, 65),
+    // Processes with clock ids of their own had taken all places for marks, so that no try of another host added up.
+    (5, 298),
 ];
 
 fn outcome(voters: usize, seed: u64, trace: Trace) -> Outcome {

@@ -1,8 +1,10 @@
 //! The effects of a candidate's actions: the work that follows its leadership, and the checks of the invariants.
 
-use super::{Simulation, SimulationEvent, Trace};
+use super::{Fault, Simulation, SimulationEvent, Trace};
 use crate::client::Protocol;
-use crate::core::{Action, Ballot, EndReason, GrantTerm, Moment, Operation, ResetKind, Term, VoterRequest};
+use crate::core::{
+    Action, Ballot, EndReason, GrantTerm, Moment, Operation, ResetKind, Term, VoterRequest, nanos,
+};
 use crate::coverage::Reached;
 use crate::host::{Belief, ObservedAttempt};
 use crate::invariants::Invariant;
@@ -74,11 +76,12 @@ impl Simulation {
                 asking.attempt.rounds += 1;
                 asking.attempt.round_ns = self.now_ns;
             }
-            Operation::Join { floor: Some(term), .. }
+            Operation::Join { floor: Some(term), ttl, .. }
                 if self.servers.iter().filter(|server| server.is_member).count()
                     <= self.scenario.voters / 2 =>
             {
                 self.watch_floor(term);
+                self.hosts.iter_mut().for_each(|host| host.attempt.is_ttl_forgotten |= host.ttl > ttl);
             }
             Operation::Release { ballot } => {
                 let leads_with = asking.belief.and_then(|belief| belief.ballot);
@@ -261,10 +264,25 @@ impl Simulation {
             (0..self.hosts.len()).filter(|&other| other != host && self.hosts[other].election == name);
         let rival = rivals.find_map(|other| Some((other, self.hosts[other].believes(self.now_ns)?)));
         if let Some((other, rival)) = rival {
+            if self.is_unknown_to(other, host) {
+                self.coverage.note(Reached::LongerTtlForgotten);
+                return;
+            }
             self.report_violation(Invariant::Exclusion, || {
                 format!("two leaders: c{host} in term {} and c{other} in term {}", belief.term, rival.term)
             });
         }
+    }
+
+    /// The one limit of docs/safety.md that storms can reach: a majority lost its data during a leadership, and neither
+    /// the voters nor the next leader know its longer ttl. The next leader has still waited for the ttl that it knows.
+    fn is_unknown_to(&self, leader: usize, next: usize) -> bool {
+        let (leader, next) = (&self.hosts[leader], &self.hosts[next]);
+        let known = next.ttl.max(next.longest_ttl_read);
+        let left_ns = leader.belief.map_or(0, |belief| belief.until_ns.saturating_sub(self.now_ns));
+        !matches!(self.scenario.fault, Fault::Beyond(_))
+            && leader.attempt.is_ttl_forgotten
+            && left_ns < nanos(leader.ttl.saturating_sub(known))
     }
 
     /// Checks that a verified leader was the newest at some instant after the request.

@@ -172,7 +172,9 @@ impl Simulation {
         }
         if let VoterResponse::Observed(observation) = &answered.response {
             let round_trip = Duration::from_nanos(self.now_ns - answered.sent_ns);
-            let known = &mut self.hosts[host].known[answered.voter];
+            let asking = &mut self.hosts[host];
+            asking.longest_ttl_read = asking.longest_ttl_read.max(observation.ttl.unwrap_or_default());
+            let known = &mut asking.known[answered.voter];
             *known = Some(KnownVoter::after(*known, observation, received, round_trip));
         } else if let Some(known) = &mut self.hosts[host].known[answered.voter] {
             known.note_response(&answered.operation, &answered.response, received);
