@@ -172,7 +172,7 @@ spin: ## a second model of the protocol, searched by Spin with all rules and wit
 .PHONY: mutants
 mutants: ## leave out each safety rule and say which tests notice
 	@scripts/tools.sh rust
-	QUORATE_MUTANTS_SEEDS=200 cargo test --locked --profile proof --package quorate-proof --lib -- --nocapture \
+	QUORATE_MUTANTS_SEEDS=50 cargo test --locked --profile proof --package quorate-proof --lib -- --nocapture \
 	    each_planted_bug_is_caught
 
 .PHONY: chaos

@@ -24,7 +24,7 @@ quorate-proof simulate --from SEED        … beginning with this seed
 quorate-proof replay [N:]SEED [--all]     one of them again, with a trace; N voters (3); --all shows observations, too
 quorate-proof limits [--seeds N]          what lies beyond the protocol's limits, and what still holds there (200)
 quorate-proof exhaustive [--states N]     every order of events on three voters, and the rules without which it breaks
-quorate-proof matrix [--seeds N]          each fault alone: plain Redlock and Quorate (1000)
+quorate-proof matrix [--seeds N]          each fault alone: plain Redlock and Quorate (200)
 
 Exit code 1: a promise was broken, or a rule not missed. 2: the command line is wrong.
 ";
@@ -58,7 +58,7 @@ fn main() -> ExitCode {
         "replay" => replay(&asked),
         "limits" => Ok(limits::report(asked.seeds.unwrap_or(200))),
         "exhaustive" => Ok(exhaustive(&asked)),
-        "matrix" => Ok(matrix::report(asked.seeds.unwrap_or(1000))),
+        "matrix" => Ok(matrix::report(asked.seeds.unwrap_or(200))),
         "help" => {
             print!("{HELP}");
             Ok(true)

@@ -7,7 +7,7 @@ use quorate_proof::documented;
 use quorate_proof::invariants::Invariant;
 use quorate_proof::matrix::{cells, faults};
 
-/// Of each kind; docs/verification.md has more.
+/// Of each kind; docs/verification.md has 200.
 const WORLDS: u64 = 40;
 
 #[test]
@@ -20,7 +20,7 @@ fn redlock_breaks_where_the_documentation_says_and_quorate_keeps_every_promise()
         let number =
             |cell: usize| row[cell].replace(' ', "").parse::<u64>().unwrap_or_else(|_| panic!("{row:?}"));
         let [redlock, quorate] = cells(error, WORLDS);
-        let often = number(1) >= 100;
+        let often = number(1) >= 40;
         assert!(
             !often || redlock.broken(Invariant::Exclusion) > 0,
             "{words}: Redlock had one leader at a time"

@@ -72,6 +72,8 @@ impl Simulation {
         let revived = &mut self.hosts[host];
         (revived.paused_until_ns, revived.asleep_until_ns) = (0, 0);
         revived.start_clocks(self.now_ns);
+        // The released program keeps no pins, so a busy name can hold it up for ever: it is upgraded.
+        revived.sends_no_clocks &= self.busy_name.is_none();
         let changes_kind = revived.tries.take().is_some() || self.ends_with_tries;
         if stays_dead || must_restart || changes_kind || revived.electorate != 0 {
             revived.die();
