@@ -28,8 +28,8 @@ pub use mark::{ClockId, HostReading, PollOptions};
 pub use planted::{Bug, Mutation};
 pub use record::{
     Ballot, ClockReading, FORMAT, FORMAT_1, GrantTerm, HighWater, Instance, LeaseKey, Malformed, Memory,
-    Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerLife, Standing, TERM_LIMIT, Term,
-    VoterRequest, VoterResponse,
+    Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerLife, ServerUse, Standing,
+    TERM_LIMIT, Term, VoterRequest, VoterResponse,
 };
 pub use released::ReleasedRecord;
 pub use time::{Moment, Now, nanos, whole_ms};

@@ -39,7 +39,9 @@ use self::shared_connection::ConnectionState;
 use self::subscriptions::Listener;
 use self::transport::Route;
 use crate::clock;
-use crate::core::{ClockReading, Instance, KnownVoter, Moment, Operation, VoterRequest, VoterResponse};
+use crate::core::{
+    ClockReading, Instance, KnownVoter, Moment, Operation, ServerUse, VoterRequest, VoterResponse,
+};
 
 pub use self::admin::{Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
@@ -192,7 +194,7 @@ impl Voter {
             if is_used
                 && let Ok(wire::Understood { response: VoterResponse::Observed(shown), .. }) = &mut understood
             {
-                shown.is_unused = Some(false);
+                shown.server_use = Some(ServerUse::Used);
             }
             // Damaged data on the server does not mean that the connection is broken.
             let is_about_data =

@@ -284,12 +284,12 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
                 add: ttl * u32::from(step.choice % 4),
                 waited,
                 ttl,
-                is_unused: false,
+                unused_for: Duration::ZERO,
             }
         }
         _ => {
             let unchanged = (step.choice & 2 != 0).then_some(ttl * u32::from(step.ballot));
-            let options = PollOptions { asks_age: step.choice & 1 != 0, asks_if_unused: false, unchanged };
+            let options = PollOptions { asks_marks: step.choice & 1 != 0, asks_if_unused: false, unchanged };
             Operation::Observe { proposal: Some(term.into()), options }
         }
     }

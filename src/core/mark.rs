@@ -40,7 +40,7 @@ impl fmt::Display for HostReading {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PollOptions {
     /// Raise the memory's age to what this host's mark proves, and show the marks of a held record.
-    pub asks_age: bool,
+    pub asks_marks: bool,
     /// Check whether the server has never granted anything since it started.
     pub asks_if_unused: bool,
     /// Leave a mark: the version of the request's high-water mark has stayed unchanged for so long.

@@ -123,6 +123,15 @@ pub enum RecordLocation {
     Memory,
 }
 
+/// Whether a server may have granted anything since it started. Ordered by how much time that proves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ServerUse {
+    /// It may have.
+    Used,
+    /// It has not, and had been running for at least so long when the memory began.
+    Unused(Duration),
+}
+
 /// What a voter shows to an `observe`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Observation {
@@ -149,8 +158,8 @@ pub struct Observation {
     pub unchanged: Option<Duration>,
     /// The server's `TIME` at the holder's last renewal, if the poll asked for marks or left one, and the holder has one.
     pub renewed_us: Option<u64>,
-    /// Whether the server has granted nothing since it started; `None` unless the poll asked that of this instance.
-    pub is_unused: Option<bool>,
+    /// `None` unless the poll asked that of this instance.
+    pub server_use: Option<ServerUse>,
 }
 
 impl Observation {
@@ -170,7 +179,7 @@ impl Observation {
             run,
             unchanged: None,
             renewed_us: None,
-            is_unused: None,
+            server_use: None,
         }
     }
 }
@@ -238,8 +247,8 @@ pub enum Operation {
         waited: Duration,
         /// With a floor: the longest ttl of a leader whose record may have been lost.
         ttl: Duration,
-        /// With a floor: all voters were found unused, this one in this instance.
-        is_unused: bool,
+        /// With a floor: the shortest uptime of all voters, if all were found unused, this one in this instance. Else zero.
+        unused_for: Duration,
     },
 }
 

@@ -40,8 +40,14 @@ impl MemoryVoter {
         let response = ask(Operation::observe(Some(1)));
         let VoterResponse::Observed(seen) = response else { panic!("{response:?}") };
         let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * LONGEST_TTL);
-        let join =
-            Operation::Join { instance, floor, add, waited: Duration::ZERO, ttl: TTL, is_unused: false };
+        let join = Operation::Join {
+            instance,
+            floor,
+            add,
+            waited: Duration::ZERO,
+            ttl: TTL,
+            unused_for: Duration::ZERO,
+        };
         assert_eq!(ask(join), VoterResponse::Joined);
     }
 

@@ -48,6 +48,13 @@ local function has_lost_nothing()
     and string.find(REPLICATION, '\nsecond_repl_offset:-1\r', 1, true)
 end
 
+-- How many ms the server had been running at least when the memory began.
+local function uptime_before_memory()
+  local uptime = string.match(redis.call('INFO', 'server'), '\nuptime_in_seconds:(%d+)') or 0
+  local since_begun = math.max(time_us() - string.match(memory[':instance'], '^%x+ (%d+) '), 0)
+  return math.max(uptime * 1000 - UPTIME_MARGIN - math.floor(since_begun / 1000), 0)
+end
+
 local operations = {}
 
 -- The options: `m` asks for what marks prove, `u` whether the server is unused, and a number leaves a mark.
@@ -59,7 +66,7 @@ function operations.observe(request, record, key, proposal, options)
     redis.call('PEXPIRE', request.lease_key, whole(limit))
     left = limit
   end
-  local eviction_policy, is_unused, unchanged, renewed = '', ''
+  local eviction_policy, server_use, unchanged, renewed = '', ''
   if proposal == '' then
     -- For people, and dear: only for those that merely look.
     eviction_policy = string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
@@ -79,13 +86,13 @@ function operations.observe(request, record, key, proposal, options)
       unchanged, renewed = unchanged_for(marks, request.sent), renewed_at(marks)
     end
     if asks_if_unused ~= '' and request.seen_instance == memory[':instance'] then
-      is_unused = has_lost_nothing() and '1' or '0'
+      server_use = has_lost_nothing() and whole(uptime_before_memory()) or 'used'
     end
   end
   return table.concat({'observed', shown_memory(request.is_lost and record.memory or memory),
     record.is_kept and 'memory' or 'nowhere', record.holder, whole(record.version), record.released and '1' or '0',
     whole(record.term), (record.ttl > 0 or record.is_kept and not record.has_format_1) and whole(record.ttl) or '', key,
-    whole(left), unchanged and whole(unchanged) or '', renewed or '', is_unused,
+    whole(left), unchanged and whole(unchanged) or '', renewed or '', server_use,
     eviction_policy, record.who}, '\t')
 end
 
@@ -186,7 +193,7 @@ function operations.release(request, record, key, ballot, channel)
 end
 
 -- Answers false if the memory had a floor.
-local function give_floor(floor, ttl, is_unused)
+local function give_floor(floor, ttl, unused_for)
   local is_first = not memory[':floor']
   if is_first then
     put(':floor', whole(floor))
@@ -194,21 +201,19 @@ local function give_floor(floor, ttl, is_unused)
   end
   raise(':told', ttl)
   put(':lost', memory[':told'])
-  if is_unused and not memory[':unused'] and tonumber(memory[':waited']) < OLD then
-    local uptime = string.match(redis.call('INFO', 'server'), '\nuptime_in_seconds:(%d+)') or 0
-    local since_begun = math.max(time_us() - string.match(memory[':instance'], '^%x+ (%d+) '), 0)
-    put(':unused', whole(math.max(uptime * 1000 - UPTIME_MARGIN - math.floor(since_begun / 1000), 0)))
+  if unused_for > 0 and not memory[':unused'] and tonumber(memory[':waited']) < OLD then
+    put(':unused', whole(unused_for))
   end
   return is_first
 end
 
-function operations.join(request, _, _, instance, floor, add, waited, ttl, is_unused)
+function operations.join(request, _, _, instance, floor, add, waited, ttl, unused_for)
   floor, add = floor ~= '' and number_of(floor, 'the floor'), number_of(add, 'the time')
   ttl = checked_ttl(ttl)
   if instance ~= memory[':instance'] then
     return 'refused\tchanged'
   end
-  local is_done = floor and give_floor(floor, ttl, is_unused == '1')
+  local is_done = floor and give_floor(floor, ttl, number_of(unused_for, 'the uptime'))
   if add > 0 and waited == memory[':waited'] then
     put(':waited', whole(tonumber(waited) + add))
     is_done = true

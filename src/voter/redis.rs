@@ -17,7 +17,6 @@ use redis::{
     AsyncConnectionConfig, Cmd, ErrorKind, ProtocolVersion, PushInfo, PushKind, RedisConnectionInfo,
     RedisError, RedisResult, ServerErrorKind, Value, cmd,
 };
-use tokio::sync::OnceCell;
 use tokio::task::AbortHandle;
 
 use super::batches::Batches;
@@ -27,7 +26,7 @@ use super::secret::Secret;
 use super::transport::Stream;
 use super::{ScopedRequest, products, wire};
 use crate::clock;
-use crate::core::Moment;
+use crate::core::{Instance, Moment};
 
 /// Commands that may be queued for the connection; more wait for their turn within their own timeouts.
 pub(super) const QUESTIONS_IN_FLIGHT: usize = 256;
@@ -100,8 +99,8 @@ pub(super) struct VoterConnection {
     pub(super) has_subscribed: AtomicBool,
     /// The limit for confirming a subscription.
     patience: Duration,
-    /// Set once the marker was loaded through this connection.
-    marker: OnceCell<()>,
+    /// The last memory for which the marker was loaded. Behind a proxy a connection may outlive its server.
+    marked: tokio::sync::Mutex<Option<Instance>>,
     pub(super) batches: Batches,
 }
 
@@ -143,7 +142,7 @@ impl VoterConnection {
             liveness: Arc::default(),
             has_subscribed: AtomicBool::new(false),
             patience,
-            marker: OnceCell::new(),
+            marked: tokio::sync::Mutex::default(),
             batches: Batches::default(),
         };
         link.get_ready(login.database).await?;

@@ -8,7 +8,7 @@ use super::error::{VoterError, VoterErrorKind};
 use super::{Details, Scope};
 use crate::core::{
     GrantTerm, LONGEST_TTL, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
-    SHORTEST_TTL, TERM_LIMIT, VoterRequest, VoterResponse,
+    SHORTEST_TTL, ServerUse, TERM_LIMIT, VoterRequest, VoterResponse,
 };
 
 /// Passes the arguments of one request to `push`, in order.
@@ -27,7 +27,7 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
                 None => args.text(""),
             }
             let letter = |is_set, letter| if is_set { letter } else { "" };
-            let (marks, unused) = (letter(options.asks_age, "m"), letter(options.asks_if_unused, "u"));
+            let (marks, unused) = (letter(options.asks_marks, "m"), letter(options.asks_if_unused, "u"));
             match options.unchanged {
                 Some(unchanged) => args.show(format_args!("{marks}{unused}{}", unchanged.as_millis())),
                 None => args.show(format_args!("{marks}{unused}")),
@@ -58,13 +58,13 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
             args.show(ballot);
             args.text(&scope.keys.notification);
         }
-        Operation::Join { instance, floor, add, waited, ttl, is_unused } => {
+        Operation::Join { instance, floor, add, waited, ttl, unused_for } => {
             args.show(instance);
             args.optional(floor);
             args.ms(add);
             args.ms(waited);
             args.ms(ttl);
-            args.flag(is_unused);
+            args.ms(unused_for);
         }
     }
 }
@@ -200,7 +200,7 @@ fn observed(fields: &[&str]) -> Option<Understood> {
     let (of_memory, others) = fields.split_at_checked(MEMORY_FIELDS)?;
     let (&[time_us, run, electorate, place, holder, version, released, term, ttl], others) =
         others.split_first_chunk()?;
-    let &[key, left, unchanged, renewed_us, is_unused, eviction_policy, who] = others else { return None };
+    let &[key, left, unchanged, renewed_us, server_use, eviction_policy, who] = others else { return None };
     let left = match left {
         "-1" | "-2" => None,
         digits => Some(ms(digits)?),
@@ -233,7 +233,11 @@ fn observed(fields: &[&str]) -> Option<Understood> {
         run: run.parse().ok()?,
         unchanged: optional(unchanged)?.map(Duration::from_millis),
         renewed_us: optional(renewed_us)?,
-        is_unused: (!is_unused.is_empty()).then_some(is_unused == "1"),
+        server_use: match server_use {
+            "" => None,
+            "used" => Some(ServerUse::Used),
+            uptime => Some(ServerUse::Unused(ms(uptime)?)),
+        },
     };
     let details = Details {
         who: who.to_owned(),

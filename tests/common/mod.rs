@@ -204,7 +204,7 @@ pub fn ripen(instance: Instance, floor: u64, ttl: Duration) -> Operation {
         add: 2 * LONGEST_TTL,
         waited: Duration::ZERO,
         ttl,
-        is_unused: false,
+        unused_for: Duration::ZERO,
     }
 }
 

@@ -13,7 +13,9 @@ async fn is_unused(rig: &Rig) -> Option<bool> {
     let instance = rig.propose(1).await.memory.instance;
     let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(2), options };
-    observation(rig.put(poll, Some(above(instance, 0))).await.response).is_unused
+    observation(rig.put(poll, Some(above(instance, 0))).await.response)
+        .server_use
+        .map(|shown| shown != quorate::core::ServerUse::Used)
 }
 
 /// How many of the scripts that this version looks for the server knows.

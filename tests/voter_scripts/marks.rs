@@ -59,7 +59,7 @@ impl Stepped {
         seen: Option<RecordVersion>,
         unchanged: Option<Duration>,
     ) -> Observation {
-        let options = PollOptions { asks_age: true, asks_if_unused: false, unchanged };
+        let options = PollOptions { asks_marks: true, asks_if_unused: false, unchanged };
         observation(self.ask(at, Operation::Observe { proposal: Some(1), options }, seen).await)
     }
 
@@ -196,7 +196,7 @@ on_every_server! {
         let rig = Rig::new(version);
         let seen = rig.propose(1).await.seen;
         let join = |floor, waited, add| {
-            Operation::Join { instance: seen.instance, floor, add, waited, ttl: LONGEST_TTL, is_unused: false }
+            Operation::Join { instance: seen.instance, floor, add, waited, ttl: LONGEST_TTL, unused_for: Duration::ZERO }
         };
         rig.ask(join(Some(100), Duration::ZERO, LONGEST_TTL)).await;
         rig.taken_by(1).await;

@@ -96,7 +96,7 @@ on_every_server! {
             (grant(2, GrantTerm::Adopt(900), free.seen), VoterResponse::Refused(Refusal::Changed)),
             (Operation::Confirm { ballot: Ballot(2), term: 900, ttl: TTL }, VoterResponse::Lost),
             (Operation::Release { ballot: Ballot(2) }, VoterResponse::Released),
-            (Operation::Join { instance, floor: None, add: TTL, waited, ttl: TTL, is_unused: false }, VoterResponse::Refused(Refusal::Changed)),
+            (Operation::Join { instance, floor: None, add: TTL, waited, ttl: TTL, unused_for: Duration::ZERO }, VoterResponse::Refused(Refusal::Changed)),
         ] {
             rig.redis(&["HDEL", rig.scope.memory_key(), "=orders"]);
             write_record(&rig, &[]);

@@ -14,7 +14,7 @@ use crate::on_every_server;
 /// A join that gives a floor, or adds to the time that was counted.
 fn join(instance: Instance, floor: Option<u64>, waited: u64, add: u64) -> Operation {
     let [waited, add] = [waited, add].map(Duration::from_secs);
-    Operation::Join { instance, floor, add, waited, ttl: TTL, is_unused: false }
+    Operation::Join { instance, floor, add, waited, ttl: TTL, unused_for: Duration::ZERO }
 }
 
 /// The lease key of a ballot that holds a record in the memory.
@@ -263,7 +263,7 @@ on_every_server! {
         for count in 0.. {
             assert!(count < 20, "{} are left", records());
             let Memory { instance, waited, .. } = rig.observe().await.memory;
-            let count = Operation::Join { instance, floor: None, add: Duration::from_secs(11), waited, ttl: TTL, is_unused: false };
+            let count = Operation::Join { instance, floor: None, add: Duration::from_secs(11), waited, ttl: TTL, unused_for: Duration::ZERO };
             assert_eq!(rig.ask(count).await, VoterResponse::Joined);
             assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 }, "it has renewed");
             if records() == 1 {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate::core::{Operation, PollOptions, VoterResponse};
+use quorate::core::{Operation, PollOptions, ServerUse, VoterResponse};
 use quorate::local::{RestartData, ServerOptions};
 use quorate::voter::Voter;
 
@@ -16,7 +16,8 @@ async fn is_unused(rig: &mut Rig, login: &str) -> bool {
     let instance = rig.propose(1).await.memory.instance;
     let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
     let asking = Operation::Observe { proposal: Some(1), options };
-    observation(rig.put(asking, Some(above(instance, 0))).await.response).is_unused.unwrap()
+    observation(rig.put(asking, Some(above(instance, 0))).await.response).server_use.unwrap()
+        != ServerUse::Used
 }
 
 on_every_server! {
@@ -65,7 +66,7 @@ on_every_server! {
         let instance = rig.propose(2).await.memory.instance;
         let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
         let reply = rig.put(Operation::Observe { proposal: Some(2), options }, Some(above(instance, 0))).await;
-        assert_eq!(observation(reply.response).is_unused, Some(false));
+        assert_eq!(observation(reply.response).server_use, Some(ServerUse::Used));
     }
 }
 
@@ -81,8 +82,11 @@ on_every_server! {
             info.split("uptime_in_seconds:").nth(1).unwrap().split('\r').next().unwrap().parse::<u64>().unwrap()
         };
         crate::common::eventually("the server has read its clock", || uptime() >= 1100).await;
+        let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+        let reply = rig.put(Operation::Observe { proposal: Some(1), options }, Some(above(instance, 0))).await;
+        let Some(ServerUse::Unused(unused_for)) = observation(reply.response).server_use else { panic!("used") };
         let (add, waited) = (Duration::ZERO, Duration::ZERO);
-        rig.ask(Operation::Join { instance, floor: Some(1), add, waited, ttl: TTL, is_unused: true }).await;
+        rig.ask(Operation::Join { instance, floor: Some(1), add, waited, ttl: TTL, unused_for }).await;
         let memory = rig.observe().await.memory;
         assert!((96..=uptime() - 1002).contains(&memory.unused_for.as_secs()), "{memory:?}");
         assert_eq!(memory.age, Duration::ZERO, "elections do not count it");

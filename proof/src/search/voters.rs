@@ -217,7 +217,7 @@ impl Voters {
         };
         let join = |floor: Option<u64>, ttl: Ttl, add: Duration| {
             let (instance, ttl) = (seen.instance, ttl.duration());
-            Operation::Join { instance, floor, add, waited, ttl, is_unused: false }
+            Operation::Join { instance, floor, add, waited, ttl, unused_for: Duration::ZERO }
         };
         match ask {
             Ask::Grant(attempt, term) => grant(attempt, seen, GrantTerm::Proposed(term.into())),

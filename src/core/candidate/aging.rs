@@ -7,7 +7,7 @@ use super::voter_memory::{Life, VoterTracker};
 use super::{Candidate, Wake};
 use crate::core::event::VoterIndex;
 use crate::core::planted::Bug;
-use crate::core::record::{Memory, Observation, Standing};
+use crate::core::record::{Memory, Observation, ServerUse, Standing};
 use crate::core::time::{Moment, whole_ms};
 
 /// How often per ttl a candidate adds to the age of a young memory, for hosts that have no mark there.
@@ -50,17 +50,18 @@ impl Candidate {
         let watched = &self.voters[voter];
         self.settings.is_lock
             && watched.lacks_floor()
-            && watched.life.is_some_and(|life| life.is_unused.is_none())
+            && watched.life.is_some_and(|life| life.server_use.is_none())
     }
 
-    /// Whether no voter's server had granted anything before its memory began.
-    pub(super) fn are_all_unused(&self) -> bool {
-        let is_unused =
-            |watched: &VoterTracker| watched.life.is_some_and(|life| life.is_unused == Some(true));
-        if self.settings.planted.has(Bug::SomeUnusedTrusted) {
-            return self.voters.iter().any(is_unused);
+    /// For how long no voter's server had granted anything before its memory began. The shortest uptime counts: a voter
+    /// that has just restarted may have had a holder, whose other voters were replaced.
+    pub(super) fn unused_for(&self) -> Duration {
+        let uses = self.voters.iter().map(|watched| watched.life.and_then(|life| life.server_use));
+        let counted = if self.settings.planted.has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
+        match counted.flatten() {
+            Some(ServerUse::Unused(uptime)) => uptime,
+            Some(ServerUse::Used) | None => Duration::ZERO,
         }
-        self.voters.iter().all(is_unused)
     }
 
     pub(super) fn count_wakes(&self, wake: &mut Wake) {

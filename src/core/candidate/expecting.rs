@@ -94,7 +94,7 @@ impl Candidate {
         for (voter, known) in known.clone() {
             let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
             self.voters[voter].life =
-                Some(Life { instance, since: now, waited, waited_since, is_unused: None });
+                Some(Life { instance, since: now, waited, waited_since, server_use: None });
             self.voters[voter].high_water = Some(HighWater { instance, version: 0 });
             self.shares_waiting = true;
         }

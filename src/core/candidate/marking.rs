@@ -47,7 +47,7 @@ impl Candidate {
             !self.is_free(&watch.observation.memory) || is_lock_waiting && !watch.is_held()
         };
         PollOptions {
-            asks_age: watched.record.as_ref().is_none_or(may_learn),
+            asks_marks: watched.record.as_ref().is_none_or(may_learn),
             asks_if_unused: self.wonders_if_unused(voter),
             unchanged,
         }

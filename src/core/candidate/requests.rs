@@ -140,12 +140,12 @@ impl Candidate {
     ) {
         let (floor, ttl) = (Some(floor), ttl.min(LONGEST_TTL));
         let (waited, add) = (Duration::ZERO, Duration::ZERO);
-        let is_unused = self.are_all_unused();
+        let unused_for = self.unused_for();
         self.ask(
             now,
             voter,
             RequestKind::Join,
-            Operation::Join { instance, floor, add, waited, ttl, is_unused },
+            Operation::Join { instance, floor, add, waited, ttl, unused_for },
         );
     }
 
@@ -158,7 +158,8 @@ impl Candidate {
         (waited, add): (Duration, Duration),
     ) {
         let ttl = self.settings.timing.ttl;
-        let operation = Operation::Join { instance, floor: None, add, waited, ttl, is_unused: false };
+        let operation =
+            Operation::Join { instance, floor: None, add, waited, ttl, unused_for: Duration::ZERO };
         self.ask(now, voter, RequestKind::CountWaiting, operation);
     }
 

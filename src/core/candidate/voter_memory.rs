@@ -7,7 +7,7 @@ use super::inert::OddVoter;
 use super::marking::LastMark;
 use super::notifications::NotifiedRelease;
 use crate::core::event::VoterIndex;
-use crate::core::record::{HighWater, Instance, Memory, Observation, RecordLocation, Standing};
+use crate::core::record::{HighWater, Instance, Memory, Observation, RecordLocation, ServerUse, Standing};
 use crate::core::time::Moment;
 
 /// How many round trips are kept. The quickest counts as the usual one, because others may have met a busy moment.
@@ -52,20 +52,20 @@ pub(super) struct Life {
     /// When `waited` was first received with this value.
     pub(super) waited_since: Moment,
     /// Whether the server had granted nothing before this memory began; `None`: not asked yet.
-    pub(super) is_unused: Option<bool>,
+    pub(super) server_use: Option<ServerUse>,
 }
 
 impl Life {
     /// The life as it is known after an observation.
     pub(super) fn seen(before: Option<Self>, observation: &Observation, received: Moment) -> Self {
         let Memory { instance, waited, .. } = observation.memory;
-        let new = Self { instance, since: received, waited, waited_since: received, is_unused: None };
+        let new = Self { instance, since: received, waited, waited_since: received, server_use: None };
         let life = match before.filter(|life| life.instance == instance) {
             Some(life) if life.waited < waited => Self { waited, waited_since: received, ..life },
             Some(life) => life,
             None => new,
         };
-        Self { is_unused: life.is_unused.or(observation.is_unused), ..life }
+        Self { server_use: life.server_use.or(observation.server_use), ..life }
     }
 }
 

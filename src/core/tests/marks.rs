@@ -21,7 +21,7 @@ fn request(lab: &mut Lab, participant: usize, operation: Operation) -> VoterRequ
 
 /// What voter 0 shows to a new process on this host.
 fn first_poll(lab: &mut Lab, sent: HostReading) -> crate::core::Observation {
-    let options = PollOptions { asks_age: true, ..PollOptions::default() };
+    let options = PollOptions { asks_marks: true, ..PollOptions::default() };
     let operation = Operation::Observe { proposal: Some(1), options };
     match lab
         .apply(ELECTION, 0, &VoterRequest { operation, high_water: None, sent: Some(sent) }, None)

@@ -202,7 +202,14 @@ impl Lab {
     pub fn give_floor(&mut self, voter: VoterIndex, floor: Term) {
         let instance = self.observe(voter).memory.instance;
         let (add, waited) = (Duration::ZERO, Duration::ZERO);
-        let join = Operation::Join { instance, floor: Some(floor), add, waited, ttl: TTL, is_unused: false };
+        let join = Operation::Join {
+            instance,
+            floor: Some(floor),
+            add,
+            waited,
+            ttl: TTL,
+            unused_for: Duration::ZERO,
+        };
         assert_eq!(self.ask_directly(voter, join), VoterResponse::Joined);
     }
 

@@ -127,7 +127,7 @@ fn what_a_living_leader_holds_is_not_cleared_up_between_two_renewals() {
             lab.ask_about(
                 "another",
                 0,
-                Operation::Join { instance, floor: None, add, waited, ttl, is_unused: false },
+                Operation::Join { instance, floor: None, add, waited, ttl, unused_for: Duration::ZERO },
             );
         }
         !lab.observe(0).seen.released
@@ -145,8 +145,14 @@ fn time_that_began_before_a_version_was_noted_clears_nothing_up() {
         let seen = lab.observe_about("clears up", 0).seen;
         lab.ask_about("clears up", 0, grant(31, seen, GrantTerm::Proposed(1)));
         let (instance, waited) = (seen.instance, lab.observe(0).memory.waited);
-        let count =
-            Operation::Join { instance, floor: None, add: 3 * TTL, waited, ttl: TTL, is_unused: false };
+        let count = Operation::Join {
+            instance,
+            floor: None,
+            add: 3 * TTL,
+            waited,
+            ttl: TTL,
+            unused_for: Duration::ZERO,
+        };
         lab.ask_about("another", 0, count);
         !lab.observe(0).seen.released
     });

@@ -27,7 +27,7 @@ fn count(lab: &mut Lab, voter: usize, add: Duration) {
     lab.ask_about(
         "counter",
         voter,
-        Operation::Join { instance, floor: None, add, waited, ttl: TTL, is_unused: false },
+        Operation::Join { instance, floor: None, add, waited, ttl: TTL, unused_for: Duration::ZERO },
     );
 }
 
@@ -133,7 +133,14 @@ fn a_voter_grants_no_free_name_while_a_leader_with_a_longer_ttl_may_rely_on_it()
         let (instance, waited, add) = (seen.instance, Duration::ZERO, observer_wait(TTL));
         lab.ask_directly(
             0,
-            Operation::Join { instance, floor: Some(1), add, waited, ttl: 2 * TTL, is_unused: false },
+            Operation::Join {
+                instance,
+                floor: Some(1),
+                add,
+                waited,
+                ttl: 2 * TTL,
+                unused_for: Duration::ZERO,
+            },
         );
         lab.ask_directly(0, grant(1, seen, GrantTerm::Proposed(1)))
             == VoterResponse::Refused(Refusal::Joining)

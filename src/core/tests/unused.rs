@@ -80,7 +80,7 @@ fn replacing_all_voters_by_running_servers_is_beyond_the_limits() {
 }
 
 #[test]
-fn so_is_replacing_two_while_the_third_restarts() {
+fn one_server_that_has_just_restarted_is_enough_to_wait() {
     let mut lab = unused(3, LONG_ENOUGH, Mutation::none());
     lab.start_lock(0, TTL);
     lab.pass(ONE_TRY);
@@ -88,5 +88,5 @@ fn so_is_replacing_two_while_the_third_restarts() {
     (0..3).for_each(|voter| lab.restart_empty(voter));
     lab.servers.iter_mut().for_each(|server| server.is_unused = true);
     lab.servers[2].uptime = Duration::ZERO;
-    assert!(lab.try_lock(1, TTL, ONE_TRY).is_some() && lab.leads(0));
+    assert_eq!(lab.try_lock(1, TTL, TTL / 2), None);
 }

@@ -14,7 +14,7 @@ const TTL: Duration = Duration::from_secs(10);
 const OURS: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "e" };
 
 fn joining(instance: Instance, floor: Option<Term>, waited: Duration, add: Duration) -> Operation {
-    Operation::Join { instance, floor, add, waited, ttl: TTL, is_unused: false }
+    Operation::Join { instance, floor, add, waited, ttl: TTL, unused_for: Duration::ZERO }
 }
 
 /// One voter and its server.

@@ -137,7 +137,8 @@ fn a_process_counts_on_from_the_response_to_its_own_count() {
     lab.get_to_know_voters(1);
     let mut known = lab.participants[1].known[0].unwrap();
     let (instance, waited) = (known.memory.instance, known.memory.waited);
-    let count = Operation::Join { instance, floor: None, add: TTL, waited, ttl: TTL, is_unused: false };
+    let count =
+        Operation::Join { instance, floor: None, add: TTL, waited, ttl: TTL, unused_for: Duration::ZERO };
     lab.pass(TTL);
     let counted = lab.moment(1);
     // The second one is a late duplicate.

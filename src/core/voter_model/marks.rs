@@ -118,17 +118,17 @@ impl RequestContext<'_> {
         self.high_water.is_some_and(|seen| seen.instance == self.memory.instance)
     }
 
-    /// Leaves a mark on a memory that is too young for some ttl. With `asks_age` also raises its age by that mark.
-    pub(super) fn mark_memory(&mut self, asks_age: bool) {
+    /// Leaves a mark on a memory that is too young for some ttl. With `asks_marks` also raises its age by that mark.
+    pub(super) fn mark_memory(&mut self, asks_marks: bool) {
         let Some(now) = self.clocks().filter(|_| self.memory.age() < observer_wait(LONGEST_TTL)) else {
             return;
         };
         let may_mark = self.has_seen_memory() || self.planted.has(Bug::MarkBeforeSeen);
         let memory = &mut *self.memory;
-        if may_mark && (asks_age || !memory.marks.has_host(now)) {
-            memory.marks.leave(now, Duration::ZERO, asks_age, self.planted);
+        if may_mark && (asks_marks || !memory.marks.has_host(now)) {
+            memory.marks.leave(now, Duration::ZERO, asks_marks, self.planted);
         }
-        if asks_age {
+        if asks_marks {
             memory.marked_age =
                 memory.marked_age.max(memory.marks.prove(now, self.planted).unwrap_or_default());
         }

@@ -8,10 +8,9 @@ use crate::core::mark::PollOptions;
 use crate::core::planted::Bug;
 use crate::core::record::{
     Ballot, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
-    Term, VoterResponse,
+    ServerUse, Term, VoterResponse,
 };
 use crate::core::released::ReleasedRecord;
-use crate::core::time::whole_ms;
 use crate::core::timing::LONGEST_TTL;
 
 /// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
@@ -38,8 +37,8 @@ impl RequestContext<'_> {
             Operation::Join { instance, .. } if instance != self.memory.instance => {
                 VoterResponse::Refused(Refusal::Changed)
             }
-            Operation::Join { instance: _, floor, add, waited, ttl, is_unused } => {
-                let has_floor = floor.is_some_and(|floor| self.give_floor(floor, ttl, is_unused));
+            Operation::Join { instance: _, floor, add, waited, ttl, unused_for } => {
+                let has_floor = floor.is_some_and(|floor| self.give_floor(floor, ttl, unused_for));
                 let has_counted = self.count(waited, add);
                 self.remove_unless_pinned();
                 if has_floor || has_counted {
@@ -63,7 +62,7 @@ impl RequestContext<'_> {
         self.cut_key(record.ttl.unwrap_or(LONGEST_TTL));
         if let Some(options) = options {
             let was_old = self.memory.is_older_than(LONGEST_TTL, self.planted);
-            self.mark_memory(options.asks_age);
+            self.mark_memory(options.asks_marks);
             // Short locks count no time.
             if !was_old && self.memory.is_older_than(LONGEST_TTL, self.planted) {
                 self.forget_assumed_ttl();
@@ -72,7 +71,7 @@ impl RequestContext<'_> {
                 self.mark_record(record.version, watched);
             }
         }
-        let shows_marks = options.is_some_and(|options| options.asks_age || options.unchanged.is_some());
+        let shows_marks = options.is_some_and(|options| options.asks_marks || options.unchanged.is_some());
         let asks_if_unused = options.is_some_and(|options| options.asks_if_unused) && self.has_seen_memory();
         let stored = &*self.memory;
         let memory = Memory {
@@ -100,9 +99,17 @@ impl RequestContext<'_> {
             run: self.server.run,
             unchanged: marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.planted)),
             renewed_us: marks.and_then(|marks| Some(marks.holder?.at.time_us)),
-            is_unused: asks_if_unused
-                .then_some(self.server.is_unused || self.planted.has(Bug::UsedServerTrusted)),
+            server_use: asks_if_unused.then(|| self.server_use()),
         })
+    }
+
+    fn server_use(&self) -> ServerUse {
+        if !self.server.is_unused && !self.planted.has(Bug::UsedServerTrusted) {
+            return ServerUse::Used;
+        }
+        let age =
+            Duration::from_millis(self.server.time_us.saturating_sub(self.memory.instance.time_us) / 1000);
+        ServerUse::Unused(self.server.uptime.saturating_sub(UPTIME_MARGIN + age))
     }
 
     fn grant(
@@ -234,7 +241,7 @@ impl RequestContext<'_> {
     }
 
     /// Returns `false` if the memory had a floor.
-    fn give_floor(&mut self, floor: Term, ttl: Duration, is_unused: bool) -> bool {
+    fn give_floor(&mut self, floor: Term, ttl: Duration, unused_for: Duration) -> bool {
         let memory = &mut *self.memory;
         let is_first = memory.floor.is_none();
         if is_first {
@@ -242,11 +249,8 @@ impl RequestContext<'_> {
         }
         memory.longest_ttl = memory.longest_ttl.max(ttl);
         memory.lost_ttl = Some(memory.longest_ttl);
-        if is_unused {
-            let age = Duration::from_micros(self.server.time_us.saturating_sub(memory.instance.time_us));
-            let before =
-                self.server.uptime.saturating_sub(UPTIME_MARGIN + Duration::from_millis(whole_ms(age)));
-            memory.unused_for.get_or_insert(before);
+        if !unused_for.is_zero() {
+            memory.unused_for.get_or_insert(unused_for);
         }
         is_first
     }

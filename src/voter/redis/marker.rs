@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use redis::{ServerErrorKind, Value, cmd};
 
 use super::{Script, ScriptText, VoterConnection};
-use crate::core::{GrantTerm, Operation};
+use crate::core::{GrantTerm, Operation, RecordVersion};
 use crate::voter::error::VoterError;
 
 /// Never change this text: later versions look for it.
@@ -40,8 +40,13 @@ impl VoterConnection {
                 options.asks_if_unused = may_be_unused && !self.knows_quorate().await?;
                 return Ok(!options.asks_if_unused);
             }
-            Operation::Join { floor: Some(_), .. } | Operation::Grant { term: GrantTerm::Adopt(_), .. } => {
-                self.marker.get_or_try_init(|| self.load(&MARKER)).await?;
+            Operation::Join { instance, floor: Some(_), .. }
+            | Operation::Grant { seen: RecordVersion { instance, .. }, term: GrantTerm::Adopt(_), .. } => {
+                let mut marked = self.marked.lock().await;
+                if *marked != Some(*instance) {
+                    self.load(&MARKER).await?;
+                    *marked = Some(*instance);
+                }
             }
             _ => {}
         }
