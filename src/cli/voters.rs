@@ -130,7 +130,7 @@ fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse 
     let standing = match place {
         RecordLocation::Nowhere if may_vote => Standing::Member,
         RecordLocation::Nowhere => Standing::Joining,
-        _ => standing,
+        RecordLocation::Memory => standing,
     };
     VoterResponse::Observed(Observation { standing, memory, ..observation })
 }

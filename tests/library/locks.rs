@@ -189,7 +189,7 @@ fn new_voters_are_an_error_of_their_own_and_are_waited_for() {
         let refused = soon(lock(&voters, "first").ttl(LONGEST_TTL).try_take_explained()).await.unwrap_err();
         assert!(since(begun) < LONGEST_TTL / 40, "it waits for no poll and no timeout");
         assert_eq!(refused.error, Error::VotersStarted { lock: NAME.to_owned() });
-        assert!(refused.retry_in.unwrap() > LONGEST_TTL - PATIENCE, "{refused}");
+        assert!(refused.retry_in.unwrap() + PATIENCE > LONGEST_TTL, "{refused}");
         assert!(refused.to_string().contains("their data: a try can succeed in "), "{refused}");
         taken(lock(&voters, "first")).await.release().await;
     });

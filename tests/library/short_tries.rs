@@ -190,8 +190,9 @@ fn a_longer_ttl_than_any_before_costs_no_wait_on_a_memory_of_that_age_and_delays
 #[test]
 fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
     let group = quorate::core::group_of("busy");
-    let name =
-        (0..).map(|number| format!("free-{number}")).find(|name| quorate::core::group_of(name) == group);
+    let name = (0..1_000_000)
+        .map(|number| format!("free-{number}"))
+        .find(|name| quorate::core::group_of(name) == group);
     let servers = Servers::experienced(3, TTL);
     // The busy name changes several times within each round trip of the other.
     let slow = |server: &LocalServer| crate::common::forwarder::Forwarder::slow(server.port(), TTL / 100);
@@ -203,7 +204,7 @@ fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
                 near.lock("busy").ttl(TTL).take().await.unwrap().release().await;
             }
         });
-        let far = Voters::new(["a", "b", "c"].into_iter().zip(links.iter().map(|link| link.url()))).unwrap();
+        let far = Voters::new(["a", "b", "c"].into_iter().zip(links.iter().map(Forwarder::url))).unwrap();
         soon(far.lock(name.unwrap()).ttl(10 * TTL).try_take()).await.unwrap().release().await;
         busy.abort();
     });

@@ -39,7 +39,7 @@ impl Simulation {
                 });
             }
             Action::Halted { .. } | Action::TtlsApart { .. } => {
-                self.note(Trace::Changes, || format!("c{host} {action:?}"))
+                self.note(Trace::Changes, || format!("c{host} {action:?}"));
             }
             Action::Inert(inertia) => {
                 self.note(Trace::Changes, || format!("c{host} inert: {inertia:?}"));
