@@ -204,7 +204,10 @@ fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
                 near.lock("busy").ttl(TTL).take().await.unwrap().release().await;
             }
         });
-        let far = Voters::new(["a", "b", "c"].into_iter().zip(links.iter().map(Forwarder::url))).unwrap();
+        let far = Voters::new(
+            ["a", "b", "c"].into_iter().zip(links.iter().map(crate::common::forwarder::Forwarder::url)),
+        )
+        .unwrap();
         soon(far.lock(name.unwrap()).ttl(10 * TTL).try_take()).await.unwrap().release().await;
         busy.abort();
     });
