@@ -119,7 +119,7 @@ def test_a_lock_that_has_to_wait_says_so_once_without_any_setup_of_logging(
     servers = new_servers(1)
     servers[0].client.flushall()
     (line,) = outcome(start(run, servers, "waits", ttl=3))["log"].splitlines()
-    assert line.startswith("waiting ") and " s for the lock: the voters have just been started" in line
+    assert line.startswith("waiting ") and " s at the earliest: the voters have just been started" in line
 
     crash(start(run, servers, "waits", 60, ELSEWHERE, ttl=3))
     (line,) = outcome(start(run, servers, "waits", ttl=3))["log"].splitlines()

@@ -180,6 +180,10 @@ mod tests {
     const SCRIPT: &str = concat!(
         include_str!("beginning.lua"),
         include_str!("rules.lua"),
+        include_str!("marks.lua"),
+        include_str!("clearing.lua"),
+        include_str!("format_1.lua"),
+        include_str!("operations.lua"),
         include_str!("quick.lua"),
         include_str!("answers.lua")
     );

@@ -137,7 +137,7 @@ class VotersStartedError(NotAcquiredError):
         super().__init__(
             name,
             f"nobody can have {name!r} yet, because the Redis servers have just been started or have lost their data: "
-            f"try again in {wait}, or wait that long",
+            f"try again in {wait}, or wait that long. A longer ttl than any before has to wait once, too",
             retry_in,
         )
 

@@ -44,7 +44,7 @@ pub(super) fn look_at(
             "it does not vote for this configuration, and no new epoch begins next to it. Candidates are inert while it shows a \
              holder of their election, or while no majority stores their list of voters",
             "if both lists of voters are in use: stop all candidates of one list, give them a `keyPrefix` of their own, start \
-             them. If a stray client wrote to this voter alone: stop that client, and DEL {keyPrefix}:memory there. Else give the \
+             them. If a stray client wrote to this voter alone: stop that client, and restart this voter empty. Else give the \
              configuration that wrote it; or stop all candidates and run `quorate reset`",
         ),
         Condition::Joining => findings.add(

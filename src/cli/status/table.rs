@@ -86,7 +86,8 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
         State::Expired => format!("none: the lease of {}, term {last_term}, has expired", last()),
         State::Vacant if report.margin.may_fail.is_some() => "none: nobody holds this name".to_owned(),
         State::Vacant => {
-            "none: too few voters can vote yet; a running candidate lets them in within about one ttl, unless it is halted (its log says so)"
+            "none: too few voters can vote yet in an election. A running candidate lets them in within one or two ttls, or logs \
+             why not. A lock may not have to wait"
                 .to_owned()
         }
         State::NoQuorum => {

@@ -59,7 +59,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if releasing > 0 {
             ending.owes_release = false;
         } else if !ending.owes_release {
-            return !self.is_parting(now);
+            // No caller waits for the task of a library's lock, so its marks may take a whole voter timeout.
+            let is_marking = self.lock_log.is_some() && self.core.is_leaving_marks();
+            return !self.is_parting(now) && !is_marking;
         }
         let patience = REST_WAITS + self.timing.voter_timeout;
         let end = *ending.released.get_or_insert_with(|| now.plus(patience));

@@ -86,8 +86,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         } else if is_news {
             self.log_rarely(("wait", "young voters"), now, || {
                 tracing::warn!(%election, ttl_ms, wait_ms,
-                    "waiting {} for the lock: the voters have just been started or have lost their data, and a former \
-                     holder may still rely on them", seconds(outlook.wait));
+                    "waiting for the lock, which is free in {} at the earliest: the voters have just been started, have \
+                     lost their data, or are not known to have kept it for this ttl", seconds(outlook.wait));
             });
         } else if self.is_lock
             && outlook.is_overdue
@@ -97,7 +97,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             let renewed_ago_ms = outlook.renewed_ago.map(whole_ms);
             self.log_aloud(|| {
                 tracing::warn!(%election, holder, renewed_ago_ms, wait_ms,
-                    "waiting {} for the lock: its holder does not renew it, and may have crashed", seconds(outlook.wait));
+                    "waiting for the lock, which is free in {} at the earliest: its holder does not renew it, and may \
+                     have crashed", seconds(outlook.wait));
             });
         }
     }
