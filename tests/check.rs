@@ -313,7 +313,7 @@ fn servers_that_are_no_independent_voters_are_found() {
     is_found(&verdict, "b", "distinct", "failure", "the same replication history as a");
     is_found(&verdict, "a", "role", "note", "1 replica attached");
 
-    let cluster = start(Version::Redis70.options().line("cluster-enabled yes"));
+    let cluster = Version::Redis70.start_cluster_node();
     let (verdict, _) = json(&[trio.urls[0].clone(), trio.urls[2].clone(), cluster.url()], &[]);
     is_found(&verdict, "c", "cluster", "failure", "standalone");
 }

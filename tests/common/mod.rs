@@ -64,6 +64,12 @@ impl Version {
         start(self.options())
     }
 
+    /// A node of a cluster. It also needs the port 10000 above its own, which another process may have.
+    pub fn start_cluster_node(self) -> LocalServer {
+        let options = || self.options().line("cluster-enabled yes");
+        (0..20).find_map(|_| LocalServer::start(options()).ok()).unwrap_or_else(|| start(options()))
+    }
+
     /// Whether the server knows the flags of `#!lua`, by which it may refuse a script before that begins.
     pub fn knows_flags(self) -> bool {
         self != Self::Redis62

@@ -124,7 +124,7 @@ fn a_voter_that_refuses_writes_or_is_none_is_told_once_and_counted() {
     let dir = format!("dir {}", directory.path().display());
     let unsaved = start(Version::Redis70.options().line(dir).line("save 3600 1000"));
     let (demoted, primary) = (Version::Redis70.start(), Version::Redis70.start());
-    let cluster = start(Version::Redis70.options().line("cluster-enabled yes"));
+    let cluster = Version::Redis70.start_cluster_node();
     let locked = start(Version::Redis70.options().line("requirepass right"));
     let wrong = locked.url().replace("redis://", "redis://:wrong@");
     let (leader, started) = leader_over(&well, [url(&unsaved), url(&demoted), url(&cluster), wrong]);

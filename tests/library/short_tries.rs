@@ -39,6 +39,13 @@ fn crash(holder: Launch, servers: &Servers) {
     let holder = holder.start();
     eventually("it holds all", || holder.holds(servers.servers.len()));
     holder.crash();
+    // Under `unshare` the candidate is killed a moment after its parent.
+    eventually("it is gone", || !servers.servers.iter().any(is_heard));
+}
+
+/// Whether a candidate listens for releases there.
+fn is_heard(server: &LocalServer) -> bool {
+    !server.command(&["PUBSUB", "CHANNELS"]).unwrap().is_empty()
 }
 
 fn job(servers: &Servers, ttl: Duration) -> Launch {
@@ -110,7 +117,6 @@ fn a_lock_that_is_cancelled_leaves_its_marks() {
     let own = format!("{:016x}", quorate::clock::now().clock.0);
     block_on(async {
         let taking = tokio::spawn(connect(&servers).lock("orders").ttl(TTL).take());
-        let is_heard = |server: &LocalServer| !server.command(&["PUBSUB", "CHANNELS"]).unwrap().is_empty();
         eventually("it waits", || servers.servers.iter().all(is_heard));
         assert!(!servers.servers.iter().any(|server| marks(server).contains(&own)));
         taking.abort();

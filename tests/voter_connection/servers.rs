@@ -92,7 +92,7 @@ on_every_server! {
 
 on_every_server! {
     async fn a_server_in_cluster_mode_is_refused(version) {
-        let server = start(version.options().line("cluster-enabled yes"));
+        let server = version.start_cluster_node();
         let error = error(&Voter::new(settings(&server.url()))).await;
         assert_eq!(error.kind, VoterErrorKind::Cluster);
         assert!(error.to_string().contains("standalone"), "{error}");
