@@ -3,21 +3,18 @@
 mod commands;
 mod follow;
 mod lease;
+mod program;
 mod roles;
 
-use std::env;
 use std::ffi::{OsStr, OsString};
-use std::fs;
-use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use nix::sys::signal::Signal;
-use nix::unistd::{AccessFlags, eaccess};
 
 use super::agent::{self, AgentContext, AgentExtension};
 use super::answering::TakenPort;
@@ -26,7 +23,7 @@ use super::{Exit, Supervision, fences, interpreter, output};
 use crate::config::{Config, Loaded, Watchdog, duration};
 use crate::gate::health::{Check, HealthTarget, Probe};
 use crate::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, HANDED_ON, OnExit, OnLost};
-use crate::guardian::{Isolation, ParentLease, Task, code};
+use crate::guardian::{Isolation, ParentLease, Task};
 use crate::processes;
 
 /// Run a command while leading, never longer, and nowhere else at the same time
@@ -191,7 +188,7 @@ pub(super) fn execute(
     }
     if supervision.is_alone() {
         // Checked before the election, because a leadership without a command would be useless.
-        let command = can_be_run(arguments.command.first().map_or(OsStr::new(""), |name| name));
+        let command = program::can_be_run(arguments.command.first().map_or(OsStr::new(""), |name| name));
         let mut lines = arguments.roles.lines().chain(arguments.health.cmd.as_deref());
         if let Err((code, sentence)) = command.and_then(|()| lines.try_for_each(interpreter::check_line)) {
             output::print_error(&sentence);
@@ -345,39 +342,6 @@ pub(super) fn reachable(bound: SocketAddr) -> SocketAddr {
         ip => ip,
     };
     SocketAddr::new(ip, bound.port())
-}
-
-/// Looks for the command where execvp(3) will. A file for another architecture is noticed only when it is run.
-fn can_be_run(name: &OsStr) -> Result<(), (u8, String)> {
-    if name.is_empty() {
-        return Err((code::NOT_FOUND, "the command is empty: name one after --".to_owned()));
-    }
-    let is_path = name.as_encoded_bytes().contains(&b'/');
-    let places: Vec<_> = if is_path {
-        vec![name.into()]
-    } else {
-        env::split_paths(&interpreter::search_path()).map(|place| place.join(name)).collect()
-    };
-    let mut found = Err((code::NOT_FOUND, format!("{}: no such command", name.display())));
-    for place in places {
-        match is_executable(&place) {
-            Ok(true) => match interpreter::check(&place) {
-                Ok(()) => return Ok(()),
-                missing => found = missing,
-            },
-            Ok(false) => {
-                found = Err((code::NOT_EXECUTABLE, format!("{}: is not executable", place.display())));
-            }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => found = Err((code::NOT_EXECUTABLE, format!("{}: {error}", place.display()))),
-        }
-    }
-    found
-}
-
-fn is_executable(path: &Path) -> io::Result<bool> {
-    // For the effective user of this process. A directory may have the execute bit, too.
-    Ok(fs::metadata(path)?.is_file() && eaccess(path, AccessFlags::X_OK).is_ok())
 }
 
 fn signal(text: &str) -> Result<Signal, String> {
