@@ -71,7 +71,7 @@ test-busy: ## the Rust tests that involve time or processes, next to four busy p
 	$(BUSY) $(RUN_TESTS) --waiting -- $(TESTS)
 
 # What a voter does. The tests name the servers that `make test` has: these take their places.
-SERVER_TESTS = --test voter_connection --test voter_model --test voter_scripts --test voter_admin
+SERVER_TESTS = --test voter
 
 .PHONY: test-servers
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them
@@ -178,9 +178,9 @@ mutants: ## leave out each safety rule and say which tests notice
 .PHONY: chaos
 chaos: ## real candidates and servers, killed, stopped, cut off and slowed at random (CHAOS_SECONDS=300, CHAOS_SEED=1)
 	@scripts/tools.sh rust servers network
-	cargo test --locked --features planted-bugs --test chaos --no-run
-	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' cargo test --locked --features planted-bugs --test chaos \
-	    -- --nocapture
+	cargo test --locked --features planted-bugs --test agent --no-run
+	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' cargo test --locked --features planted-bugs --test agent \
+	    -- --nocapture chaos::
 
 # A cluster has a name; two of different names run side by side.
 CLUSTER ?= quorate
@@ -301,7 +301,7 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 .PHONY: pages
 pages: ## write the tables of docs/configuration.md and docs/metrics.md from the code
 	@scripts/tools.sh rust
-	QUORATE_WRITE_PAGES=1 cargo test --locked --features planted-bugs --lib --test config documented
+	QUORATE_WRITE_PAGES=1 cargo test --locked --features planted-bugs --lib --test cli documented
 
 .PHONY: doc
 doc: ## the library's documentation, in target/doc

@@ -27,21 +27,20 @@ PROOF = ["cargo", "test", "--locked", "--profile", "proof", "--package", "quorat
 # for the examples in the documentation. All other tests count as waiting.
 COMPUTING = {
     "chart": "(?!examples::|monitored::|python_worker::|voters::|wrapped::)",
-    "cli": "",
-    "config": "",
+    "agent": "hostile::configuration::",
+    "cli": "usage::|config::",
     "documents": "",
-    "hostile": "configuration::",
-    "layering": "",
     "lib": "balance::|core::",
-    "public_api": "",
-    "voter_admin": "a_hundred_thousand_names",
-    "voter_model": "",
+    "library": "public_api::",
+    "voter": "admin::a_hundred_thousand_names|model::",
 }
 # The demo measures times against limits of its own. They leave room for a busy machine, but not for the other tests as well.
-ALONE = {"demo": "script::every_step"}
+ALONE = {"cli": "demo::script::every_step"}
+# Each module of these runs as a process of its own: the places are used more evenly, and limits of a process are not shared.
+BY_MODULE = {"agent", "cli", "voter"}
 # These take longest, so they begin first.
-LONGEST = ["demo (alone)", "exec", "demo", "http", "operations", "known_failures", "library", "chart", "several", "fencing", "chaos"]
-LONGEST += ["proof lib", "chart (computing)"]
+LONGEST = ["cli (alone)", "exec", "cli demo", "agent http", "agent operations", "agent redlock_failures", "library", "chart"]
+LONGEST += ["agent several", "agent fencing", "agent chaos", "proof lib", "chart (computing)"]
 # A third of the normal share: tests that wait get the processor first, and a busy machine does not starve the others.
 NICENESS = 5
 
@@ -101,10 +100,13 @@ def split(name: str, file: str, package: Path, asked: argparse.Namespace) -> Ite
     listed = subprocess.run([file, "--list", "--format=terse"], stdout=subprocess.PIPE, text=True, check=True).stdout
     tests = {line.removesuffix(": test") for line in listed.splitlines()}
     computing, alone = ({test for test in tests if name in kind and re.match(kind[name], test)} for kind in [COMPUTING, ALONE])
+    waiting: dict[str, set[str]] = {}
+    for test in sorted(tests - computing - alone):
+        waiting.setdefault(f"{name} {test.partition('::')[0]}" if name in BY_MODULE else name, set()).add(test)
     for title, own, is_waiting, places in [
         (f"{name} (computing)", computing, False, 1),
         (f"{name} (alone)", alone, True, asked.programs),
-        (name, tests - computing - alone, True, 1),
+        *((title, own, True, 1) for title, own in waiting.items()),
     ]:
         if own:
             # A test is skipped if its name contains the word, so it would run in no part.

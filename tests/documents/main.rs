@@ -1,8 +1,9 @@
 //! The pages of the repository: every link leads to an existing file and heading, and every page named by code or
 //! charts exists, as does every function that docs/architecture.md names.
 
-#![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test that fails may panic")]
 
+mod layering;
 mod log;
 
 use std::collections::BTreeMap;

@@ -11,6 +11,7 @@ mod locks;
 mod many;
 mod names;
 mod odd_voter;
+mod public_api;
 mod settings;
 mod short_tries;
 mod spread;

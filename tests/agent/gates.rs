@@ -1,0 +1,11 @@
+//! Gates with an API server that misbehaves on request, as no real one does: it throttles, hangs, sends nonsense,
+//! refuses a token, and lets another client write between a read and a write. This stand-in is only for that;
+//! tests/kubernetes has the tests with a real API server.
+#![cfg(feature = "kubernetes")]
+#![expect(clippy::float_cmp, reason = "what is counted is whole")]
+
+mod api_errors;
+mod authority;
+mod compared;
+mod named;
+mod stand_in;

@@ -1,0 +1,51 @@
+//! Programs written for other leader elections run unchanged.
+
+use std::process::Command;
+
+use crate::common::candidate::{Agent, Launch, Voters, eventually};
+use crate::http::TTL;
+
+/// A worker beside the leader-elector sidecar of Kubernetes: it acts if the sidecar gives the name of its own pod.
+const SIDECAR: &str = r#"
+import json, sys, urllib.request
+url, pod = sys.argv[1:]
+with urllib.request.urlopen(url) as answer:
+    print("acts" if json.load(answer)["name"] == pod else "waits")
+"#;
+
+/// A script that reads the metric which controllers for Kubernetes have.
+const METRIC: &str = r#"
+status=$(curl --silent --fail "$0metrics" | sed -n 's/^leader_election_master_status{name="orders"} //p')
+case $status in 1) echo acts;; 0) echo waits;; *) echo "no metric";; esac
+"#;
+
+/// What each of the two would do beside this candidate.
+fn asked_by(agent: &Agent) -> [String; 2] {
+    let url = format!("http://{}/", agent.address);
+    let run = |program: &str, arguments: &[&str]| {
+        let output = Command::new(program).args(arguments).output().unwrap();
+        String::from_utf8(output.stdout).unwrap().trim().to_owned() + &String::from_utf8_lossy(&output.stderr)
+    };
+    [run("python3", &["-c", SIDECAR, &url, &agent.identity]), run("sh", &["-c", METRIC, &url])]
+}
+
+#[test]
+fn workers_for_the_leader_elector_sidecar_and_readers_of_the_metric_of_controllers_run_unchanged() {
+    let voters = Voters::experienced(3, TTL);
+    let one = Launch::new("one", voters.urls(), TTL).start();
+    eventually("it leads", || one.leads());
+    let two = Launch::new("two", voters.urls(), TTL).start();
+    eventually("it can take part", || two.code("/readyz") == 200 && two.sees("one"));
+    assert_eq!([asked_by(&one), asked_by(&two)], [["acts", "acts"], ["waits", "waits"]]);
+    assert_eq!(one.end().0, Some(0));
+    eventually("the other leads", || two.leads());
+    assert_eq!(asked_by(&two), ["acts", "acts"]);
+}
+
+#[test]
+fn such_a_worker_may_ask_as_soon_as_exec_starts_it() {
+    let voters = Voters::experienced(3, TTL);
+    let work = ["sh", "-c", r#"curl --silent --fail "http://$QUORATE_ADDRESS/" | grep --quiet '"one"'"#];
+    let (code, log) = Launch::exec("one", voters.urls(), TTL, &["--on-exit=exit"], &work).start().ended();
+    assert_eq!(code, Some(0), "{log}");
+}

@@ -1,0 +1,185 @@
+//! The page of an agent, in a real browser.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::common::candidate::{Agent, Launch, Voters, eventually};
+use crate::common::process::{quorate, said};
+use crate::http::TTL;
+use crate::http::browser::Browser;
+
+/// Of a phone, a tablet and a desk.
+const WIDTHS: [u32; 3] = [360, 768, 1280];
+/// The page with its style and script, in bytes: an agent on a slow line shows it at once.
+const LARGEST: u64 = 12 * 1024;
+
+fn open(agent: &Agent) -> Browser {
+    Browser::open(&format!("http://{}/", agent.address))
+}
+
+#[test]
+fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_itself() {
+    let voters = Voters::experienced(3, TTL);
+    let one = Launch::new("one", voters.urls(), TTL).start();
+    eventually("it leads", || one.leads());
+    let two = Launch::new("two", voters.urls(), TTL).start();
+    eventually("it sees the leader", || two.sees("one"));
+    let mut page = open(&two);
+    page.shows("one leads");
+    page.shows("3 of 3 voters");
+    assert!(page.text().contains("as two sees it, a standby"), "{}", page.text());
+    let spoken = page.spoken();
+    for (role, name) in
+        [("heading", "one leads"), ("table", "Voters"), ("columnheader", "Lease of"), ("rowheader", "a")]
+    {
+        assert!(
+            spoken.iter().any(|found| found == &(role.to_owned(), name.to_owned())),
+            "{role} {name}: {spoken:?}"
+        );
+    }
+    let term = two.status()["leader"]["term"].to_string();
+    assert!(page.text().contains(&term));
+    assert_eq!(one.end().0, Some(0));
+    page.shows("two leads");
+    assert!(page.text().contains("as two sees it, the leader"), "{}", page.text());
+    let loaded = page.value(LOADED);
+    let own = two.address.to_string();
+    let loaded = loaded.as_array().unwrap();
+    assert!(loaded.len() > 3 && loaded.iter().all(|one| one["host"] == own.as_str()), "{loaded:?}");
+    let is_page = |one: &&Value| one["path"] != "/status";
+    let size: u64 = loaded.iter().filter(is_page).map(|one| one["size"].as_u64().unwrap()).sum();
+    assert!(size > 0 && size <= LARGEST, "{size}: {loaded:?}");
+    assert!(page.complaints.is_empty(), "{:?}", page.complaints);
+    let mut status = two.status();
+    two.crash();
+    page.shows("No answer since");
+    let since = status["since"].clone();
+    status["history"] =
+        json!([{"identity": "three", "from": since, "endedBefore": since, "ended": "expired"}]);
+    page.value(&format!("show({status})"));
+    assert!(page.text().contains(" or earlier"), "{}", page.text());
+}
+
+#[test]
+fn the_page_fits_every_window_and_what_others_wrote_stays_text() {
+    const ATTACK: &str = "<img src=x>";
+    let voters = Voters::experienced(3, TTL);
+    let name = "<img src=x onerror=document.title=1> orders-7c9f8d6b5-x2x4v";
+    let agent = Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", ATTACK).start();
+    eventually("it leads", || agent.leads());
+    let command = |words: &[&str]| said(quorate(words, voters.urls()).env("USER", ATTACK));
+    let reason = format!("--reason={ATTACK}");
+    command(&["pause", "--election=orders", "--for=1h", &reason]);
+    let mut page = open(&agent);
+    page.shows("Nobody leads");
+    page.shows(&format!("Paused by {ATTACK}@"));
+    assert!(page.text().lines().any(|line| line.ends_with(&format!(": {ATTACK}"))), "{}", page.text());
+    fits(&mut page, "paused");
+    command(&["resume", "--election=orders"]);
+    voters.stop(2..3);
+    page.shows(&format!("{name} leads"));
+    page.shows("2 of 3 voters");
+    page.shows(&format!("pause by {ATTACK}@"));
+    assert_eq!(page.value("document.images.length"), 0);
+    fits(&mut page, "one");
+    voters.resume(2..3);
+    assert!(page.complaints.is_empty(), "{:?}", page.complaints);
+}
+
+/// What the browser has requested, with the page itself.
+const LOADED: &str = "performance.getEntries().filter((one) => one.encodedBodySize > 0).map((one) => {
+  const { host, pathname } = new URL(one.name);
+  return { host, path: pathname, size: one.encodedBodySize };
+})";
+
+/// The words in tables that go on in the next line.
+const BROKEN_WORDS: &str = "[...document.querySelectorAll('tbody :is(th, td)')].flatMap((cell) => {
+  const text = (cell.firstElementChild ?? cell).firstChild;
+  return [...(text?.data ?? '').matchAll(/[^\\s-]+/g)].map((found) => {
+    const word = document.createRange();
+    word.setStart(text, found.index);
+    word.setEnd(text, found.index + found[0].length);
+    return new Set([...word.getClientRects()].map((line) => line.top)).size > 1 ? found[0] : '';
+  });
+}).join('')";
+
+/// Whether the page is dark, and the texts that have less contrast than people with weak eyes need (WCAG AA).
+const SEEN: &str = "(() => {
+  const luminance = (color) => color.match(/[\\d.]+/g).slice(0, 3).map((part) => part / 255)
+    .map((part) => part <= .04045 ? part / 12.92 : ((part + .055) / 1.055) ** 2.4)
+    .reduce((sum, part, index) => sum + part * [.2126, .7152, .0722][index], 0);
+  const probe = document.body.appendChild(document.createElement('i'));
+  probe.style.backgroundColor = 'Canvas';
+  const page = luminance(getComputedStyle(probe).backgroundColor);
+  probe.remove();
+  const isFaint = (element) => {
+    const text = luminance(getComputedStyle(element).color);
+    return (Math.max(text, page) + .05) / (Math.min(text, page) + .05) < 4.5;
+  };
+  const texts = [...document.body.querySelectorAll('*')].filter((element) => element.innerText);
+  return { isDark: page < .1, faint: texts.filter(isFaint).map((element) => element.innerText) };
+})()";
+
+/// In every window; pictures for people are in target/page.
+fn fits(page: &mut Browser, name: &str) {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/page");
+    fs::create_dir_all(&folder).unwrap();
+    for (width, scheme) in WIDTHS.into_iter().flat_map(|width| [(width, "light"), (width, "dark")]) {
+        page.resize(width, scheme);
+        page.draw(&folder.join(format!("{name}-{width}-{scheme}.png")));
+        let widest = page.value("document.documentElement.scrollWidth").as_u64();
+        assert!(widest <= Some(width.into()), "{widest:?} of {width}");
+        assert_eq!(page.value(BROKEN_WORDS), "", "{width}");
+        assert_eq!(page.value(SEEN), json!({"isDark": scheme == "dark", "faint": []}), "{width}");
+    }
+}
+
+#[test]
+fn a_row_of_many_elections_leads_to_the_page_of_its_election() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = Launch::new("orders-1", voters.urls(), TTL).election("a&b #{0..2}").start();
+    let mut page = open(&agent);
+    page.shows("which leads 3 of 3");
+    let link = page.value("document.querySelector('#elections tbody a').href");
+    drop(page);
+    let mut page = Browser::open(link.as_str().unwrap());
+    page.shows("orders-1 leads");
+    page.shows("a&b #0");
+}
+
+/// The document is that of docs/http-api.md; nothing replaces it, because the agent has ended.
+#[test]
+fn many_elections_are_a_table_to_filter() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = Launch::new("orders-1", voters.urls(), TTL).start();
+    let mut page = open(&agent);
+    page.shows("orders-1 leads");
+    agent.crash();
+    page.shows("No answer since");
+    let election = |number: u64| {
+        let leader = json!({"identity": format!("orders-{}", number % 3), "cluster": "west", "term": number});
+        let role = if number % 3 == 1 { "leader" } else { "standby" };
+        let leader = if number == 7 { json!(null) } else { leader };
+        json!({"election": format!("shard-{number}"), "role": role, "phase": "observing", "leader": leader})
+    };
+    let elections: Vec<_> = (0..500).map(election).collect();
+    page.value(&format!("show({})", json!({"identity": "orders-1", "elections": elections})));
+    let text = page.text();
+    for told in
+        ["Without a leader: 1 of 500", "which leads 167 of 500", "200 of 500 are shown", "orders-2 in west"]
+    {
+        assert!(text.contains(told), "{told}: {text}");
+    }
+    fits(&mut page, "many");
+    page.value("find('filter').value = 'SHARD-49'; find('filter').dispatchEvent(new Event('input'))");
+    let text = page.text();
+    assert!(text.contains("11 of 500 are shown") && text.contains("shard-499"), "{text}");
+    assert!(!text.contains("shard-48") && !text.contains("Voters"), "{text}");
+    let link = page.value("document.querySelector('#elections tbody a').getAttribute('href')");
+    assert_eq!(link, "?election=shard-49");
+    let paused = json!({"election": "orders", "role": "standby", "phase": "paused", "leader": null});
+    page.value(&format!("show({})", json!({"identity": "orders-1", "elections": [paused]})));
+    assert!(page.text().contains("Paused: 1 of 1"), "{}", page.text());
+}

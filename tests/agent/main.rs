@@ -1,0 +1,21 @@
+//! `quorate run` as a process over real servers: its endpoints, what operators do with it, and faults of all kinds.
+#![cfg(feature = "cli")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
+
+#[path = "../common/mod.rs"]
+mod common;
+
+mod chaos;
+mod fencing;
+mod gates;
+mod hostile;
+mod http;
+mod names;
+mod one_voter;
+mod operations;
+mod redlock_compat;
+mod redlock_failures;
+mod resign;
+mod run;
+mod several;
+mod upgrade;

@@ -1,0 +1,110 @@
+//! What operators do with a running election, on real servers: `pause`, `resume`, `switchover`, priorities, `history`.
+
+mod history;
+mod pause;
+mod priorities;
+mod refused;
+mod roles;
+mod switchover;
+
+use std::process::Command;
+use std::time::Duration;
+
+use crate::common::candidate::{Agent, Launch, Voters, eventually};
+use crate::common::process;
+use quorate::local::LocalServer;
+use serde_json::Value;
+
+/// Long enough for a busy machine to renew in, short enough to wait for.
+const TTL: Duration = Duration::from_secs(3);
+
+/// Waiting for it would take seconds also on a busy machine.
+const LONG_TTL: Duration = Duration::from_secs(10);
+
+/// Where voters keep pauses and switchovers.
+const NOTES: &str = "quorate:memory:notes:wishes";
+/// Who the commands say they are.
+const ANN: &str = "ann@";
+
+/// What a command did.
+#[derive(Debug)]
+struct Done {
+    code: Option<i32>,
+    out: String,
+    err: String,
+}
+
+impl Done {
+    fn json(&self) -> Value {
+        serde_json::from_str(&self.out).unwrap()
+    }
+}
+
+/// The line of a command about the election of these voters.
+fn line(command: &str, voters: &Voters, more: &[&str]) -> Command {
+    line_at(command, voters.urls(), more)
+}
+
+fn line_at(command: &str, urls: Vec<(&str, String)>, more: &[&str]) -> Command {
+    let mut line = process::quorate(&[command, "--election=orders"], urls);
+    line.env("USER", "ann").args(more);
+    line
+}
+
+fn quorate(command: &str, voters: &Voters, more: &[&str]) -> Done {
+    done(line(command, voters, more))
+}
+
+/// As a user who may not use a command of Redis at the first voters: how many, and which.
+fn quorate_without(right: (usize, &str), command: &str, voters: &Voters, more: &[&str]) -> Done {
+    quorate_with(&["+@all", &format!("-{}", right.1)], right.0, command, voters, more)
+}
+
+/// As a user with these rights at the first voters.
+fn quorate_with(rights: &[&str], first: usize, command: &str, voters: &Voters, more: &[&str]) -> Done {
+    let mut urls = voters.urls();
+    for (server, (_, url)) in voters.servers.iter().zip(&mut urls).take(first) {
+        let user = ["ACL", "SETUSER", "limited", "reset", "on", ">x", "~*", "&*"];
+        assert_eq!(server.command(&[&user, rights].concat()).unwrap(), "OK");
+        *url = url.replace("redis://", "redis://limited:x@");
+    }
+    done(line_at(command, urls, more))
+}
+
+fn done(mut line: Command) -> Done {
+    let output = line.output().unwrap();
+    let text = |bytes| String::from_utf8(bytes).unwrap();
+    Done { code: output.status.code(), out: text(output.stdout), err: text(output.stderr) }
+}
+
+fn knows(voters: &Voters, identity: &str) {
+    eventually("the voters know that it is able", || {
+        quorate("switchover", voters, &["--dry-run", "--to", identity]).code == Some(0)
+    });
+}
+
+/// Whether it stores a pause or a switchover.
+fn has_wishes(server: &LocalServer) -> bool {
+    server.command(&["EXISTS", NOTES]).unwrap() == "1"
+}
+
+fn candidate(identity: &str, voters: &Voters, ttl: Duration) -> Agent {
+    Launch::new(identity, voters.urls(), ttl).start()
+}
+
+/// One that leads, and others that know of it and are ready.
+fn led_by<const N: usize>(voters: &Voters, ttl: Duration, identities: [&str; N]) -> [Agent; N] {
+    let mut leader = None;
+    identities.map(|identity| {
+        let agent = candidate(identity, voters, ttl);
+        match leader {
+            None => eventually("a leader", || agent.leads()),
+            Some(leader) => {
+                eventually("the standby sees the leader", || agent.sees(leader));
+                eventually("the standby is ready", || agent.code("/readyz?role=standby") == 200);
+            }
+        }
+        leader.get_or_insert(identity);
+        agent
+    })
+}

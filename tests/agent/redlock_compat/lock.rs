@@ -1,0 +1,88 @@
+//! A lock of another library, in a Python process of its own.
+
+use std::io::Write;
+use std::path::Path;
+use std::process::{ChildStdin, Command, Stdio};
+use std::sync::mpsc::Receiver;
+use std::time::Duration;
+
+use crate::common::candidate::Voters;
+use crate::common::process::Process;
+
+/// As scripts/tools.sh installs them.
+const PACKAGES: &str = ".tools/python";
+/// The key that they must name to see Quorate and to be seen.
+const KEY: &str = "quorate:{orders}:lease";
+/// Longer than three retries and the start of a Python on a busy machine.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+#[derive(Clone, Copy, Debug)]
+pub enum Kind {
+    RedlockPy { voters: usize },
+    RedisPy,
+    Tutorial,
+}
+
+impl Kind {
+    pub fn voters(self) -> usize {
+        match self {
+            Self::RedlockPy { voters } => voters,
+            Self::RedisPy | Self::Tutorial => 1,
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::RedlockPy { .. } => "redlock-py",
+            Self::RedisPy => "redis-py",
+            Self::Tutorial => "tutorial",
+        }
+    }
+}
+
+/// A process that takes and gives back; ended with its value.
+pub struct Lock {
+    _process: Process,
+    orders: ChildStdin,
+    responses: Receiver<String>,
+}
+
+impl Lock {
+    pub fn of(kind: Kind, voters: &Voters) -> Self {
+        let package = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let packages = package.join(PACKAGES);
+        assert!(packages.join("redlock").exists(), "redlock-py is missing: run `make tools`");
+        let child = Command::new("python3")
+            .arg(package.join("tests/agent/redlock_compat/locks.py"))
+            .args([kind.name(), KEY])
+            .args(voters.urls().into_iter().map(|(_, url)| url))
+            .env("PYTHONPATH", packages)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut process = Process(child);
+        let (orders, responses) = (process.stdin.take().unwrap(), process.lines());
+        let lock = Self { _process: process, orders, responses };
+        assert_eq!(lock.responses.recv_timeout(PATIENCE).unwrap(), "ready");
+        lock
+    }
+
+    pub fn take(&mut self, ttl: Option<Duration>) -> bool {
+        let ttl = ttl.map_or_else(|| "none".to_owned(), |ttl| ttl.as_millis().to_string());
+        self.order(&format!("lock {ttl}"))
+    }
+
+    pub fn give_back(&mut self) -> bool {
+        self.order("unlock")
+    }
+
+    fn order(&mut self, order: &str) -> bool {
+        writeln!(self.orders, "{order}").unwrap();
+        match self.responses.recv_timeout(PATIENCE).unwrap().as_str() {
+            "yes" => true,
+            "no" => false,
+            other => panic!("neither yes nor no: {other}"),
+        }
+    }
+}

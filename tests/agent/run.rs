@@ -1,0 +1,421 @@
+//! `quorate run` as a process, over five real servers.
+
+use std::io::Write;
+use std::net::TcpStream;
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use crate::common::candidate::{
+    Agent, Launch, NOWHERE, Voters, ask, boot, count, eventually, has_lease, is_held, leader_and_standby,
+    lines, since, throughout,
+};
+use crate::common::process::{Process, quorate};
+use crate::common::{RIGHTS, Version, start};
+use nix::sys::signal::Signal;
+use quorate::local::RestartData;
+
+/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+const TTL: Duration = Duration::from_secs(2);
+
+/// To preload where host names have to take long.
+static SLOW_NAMES: LazyLock<PathBuf> = LazyLock::new(|| crate::common::wall_clock::compiled("slow_names"));
+
+fn candidate(identity: &str, voters: &Voters) -> Agent {
+    Launch::new(identity, voters.urls(), TTL).start()
+}
+
+#[test]
+fn whoever_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
+    let voters = Voters::experienced(3, TTL);
+    let crashed = candidate("crashed", &voters);
+    eventually("a leader", || crashed.leads());
+    let term = crashed.term().unwrap();
+    crashed.crash();
+    let next = candidate("next", &voters);
+    eventually("it tells", || !lines(&next.log(), "elected").is_empty());
+    let log = next.log();
+    for message in ["leader changed", "waiting: the leader does not renew its lease"] {
+        let told = lines(&log, message);
+        assert_eq!(told.len(), 1, "{log}");
+        assert_eq!((&told[0]["leader"], &told[0]["term"]), (&"crashed".into(), &term.into()));
+        let at = |field: &str| told[0][field].as_str().unwrap().parse::<jiff::Timestamp>().unwrap();
+        let left_ms = at("until").as_millisecond() - at("timestamp").as_millisecond();
+        assert!((1..=2_000).contains(&left_ms), "{told:?}");
+    }
+    assert_eq!(lines(&log, "elected")[0]["reason"], "expired");
+}
+
+#[test]
+fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
+    let voters = Voters::new(5);
+    let agent = candidate("one", &voters);
+    eventually("a leader", || agent.leads());
+    let (_, response) = agent.ask("/leaderz");
+    let status = agent.status();
+    let term = status["term"].as_u64().unwrap();
+    assert!(response.contains(&format!("quorate-term: {term}\r\n")), "{response}");
+    assert!(response.contains("quorate-leader: one\r\n"), "{response}");
+    assert_eq!((&status["role"], &status["phase"]), (&"leader".into(), &"leading".into()));
+    assert_eq!((&status["quorum"], &status["voters"]), (&3.into(), &5.into()));
+    assert_eq!(status["leader"]["identity"], "one");
+    assert!(status["validityRemainingMs"].as_u64().unwrap() <= 2_000);
+    eventually("all five held", || agent.status()["votersHeld"] == 5);
+    let voter = &agent.status()["voter"][0];
+    assert_eq!(
+        (&voter["name"], &voter["standing"], &voter["holdsUs"]),
+        (&"a".into(), &"member".into(), &true.into())
+    );
+    assert!(voter["version"].as_str().unwrap().starts_with("7."), "{voter}");
+    assert_eq!(agent.code("/readyz"), 200);
+    assert_eq!(agent.code("/livez"), 200);
+    assert_eq!(agent.code(&format!("/verify?term={term}")), 200);
+    assert_eq!(agent.code(&format!("/verify?term={}", term - 1)), 409);
+    let (_, metrics) = agent.ask("/metrics");
+    assert!(metrics.contains("quorate_is_leader{election=\"orders\"} 1"), "{metrics}");
+
+    let (code, log) = agent.end();
+    assert_eq!(code, Some(0), "{log}");
+    assert_eq!((count(&log, "elected"), count(&log, "released"), count(&log, "lost")), (1, 1, 0), "{log}");
+    for server in &voters.servers {
+        assert!(!is_held(server) && !has_lease(server));
+    }
+}
+
+#[test]
+fn a_clean_hand_over_takes_far_less_than_the_ttl_and_raises_the_term() {
+    const TTL: Duration = Duration::from_secs(10);
+    let voters = Voters::experienced(5, TTL);
+    let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
+    let first = candidate("first", &voters);
+    eventually("a leader", || first.leads());
+    let term = first.status()["term"].as_u64().unwrap();
+    let second = candidate("second", &voters);
+    eventually("the standby sees the leader", || second.status()["leader"]["identity"] == "first");
+    eventually("the standby is ready", || second.code("/readyz?role=standby") == 200);
+    let asked = boot();
+    assert_eq!(first.end().0, Some(0));
+    eventually("the next leader", || second.leads());
+    assert!(since(asked) < TTL / 2, "{:?}", since(asked));
+    let status = second.status();
+    assert!(status["term"].as_u64().unwrap() > term);
+    let elected = status["lastTransitions"].as_array().unwrap().last().unwrap().clone();
+    assert_eq!((&elected["event"], &elected["reason"]), (&"elected".into(), &"released".into()));
+}
+
+#[test]
+fn a_second_signal_ends_at_once() {
+    let voters = Voters::new(5);
+    let agent = candidate("one", &voters);
+    eventually("a leader", || agent.leads());
+    // With all voters stopped the release waits for its answers, long enough for the second signal.
+    voters.stop(0..5);
+    agent.signal(Signal::SIGTERM);
+    eventually("the end has begun", || agent.code("/readyz") == 503);
+    assert!(!agent.leads(), "it withdraws its claim before it releases");
+    agent.signal(Signal::SIGINT);
+    let (code, log) = agent.ended();
+    assert_eq!(code, Some(128 + 2), "{log}");
+    let told = lines(&log, "second signal: exiting");
+    assert_eq!((told.len(), told[0]["signal"].as_str()), (1, Some("SIGINT")), "{log}");
+}
+
+/// As `nohup` starts it.
+#[test]
+fn sighup_ends_a_candidate_unless_it_was_ignored_from_the_start() {
+    let voters = Voters::experienced(3, TTL);
+    let under = |option: &'static str| Launch::new("one", voters.urls(), TTL).under("env", &[option]).start();
+    let left_alone = under("--ignore-signal=HUP");
+    eventually("a leader", || left_alone.leads());
+    left_alone.signal(Signal::SIGHUP);
+    // Whatever SIGHUP would have begun, this would be the second signal.
+    let (code, log) = left_alone.end();
+    assert_eq!((code, count(&log, "shutting down")), (Some(0), 1), "{log}");
+    assert_eq!(lines(&log, "shutting down")[0]["signal"], "SIGTERM");
+    let attached = under("--default-signal=HUP");
+    attached.signal(Signal::SIGHUP);
+    assert_eq!(attached.ended().0, Some(0));
+}
+
+/// A look-up cannot be ended from outside: it must not keep the process.
+#[test]
+fn a_name_service_that_is_silent_does_not_keep_a_candidate_from_ending() {
+    let voters = Voters::experienced(2, TTL);
+    let mut urls = voters.urls();
+    urls.push(("c", "redis://silent.example:6379".to_owned()));
+    let agent = Launch::new("one", urls, TTL).environment("LD_PRELOAD", SLOW_NAMES.to_str().unwrap()).start();
+    let error = || agent.status()["voter"][2]["error"].to_string();
+    eventually("it looks the name up", || error().contains("name service"));
+    assert_eq!(agent.end().0, Some(0));
+}
+
+/// A name service that takes longer than a voter may, as after a lost packet.
+#[test]
+fn a_slow_name_service_is_borne_by_status_as_by_candidates() {
+    let voters = Voters::experienced(3, TTL);
+    let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("127.0.0.1", "slow.example")));
+    let urls: Vec<_> = urls.collect();
+    let agent = Launch::new("one", urls.clone(), TTL);
+    let agent = agent.environment("LD_PRELOAD", SLOW_NAMES.to_str().unwrap()).start();
+    eventually("a leader", || agent.leads());
+    // On a busy machine a voter may also be too slow by itself.
+    eventually("status names the leader", || {
+        let mut status = quorate(&["status", "--ttl=2s", "--election=orders"], urls.clone());
+        let output = status.env("LD_PRELOAD", &*SLOW_NAMES).output().unwrap();
+        String::from_utf8_lossy(&output.stdout).contains("leader     one (")
+    });
+}
+
+#[test]
+fn a_first_start_says_what_it_waits_for_and_a_voter_that_lost_its_data_when_it_has_joined() {
+    let mut voters = Voters::new(3);
+    let agent = candidate("one", &voters);
+    eventually("it says why nobody leads yet", || count(&agent.log(), "waiting: nobody can be elected") == 1);
+    let wait = lines(&agent.log(), "waiting: nobody can be elected")[0]["wait_ms"].as_u64().unwrap();
+    assert!((1..=2_100).contains(&wait), "{wait}");
+    eventually("a leader", || agent.leads());
+    voters.servers[1].restart(RestartData::Empty).unwrap();
+    eventually("it forgot", || count(&agent.log(), "voter lost its data") == 1);
+    eventually("it has joined again", || count(&agent.log(), "voter has joined") == 1);
+    let (_, log) = agent.end();
+    assert_eq!(count(&log, "waiting: nobody can be elected"), 1, "{log}");
+
+    // The voters have been there for long enough for the ttl before, and not for this one.
+    let longer = Launch::new("two", voters.urls(), Duration::from_mins(2)).start();
+    eventually("it says why", || count(&longer.log(), "waiting: nobody can be elected") == 1);
+    let wait = lines(&longer.log(), "waiting: nobody can be elected")[0]["wait_ms"].as_u64().unwrap();
+    assert!(wait > 100_000, "{wait}");
+    assert_eq!(longer.end().0, Some(0));
+}
+
+#[test]
+fn on_a_host_without_ipv6_all_addresses_are_those_of_ipv4() {
+    let library = crate::common::wall_clock::compiled("no_ipv6");
+    let voters = Voters::experienced(3, TTL);
+    let launch = Launch::new("one", voters.urls(), TTL).listen("[::]:0");
+    let agent = launch.environment("LD_PRELOAD", library.to_str().unwrap()).start();
+    assert!(agent.address.is_ipv4(), "{}", agent.address);
+    eventually("it answers there", || agent.code("/readyz") == 200);
+}
+
+#[test]
+fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout() {
+    const TTL: Duration = Duration::from_secs(10);
+    let voters = Voters::experienced(5, TTL);
+    let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
+    let leader = candidate("leader", &voters);
+    eventually("a leader", || leader.leads());
+    let standby = candidate("standby", &voters);
+    eventually("the standby is ready", || standby.code("/readyz") == 200);
+    voters.stop(0..5);
+    let asked = boot();
+    assert_eq!(standby.end().0, Some(0));
+    let (code, log) = leader.end();
+    assert_eq!(code, Some(0));
+    assert!(since(asked) < TTL / 2, "{:?}", since(asked));
+    // It does not claim what no voter has heard.
+    let told = ["releasing", "released", "no voter acknowledged"].map(|message| count(&log, message));
+    assert_eq!(told, [1, 0, 1], "{log}");
+}
+
+#[test]
+fn a_release_that_some_voters_did_not_hear_names_them() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = candidate("one", &voters);
+    eventually("all three held", || agent.holds(3));
+    voters.stop(1..2);
+    let (code, log) = agent.end();
+    let told = lines(&log, "released at 2 of 3 voters");
+    assert_eq!((code, told.len()), (Some(0), 1), "{log}");
+    assert_eq!(told[0]["silent"], "b");
+}
+
+/// `PUBLISH` is refused there, after the release was written.
+#[test]
+fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
+    let rights = RIGHTS.replace(" &quorate:*", "");
+    let user = |version: Version| version.options().line(format!("user quorate on >secret {rights}"));
+    let versions = [Version::Redis62, Version::Redis70, Version::Valkey81];
+    let voters = Voters { servers: versions.into_iter().map(|version| start(user(version))).collect() };
+    voters.educate(TTL);
+    let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("://", "://quorate:secret@")));
+    let agent = Launch::new("one", urls, TTL).start();
+    eventually("all three held", || agent.holds(3));
+    let (code, log) = agent.end();
+    assert_eq!((code, count(&log, "released"), count(&log, "releasing")), (Some(0), 1, 1), "{log}");
+    for server in &voters.servers {
+        assert!(!is_held(server) && !has_lease(server));
+    }
+}
+
+/// A replica writes nothing, whatever it answers.
+#[test]
+fn a_replica_has_not_heard_the_release() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = candidate("one", &voters);
+    eventually("all three held", || agent.holds(3));
+    voters.servers[2].command(&["REPLICAOF", "127.0.0.1", "1"]).unwrap();
+    let (_, log) = agent.end();
+    assert_eq!(lines(&log, "released at 2 of 3 voters")[0]["silent"], "c", "{log}");
+}
+
+#[test]
+fn a_leader_whose_renewals_fail_says_so_once_and_when_it_is_safe_again() {
+    // Nearly two seconds from one to the other end of jeopardy, for a busy machine.
+    let ttl = Duration::from_secs(6);
+    let voters = Voters::experienced(3, ttl);
+    let agent = Launch::new("one", voters.urls(), ttl).start();
+    eventually("all three held", || agent.holds(3));
+    voters.stop(1..3);
+    eventually("in jeopardy", || count(&agent.log(), "in jeopardy") == 1);
+    assert!(!agent.leads());
+    voters.resume(1..3);
+    eventually("safe again", || {
+        count(&agent.log(), "no longer in jeopardy: a renewal was acknowledged") == 1
+    });
+    assert!(agent.leads());
+    assert_eq!(count(&agent.log(), "in jeopardy"), 1);
+}
+
+#[test]
+fn a_password_on_the_command_line_is_worth_a_warning_that_does_not_show_it() {
+    let voters = Voters::experienced(3, TTL);
+    for server in &voters.servers {
+        server.command(&["ACL", "SETUSER", "shown", "on", ">s3cret", "~*", "&*", "+@all"]).unwrap();
+    }
+    let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("://", "://shown:s3cret@")));
+    let agent = Launch::new("one", urls, TTL).start();
+    eventually("a leader", || agent.leads());
+    let (_, log) = agent.end();
+    assert_eq!(count(&log, "--voter has a password"), 1, "{log}");
+    assert!(!log.contains("s3cret"), "{log}");
+    let (_, log) = candidate("two", &voters).end();
+    assert_eq!(count(&log, "--voter has a password"), 0, "{log}");
+}
+
+/// A right that is not needed to vote costs handovers their speed.
+#[test]
+fn hints_that_cannot_be_heard_are_told_and_counted_once() {
+    let voters = Voters::experienced(3, TTL);
+    voters.servers[1].command(&["ACL", "SETUSER", "default", "-subscribe"]).unwrap();
+    let agent = candidate("one", &voters);
+    eventually("a leader of all", || agent.holds(3));
+    let told = |agent: &Agent| lines(&agent.log(), "cannot subscribe to release notifications of this voter");
+    eventually("it says so", || !told(&agent).is_empty());
+    assert!(agent.metric("quorate_voter_errors_total{voter=\"b\",kind=\"noperm\"}") > 0.0);
+    let told = told(&agent);
+    assert_eq!(
+        (told.len(), told[0]["voter"].as_str(), told[0]["kind"].as_str()),
+        (1, Some("b"), Some("noperm"))
+    );
+    assert_eq!(agent.end().0, Some(0));
+}
+
+#[test]
+fn without_a_quorum_the_last_yes_comes_before_soft_and_readiness_stays() {
+    let voters = Voters::new(5);
+    let agent = candidate("one", &voters);
+    eventually("a leader", || agent.leads());
+    voters.stop(0..3);
+    let stopped = boot();
+    while agent.leads() {
+        assert!(since(stopped) < TTL, "leads for longer than any lease that it can still have");
+    }
+    assert_eq!(agent.code("/readyz"), 200, "voters lost later do not make it unready");
+    eventually("leadership is over", || agent.status()["role"] == "standby");
+    assert_eq!(agent.code("/livez"), 200);
+    assert_eq!(agent.status()["voter"][0]["reachable"], false);
+    voters.resume(0..3);
+    eventually("a leader again", || agent.leads());
+    let (_, log) = agent.end();
+    assert_eq!(count(&log, "lost"), 1, "{log}");
+    assert!(count(&log, "voter error") <= 6, "one line at a change of state:\n{log}");
+}
+
+#[test]
+fn a_candidate_that_starts_without_a_quorum_says_so_once_all_were_asked() {
+    let voters = Voters::experienced(3, TTL);
+    voters.stop(0..2);
+    let agent = candidate("one", &voters);
+    let without = |agent: &Agent| count(&agent.log(), "fewer than a quorum of voters answer");
+    eventually("it says so", || without(&agent) == 1);
+    assert_eq!(count(&agent.log(), "voter error"), 2, "not before each has failed or answered");
+    assert_eq!(agent.status()["lastTransitions"][0]["event"], "no-quorum");
+    voters.resume(0..2);
+    eventually("a leader", || agent.leads());
+    assert_eq!(without(&agent), 1);
+    assert_eq!(agent.end().0, Some(0));
+}
+
+#[test]
+fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
+    let voters = Voters::new(5);
+    let agent = candidate("one", &voters);
+    eventually("a leader", || agent.leads());
+    let term = agent.status()["term"].clone();
+    let idle: Vec<_> = (0..900).map(|_| TcpStream::connect(agent.address).unwrap()).collect();
+    throughout(TTL * 2, || {
+        assert_eq!(agent.code("/livez"), 200);
+        assert!(agent.leads());
+    });
+    assert_eq!(agent.status()["term"], term);
+    drop(idle);
+    let (code, log) = agent.end();
+    assert_eq!((code, count(&log, "lost")), (Some(0), 0), "{log}");
+}
+
+#[test]
+fn a_taken_port_is_refused_before_anything_begins() {
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = taken.local_addr().unwrap().to_string();
+    let said = Launch::new("one", NOWHERE, TTL).listen(&address).refused(1);
+    assert!(said.contains(&format!("http.listen: {address}")), "{said}");
+}
+
+#[test]
+fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
+    let voters = Voters::experienced(3, TTL);
+    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let (_unread, mut full) = std::io::pipe().unwrap();
+    // What a pipe holds on Linux: the next byte would block.
+    full.write_all(&vec![b'x'; 65_536]).unwrap();
+    let listen = format!("--listen={free}");
+    let mut command = quorate(&["run", "--election=orders", "--ttl=2s", &listen], voters.urls());
+    command.env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms");
+    let mut child = Process(command.stderr(full).spawn().unwrap());
+    let leads = || ask(free, "/leaderz").is_ok_and(|(code, _)| code == 200);
+    eventually("a leader that cannot log", leads);
+    throughout(TTL * 2, || assert!(leads()));
+    child.signal(Signal::SIGTERM);
+    eventually("the end", || child.try_wait().unwrap().is_some());
+}
+
+/// Anybody who may write to a voter may write the name of a leader there.
+#[test]
+fn a_forged_name_cannot_move_the_cursor_of_whoever_reads_it() {
+    let voters = Voters::experienced(3, TTL);
+    let [_leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
+    for server in &voters.servers {
+        // In one step: the leader renews, and the version must not go back.
+        let script = "local text = redis.call('HGET', KEYS[1], '=orders') \
+                      return redis.call('HSET', KEYS[1], '=orders', string.match(text, '^[^{]*') .. ARGV[1])";
+        let who = r#"{"identity":"\u001b]0;owned\u0007\r\nx"}"#;
+        server.command(&["EVAL", script, "1", "quorate:memory", who]).unwrap();
+    }
+    let shown = r"\u{1b}]0;owned\u{7}\u{d}\u{a}x";
+    eventually("the forged name", || standby.sees(shown));
+    let (code, response) = standby.ask("/leaderz");
+    let (head, body) = response.split_once("\r\n\r\n").unwrap();
+    assert_eq!((code, body), (503, format!("not leading; the leader is {shown}\n").as_str()));
+    assert!(head.contains(&format!("quorate-leader: {shown}")), "{head}");
+}
+
+#[test]
+fn a_hang_up_of_the_terminal_is_a_clean_end() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = candidate("one", &voters);
+    eventually("a leader", || agent.leads());
+    agent.signal(Signal::SIGHUP);
+    let (code, log) = agent.ended();
+    assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
+}

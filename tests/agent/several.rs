@@ -1,0 +1,297 @@
+//! Several elections in one process, as people and programs query them: real candidates with real servers.
+
+use std::io::{BufRead, BufReader};
+use std::time::Duration;
+
+use crate::common::candidate::{
+    Agent, Launch, Voters, body, boot, eventually, lines, logged_us, send, since,
+};
+use crate::common::process;
+use quorate::clock;
+use serde_json::Value;
+
+/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+const TTL: Duration = Duration::from_secs(4);
+const SHARDS: &str = "shard-{0..5}";
+
+fn candidate(identity: &str, voters: &Voters) -> Agent {
+    Launch::new(identity, voters.urls(), TTL).election(SHARDS).start()
+}
+
+/// The elections that it leads, by name.
+fn led(agent: &Agent) -> Vec<String> {
+    let status = agent.status();
+    let elections = status["elections"].as_array().unwrap().iter();
+    elections
+        .filter(|one| one["role"] == "leader")
+        .map(|one| one["election"].as_str().unwrap().to_owned())
+        .collect()
+}
+
+/// Two candidates that lead three of the six each.
+fn pair(voters: &Voters) -> [Agent; 2] {
+    let agents = ["one", "two"].map(|identity| candidate(identity, voters));
+    eventually("each leads three", || agents.iter().all(|agent| led(agent).len() == 3));
+    agents
+}
+
+/// A command about these elections at these voters: the code, and what it printed.
+fn quorate(command: &str, voters: &Voters, more: &[&str]) -> (Option<i32>, String) {
+    let mut line = process::quorate(&[command, "--ttl=4s"], voters.urls());
+    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "800ms").output().unwrap();
+    let text = [output.stdout, output.stderr].concat();
+    (output.status.code(), String::from_utf8(text).unwrap())
+}
+
+/// What a watcher is told: each event, and the election that it is about.
+fn events(agent: &Agent, path: &str) -> impl Iterator<Item = (String, String)> + use<> {
+    let mut lines = BufReader::new(send(agent.address, path).unwrap()).lines().map_while(Result::ok);
+    std::iter::from_fn(move || {
+        let mut field = |name: &str| lines.find_map(|line| Some(line.strip_prefix(name)?.to_owned()));
+        let event = field("event: ")?;
+        let data: Value = serde_json::from_str(&field("data: ")?).unwrap();
+        Some((event, data["election"].as_str().unwrap().to_owned()))
+    })
+}
+
+#[test]
+fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
+    let voters = Voters::experienced(3, TTL);
+    let [one, two] = pair(&voters);
+    for name in led(&one) {
+        let path = |route: &str| format!("/{route}?election={name}");
+        assert_eq!((one.code(&path("leaderz")), two.code(&path("leaderz"))), (200, 503), "{name}");
+        let status = body(&one.ask(&path("status")).1);
+        assert_eq!((&status["election"], &status["role"]), (&name.as_str().into(), &"leader".into()));
+        assert_eq!(status["voter"].as_array().unwrap().len(), 3);
+        let term = status["term"].as_u64().unwrap();
+        assert_eq!(one.code(&format!("/verify?term={term}&election={name}")), 200);
+        assert_eq!(two.code(&format!("/verify?term={term}&election={name}")), 503);
+    }
+    for (path, code) in [
+        ("/leaderz", 400),
+        ("/leaderz?election=shard-0&election=shard-1", 400),
+        ("/leaderz?election=shard-6", 404),
+        ("/verify?term=7", 400),
+        ("/readyz", 200),
+        ("/readyz?role=leader", 200),
+        ("/readyz?role=standby", 503),
+        ("/readyz?election=shard-6", 404),
+        ("/livez", 200),
+    ] {
+        assert_eq!(one.code(path), code, "{path}");
+    }
+    eventually("it knows all leaders", || one.metric("quorate_set_leaderless") < 1.0);
+    let (_, metrics) = one.ask("/metrics");
+    for line in [
+        r#"quorate_set_size{election="several"} 6"#.to_owned(),
+        r#"quorate_set_led{election="several"} 3"#.to_owned(),
+        r#"quorate_set_leaderless{election="several"} 0"#.to_owned(),
+        format!(r#"quorate_is_leader{{election="{}"}} 1"#, led(&one)[0]),
+    ] {
+        assert!(metrics.lines().any(|found| found == line), "{line} is missing in\n{metrics}");
+    }
+    eventually("a renewal is counted", || one.metric("quorate_renewals_total{result=\"extended\"}") > 0.0);
+    for agent in [one, two] {
+        assert_eq!(agent.end().0, Some(0));
+    }
+}
+
+#[test]
+fn a_voter_that_goes_and_comes_back_is_logged_once_and_not_for_each_election() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = candidate("one", &voters);
+    eventually("it leads all", || led(&agent).len() == 6);
+    voters.stop(0..1);
+    let timeouts = r#"quorate_voter_errors_total{voter="a",kind="timeout"}"#;
+    eventually("each has noticed", || agent.metric(timeouts) >= 12.0);
+    voters.resume(0..1);
+    eventually("it is back", || lines(&agent.log(), "voter answers again").len() == 1);
+    std::thread::sleep(TTL);
+    let log = agent.end().1;
+    let errors: Vec<_> = log.lines().filter(|line| line.contains("voter error")).collect();
+    assert_eq!(errors.len(), 1, "{errors:#?}");
+    for message in ["voter answers again", "a quorum of voters answers"] {
+        assert_eq!(lines(&log, message).len(), 1, "{message}");
+    }
+}
+
+#[test]
+fn a_name_may_be_any_text_and_a_file_of_one_is_still_a_set() {
+    let voters = Voters::experienced(3, TTL);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), "Заказ 7&x=1\n").unwrap();
+    let launch = Launch::new("one", voters.urls(), TTL).without("--election=orders");
+    let agent = launch.flag("--election-file", file.path().to_str().unwrap()).start();
+    let path = "/leaderz?election=%D0%97%D0%B0%D0%BA%D0%B0%D0%B7+7%26x%3D1";
+    eventually("it leads", || agent.code(path) == 200);
+    assert_eq!(agent.code("/leaderz"), 400);
+    std::fs::write(file.path(), "another\n").unwrap();
+    eventually("the file is read again", || agent.code("/leaderz?election=another") == 200);
+    eventually("the other has ended", || agent.code(path) == 404);
+}
+
+#[test]
+fn watchers_hear_of_all_elections_by_name_and_the_status_file_has_all() {
+    let voters = Voters::experienced(3, TTL);
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("status");
+    let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
+    let agent = launch.flag("--status-file", path.to_str().unwrap()).start();
+    eventually("it leads all", || led(&agent).len() == 6);
+    let (mut all, mut third) = (events(&agent, "/watch"), events(&agent, "/watch?election=shard-3"));
+    let mut first: Vec<_> = all.by_ref().take(6).collect();
+    first.sort();
+    let expected: Vec<_> = (0..6).map(|number| ("elected".to_owned(), format!("shard-{number}"))).collect();
+    assert_eq!(first, expected);
+    assert_eq!(third.next().unwrap(), expected[3]);
+    let shown = || {
+        let status: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
+        let elections = status["elections"].as_array().unwrap().clone();
+        elections
+            .into_iter()
+            .filter(|one| one["role"] == "leader" && one["bootDeadlineNs"].is_u64())
+            .map(|one| one["election"].as_str().unwrap().to_owned())
+            .collect::<Vec<_>>()
+    };
+    eventually("the file says so", || shown().len() == 6);
+    for name in ["shard-2", "shard-3"] {
+        agent.resign(&["--election", name]);
+        assert!(all.any(|event| event == ("released".to_owned(), name.to_owned())));
+    }
+    let mut heard = third.inspect(|(_, name)| assert_eq!(name, "shard-3"));
+    assert!(heard.any(|(event, _)| event == "released"));
+    eventually("it has it again", || shown().len() == 6);
+    assert_eq!(agent.end().0, Some(0));
+    assert!(!path.exists());
+}
+
+#[test]
+fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
+    const AWAY: Duration = Duration::from_secs(6);
+    let voters = Voters::experienced(3, TTL);
+    let [one, two] = pair(&voters);
+    let moved = led(&one)[0].clone();
+    let told = one.resign(&["--election", &moved]);
+    assert!(told.contains("is released") && told.contains("two leads 1 of them"), "{told}");
+    assert_eq!(two.code(&format!("/leaderz?election={moved}")), 200);
+    let is_even = || [&one, &two].map(|agent| led(agent).len()) == [3, 3];
+    eventually("it is even again", is_even);
+    let some = &led(&one)[..2];
+    let told = one.resign(&["--election", &some[0], "--election", &some[1]]);
+    assert!(told.contains("2 elections are released") && told.contains("two leads 2 of them"), "{told}");
+    eventually("it is even again", is_even);
+
+    let asked = boot();
+    let told = one.resign(&["--for", "6s", "-o", "json"]);
+    let told: Value = serde_json::from_str(&told).unwrap();
+    let elections = told["elections"].as_array().unwrap();
+    assert!(elections.len() == 3 && elections.iter().all(|one| one["leader"]["identity"] == "two"), "{told}");
+    assert!(since(asked) < AWAY, "{:?}", since(asked));
+    while since(asked) < AWAY {
+        assert_eq!(led(&one), [""; 0]);
+        assert_eq!(led(&two).len(), 6, "nobody may lead one in between");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+    eventually("it has its share again", || led(&one).len() == 3);
+}
+
+#[test]
+fn more_elections_than_may_have_series_of_their_own_have_none() {
+    let voters = Voters::experienced(3, TTL);
+    let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
+    let agent = launch.environment("QUORATE_METRICS_OWN_SERIES", "5").start();
+    eventually("it leads all", || agent.metric(r#"quorate_set_led{election="several"}"#) >= 6.0);
+    assert!(!agent.ask("/metrics").1.contains("shard-"));
+}
+
+/// The second to join has the larger weight: without it, nothing would give it more than half.
+#[test]
+fn a_candidate_of_weight_two_leads_twice_as_many_and_without_balance_the_first_keeps_all() {
+    let voters = Voters::experienced(3, TTL);
+    let join = |identity: &str, variable: &str, value: &str| {
+        let launch = Launch::new(identity, voters.urls(), TTL).election(SHARDS);
+        launch.environment(variable, value).start()
+    };
+    let light = join("light", "QUORATE_WEIGHT", "1");
+    eventually("the first leads all", || led(&light).len() == 6);
+    let heavy = join("heavy", "QUORATE_WEIGHT", "2");
+    eventually("they lead by weight", || [&light, &heavy].map(|agent| led(agent).len()) == [2, 4]);
+    for agent in [light, heavy] {
+        assert_eq!(agent.end().0, Some(0));
+    }
+
+    let first = join("first", "QUORATE_BALANCE", "none");
+    eventually("the first leads all", || led(&first).len() == 6);
+    let second = join("second", "QUORATE_BALANCE", "none");
+    // For long enough to hand something over.
+    std::thread::sleep(TTL * 2);
+    assert_eq!([&first, &second].map(|agent| led(agent).len()), [6, 0]);
+    assert_eq!(first.end().0, Some(0));
+    eventually("the second leads all", || led(&second).len() == 6);
+}
+
+#[test]
+fn status_and_wait_tell_who_leads_how_many_and_which_have_no_leader() {
+    let voters = Voters::experienced(3, TTL);
+    let (code, told) = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]);
+    assert!(code == Some(75) && told.contains("6 of 6 elections have no leader"), "{told}");
+    let agents = pair(&voters);
+    let (code, told) = quorate("wait", &voters, &["--election", SHARDS]);
+    assert_eq!((code, told.as_str()), (Some(0), "6 elections have a leader\n"));
+    let more = ["--election", SHARDS, "--election", "shard-9"];
+    let (code, told) = quorate("status", &voters, &more);
+    for part in ["7, 1 without a leader", "3 of 3 can vote", "one (", "two (", "shard-9"] {
+        assert!(code == Some(0) && told.contains(part), "{part} is missing in\n{told}");
+    }
+    let (_, told) = quorate("status", &voters, &[&more[..], &["-o", "json"]].concat());
+    let told: Value = serde_json::from_str(&told).unwrap();
+    assert_eq!(told["withoutLeader"], serde_json::json!(["shard-9"]));
+    let led_by = |place: usize| &told["leaders"][place];
+    assert_eq!((&led_by(0)["identity"], &led_by(1)["identity"]), (&"one".into(), &"two".into()));
+    assert_eq!(led_by(0)["elections"], serde_json::json!(led(&agents[0])));
+    assert_eq!(told["elections"][0]["state"], "leading");
+
+    let (code, told) = quorate("check", &voters, &more);
+    assert!(code == Some(0) && told.contains("7 elections are configured"), "{told}");
+    let (code, told) = quorate("wait", &voters, &["--election", SHARDS, "--self"]);
+    assert!(code == Some(64) && told.contains("name one by --election"), "{told}");
+}
+
+/// Each reads of a pause when its time has come, and nobody tells it.
+#[test]
+fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
+    let voters = Voters::experienced(3, TTL);
+    let one = candidate("one", &voters);
+    std::thread::sleep(TTL / 2);
+    let agents = [one, candidate("two", &voters)];
+    eventually("each leads three", || agents.iter().all(|agent| led(agent).len() == 3));
+    let begun_us = i64::try_from(clock::now().wall_us).unwrap();
+    let (code, told) = quorate("pause", &voters, &["--election", SHARDS, "--all", "--for=1h"]);
+    assert_eq!(code, Some(0), "{told}");
+    for agent in &agents {
+        let elected = lines(&agent.log(), "elected");
+        assert!(elected.len() >= 3 && elected.iter().all(|line| logged_us(line) < begun_us), "{elected:?}");
+    }
+    for agent in &agents {
+        eventually("each election is shown as paused", || {
+            let status = agent.status();
+            status["elections"].as_array().unwrap().iter().all(|one| one["phase"] == "paused")
+        });
+    }
+    eventually("who waits is told why", || {
+        let told = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]).1;
+        told.contains("6 of 6 elections have no leader; paused: 6")
+    });
+}
+
+#[test]
+fn what_is_for_one_election_is_refused_for_several() {
+    let voters = Voters::new(1);
+    let launch = |option: &str, value: &str| {
+        let launch = Launch::new("one", voters.urls(), TTL).flag("--allow-single-voter", "true");
+        launch.flag(option, value).election(SHARDS).refused(64)
+    };
+    assert!(launch("--hard-fence", "exit").contains("leave it out, or use `exec`"));
+    assert!(launch("--election", "shard-{3..0}").contains("must not go down"));
+}

@@ -1,0 +1,7 @@
+//! From the released programs to this one, on real servers: clients see one leader at a time and growing terms.
+
+mod commands;
+mod harness;
+mod side_by_side;
+mod stored;
+mod unused;

@@ -1,0 +1,91 @@
+//! `status`, `check` and `reset` on what another program stored.
+
+use serde_json::Value;
+
+use crate::common::candidate::eventually;
+use crate::upgrade::harness::Program::{Format1, Present, Previous};
+use crate::upgrade::harness::{MEMORY, Program, RECORD, Rollout, TTL};
+
+fn shows_the_leader(rollout: &Rollout, reader: Program) {
+    let (identity, term) = (rollout.leader().identity.as_str(), rollout.terms.last().copied());
+    // A voter that granted late may have a smaller term until the next renewal.
+    eventually("status shows its term", || rollout.json(reader, "status")["term"].as_u64() == term);
+    for command in ["status", "check"] {
+        let shown = rollout.json(reader, command);
+        let leader = &shown["leader"];
+        assert_eq!(
+            (leader["identity"].as_str(), leader["term"].as_u64()),
+            (Some(identity), term),
+            "{shown:#}"
+        );
+        assert!(
+            shown["voter"].as_array().unwrap().iter().all(|voter| voter["state"] == "member"),
+            "{shown:#}"
+        );
+    }
+}
+
+/// The severities of the findings of `check` about programs of format 1.
+fn findings_about_1723ee8(rollout: &Rollout) -> Vec<Value> {
+    let checked = rollout.json(Present, "check");
+    let findings = checked["findings"].as_array().unwrap().iter();
+    findings.filter(|one| one.to_string().contains("1723ee8")).map(|one| one["severity"].clone()).collect()
+}
+
+fn resets(rollout: &mut Rollout, reader: Program) {
+    let (code, said) = rollout.command(reader, &["reset", "--yes"]);
+    assert!(code == Some(1) && said.contains("nothing was removed"), "{said}");
+    rollout.is_undisturbed();
+    rollout.crash();
+    let (code, said) = rollout.command(reader, &["reset", "--yes"]);
+    assert_eq!(code, Some(0), "{said}");
+    assert_eq!(rollout.redis(&["EXISTS", MEMORY, RECORD]), ["0"; 3]);
+}
+
+fn reads_and_resets(writer: Program) {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    rollout.lead(writer);
+    shows_the_leader(&rollout, writer.other());
+    let checked = rollout.json(writer.other(), "check");
+    let findings = checked["findings"].as_array().unwrap();
+    assert!(
+        findings.iter().all(|one| one["topic"] != "standing" && one["topic"] != "electorate"),
+        "{checked:#}"
+    );
+    resets(&mut rollout, writer.other());
+}
+
+#[test]
+fn this_version_reads_and_resets_what_8712a15_stores() {
+    reads_and_resets(Previous);
+}
+
+#[test]
+fn the_commands_of_8712a15_read_and_reset_what_this_version_stores() {
+    reads_and_resets(Present);
+}
+
+#[test]
+fn a_leader_of_1723ee8_is_shown_fails_the_check_and_keeps_its_records() {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    rollout.lead(Format1);
+    shows_the_leader(&rollout, Present);
+    assert_eq!(findings_about_1723ee8(&rollout), ["failure"; 3]);
+    assert_eq!(rollout.redis(&["EXISTS", MEMORY]), ["0"; 3]);
+    assert_eq!(rollout.records_of_format_1(), 3);
+    resets(&mut rollout, Present);
+}
+
+#[test]
+fn records_of_format_1_are_a_note_when_1723ee8_is_gone() {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    rollout.lead(Format1);
+    rollout.end_all();
+    assert_eq!(findings_about_1723ee8(&rollout), ["note"; 3]);
+    rollout.lead(Previous);
+    shows_the_leader(&rollout, Present);
+    assert_eq!(findings_about_1723ee8(&rollout), ["note"; 3]);
+    rollout.end_all();
+    rollout.lead(Present);
+    assert_eq!(findings_about_1723ee8(&rollout), [""; 0]);
+}

@@ -1,0 +1,119 @@
+//! This version and the one before, in any mixture.
+
+use quorate::local::RestartData;
+
+use crate::common::candidate::{Launch, eventually, field, record, throughout};
+use crate::upgrade::harness::Program::{Format1, Present, Previous};
+use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, Rollout, TTL};
+
+fn replace_forward_and_back(mut rollout: Rollout) {
+    for _ in 0..3 {
+        rollout.start(Previous);
+    }
+    rollout.await_leader();
+    for program in [Present, Previous, Present] {
+        for _ in 0..3 {
+            rollout.replace(program);
+        }
+    }
+    rollout.end_all();
+}
+
+#[test]
+fn candidates_are_replaced_one_by_one_forward_and_back() {
+    let Some(rollout) = Rollout::new(LONG_TTL) else { return };
+    replace_forward_and_back(rollout);
+}
+
+#[test]
+fn candidates_are_replaced_one_by_one_on_records_of_format_1() {
+    let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
+    rollout.lead(Format1);
+    rollout.end_all();
+    replace_forward_and_back(rollout);
+}
+
+#[test]
+fn each_follows_a_crashed_leader_of_the_other_and_not_too_early() {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    rollout.lead(Previous);
+    for program in [Present, Previous, Present] {
+        rollout.start(program);
+        let until = rollout.crash();
+        rollout.await_successor(until);
+    }
+    rollout.end_all();
+}
+
+fn keeps_leading_while_voters_restart(leader: Program) {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    rollout.lead(leader);
+    rollout.start(leader.other());
+    let onlookers = rollout.onlookers();
+    for (index, data) in [RestartData::Empty, RestartData::Saved, RestartData::Empty].into_iter().enumerate()
+    {
+        let before = field(&rollout.voters.servers[index], ":instance");
+        rollout.voters.servers[index].restart(data).unwrap();
+        let server = &rollout.voters.servers[index];
+        eventually("it has rejoined", || {
+            field(server, ":instance") != before
+                && !field(server, ":floor").is_empty()
+                && record(server).is_some()
+                && rollout.leader().holds(3)
+        });
+        rollout.is_undisturbed();
+    }
+    rollout.end(0);
+    rollout.await_leader();
+    onlookers.finish();
+    rollout.end_all();
+}
+
+#[test]
+fn a_leader_of_8712a15_stays_while_voters_restart_and_hands_over() {
+    keeps_leading_while_voters_restart(Previous);
+}
+
+#[test]
+fn a_leader_of_this_version_stays_while_voters_restart_and_hands_over() {
+    keeps_leading_while_voters_restart(Present);
+}
+
+#[test]
+fn records_are_converted_under_a_sitting_leader_of_8712a15() {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    rollout.lead(Format1);
+    rollout.end_all();
+    rollout.lead(Previous);
+    rollout.start(Previous);
+    assert_eq!(rollout.records_of_format_1(), 3);
+    rollout.start(Present);
+    let onlookers = rollout.onlookers();
+    eventually("all are converted", || rollout.records_of_format_1() == 0);
+    throughout(2 * TTL, || rollout.is_undisturbed());
+    assert!(rollout.agents.iter().all(|agent| agent.sees(&rollout.agents[0].identity)));
+    assert!(rollout.leader().holds(3));
+    assert_eq!(rollout.records_of_format_1(), 0);
+    onlookers.finish();
+    // The standby of 8712a15 has seen the record move, too.
+    rollout.end(2);
+    let until = rollout.crash();
+    rollout.await_successor(until);
+    rollout.end_all();
+}
+
+#[test]
+fn marks_on_a_record_that_8712a15_has_removed_do_not_stay() {
+    let Some(mut rollout) = Rollout::new(TTL) else { return };
+    let has = |rollout: &Rollout, name| rollout.redis(&["HEXISTS", MEMORY, name]).iter().any(|is| is == "1");
+    rollout.lead(Present);
+    rollout.start(Previous);
+    let until = rollout.crash();
+    rollout.await_successor(until);
+    rollout.end_all();
+    assert_eq!((has(&rollout, "=orders"), has(&rollout, "~orders")), (false, true));
+    // Nobody asks for that name again.
+    let launch = Launch::new("other", rollout.voters.urls(), TTL);
+    let _other = launch.election("billing").start();
+    eventually("they are cleared up", || !has(&rollout, "~orders"));
+}

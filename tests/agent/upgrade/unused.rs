@@ -1,0 +1,55 @@
+//! A server that a released program has used is not unused, although that program loads no marker (protocol.md §3).
+
+use std::time::Duration;
+
+use quorate::core::{Operation, PollOptions};
+
+use crate::common::candidate::{Launch, eventually};
+use crate::common::{Rig, Version, above, observation};
+use crate::on_every_server;
+use crate::upgrade::harness::{MEMORY, Program, RECORD};
+
+async fn is_unused(rig: &Rig) -> Option<bool> {
+    let instance = rig.propose(1).await.memory.instance;
+    let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+    let poll = Operation::Observe { proposal: Some(2), options };
+    observation(rig.put(poll, Some(above(instance, 0))).await.response)
+        .server_use
+        .map(|shown| shown != quorate::core::ServerUse::Used)
+}
+
+/// How many of the scripts that this version looks for the server knows.
+fn known_scripts(rig: &Rig) -> usize {
+    let texts = include_str!("../../../src/voter/redis/marker.rs").split('"');
+    let hashes = texts.filter(|text| text.len() == 40 && text.chars().all(|digit| digit.is_ascii_hexdigit()));
+    hashes.filter(|hash| rig.redis(&["SCRIPT", "EXISTS", hash]).trim() == "1").count()
+}
+
+/// Lets the program lead, and removes its data in a way that no statistics show.
+fn used_by(program: Program, version: Version) -> Rig {
+    let rig = Rig::new(version);
+    let launch = Launch::new("released", [("a", rig.server.url())], Duration::from_secs(2));
+    let agent = launch.flag("--allow-single-voter", "true").by(program.path()).start();
+    eventually("it leads", || agent.leads());
+    agent.crash();
+    for key in [MEMORY, RECORD, rig.scope.lease_key()] {
+        rig.redis(&["PEXPIRE", key, "1"]);
+        eventually("it is gone", || rig.redis(&["EXISTS", key]) == "0");
+    }
+    rig
+}
+
+on_every_server! {
+    async fn a_server_that_a_released_program_has_used_is_not_unused_without_its_data(version) {
+        if !Program::are_there() {
+            return;
+        }
+        assert_eq!(is_unused(&Rig::new(version)).await, Some(true));
+        for program in [Program::Format1, Program::Previous] {
+            let rig = used_by(program, version);
+            assert_eq!(is_unused(&rig).await, Some(false), "{program:?}");
+            // On Redis 6.2 the statistics alone may have given that result.
+            assert_eq!(known_scripts(&rig), 1, "{program:?}");
+        }
+    }
+}

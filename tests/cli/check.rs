@@ -1,0 +1,431 @@
+//! `quorate check`, through the real binary, over real servers: what is wrong, why it matters, what to do.
+
+use std::process::Command;
+use std::time::Duration;
+
+use crate::common::candidate::{LETTERS, Launch, Voters, eventually};
+use crate::common::mock::{Mock, like_redis};
+use crate::common::process::quorate;
+use crate::common::{FORMER_RIGHTS, RIGHTS, Version, back_up, start};
+use quorate::local::{LocalServer, RestartData, ServerOptions};
+use serde_json::Value;
+
+const TTL: Duration = Duration::from_secs(10);
+const MEMORY: &str = "quorate:memory";
+const LEASE: &str = "quorate:{orders}:lease";
+
+fn command(urls: &[String], more: &[&str]) -> Command {
+    let mut command = quorate(&["check", "--election=orders"], LETTERS.iter().zip(urls));
+    // As patient as the ladder allows: the machine may be busy.
+    command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").args(more);
+    command
+}
+
+fn said(urls: &[String], more: &[&str]) -> (String, Option<i32>) {
+    let output = command(urls, more).output().unwrap();
+    assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
+    (String::from_utf8(output.stdout).unwrap(), output.status.code())
+}
+
+fn json(urls: &[String], more: &[&str]) -> (Value, Option<i32>) {
+    let (text, code) = said(urls, &[&["-o", "json"], more].concat());
+    (serde_json::from_str(&text).unwrap(), code)
+}
+
+/// Severity and words of what is found about a voter (or none) under a topic.
+fn found(verdict: &Value, voter: Option<&str>, topic: &str) -> (String, String) {
+    let findings = verdict["findings"].as_array().unwrap();
+    let is_it = |finding: &&Value| finding["topic"] == topic && finding["voter"].as_str() == voter;
+    let finding =
+        findings.iter().find(is_it).unwrap_or_else(|| panic!("no {topic} of {voter:?} in {verdict:#}"));
+    for said in ["what", "why", "remedy"] {
+        assert!(finding[said].as_str().unwrap().len() > 10, "{finding}");
+    }
+    let text = |name: &str| finding[name].as_str().unwrap().to_owned();
+    (text("severity"), text("what") + " | " + &text("remedy"))
+}
+
+fn is_found(verdict: &Value, voter: &str, topic: &str, severity: &str, words: &str) {
+    let (grade, said) = found(verdict, Some(voter), topic);
+    assert!(grade == severity && said.contains(words), "{voter} {topic}: {grade}, {said}");
+}
+
+/// The three kinds of servers, under three names of this machine.
+struct Trio {
+    servers: Vec<LocalServer>,
+    urls: Vec<String>,
+}
+
+impl Trio {
+    fn with(options: impl Fn(Version) -> ServerOptions) -> Self {
+        let versions = [Version::Redis62, Version::Redis70, Version::Valkey81];
+        let servers: Vec<_> = versions.into_iter().map(|version| start(options(version))).collect();
+        let mut urls: Vec<_> = servers.iter().map(LocalServer::url).collect();
+        urls[1] = urls[1].replace("127.0.0.1", "localhost");
+        urls[2] = format!("unix://{}", servers[2].socket().display());
+        Self { servers, urls }
+    }
+
+    fn new() -> Self {
+        Self::with(Version::options)
+    }
+
+    /// How often anything was written, and what is there.
+    fn traces(&self) -> Vec<String> {
+        let of = |server: &LocalServer| {
+            let info = server.command(&["INFO", "persistence"]).unwrap();
+            let changes = info.lines().find(|line| line.starts_with("rdb_changes_since_last_save"));
+            let record = server.command(&["DUMP", MEMORY]).unwrap();
+            format!("{} {} {record}", changes.unwrap(), server.command(&["DBSIZE"]).unwrap())
+        };
+        self.servers.iter().map(of).collect()
+    }
+}
+
+#[test]
+fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
+    let trio =
+        Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
+    let mut urls = trio.urls.clone();
+    urls[0] = urls[0].replace("://", "://quorate:secret@");
+    urls[1] = urls[1].replace("://", "://quorate:secret@");
+    let before = trio.traces();
+    let (text, code) = said(&urls, &["--strict"]);
+    for part in [
+        "3 of 3 answer, quorum 2",
+        "amnesia",
+        "Redis 6.2.",
+        "Redis 7.0.",
+        "Valkey 8.1.",
+        // What is so of all is told once.
+        "note     a, b, c: no data for this key prefix",
+        // The documented rights of the last version are enough.
+        "note     a, b: the user lacks +hdel or +hscan",
+        "note     a, b: the user lacks +scan",
+        "no failure, no warning",
+    ] {
+        assert!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+    assert_eq!((code, text.contains('\x1b')), (Some(0), false), "{text}");
+    assert_eq!(trio.traces(), before);
+}
+
+#[test]
+fn beside_a_leader_it_tells_who_is_seen_and_disturbs_nobody() {
+    let voters = Voters::experienced(3, TTL);
+    let leader = Launch::new("leader", voters.urls(), TTL).environment("QUORATE_CLUSTER", "eu").start();
+    eventually("all three held", || leader.holds(3));
+    let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
+    let (verdict, code) = json(&urls, &[]);
+    assert_eq!((&verdict["state"], code), (&"leading".into(), Some(0)), "{verdict:#}");
+    assert_eq!(
+        (&verdict["leader"]["identity"], &verdict["leader"]["cluster"]),
+        (&"leader".into(), &"eu".into())
+    );
+    assert_eq!(verdict["seen"][0]["voters"], serde_json::json!(["a", "b", "c"]));
+    let a = &verdict["voter"][0];
+    assert_eq!(
+        (&a["electorate"], &a["state"], &a["listening"]),
+        (&"1 a,b,c".into(), &"member".into(), &1.into())
+    );
+    for number in ["roundTripMs", "connectMs", "clockOffsetMs"] {
+        assert!(a[number].is_number(), "{a}");
+    }
+    // Three names of one machine.
+    assert_eq!(found(&verdict, None, "domain").0, "warning");
+    assert_eq!(said(&urls, &["--strict"]).1, Some(1), "warnings count");
+    let (text, _) = said(&urls, &[]);
+    assert!(text.contains("seen      leader (eu, ") && text.contains("at a, b, c"), "{text}");
+
+    // A candidate of another ttl would be inert.
+    let (verdict, code) = json(&urls, &["--ttl", "30s"]);
+    assert_eq!((found(&verdict, None, "ttl").0.as_str(), code), ("failure", Some(1)));
+    assert_eq!((leader.leads(), leader.end().0), (true, Some(0)));
+}
+
+#[test]
+fn what_is_set_up_wrongly_is_found_by_voter_with_severity_and_remedy() {
+    let trio = Trio::new();
+    let [one, two, three] = trio.servers.as_slice() else { panic!("three servers") };
+    one.command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
+    one.command(&["SET", LEASE, "redlock"]).unwrap();
+    two.command(&["CONFIG", "SET", "maxmemory-policy", "volatile-ttl"]).unwrap();
+    two.command(&["SET", LEASE, "redlock", "PX", "600000"]).unwrap();
+    three.command(&["HSET", MEMORY, ":format", "2", ":voters", "1 a,b,d", ":voter", "c"]).unwrap();
+    let (verdict, code) = json(&trio.urls, &[]);
+    is_found(&verdict, "a", "eviction", "failure", "allkeys-lru");
+    is_found(&verdict, "a", "standing", "note", "no data");
+    is_found(&verdict, "b", "eviction", "warning", "volatile-ttl");
+    is_found(&verdict, "c", "electorate", "failure", "1 a,b,d");
+    is_found(&verdict, "c", "electorate", "failure", "a `keyPrefix` of their own");
+    is_found(&verdict, "c", "electorate", "failure", "quorate reset");
+    assert_eq!((found(&verdict, None, "quorum").0.as_str(), code), ("warning", Some(1)));
+
+    three.command(&["HSET", MEMORY, ":format", "3"]).unwrap();
+    let (verdict, _) = json(&trio.urls, &[]);
+    is_found(&verdict, "c", "electorate", "failure", "format there: 3, here: 2");
+}
+
+#[test]
+fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
+    let trio = Trio::new();
+    let record = |election: &str, voters: &str| {
+        let key = format!("quorate:{{{election}}}:record");
+        let fields = ["HSET", &key, "format", "1", "electorate", voters, "voter", "a", "standing", "member"];
+        trio.servers[0].command(&fields).unwrap();
+    };
+    record("same", "1 a,b,c");
+    assert!(
+        json(&trio.urls, &[]).0["findings"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .all(|one| one["topic"] != "electorate")
+    );
+    (1..=7).for_each(|number| record(&format!("stock-{number}"), "1 a,x,y"));
+    let listed = "1 a,x,y, that nobody holds: stock-1, stock-2, stock-3, stock-4, stock-5 and 2 more";
+
+    // Records stay for ever, so one that nobody holds is no failure: without a lease key, with another client's, or released.
+    let lease = |election: &str, value: &str| {
+        let key = format!("quorate:{{{election}}}:lease");
+        trio.servers[0].command(&["SET", &key, value, "PX", "600000"]).unwrap();
+    };
+    let ballot = "quorate:1:00000000000000000000000000000001";
+    lease("stock-1", "redlock");
+    lease("stock-2", ballot);
+    trio.servers[0].command(&["HSET", "quorate:{stock-2}:record", "released", "1"]).unwrap();
+    let (verdict, code) = json(&trio.urls, &[]);
+    is_found(&verdict, "a", "electorate", "note", listed);
+    assert_eq!(code, Some(0), "{verdict:#}");
+
+    (3..=7).for_each(|number| lease(&format!("stock-{number}"), ballot));
+    record("stock-8", "1 a,x,y");
+    lease("stock-8", ballot);
+    let (verdict, code) = json(&trio.urls, &[]);
+    let held = "have other voters, 1 a,x,y: stock-3, stock-4, stock-5, stock-6, stock-7 and 1 more";
+    is_found(&verdict, "a", "electorate", "failure", held);
+    let remedy = "stop all candidates of one list, give them a `keyPrefix` of their own";
+    is_found(&verdict, "a", "electorate", "failure", remedy);
+    let findings = verdict["findings"].as_array().unwrap();
+    let is_rest = |one: &Value| {
+        one["severity"] == "note" && one["what"].as_str().unwrap().ends_with(": stock-1, stock-2")
+    };
+    assert!(findings.iter().any(is_rest), "{verdict:#}");
+    assert_eq!(code, Some(1));
+}
+
+#[test]
+fn locks_of_other_clients_and_voters_that_forgot_are_found() {
+    let mut voters = Voters::experienced(3, TTL);
+    let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
+    voters.servers[0].command(&["SET", LEASE, "redlock"]).unwrap();
+    voters.servers[1].command(&["SET", LEASE, "redlock", "PX", "600000"]).unwrap();
+    voters.servers[2].command(&["HSET", MEMORY, ":waited", "0"]).unwrap();
+    let (verdict, code) = json(&urls, &[]);
+    is_found(&verdict, "a", "foreignKey", "failure", "has no ttl");
+    is_found(&verdict, "b", "foreignKey", "warning", "ms more");
+    is_found(&verdict, "c", "standing", "warning", "lost its data");
+    assert_eq!(code, Some(1));
+    voters.servers[2].restart(RestartData::Empty).unwrap();
+    // Others have data, so it is not new as at a first start.
+    is_found(
+        &json(&urls, &[]).0,
+        "c",
+        "standing",
+        "warning",
+        "no data for this key prefix, which other voters have",
+    );
+}
+
+#[test]
+fn a_young_memory_is_judged_for_the_configured_ttl() {
+    let voters = Voters::experienced(3, TTL);
+    let urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
+    let standing = |fields: &[&str], ttl: &str| {
+        voters.servers[2].command(&[&["HSET", MEMORY], fields].concat()).unwrap();
+        let (verdict, _) = json(&urls, &["--ttl", ttl]);
+        let mut findings = verdict["findings"].as_array().unwrap().iter();
+        findings.find(|one| one["topic"] == "standing").map(Value::to_string).unwrap_or_default()
+    };
+    let says = |finding: String, words: [&str; 2]| {
+        assert!(words.iter().all(|word| finding.contains(word)), "no {words:?} in {finding:?}");
+    };
+    // Marks prove the age. A long ttl that came after the floor concerns no lost data.
+    assert_eq!(standing(&[":waited", "0", ":age", "21000", ":told", "600000"], "10s"), "");
+    says(standing(&[":age", "21000"], "30s"), ["\"warning\"", "older than the ttl"]);
+    // As after a reset that could not read the other voters: at most twice the configured ttl counts.
+    assert_eq!(standing(&[":lost", "600000"], "10s"), "");
+    says(standing(&[":age", "19000"], "10s"), ["\"warning\"", "for the present leader only"]);
+    says(standing(&[":unused", "60000"], "10s"), ["\"warning\"", "locks can use it"]);
+}
+
+#[test]
+fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
+    let trio =
+        Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
+    let mut urls = trio.urls.clone();
+    urls[0] = urls[0].replace("://", "://quorate:secret@");
+    let lead = |server: &LocalServer, election: &str| {
+        let (record, lease) =
+            (format!("quorate:{{{election}}}:record"), format!("quorate:{{{election}}}:lease"));
+        server.command(&["HSET", &record, "format", "1", "electorate", "1 a,b,c", "released", "0"]).unwrap();
+        server.command(&["SET", &lease, "quorate:00000000000000000000000000000001", "PX", "600000"]).unwrap();
+    };
+    lead(&trio.servers[0], "orders");
+    // A later program runs other elections of the prefix, and keeps one record of format 1 with a note in the memory.
+    lead(&trio.servers[1], "billing");
+    lead(&trio.servers[2], "billing");
+    trio.servers[1].command(&["HSET", MEMORY, ":floor", "7"]).unwrap();
+    trio.servers[2].command(&["HSET", MEMORY, ":floor", "7", "=billing", "9 0 7 20000 - "]).unwrap();
+    let (verdict, code) = json(&urls, &[]);
+    is_found(
+        &verdict,
+        "a",
+        "format",
+        "failure",
+        "(commit 1723ee8) holds orders | stop all such programs before",
+    );
+    is_found(&verdict, "b", "format", "failure", "holds billing");
+    is_found(&verdict, "c", "format", "note", "billing | nothing, if no program of commit 1723ee8 runs");
+    assert_eq!(code, Some(1));
+}
+
+#[test]
+fn servers_that_are_no_independent_voters_are_found() {
+    let trio = Trio::new();
+    let mut urls = trio.urls.clone();
+    urls[2] = format!("unix://{}?db=1", trio.servers[0].socket().display());
+    let (verdict, code) = json(&urls, &[]);
+    is_found(&verdict, "a", "distinct", "failure", "same server as c");
+    is_found(&verdict, "c", "distinct", "failure", "same server as a");
+    assert_eq!(code, Some(1), "where nobody has voted yet, two of them still answer");
+
+    trio.servers[1].replicate(Some(&trio.servers[0])).unwrap();
+    let linked =
+        || trio.servers[1].command(&["INFO", "replication"]).unwrap().contains("master_link_status:up");
+    eventually("the replica has its history", linked);
+    let (verdict, _) = json(&trio.urls, &[]);
+    is_found(&verdict, "b", "role", "failure", "a replica of 127.0.0.1");
+    is_found(&verdict, "b", "distinct", "failure", "the same replication history as a");
+    is_found(&verdict, "a", "role", "note", "1 replica attached");
+
+    let cluster = Version::Redis70.start_cluster_node();
+    let (verdict, _) = json(&[trio.urls[0].clone(), trio.urls[2].clone(), cluster.url()], &[]);
+    is_found(&verdict, "c", "cluster", "failure", "standalone");
+}
+
+/// The server ends its backlog some time after the last replica, and a backup is one.
+#[test]
+fn a_server_that_takes_a_backup_for_a_loss_of_data_is_found() {
+    let trio = Trio::with(|version| version.options().line("repl-backlog-ttl 1"));
+    let (verdict, _) = json(&trio.urls, &[]);
+    is_found(&verdict, "b", "role", "note", "repl-backlog-ttl is 1 s | CONFIG SET repl-backlog-ttl 0");
+    is_found(
+        &verdict,
+        "c",
+        "role",
+        "note",
+        "only the first backup or replica after a start of the server counts as a loss",
+    );
+    trio.servers.iter().for_each(back_up);
+    let has_ended = |server: &LocalServer| {
+        server.command(&["INFO", "replication"]).unwrap().contains("repl_backlog_active:0")
+    };
+    eventually("the backlogs have ended", || trio.servers.iter().all(has_ended));
+    let (verdict, code) = json(&trio.urls, &["--strict"]);
+    is_found(&verdict, "a", "role", "warning", "has ended after a backup");
+    is_found(&verdict, "b", "role", "warning", "has had a backup or a replica");
+    assert_eq!(code, Some(1));
+}
+
+#[test]
+fn a_server_that_cannot_vote_is_found_by_its_name() {
+    let dragonfly = Mock::new(|_, words| like_redis(words, &[("dragonfly_version", "df-v1.31.0")], ""));
+    let error = "-ERR This Redis command is not allowed from script script: 5a, on @user_script:15.\r\n";
+    let enterprise = Mock::new(|_, words| like_redis(words, &[], "").or_else(|| Some(error.to_owned())));
+    let (verdict, code) = json(&[dragonfly.url(), enterprise.url(), Version::Redis70.start().url()], &[]);
+    is_found(&verdict, "a", "version", "failure", "Dragonfly df-v1.31.0");
+    is_found(
+        &verdict,
+        "b",
+        "version",
+        "failure",
+        "as Redis Enterprise, Redis Cloud and Azure Managed Redis do",
+    );
+    assert_eq!(code, Some(69));
+}
+
+#[test]
+fn servers_that_do_not_let_us_in_or_do_not_answer_are_found_and_a_lost_quorum_is_69() {
+    let mut trio = Trio::new();
+    let rights = RIGHTS.replace("+hset ", "").replace("+subscribe ", "");
+    trio.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
+    trio.servers[1]
+        .command(
+            &[&["ACL", "SETUSER", "modest", "on", ">modest"][..], &rights.split(' ').collect::<Vec<_>>()]
+                .concat(),
+        )
+        .unwrap();
+    let mut urls = trio.urls.clone();
+    urls[0] = urls[0].replace("://", "://:wr0ngone@");
+    urls[1] = urls[1].replace("://", "://modest:modest@");
+    let (verdict, code) = json(&urls, &[]);
+    is_found(&verdict, "a", "connection", "failure", "WRONGPASS");
+    assert!(!verdict.to_string().contains("cannot be reached"), "it answers: {verdict:#}");
+    is_found(&verdict, "b", "rights", "failure", "lacks +hset | ACL SETUSER modest +hset;");
+    is_found(&verdict, "b", "hints", "warning", "do not arrive");
+    is_found(&verdict, "b", "hints", "warning", "ACL SETUSER modest &quorate:* +subscribe");
+    assert_eq!(code, Some(1));
+    assert!(!verdict.to_string().contains("wr0ngone") && !verdict.to_string().contains("tops3cret"));
+    // The scripts go on without it.
+    trio.servers[1].command(&["ACL", "SETUSER", "modest", "+hset", "+subscribe", "-publish"]).unwrap();
+    let (verdict, _) = json(&urls, &[]);
+    is_found(&verdict, "b", "hints", "warning", "lacks +publish | ACL SETUSER modest +publish;");
+    assert_eq!(verdict["failures"], 1, "that of a: {verdict:#}");
+    trio.servers[2].kill();
+    let (verdict, code) = json(&urls, &[]);
+    is_found(&verdict, "c", "connection", "failure", "nothing listens");
+    assert_eq!((found(&verdict, None, "quorum").0.as_str(), code), ("failure", Some(69)));
+}
+
+#[test]
+fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
+    let voters = Voters::experienced(3, TTL);
+    let mut urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
+    let slow = crate::common::forwarder::Forwarder::slow(voters.servers[1].port(), Duration::from_millis(60));
+    urls[1] = slow.url();
+    let mut command = command(&urls, &["-o", "json"]);
+    let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", "100ms").output().unwrap();
+    let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
+    is_found(&verdict, "b", "roundTrip", "failure", "timing.voterTimeout is 100ms");
+    is_found(&verdict, "b", "connection", "failure", "to connect takes");
+    assert!(verdict["voter"][1]["roundTripMs"].as_f64().unwrap() >= 120.0, "{verdict:#}");
+}
+
+#[test]
+fn a_full_server_that_would_not_vote_is_found() {
+    let full = start(Version::Redis62.options().line("maxmemory 1"));
+    let others = [Version::Redis70.start(), Version::Valkey81.start()];
+    let urls = [full.url(), others[0].url(), others[1].url()];
+    let (verdict, code) = json(&urls, &[]);
+    is_found(&verdict, "a", "writes", "failure", "OOM");
+    is_found(&verdict, "a", "memory", "warning", "90 %");
+    assert_eq!(code, Some(1));
+}
+
+#[test]
+fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
+    let trio =
+        Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
+    for server in &trio.servers[..2] {
+        server.command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
+    }
+    let mut urls = trio.urls.clone();
+    urls[0] = urls[0].replace("://", "://quorate:secret@");
+    let (text, code) = said(&urls, &[]);
+    assert_eq!((text.matches("\nfailure ").count(), code), (1, Some(1)), "{text}");
+    assert!(text.contains("failure  a, b: maxmemory-policy is allkeys-lru\n"), "{text}");
+    assert!(text.ends_with("\n1 failure, no warning\n"), "{text}");
+    assert!(text.contains("do:  ACL SETUSER quorate +hdel +hscan\n"), "{text}");
+    assert_eq!(json(&urls, &[]).0["failures"], 2, "programs are told of each voter");
+}

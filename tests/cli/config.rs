@@ -1,0 +1,7 @@
+//! The configuration, through the real binary: what is refused and how, which source takes precedence, what is printed.
+
+mod documented;
+mod harness;
+mod printed;
+mod refused;
+mod sources;

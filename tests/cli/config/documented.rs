@@ -1,0 +1,63 @@
+//! docs/configuration.md and the code agree on the keys, their names in the environment and their flags.
+
+use std::collections::BTreeSet;
+
+use quorate::config::keys::{KEYS, Key, VOTER_KEYS, environment_name};
+
+const PAGE: &str = include_str!("../../../docs/configuration.md");
+
+/// The cells of all rows of tables whose first cell is code.
+fn rows() -> Vec<Vec<String>> {
+    PAGE.lines()
+        .filter(|line| line.starts_with("| `"))
+        .map(|line| line.trim_matches('|').split(" | ").map(|cell| cell.trim().to_owned()).collect())
+        .collect()
+}
+
+/// As the page has it: a row for each key, in the order of the table in src/config/keys.rs. A new key comes after the one before it.
+fn page() -> String {
+    let row = |key: &Key| {
+        let flag = key.flag.map_or_else(|| "–".to_owned(), |flag| format!("`{flag}`"));
+        let Key { path, meaning, default, allowed, .. } = key;
+        let variable = environment_name(path);
+        format!("| `{path}` | {meaning} | {default} | {allowed} | `{variable}` | {flag} |\n")
+    };
+    let is_row = |line: &str| line.starts_with("| `") && line.split(" | ").count() == 6;
+    let has_row = |key: &Key| PAGE.contains(&format!("\n| `{}` |", key.path));
+    let mut keys = KEYS.iter().peekable();
+    let mut page = String::new();
+    for line in PAGE.split_inclusive('\n') {
+        if !is_row(line) {
+            page += line;
+        } else if let Some(key) = keys.next() {
+            page += &row(key);
+            while let Some(new) = keys.next_if(|key| !has_row(key)) {
+                page += &row(new);
+            }
+        }
+    }
+    page
+}
+
+#[test]
+fn every_key_has_its_row() {
+    if std::env::var_os("QUORATE_WRITE_PAGES").is_some() {
+        std::fs::write(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/configuration.md"), page()).unwrap();
+    } else {
+        assert!(
+            page() == PAGE,
+            "docs/configuration.md is not what src/config/keys.rs says: run `make pages`"
+        );
+    }
+}
+
+#[test]
+fn every_key_of_a_voter_has_a_row() {
+    let documented: BTreeSet<String> = rows()
+        .into_iter()
+        .filter(|row| row.len() == 2 && row[0].starts_with("`voters[]"))
+        .map(|row| row[0].clone())
+        .collect();
+    let known: BTreeSet<String> = VOTER_KEYS.iter().map(|key| format!("`voters[].{key}`")).collect();
+    assert_eq!(documented, known);
+}

@@ -1,0 +1,13 @@
+//! The commands that end by themselves, the configuration and the demo, through the real binary.
+#![cfg(feature = "cli")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
+
+#[path = "../common/mod.rs"]
+mod common;
+
+mod check;
+mod config;
+mod demo;
+mod reset;
+mod status;
+mod usage;

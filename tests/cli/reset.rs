@@ -1,0 +1,284 @@
+//! `quorate reset`, through the real binary, over real servers and candidates.
+
+use std::fmt::Display;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use crate::common::candidate::{Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since};
+use crate::common::forwarder::Forwarder;
+use crate::common::onlookers::Onlookers;
+use crate::common::process::quorate;
+use crate::common::{FORMER_RIGHTS, PATIENT, Version};
+use quorate::core::{LONGEST_TTL, observer_wait};
+use quorate::local::{LocalServer, RestartData};
+
+const TTL: Duration = Duration::from_secs(1);
+const MEMORY: &str = "quorate:memory";
+
+/// A user who cannot see who listens: only the watch is left to find candidates.
+fn with_modest_user(count: usize) -> Voters {
+    let options = || Version::Redis70.options().line(format!("user quorate on >secret {FORMER_RIGHTS}"));
+    Voters { servers: (0..count).map(|_| crate::common::start(options())).collect() }
+}
+
+fn modest(urls: Vec<(&'static str, String)>) -> Vec<(&'static str, String)> {
+    urls.into_iter().map(|(name, url)| (name, url.replace("://", "://quorate:secret@"))).collect()
+}
+
+fn command<U: Display>(urls: &[(&'static str, U)], more: &[&str]) -> Command {
+    command_for("orders", urls, more)
+}
+
+fn command_for<U: Display>(election: &str, urls: &[(&'static str, U)], more: &[&str]) -> Command {
+    let line = ["reset", "--election", election, "--ttl=1s"];
+    let mut command = quorate(&line, urls.iter().map(|(name, url)| (name, url)));
+    command.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "200ms");
+    command
+}
+
+/// The code, and everything said.
+fn reset<U: Display>(urls: &[(&'static str, U)], more: &[&str]) -> (Option<i32>, String) {
+    let output = command(urls, more).output().unwrap();
+    let said = String::from_utf8(output.stdout).unwrap() + &String::from_utf8(output.stderr).unwrap();
+    (output.status.code(), said)
+}
+
+fn candidate<U: Display>(identity: &str, urls: &[(&'static str, U)]) -> Agent {
+    Launch::new(identity, urls.iter().map(|(name, url)| (name, url)), TTL).start()
+}
+
+fn remembers(server: &LocalServer) -> bool {
+    server.command(&["EXISTS", MEMORY]).unwrap() == "1"
+}
+
+fn says(said: &str, all: &[&str]) {
+    for part in all {
+        assert!(said.contains(part), "no {part:?} in:\n{said}");
+    }
+}
+
+#[test]
+fn a_leader_is_not_forgotten_whether_it_is_seen_to_listen_or_to_renew() {
+    let voters = with_modest_user(3);
+    voters.educate(TTL);
+    let leader = candidate("leader", &voters.urls());
+    eventually("all three held", || leader.holds(3));
+    let term = leader.term();
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(&said, &["nothing was removed: one candidate listens at a"]);
+    assert_eq!(code, Some(1));
+    let (code, said) = reset(&modest(voters.urls()), &["--yes"]);
+    says(
+        &said,
+        &["cannot be seen at a, b and c", "Whether it was a candidate cannot be seen", "+hscan +scan"],
+    );
+    assert_eq!(code, Some(1));
+    assert!(voters.servers.iter().all(remembers));
+    assert_eq!((leader.leads(), leader.term()), (true, term));
+}
+
+#[test]
+fn nothing_is_forgotten_while_a_leader_that_is_cut_off_may_still_believe() {
+    const TTL: Duration = Duration::from_secs(3);
+    let voters = with_modest_user(3);
+    voters.educate(TTL);
+    let wires: Vec<_> = voters.servers.iter().map(|server| Forwarder::to(server.port())).collect();
+    let leader =
+        Launch::new("leader", LETTERS.into_iter().zip(wires.iter().map(Forwarder::url)), TTL).start();
+    eventually("all three held", || leader.holds(3));
+    let onlookers = Onlookers::watch(&[&leader]);
+    wires.iter().for_each(Forwarder::cut);
+    let cut = boot();
+    let mut child = command(&modest(voters.urls()), &["--yes"]).stdout(Stdio::null()).spawn().unwrap();
+    eventually("somebody forgot", || !voters.servers.iter().all(remembers));
+    let forgot = boot();
+    assert_eq!(child.wait().unwrap().code(), Some(0));
+    let seen = onlookers.finish();
+    assert!(seen.iter().any(|yes| yes.sent > cut), "it believed for a while");
+    assert!(seen.iter().all(|yes| yes.sent < forgot), "it believed when it was forgotten");
+}
+
+#[test]
+fn other_voters_are_refused_by_candidates_until_a_reset_names_both_lists_and_terms_still_grow() {
+    let voters = Voters::experienced(3, TTL);
+    let first = candidate("first", &voters.urls());
+    eventually("all three held", || first.holds(3));
+    let before = first.term().unwrap();
+    assert_eq!(first.end().0, Some(0));
+    let another = Version::Redis70.start();
+    let mut urls = voters.urls();
+    urls[2] = ("d", another.url());
+    let misfit = candidate("misfit", &urls);
+    eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
+    says(&reset(&urls, &["--yes"]).1, &["one candidate listens at a"]);
+    assert_eq!(misfit.end().0, Some(0));
+
+    let (code, said) = reset(&urls, &["--yes"]);
+    says(
+        &said,
+        &["voters a, b, d", "voters a, b, c at a and b, other than the configured ones", "last term"],
+    );
+    says(&said, &["at a          nobody holds anything", "removed from a", "no lease key of Quorate"]);
+    assert_eq!(code, Some(0), "{said}");
+    assert!(!remembers(&voters.servers[0]) && !remembers(&voters.servers[1]));
+    assert!(remembers(&voters.servers[2]), "a server that is not configured is not asked");
+    let next = candidate("next", &urls);
+    eventually("it leads", || next.leads());
+    assert!(next.term().unwrap() > before, "{:?} after {before}", next.term());
+    assert_eq!(another.command(&["HGET", MEMORY, ":voters"]).unwrap(), "1 a,b,d");
+}
+
+#[test]
+fn a_leader_that_may_live_on_voters_that_cannot_be_read_is_not_forgotten_unless_they_are_gone() {
+    let voters = Voters::experienced(3, TTL);
+    let others = [Version::Redis70.start(), Version::Redis70.start()];
+    let urls = [("a", voters.servers[0].url()), ("d", others[0].url()), ("e", others[1].url())];
+    let (code, said) = reset(&urls, &["--yes"]);
+    says(&said, &["belongs to the voters a, b and c", "may live on b and c", "--gone b --gone c"]);
+    assert_eq!((code, remembers(&voters.servers[0])), (Some(1), true));
+    let (code, said) = reset(&urls, &["--yes", "--gone=a"]);
+    says(&said, &["--gone a: it is there and answers"]);
+    assert_eq!(code, Some(1));
+    says(&reset(&urls, &["--yes", "--gone=x"]).1, &["--gone x: no voter stores such a name"]);
+    // One of the two leaves no quorum to the other.
+    let (code, said) = reset(&urls, &["--yes", "--gone=b"]);
+    assert_eq!((code, remembers(&voters.servers[0])), (Some(0), false), "{said}");
+}
+
+#[test]
+fn a_leader_of_another_election_with_the_prefix_is_named_and_not_disturbed() {
+    let voters = Voters::experienced(3, TTL);
+    let leader = candidate("leader", &voters.urls());
+    eventually("all three held", || leader.holds(3));
+    let reset = |urls: Vec<(&'static str, String)>| {
+        let output = command_for("billing", &urls, &["--yes"]).output().unwrap();
+        let said = String::from_utf8(output.stdout).unwrap() + &String::from_utf8(output.stderr).unwrap();
+        (output.status.code(), said)
+    };
+    let (code, said) = reset(voters.urls());
+    says(&said, &["one candidate listens at a for releases of an election with this key prefix"]);
+    assert_eq!(code, Some(1));
+    // Where that cannot be seen, the record is.
+    let rights = FORMER_RIGHTS.replace("+hget", "+hget +hscan +scan");
+    for server in &voters.servers {
+        let user = ["ACL", "SETUSER", "quorate", "on", ">secret"];
+        server.command(&[&user[..], &rights.split(' ').collect::<Vec<_>>()].concat()).unwrap();
+    }
+    let (code, said) = reset(modest(voters.urls()));
+    says(&said, &["not released  orders", "the record of orders at a changes, so leader leads"]);
+    assert_eq!((code, leader.leads()), (Some(1), true));
+}
+
+#[test]
+fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
+    let mut voters = with_modest_user(3);
+    voters.educate(TTL);
+    let start = |identity, voters: &Voters| {
+        Launch::new(identity, voters.urls(), TTL).environment("QUORATE_ON_EPOCH_RESET", "halt").start()
+    };
+    let first = start("first", &voters);
+    eventually("all three held", || first.holds(3));
+    let before = first.term().unwrap();
+    assert_eq!(first.end().0, Some(0));
+    // A restart is an amnesia that leaves the term behind as a hint, so that everybody knows that one was forgotten.
+    voters.servers.iter_mut().for_each(|server| server.restart(RestartData::Saved).unwrap());
+    let halted = start("halted", &voters);
+    eventually("it halts", || count(&halted.log(), "halted") > 0);
+    says(&halted.log(), &["run `quorate reset`"]);
+    // It counts how old the memories are, and a reset would see that. These are old enough for any ttl.
+    let oldest = (2 * LONGEST_TTL).as_millis().to_string();
+    for server in &voters.servers {
+        server.command(&["HSET", MEMORY, ":waited", &oldest]).unwrap();
+    }
+    // While it runs, it tells the others that it is there; so it is noticed, even if nobody can see it listen.
+    let (code, said) = reset(&modest(voters.urls()), &["--yes"]);
+    says(&said, &["nothing was removed: something was written to"]);
+    assert_eq!(code, Some(1));
+    assert_eq!(halted.end().0, Some(0));
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(&said, &["lost its data, has not rejoined", "removed from a, b and c"]);
+    assert_eq!(code, Some(0), "{said}");
+    let next = start("next", &voters);
+    eventually("it leads", || next.leads());
+    assert!(next.term().unwrap() > before, "{:?} after {before}", next.term());
+}
+
+/// Somebody has edited the record of each voter, and the longest ttl that it knows.
+#[test]
+fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so_long() {
+    let voters = Voters::experienced(3, TTL);
+    // A number that Lua carries exactly.
+    let ttl = (1_u128 << 64).to_string();
+    for server in &voters.servers {
+        let record = format!("7 0 1000 {ttl} quorate:{} {{}}", "a".repeat(32));
+        server.command(&["HSET", MEMORY, "=orders", &record, ":told", &ttl]).unwrap();
+    }
+    // With a long voter timeout: after a timeout in the log, the next error of that voter is logged much later.
+    let excluded = Launch::new("excluded", voters.urls(), TTL * 60).start();
+    for name in ["a", "b", "c"] {
+        let errors = format!(r#"quorate_voter_errors_total{{kind="malformed",voter="{name}"}}"#);
+        eventually("it is counted", || excluded.metric(&errors) >= 1.0);
+    }
+    let (code, log) = excluded.end();
+    let logged = lines(&log, "voter error: an answer that Quorate never writes");
+    assert_eq!((code, logged.len()), (Some(0), 3), "{log}");
+    for line in logged {
+        says(
+            line["message"].as_str().unwrap(),
+            &["`quorate reset` removes it", "the ttl of its record is", &ttl],
+        );
+    }
+    for command in ["status", "check"] {
+        let output = quorate(&[command, "--election=orders"], voters.urls()).output().unwrap();
+        let said = String::from_utf8(output.stdout).unwrap();
+        assert!(
+            !output.status.success() && said.contains("the ttl of its record is") && !said.contains("member"),
+            "{said}"
+        );
+    }
+    let begun = boot();
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(&said, &["not released  orders", "removed from a, b and c"]);
+    assert_eq!(code, Some(0), "{said}");
+    assert!(since(begun) < PATIENT, "{:?}", since(begun));
+    let next = candidate("next", &voters.urls());
+    eventually("it leads", || next.leads());
+}
+
+#[test]
+fn without_a_quorum_a_yes_or_anything_to_remove_it_says_so() {
+    let mut voters = Voters::experienced(3, TTL);
+    let (code, said) = reset(&voters.urls(), &[]);
+    says(&said, &["there is no terminal to ask at; give --yes"]);
+    assert_eq!((code, voters.servers.iter().all(remembers)), (Some(2), true));
+
+    voters.servers[0].command(&["HSET", MEMORY, ":highest", "9007199254740990"]).unwrap();
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(&said, &["9007199254740990 at a, is beyond the voters' clocks"]);
+    assert_eq!(code, Some(1));
+    voters.servers[0].command(&["HSET", MEMORY, ":highest", "7", ":format", "3"]).unwrap();
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(&said, &["what a stores has format 3, and this version of Quorate knows format 2"]);
+    assert_eq!(code, Some(1));
+    voters.servers[0].command(&["HSET", MEMORY, ":format", "2"]).unwrap();
+
+    voters.servers[2].kill();
+    let begun = boot();
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(&said, &["removed from a and b", "not removed from c, which could not be read"]);
+    assert_eq!(code, Some(1), "not everything is gone");
+    assert!(since(begun) > observer_wait(TTL));
+    voters.servers[2].restart(RestartData::Empty).unwrap();
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(
+        &said,
+        &["no voter that answers stores anything for the key prefix quorate: there is nothing to remove"],
+    );
+    assert_eq!(code, Some(0));
+    voters.servers[2].kill();
+    says(&reset(&voters.urls(), &["--yes"]).1, &["there is nothing to remove", "not removed from c"]);
+    voters.servers[1].kill();
+    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    says(&said, &["1 of 3 voters can be read, and 2 are needed", "c: nothing listens at the address"]);
+    assert_eq!(code, Some(69));
+}

@@ -1,0 +1,299 @@
+//! `quorate status`, through the real binary, with real servers: what it reports, and that it changes nothing.
+
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Output, Stdio};
+
+use crate::common::process::{Process, quorate};
+use crate::common::{PATIENT, TTL, Version, eventually, observation, settings};
+use nix::sys::signal::Signal;
+use quorate::core::{Ballot, GrantTerm, Operation, VoterRequest, VoterResponse};
+use quorate::local::{LocalServer, RestartData};
+use quorate::voter::{Scope, Voter};
+use serde_json::{Value, json};
+
+const VOTERS: [&str; 3] = ["a", "b", "c"];
+const WHO: &str =
+    r#"{"identity":"orders-1","cluster":"eu","address":"10.1.2.3:9797","since":"2026-01-02T03:04:05.678Z"}"#;
+
+/// Three servers and an election on them.
+struct Trio {
+    servers: Vec<LocalServer>,
+    urls: Vec<String>,
+}
+
+impl Trio {
+    fn new() -> Self {
+        let servers: Vec<_> = VOTERS.iter().map(|_| Version::Redis70.start()).collect();
+        let urls = servers.iter().map(LocalServer::url).collect();
+        Self { servers, urls }
+    }
+
+    /// All are members and held by ballot 1, term 101.
+    async fn led() -> Self {
+        let trio = Self::new();
+        for index in 0..VOTERS.len() {
+            trio.take(index).await;
+        }
+        trio
+    }
+
+    async fn ask(&self, index: usize, operation: Operation) -> VoterResponse {
+        let scope = Scope::new("quorate", "orders", VOTERS, VOTERS[index]);
+        let request = VoterRequest::from(operation);
+        Voter::new(settings(&self.urls[index])).ask(&scope, &request, WHO, PATIENT).await.response
+    }
+
+    async fn propose(&self, index: usize) -> quorate::core::Observation {
+        observation(self.ask(index, Operation::observe(Some(1))).await)
+    }
+
+    async fn take(&self, index: usize) {
+        let instance = self.propose(index).await.memory.instance;
+        assert_eq!(self.ask(index, crate::common::ripen(instance, 100, TTL)).await, VoterResponse::Joined);
+        let seen = self.propose(index).await.seen;
+        let taken = self.ask(index, crate::common::grant(1, GrantTerm::Proposed(101), seen)).await;
+        assert_eq!(taken, VoterResponse::Granted { term: 101, version: 1 });
+    }
+
+    fn command(&self, more: &[&str]) -> Command {
+        let mut command = quorate(&["status", "--election=orders"], VOTERS.iter().zip(&self.urls));
+        // As patient as the ladder allows: the machine may be busy.
+        command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").args(more);
+        command
+    }
+
+    fn watch(&self, more: &[&str]) -> Process {
+        Process(self.command(&["--watch"]).args(more).stdout(Stdio::piped()).spawn().unwrap())
+    }
+
+    fn told(&self) -> (String, Option<i32>) {
+        let Output { status, stdout, stderr } = self.command(&[]).output().unwrap();
+        assert!(stderr.is_empty(), "{}", String::from_utf8_lossy(&stderr));
+        (String::from_utf8(stdout).unwrap(), status.code())
+    }
+
+    fn json(&self) -> (Value, Option<i32>) {
+        let output = self.command(&["-o", "json"]).output().unwrap();
+        (serde_json::from_slice(&output.stdout).unwrap(), output.status.code())
+    }
+
+    /// Everything on every server, but for what is left of the keys' ttl.
+    fn everything(&self) -> Vec<String> {
+        let of = |server: &LocalServer| {
+            let keys = server.command(&["KEYS", "*"]).unwrap();
+            let mut keys: Vec<&str> = keys.lines().collect();
+            keys.sort_unstable();
+            keys.iter().map(|key| server.command(&["DUMP", key]).unwrap()).collect::<Vec<_>>().join("\n")
+        };
+        self.servers.iter().map(of).collect()
+    }
+}
+
+fn says(text: &str, all: &[&str]) {
+    for part in all {
+        assert!(text.contains(part), "no {part:?} in:\n{text}");
+    }
+}
+
+#[test]
+fn before_the_first_election_it_says_so_and_writes_nothing() {
+    let trio = Trio::new();
+    let (text, code) = trio.told();
+    says(&text, &["too few voters can vote yet", "amnesia", "quorum 2"]);
+    assert_eq!(code, Some(0));
+    assert!(trio.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
+}
+
+#[tokio::test]
+async fn a_leader_is_told_with_term_validity_and_margin_and_nothing_is_changed() {
+    let trio = Trio::led().await;
+    let before = trio.everything();
+    let (text, code) = trio.told();
+    says(&text, &["orders-1 (eu, 10.1.2.3:9797)", "101", "2026-01-02T03:04:05.678Z", " left of 10.0 s"]);
+    says(
+        &text,
+        &["3 of 3 can vote, quorum 2: 1 more may fail", "3 hold the leader, 1 more than needed", "7.0."],
+    );
+    assert!(!text.contains('\x1b'), "no colours where nobody can see them");
+    assert_eq!(code, Some(0));
+    trio.json();
+    assert_eq!(trio.everything(), before);
+}
+
+#[tokio::test]
+async fn the_json_has_the_shape_of_slash_status() {
+    let trio = Trio::led().await;
+    let (mut found, _) = trio.json();
+    assert!(found["validityRemainingMs"].as_u64().unwrap() > 0);
+    found["validityRemainingMs"] = json!(0);
+    for voter in found["voter"].as_array_mut().unwrap() {
+        for moving in ["leaseRemainingMs", "roundTripMs", "clockOffsetMs"] {
+            assert!(voter[moving].is_number(), "{moving}: {voter}");
+            voter[moving] = json!(0);
+        }
+        assert!(voter["version"].as_str().unwrap().starts_with("7.0."));
+        voter["version"] = json!("");
+    }
+    let voter = |name: &str| {
+        json!({"name": name, "reachable": true, "standing": "member", "state": "member", "holdsLeader": true,
+            "leaseRemainingMs": 0, "term": 101, "recordVersion": 1,
+            "memory": {"hasFloor": true, "ageMs": 1_200_000, "neededAgeMs": 10_102}, "roundTripMs": 0, "clockOffsetMs": 0,
+            "version": "", "evictionPolicy": "noeviction", "foreignKey": null, "error": null})
+    };
+    let expected = json!({
+        "election": "orders", "identity": null, "role": null, "phase": null, "state": "leading", "term": 101,
+        "since": "2026-01-02T03:04:05.678Z", "validityRemainingMs": 0, "ttlMs": 10000, "quorum": 2, "voters": 3,
+        "votersAnswering": 3, "votersHeld": 3, "margin": {"mayFail": 1, "spare": 1},
+        "leader": {"identity": "orders-1", "cluster": "eu", "address": "10.1.2.3:9797",
+            "since": "2026-01-02T03:04:05.678Z", "term": 101},
+        "lastHolder": null, "voter": [voter("a"), voter("b"), voter("c")], "notes": [], "lastTransitions": null,
+        "pause": null, "history": null, "candidates": [],
+    });
+    assert_eq!(found, expected);
+}
+
+#[tokio::test]
+async fn a_voter_down_costs_margin_and_a_quorum_down_is_69_with_names_and_reasons() {
+    let mut trio = Trio::led().await;
+    trio.servers[2].kill();
+    let (text, code) = trio.told();
+    says(&text, &["orders-1", "2 of 3 can vote, quorum 2: no more may fail", "c: nothing listens"]);
+    assert_eq!(code, Some(0));
+    trio.servers[1].suspend().unwrap();
+    let (text, code) = trio.told();
+    says(&text, &["unknown: 1 of 3 voters answer, and 2 are needed", "b: ", "c: nothing listens"]);
+    assert_eq!(code, Some(69));
+    let (found, code) = trio.json();
+    assert_eq!((found["state"].as_str(), code), (Some("noQuorum"), Some(69)));
+    assert_eq!(found["leader"], Value::Null);
+}
+
+#[tokio::test]
+async fn a_voter_that_forgot_is_joining_and_its_leader_stays() {
+    let mut trio = Trio::led().await;
+    trio.servers[0].restart(RestartData::Empty).unwrap();
+    says(&trio.told().0, &["a: stores nothing yet, or lost its data"]);
+    trio.propose(0).await;
+    let (text, code) = trio.told();
+    says(&text, &["orders-1", "joining", "no floor", "a: is new or lost its data", "2 of 3 can vote"]);
+    assert_eq!(code, Some(0));
+}
+
+#[tokio::test]
+async fn a_released_and_an_expired_lease_are_told_apart() {
+    let trio = Trio::led().await;
+    for server in &trio.servers {
+        server.command(&["DEL", "quorate:{orders}:lease"]).unwrap();
+    }
+    says(&trio.told().0, &["none: the lease of orders-1 (eu, 10.1.2.3:9797), term 101, has expired"]);
+    for index in 0..VOTERS.len() {
+        trio.ask(index, Operation::Release { ballot: Ballot(1) }).await;
+    }
+    let (text, code) = trio.told();
+    says(&text, &["none: nobody holds this name", "old enough", "3 of 3 can vote"]);
+    let row: Vec<&str> =
+        text.lines().find(|line| line.starts_with("a ")).unwrap().split_whitespace().collect();
+    assert_eq!(row[..5], ["a", "member", "-", "-", "-"], "nor is there a record: {text}");
+    assert_eq!(code, Some(0));
+}
+
+#[tokio::test]
+async fn a_record_of_other_voters_shows_both_lists() {
+    let trio = Trio::led().await;
+    trio.servers[1].command(&["HSET", "quorate:memory", ":voters", "1 a,b,d"]).unwrap();
+    says(&trio.told().0, &["mismatch", "1 a,b,d", "1 a,b,c", "orders-1"]);
+}
+
+#[tokio::test]
+async fn a_replica_counts_for_nothing() {
+    let trio = Trio::led().await;
+    let elsewhere = Version::Redis70.start();
+    trio.servers[2].replicate(Some(&elsewhere)).unwrap();
+    let (text, code) = trio.told();
+    says(&text, &["it is a replica; a voter must be a primary of its own", "orders-1", "2 of 3 can vote"]);
+    assert_eq!(code, Some(0));
+}
+
+#[tokio::test]
+async fn one_server_under_two_names_counts_as_none() {
+    let mut trio = Trio::led().await;
+    // Neither address nor database is the same, only the process.
+    trio.urls[1] = format!("unix://{}?db=1", trio.servers[0].socket().display());
+    trio.propose(1).await;
+    let (text, code) = trio.told();
+    says(&text, &["a: is the same server as b", "b: is the same server as a", "duplicate"]);
+    assert_eq!(code, Some(69));
+}
+
+#[tokio::test]
+async fn a_foreign_key_that_never_ends_and_a_policy_that_forgets_are_told_by_voter() {
+    let trio = Trio::led().await;
+    trio.servers[0].command(&["SET", "quorate:{orders}:lease", "redlock"]).unwrap();
+    trio.servers[1].command(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).unwrap();
+    let (text, _) = trio.told();
+    says(&text, &["a: the lease key belongs to a client that is not Quorate and has no ttl", "foreign"]);
+    says(&text, &["b: maxmemory-policy allkeys-lru may evict what the voter remembers"]);
+    assert_eq!(trio.servers[0].command(&["GET", "quorate:{orders}:lease"]).unwrap(), "redlock");
+}
+
+#[tokio::test]
+async fn a_password_is_never_shown() {
+    let mut trio = Trio::led().await;
+    trio.servers[0].command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
+    trio.urls[0] = trio.urls[0].replace("://", "://:wr0ngone@");
+    for more in [["-o", "table"], ["-o", "json"]] {
+        let output = trio.command(&more).output().unwrap();
+        let text = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+        says(&text, &["WRONGPASS"]);
+        assert!(!text.contains("wr0ngone") && !text.contains("tops3cret"), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_watch_tells_each_change_once_and_ends_when_told_to() {
+    let mut trio = Trio::led().await;
+    let mut watching = trio.watch(&["-o", "json"]);
+    let documents = watching.lines();
+    let next = || serde_json::from_str::<Value>(&documents.recv_timeout(PATIENT * 4).unwrap()).unwrap();
+    assert_eq!(next()["state"], "leading");
+    trio.servers[2].kill();
+    let changed = next();
+    assert_eq!((&changed["voter"][2]["state"], &changed["margin"]["mayFail"]), (&json!("silent"), &json!(0)));
+    for index in 0..2 {
+        trio.ask(index, Operation::Release { ballot: Ballot(1) }).await;
+    }
+    // It may have looked between the two releases.
+    let mut after = next();
+    while after["voter"][1]["leaseRemainingMs"] != Value::Null {
+        after = next();
+    }
+    assert_eq!(after["state"], "vacant");
+    watching.signal(Signal::SIGTERM);
+    assert_eq!(watching.wait().unwrap().code(), Some(0));
+}
+
+#[tokio::test]
+async fn a_watch_that_nobody_reads_ends() {
+    let trio = Trio::led().await;
+    let mut watching = trio.watch(&[]);
+    let mut reader = BufReader::new(watching.stdout.take().unwrap());
+    let mut line = String::new();
+    reader.read_line(&mut line).unwrap();
+    says(&line, &["orders-1", "term 101", "3 of 3 can vote"]);
+    drop(reader);
+    // Though nothing changes.
+    eventually("it ends", || watching.try_wait().unwrap().is_some()).await;
+}
+
+/// As a Secret made of `echo password` puts it into the environment.
+#[tokio::test]
+async fn a_line_end_after_a_password_in_a_variable_is_left_out() {
+    let trio = Trio::led().await;
+    for server in &trio.servers {
+        server.command(&["CONFIG", "SET", "requirepass", "tops3cret"]).unwrap();
+    }
+    let mut command = trio.command(&["--password-env", "REDIS_PASSWORD"]);
+    let output = command.env("REDIS_PASSWORD", "tops3cret\n").output().unwrap();
+    says(&String::from_utf8_lossy(&output.stdout), &["orders-1", "3 of 3 can vote"]);
+    assert_eq!(output.status.code(), Some(0));
+}

@@ -1,0 +1,268 @@
+//! What `quorate reset` and `quorate check` do at a voter, script by script.
+
+use crate::common::{FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, Version, WHO, settings, start};
+use crate::on_every_server;
+use quorate::core::{Ballot, Operation, VoterRequest, VoterResponse};
+use quorate::local::RestartData;
+use quorate::voter::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
+
+impl Rig {
+    async fn survey(&self) -> Survey {
+        let old = self.voter.elections_of_format_1(&self.scope, PATIENT).await.ok();
+        self.voter.survey(&self.scope, old.as_ref(), PATIENT).await.unwrap()
+    }
+
+    async fn remove(&self, survey: &Survey) -> Removal {
+        self.voter.remove(&self.scope, survey.stamp(), PATIENT).await.unwrap()
+    }
+
+    fn exists(&self, key: &str) -> bool {
+        self.redis(&["EXISTS", key]) == "1"
+    }
+
+    /// The same voter, and another election.
+    fn other(&mut self, election: &str) {
+        self.scope = Scope::new("quorate", election, NAMES, "a");
+    }
+
+    /// As a program of format 1 leaves it.
+    fn old_record(&self, election: &str, voters: &str) -> String {
+        let key = format!("quorate:{{{election}}}:record");
+        let fields =
+            ["format", "1", "electorate", voters, "voter", "a", "standing", "member", "holder", "quorate:1"];
+        let more = ["released", "0", "term", "7", "ttl", "1000", "who", WHO, "version", "3"];
+        self.redis(&[&["HSET", &key][..], &fields, &more].concat());
+        key
+    }
+}
+
+on_every_server! {
+    async fn a_survey_shows_all_elections_of_a_prefix_whoever_wrote_them_and_changes_nothing(version) {
+        let mut rig = Rig::joined(version).await;
+        rig.taken_by(1).await;
+        rig.other("billing");
+        rig.taken_by(2).await;
+        rig.old_record("stock", "1 x,y");
+        rig.scope = Scope::new("quorate", "orders", ["x", "y", "z"], "y");
+        let before = rig.everything();
+        let survey = rig.survey().await;
+        let owners: Vec<_> = survey.owners.iter().map(|(owner, of)| (&*owner.format, &*owner.voters, of.len())).collect();
+        assert_eq!(owners, [("1", "1 x,y", 1), ("2", "1 a,b,c", 0)]);
+        let records: Vec<_> = survey.records().collect();
+        let elections: Vec<_> = records.iter().map(|(election, _)| *election).collect();
+        assert_eq!(elections, ["billing", "orders", "stock"]);
+        let (_, orders) = &records[1];
+        assert_eq!((orders.is_released, orders.ttl, orders.who.as_str()), (false, Some(TTL), WHO));
+        assert_eq!((orders.holder.clone(), orders.term), (Ballot(1).to_string(), Some(101)));
+        assert_eq!((survey.key, survey.is_complete, survey.has_floor), (SurveyedKey::Ours, true, true));
+        assert_eq!(rig.survey().await.stamp(), survey.stamp(), "nothing happened");
+        assert_eq!(rig.everything(), before);
+    }
+}
+
+on_every_server! {
+    async fn only_what_was_surveyed_is_removed(version) {
+        let mut rig = Rig::joined(version).await;
+        rig.taken_by(1).await;
+        rig.other("billing");
+        rig.taken_by(2).await;
+        let old = rig.old_record("stock", "1 a,b,c");
+        let survey = rig.survey().await;
+        rig.confirm(2, 102).await;
+        let before = rig.everything();
+        rig.other("orders");
+        assert_eq!(rig.remove(&survey).await, Removal::Changed, "another election was renewed since");
+        rig.other("billing");
+        assert_eq!(rig.everything(), before, "and can be renewed again");
+        assert!(matches!(rig.confirm(2, 102).await, VoterResponse::Confirmed { .. }));
+        let survey = rig.survey().await;
+        rig.server.restart(RestartData::Saved).unwrap();
+        let _broken = rig.voter.survey(&rig.scope, None, PATIENT).await;
+        assert_eq!(rig.remove(&survey).await, Removal::Changed, "another life of the server");
+        let survey = rig.survey().await;
+        rig.redis(&["HSET", &old, "version", "4"]);
+        assert_eq!(rig.remove(&survey).await, Removal::Changed, "a record of format 1 was renewed since");
+        assert!(rig.exists(&old) && rig.exists(rig.scope.memory_key()));
+        let survey = rig.survey().await;
+        assert_eq!(rig.remove(&survey).await, Removal::Removed);
+        assert_eq!(rig.redis(&["DBSIZE"]), "0", "memory, records and lease keys of all elections");
+        assert!(rig.survey().await.is_clean());
+        assert_eq!(rig.remove(&survey).await, Removal::Changed, "a late duplicate finds something else");
+    }
+}
+
+on_every_server! {
+    async fn without_the_right_to_list_elections_any_write_counts_as_a_change(version) {
+        let rights = RIGHTS.replace("+hscan ", "");
+        let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {rights}")));
+        rig.join(100).await;
+        rig.other("billing");
+        rig.taken_by(2).await;
+        let candidate = std::mem::replace(
+            &mut rig.voter,
+            Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@"))),
+        );
+        rig.other("orders");
+        let survey = rig.survey().await;
+        assert!(!survey.is_complete && survey.records().next().is_none());
+        assert_eq!(rig.survey().await.stamp(), survey.stamp(), "nothing was written");
+        let confirm = Operation::Confirm { ballot: Ballot(2), term: 102, ttl: TTL };
+        let request = VoterRequest::from(confirm);
+        let billing = Scope::new("quorate", "billing", NAMES, "a");
+        candidate.ask(&billing, &request, WHO, PATIENT).await;
+        assert_ne!(rig.survey().await.stamp(), survey.stamp());
+        assert_eq!(rig.remove(&survey).await, Removal::Changed);
+        let survey = rig.survey().await;
+        assert_eq!(rig.remove(&survey).await, Removal::Removed);
+        assert!(!rig.exists(rig.scope.memory_key()));
+    }
+}
+
+on_every_server! {
+    async fn a_hundred_thousand_names_are_read_and_removed_without_a_long_command(version) {
+        let rig = Rig::joined(version).await;
+        let fill = "for i = ARGV[1] + 1, ARGV[1] + 10000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";
+        // In parts, each of which takes less than a command may, also on a busy machine.
+        for before in (0..100_000).step_by(10_000) {
+            rig.redis(&["EVAL", fill, "1", rig.scope.memory_key(), &before.to_string()]);
+        }
+        rig.redis(&["CONFIG", "RESETSTAT"]);
+        let survey = rig.survey().await;
+        assert_eq!(survey.records().count(), 100_000);
+        assert_eq!(rig.remove(&survey).await, Removal::Removed);
+        assert_eq!(rig.redis(&["DBSIZE"]), "0");
+        let stats = rig.redis(&["INFO", "commandstats"]);
+        let count = |command: &str| {
+            let calls = stats.split_once(&format!("cmdstat_{command}:calls=")).map(|(_, calls)| calls);
+            calls.map_or(0, |calls| calls.split(',').next().unwrap().parse::<u32>().unwrap())
+        };
+        assert!(count("hscan") >= 50, "page by page: {stats}");
+        assert_eq!((count("hgetall"), count("hkeys"), count("unlink")), (0, 0, 1), "{stats}");
+    }
+}
+
+on_every_server! {
+    async fn a_foreign_lease_key_outlives_a_removal(version) {
+        let rig = Rig::joined(version).await;
+        let key = rig.scope.lease_key();
+        rig.redis(&["SET", key, "redlock", "PX", "60000"]);
+        let survey = rig.survey().await;
+        assert_eq!(survey.key, SurveyedKey::Foreign);
+        assert_eq!(rig.remove(&survey).await, Removal::Removed);
+        assert_eq!((rig.exists(rig.scope.memory_key()), rig.lease().as_str()), (false, "redlock"));
+        assert!(rig.survey().await.is_clean());
+        rig.redis(&["DEL", key]);
+        rig.redis(&["RPUSH", key, "a list"]);
+        assert_eq!(rig.survey().await.key, SurveyedKey::Foreign);
+    }
+}
+
+on_every_server! {
+    async fn a_replica_is_neither_surveyed_nor_robbed(version) {
+        let primary = Rig::joined(version).await;
+        let rig = Rig::joined(version).await;
+        let survey = rig.survey().await;
+        rig.server.replicate(Some(&primary.server)).unwrap();
+        let error = rig.voter.survey(&rig.scope, None, PATIENT).await.unwrap_err();
+        assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
+        let error = rig.voter.remove(&rig.scope, survey.stamp(), PATIENT).await.unwrap_err();
+        assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
+        assert!(primary.exists(primary.scope.memory_key()));
+    }
+}
+
+on_every_server! {
+    async fn what_somebody_wrote_by_hand_can_be_shown_and_removed(version) {
+        let rig = Rig::new(version);
+        let memory = rig.scope.memory_key();
+        rig.redis(&["HSET", memory, ":highest", "many", ":voters", "\u{1b}[2J", "=orders", "?", "x", "y"]);
+        rig.redis(&["HSET", rig.scope.record_key(), "term", "many", "ttl", "-1"]);
+        let survey = rig.survey().await;
+        let (_, record) = survey.records().next().unwrap();
+        assert_eq!((record.term, record.ttl, survey.highest), (None, None, None));
+        assert_eq!(rig.remove(&survey).await, Removal::Removed);
+        assert_eq!(rig.redis(&["DBSIZE"]), "0");
+    }
+}
+
+on_every_server! {
+    async fn whoever_listens_to_hints_is_counted(version) {
+        let rig = Rig::new(version);
+        let (tell, _hints) = tokio::sync::mpsc::channel(1);
+        assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap(), 0);
+        let other = Voter::new(settings(&rig.server.url()));
+        other.listen(&Scope::new("quorate", "orders", NAMES, "a"), tell);
+        let request = VoterRequest::from(Operation::observe(None));
+        other.ask(&rig.scope, &request, WHO, PATIENT).await;
+        let mut count = 0;
+        for _ in 0..200 {
+            count = rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap();
+            if count > 0 {
+                break;
+            }
+        }
+        assert_eq!(count, 1);
+    }
+}
+
+/// With a user who has these rights.
+async fn inspected(version: Version, rights: &str) -> Inspection {
+    let server = start(version.options().line(format!("user quorate on >secret {rights}")));
+    let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
+    voter.inspect(&crate::common::scope(), PATIENT).await.unwrap()
+}
+
+on_every_server! {
+    async fn an_inspection_writes_nothing_and_finds_nothing_wrong_with_the_documented_rights(version) {
+        let mut rig = Rig::with(version.options().line(format!("user quorate on >secret {RIGHTS}")));
+        rig.join(100).await;
+        rig.taken_by(1).await;
+        rig.voter = Voter::new(settings(&rig.server.url().replace("://", "://quorate:secret@")));
+        let changes = |rig: &Rig| {
+            let info = rig.redis(&["INFO", "persistence"]);
+            let line = info.lines().find(|line| line.starts_with("rdb_changes_since_last_save:"));
+            line.unwrap().trim().to_owned()
+        };
+        let before = (rig.everything(), changes(&rig));
+        let inspection = rig.voter.inspect(&rig.scope, PATIENT).await.unwrap();
+        assert_eq!((rig.everything(), changes(&rig)), before);
+        assert_eq!(inspection.lacking, Vec::<String>::new());
+        assert!(inspection.failing.is_empty() && inspection.subscription_error.is_none(), "{inspection:?}");
+        assert_eq!(inspection.listeners, None, "a right that nothing else needs");
+        assert_eq!(inspection.facts["role"], "master");
+        assert!(inspection.clock_offset_us.unwrap().abs() < 60_000_000);
+    }
+}
+
+on_every_server! {
+    async fn each_right_that_is_missing_is_told_by_its_name(version) {
+        for right in [
+            "+hmget", "+hset", "+persist", "+set", "+get", "+del", "+pttl", "+pexpire", "+time", "+info",
+            "+publish",
+        ] {
+            let rights = RIGHTS.replace(&format!("{right} "), "");
+            assert_ne!(rights, RIGHTS);
+            assert_eq!(inspected(version, &rights).await.lacking, [right]);
+        }
+        assert!(!inspected(version, FORMER_RIGHTS).await.may_tidy, "a right that programs of format 1 did not need");
+        assert!(inspected(version, RIGHTS).await.may_tidy);
+        let deaf = inspected(version, &RIGHTS.replace("+subscribe ", "")).await;
+        assert_eq!((deaf.lacking.len(), deaf.subscription_error.unwrap().kind), (0, VoterErrorKind::NoPerm));
+        let counting = inspected(version, &format!("{RIGHTS} +pubsub|numsub")).await;
+        assert_eq!(counting.listeners, Some(0));
+    }
+}
+
+on_every_server! {
+    async fn rights_on_just_these_keys_and_this_channel_are_enough(version) {
+        let places = "~quorate:memory ~quorate:{orders}:record ~quorate:{orders}:lease resetchannels &quorate:{orders}:hint";
+        let narrow = RIGHTS.replace("~quorate:* resetchannels &quorate:*", places);
+        assert_ne!(narrow, RIGHTS);
+        let inspection = inspected(version, &narrow).await;
+        assert_eq!((inspection.lacking, inspection.failing.len()), (vec![], 0));
+        let elsewhere = inspected(version, &RIGHTS.replace("~quorate:*", "~other:*")).await;
+        let error = &elsewhere.failing.iter().map(|(_, error)| error.kind).collect::<Vec<_>>();
+        let is_told = elsewhere.lacking.iter().any(|right| right.starts_with("~quorate:memory"));
+        assert!(is_told || error.contains(&VoterErrorKind::NoPerm), "{elsewhere:?}");
+    }
+}

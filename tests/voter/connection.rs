@@ -1,0 +1,49 @@
+//! How a voter is reached, how Quorate logs in, and which errors are reported if a voter does not respond.
+#![expect(clippy::disallowed_methods, reason = "tests measure how long they waited")]
+
+mod access;
+mod busy;
+mod mocked;
+mod reach;
+mod replaced;
+mod servers;
+mod shared;
+mod tls;
+
+use std::time::{Duration, Instant};
+
+use crate::common::{PATIENT, WHO};
+use quorate::core::{Operation, VoterRequest, VoterResponse};
+use quorate::voter::{Reply, Voter, VoterError, VoterErrorKind};
+
+const SHORT: Duration = Duration::from_millis(200);
+
+async fn look(voter: &Voter, timeout: Duration) -> Reply {
+    let request = VoterRequest::from(Operation::observe(Some(1)));
+    voter.ask(&crate::common::scope(), &request, WHO, timeout).await
+}
+
+async fn error(voter: &Voter) -> VoterError {
+    let reply = look(voter, PATIENT).await;
+    assert_eq!(reply.response, VoterResponse::Silent);
+    reply.error.unwrap()
+}
+
+async fn kind(voter: &Voter) -> VoterErrorKind {
+    error(voter).await.kind
+}
+
+fn answered(reply: &Reply) -> bool {
+    matches!(reply.response, VoterResponse::Observed(_))
+}
+
+const BETWEEN_REQUESTS: Duration = Duration::from_millis(20);
+
+/// Repeats a request, as a candidate does, until it is true.
+async fn repeat_until(what: &str, is_done: impl AsyncFn() -> bool) {
+    let begun = Instant::now();
+    while !is_done().await {
+        assert!(begun.elapsed() < PATIENT * 2, "never: {what}");
+        tokio::time::sleep(BETWEEN_REQUESTS).await;
+    }
+}

@@ -1,0 +1,442 @@
+//! The Rust model of a voter responds as the script does, which is the truth, on every server version.
+//!
+//! Random sequences of requests about two elections, with events at servers (flushes, evictions, stray deletions,
+//! foreign clients, steps of the wall clock, a demotion and promotion, restarts with and without data), go to a real
+//! server and to the model. Requests come from three hosts, whose clocks run as the test says. After every step
+//! the responses and a full observation must agree; only the time left of a key may differ, by what the test took.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use crate::common::wall_clock::WallClock;
+use crate::common::{PATIENT, Rig, Version, WHO};
+use proptest::prelude::*;
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use quorate::core::{
+    Ballot, Caller, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, Memory as Remembered, Mutation,
+    Observation, Operation, PollOptions, RecordLocation, RecordVersion, Server, ServerLife, VoterModel,
+    VoterRequest, VoterResponse, group_of,
+};
+use quorate::local::{RestartData, ServerOptions};
+use quorate::voter::Scope;
+
+/// So long that no key ends during a test.
+const TTLS: [Duration; 3] = [Duration::from_secs(200), Duration::from_mins(5), Duration::from_mins(10)];
+/// What the test itself may take between setting a key and looking at it.
+const SLACK: Duration = Duration::from_secs(30);
+/// By how much a wall clock steps, in seconds: so that no sum of some of them is a ttl.
+const WALL_STEPS: [i64; 4] = [45, -45, 365, -365];
+const CASES: u32 = 192;
+const STEPS: usize = 60;
+
+/// One step, as raw choices, so that a failing sequence shrinks well.
+#[derive(Clone, Copy, Debug)]
+struct Step {
+    kind: u8,
+    ballot: u8,
+    choice: u8,
+    term: u16,
+    /// Which election, and from which host.
+    info: u8,
+}
+
+fn steps() -> impl Strategy<Value = Vec<Step>> {
+    let step = (0..100_u8, 0..3_u8, any::<u8>(), 0..1000_u16, 0..10_u8);
+    proptest::collection::vec(
+        step.prop_map(|(kind, ballot, choice, term, info)| Step { kind, ballot, choice, term, info }),
+        1..=STEPS,
+    )
+}
+
+/// A real voter and the model of it, kept in step.
+struct Pair {
+    rig: Rig,
+    wall_clock: WallClock,
+    /// Two elections that share the place of their removed records, and one of other voters.
+    scopes: [Scope; 2],
+    others: Scope,
+    model: VoterModel,
+    /// Another one only after a restart, and where it becomes a primary or a replica.
+    run: ServerLife,
+    primary: bool,
+    time_us: u64,
+    /// The latest observation of each election, for requests that compare.
+    seen: [Option<Observation>; 2],
+    /// What the clocks of all hosts show.
+    host_ms: u64,
+    /// The kinds of answer that were compared.
+    reached: BTreeSet<String>,
+}
+
+impl Pair {
+    fn new(version: Version) -> Self {
+        let wall_clock = WallClock::new();
+        let rig = Rig::with(ServerOptions::new(wall_clock.program(&version.binary())));
+        let run = run_of(&rig);
+        let neighbour =
+            (0..100_000).map(|tail| format!("n{tail}")).find(|name| group_of(name) == group_of("orders"));
+        let scope = |election: &str| Scope::new("quorate", election, crate::common::NAMES, "a");
+        Self {
+            rig,
+            wall_clock,
+            scopes: [scope("orders"), scope(&neighbour.unwrap())],
+            others: Scope::new("quorate", "orders", ["a", "x", "y"], "a"),
+            model: VoterModel::new(Mutation::none()),
+            run,
+            primary: true,
+            time_us: 0,
+            seen: [None; 2],
+            host_ms: 1_000_000,
+            reached: BTreeSet::new(),
+        }
+    }
+
+    fn reset(&mut self) {
+        if !self.primary {
+            self.rig.redis(&["REPLICAOF", "NO", "ONE"]);
+        }
+        self.rig.redis(&["FLUSHALL"]);
+        self.model = VoterModel::new(Mutation::none());
+        (self.primary, self.seen, self.run) = (true, [None; 2], run_of(&self.rig));
+    }
+
+    async fn take(&mut self, step: Step) {
+        let info = usize::from(step.info.is_multiple_of(3));
+        let scope = self.scopes[info].clone();
+        match step.kind {
+            0..=1 if self.primary => {
+                self.rig.redis(&["FLUSHALL"]);
+                self.model.flush();
+            }
+            2..=3 if self.primary => {
+                self.rig.redis(&["DEL", scope.lease_key()]);
+                self.model.drop_key(scope.election());
+            }
+            4 if self.primary => {
+                self.rig.redis(&["UNLINK", scope.memory_key()]);
+                self.model.drop_memory();
+            }
+            5 if self.primary => self.evict_everything(),
+            6..=9 if self.primary => self.take_foreign(&scope, step.choice.is_multiple_of(2)),
+            10..=12 => {
+                let words =
+                    if self.primary { ["REPLICAOF", "127.0.0.1", "1"] } else { ["REPLICAOF", "NO", "ONE"] };
+                self.rig.redis(&words);
+                self.primary = !self.primary;
+                self.run = run_of(&self.rig);
+            }
+            13 if self.primary => {
+                let memory =
+                    if step.choice.is_multiple_of(2) { RestartData::Saved } else { RestartData::Empty };
+                self.rig.server.restart(memory).unwrap();
+                if memory == RestartData::Empty {
+                    self.model.flush();
+                }
+                self.run = run_of(&self.rig);
+                // The first question may be the one that finds the old connection dead.
+                self.ask(&scope, Operation::Release { ballot: Ballot(99) }.into(), true).await;
+            }
+            89..=92 if self.primary => self.ask_together(step).await,
+            85..=88 if self.primary => {
+                let seconds = WALL_STEPS[usize::from(step.choice) % WALL_STEPS.len()];
+                self.wall_clock.step(seconds * 1_000_000);
+                self.host_ms += seconds.unsigned_abs() * 1000 / (1 + u64::from(step.ballot));
+                // A server deletes what has expired when somebody asks for it, or by and by: as the model, now.
+                for scope in &self.scopes {
+                    self.rig.redis(&["EXISTS", scope.lease_key()]);
+                }
+            }
+            14..=16 => {
+                let others = self.others.clone();
+                self.ask(&others, Operation::observe(Some(step.term.into())).into(), false).await;
+            }
+            _ => {
+                let seen = self.seen[info];
+                let (operation, high_water) = (operation(step, seen), high_water(step, seen));
+                let sent = self.reading(step);
+                self.ask(&scope, VoterRequest { operation, high_water, sent }, false).await;
+            }
+        }
+        for scope in self.scopes.clone() {
+            self.ask(&scope, Operation::observe(None).into(), false).await;
+        }
+    }
+
+    /// Some requests have no clocks, and some were overtaken.
+    fn reading(&self, step: Step) -> Option<HostReading> {
+        let boot_ms = self.host_ms - if step.term.is_multiple_of(7) { 100_000 } else { 0 };
+        let reading =
+            HostReading { clock: ClockId(u64::from(step.info / 6)), boot_ms, raw_ms: boot_ms - 500 };
+        (step.info != 9).then_some(reading)
+    }
+
+    /// The server is full for a moment, and may remove what it likes.
+    fn evict_everything(&mut self) {
+        let set = |what, to| ["CONFIG", "SET", what, to];
+        self.rig.redis(&set("maxmemory-policy", "allkeys-random"));
+        self.rig.redis(&set("maxmemory", "1"));
+        self.rig.redis(&set("maxmemory", "0"));
+        self.rig.redis(&set("maxmemory-policy", "noeviction"));
+        self.model.flush();
+    }
+
+    fn take_foreign(&mut self, scope: &Scope, is_lasting: bool) {
+        let key = scope.lease_key();
+        let ttl = TTLS[0].as_millis().to_string();
+        let words: &[&str] = if is_lasting {
+            &["SET", key, "redlock", "NX"]
+        } else {
+            &["SET", key, "redlock", "NX", "PX", &ttl]
+        };
+        self.rig.redis(words);
+        self.time_us = time_of(&self.rig);
+        let server = self.server();
+        self.model.take_foreign(scope.election(), &server, (!is_lasting).then_some(TTLS[0]));
+    }
+
+    /// More questions at a time than go alone: those that wait for the first go in one request, in the same order.
+    async fn ask_together(&mut self, step: Step) {
+        self.time_us = time_of(&self.rig);
+        let request = |number: u8| {
+            let info = usize::from(number % 2);
+            let step =
+                Step { kind: 35 + (step.choice.wrapping_add(number * 7)) % 35, ballot: number % 3, ..step };
+            let operation = operation(step, self.seen[info]);
+            (self.scopes[info].clone(), VoterRequest { sent: self.reading(step), ..operation.into() })
+        };
+        let requests: Vec<_> = (0..12).map(request).collect();
+        let voter = &self.rig.voter;
+        let asked = requests.iter().map(|(scope, request)| voter.ask(scope, request, WHO, PATIENT));
+        let replies = futures_util::future::join_all(asked).await;
+        for ((scope, request), reply) in requests.iter().zip(replies) {
+            let caller = Caller { electorate: scope.electorate(), voter: "a", election: scope.election() };
+            let modelled = self.model.apply(&self.server(), &caller, request).response;
+            assert_eq!(reply.response, modelled, "{request:?}, error {:?}", reply.error);
+        }
+    }
+
+    async fn ask(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) {
+        self.time_us = time_of(&self.rig);
+        let reply = self.rig.voter.ask(scope, &request, WHO, PATIENT).await;
+        if may_fail && reply.response == VoterResponse::Silent {
+            return;
+        }
+        if let VoterResponse::Observed(observation) = reply.response {
+            // The time at which the script ran is the one that went into a new instance.
+            self.time_us = observation.time_us;
+            if let Some(info) = self.scopes.iter().position(|other| other == scope) {
+                self.seen[info] = Some(observation);
+            }
+        }
+        self.reached.extend(kinds_of(reply.response));
+        let caller = Caller { electorate: scope.electorate(), voter: "a", election: scope.election() };
+        let modelled = self.model.apply(&self.server(), &caller, &request);
+        assert!(
+            agree(reply.response, modelled.response),
+            "{} {request:?}, error {:?}\nreal  {:?}\nmodel {:?}",
+            scope.election(),
+            reply.error,
+            reply.response,
+            modelled.response
+        );
+    }
+
+    fn server(&self) -> Server {
+        Server { primary: self.primary, ..Server::primary(self.run, self.time_us) }
+    }
+}
+
+fn operation(step: Step, seen: Option<Observation>) -> Operation {
+    // The third one clears up.
+    let ballot = Ballot([0, 1, 31][usize::from(step.ballot)]);
+    let ttl = TTLS[usize::from(step.choice) % TTLS.len()];
+    let term = step.term.into();
+    match (step.kind, seen) {
+        (17..=34, Some(Observation { seen, memory, .. })) => {
+            let seen = distorted(seen, step.choice);
+            let (term, seen) = match step.choice & 0x30 {
+                0 | 16 => (GrantTerm::Proposed(term), seen),
+                32 => (GrantTerm::Free(term), RecordVersion { version: memory.removals, ..seen }),
+                _ => (GrantTerm::Adopt(term), seen),
+            };
+            Operation::Grant { ballot, ttl, seen, key_did_not_expire: step.choice & 64 != 0, term }
+        }
+        // An ordinary renewal changes neither term nor ttl.
+        (
+            35..=44,
+            Some(Observation {
+                seen: RecordVersion { holder: Some(ballot), .. }, term, ttl: Some(ttl), ..
+            }),
+        ) => Operation::Confirm { ballot, term, ttl },
+        (35..=54, _) => Operation::Confirm { ballot, term, ttl },
+        (55..=69, _) => Operation::Release { ballot },
+        (70..=84, Some(Observation { seen, memory, .. })) => {
+            let instance =
+                distorted(RecordVersion { instance: memory.instance, ..seen }, step.choice).instance;
+            let floor = (step.choice & 32 == 0).then_some(term);
+            let waited = if step.choice & 64 == 0 { memory.waited } else { Duration::from_secs(7) };
+            Operation::Join {
+                instance,
+                floor,
+                add: ttl * u32::from(step.choice % 4),
+                waited,
+                ttl,
+                unused_for: Duration::ZERO,
+            }
+        }
+        _ => {
+            let unchanged = (step.choice & 2 != 0).then_some(ttl * u32::from(step.ballot));
+            let options = PollOptions { asks_marks: step.choice & 1 != 0, asks_if_unused: false, unchanged };
+            Operation::Observe { proposal: Some(term.into()), options }
+        }
+    }
+}
+
+fn high_water(step: Step, seen: Option<Observation>) -> Option<HighWater> {
+    let seen = seen.filter(|_| step.term % 4 != 1)?.seen;
+    // Seldom above what is there, which is a rollback.
+    let version = if step.term.is_multiple_of(99) { seen.version + 5 } else { seen.version };
+    Some(HighWater { instance: seen.instance, version })
+}
+
+/// Every answer there is.
+const REACHABLE: [&str; 19] = [
+    "Amnesia",
+    "Confirmed",
+    "Granted",
+    "Joined",
+    "Lost",
+    "Mismatch",
+    "Observed a mark of a record",
+    "Observed a mark of the memory",
+    "Observed a pin",
+    "Observed a renewal",
+    "Observed Memory",
+    "Observed Nowhere",
+    "Refused(Changed)",
+    "Refused(Foreign)",
+    "Refused(Held)",
+    "Refused(Joining)",
+    "Refused(Released)",
+    "Released",
+    "Replica",
+];
+
+fn kinds_of(response: VoterResponse) -> Vec<String> {
+    let VoterResponse::Observed(shown) = response else {
+        return vec![format!("{response:?}").split(' ').next().unwrap().to_owned()];
+    };
+    let is_pin = shown.location == RecordLocation::Memory && shown.seen.holder.is_none();
+    let details = [
+        (true, format!("{:?}", shown.location)),
+        (shown.unchanged > Some(Duration::ZERO), "a mark of a record".to_owned()),
+        (shown.memory.age > shown.memory.waited, "a mark of the memory".to_owned()),
+        (is_pin, "a pin".to_owned()),
+        (shown.renewed_us.is_some(), "a renewal".to_owned()),
+    ];
+    details.into_iter().filter(|(is_so, _)| *is_so).map(|(_, what)| format!("Observed {what}")).collect()
+}
+
+/// A version seen that is often right and sometimes not.
+fn distorted(mut seen: RecordVersion, choice: u8) -> RecordVersion {
+    match choice % 16 {
+        0 => seen.version += 1,
+        1 | 2 => seen.released = true,
+        3 => seen.instance.proposal += 1,
+        _ => {}
+    }
+    seen
+}
+
+/// Whether two answers are the same but for the time that the test itself took.
+fn agree(real: VoterResponse, model: VoterResponse) -> bool {
+    let left = |response| match response {
+        VoterResponse::Observed(Observation { key: LeaseKey::Holders { left }, .. }) => Some(left),
+        VoterResponse::Observed(Observation { key: LeaseKey::Foreign { left }, .. }) => left,
+        _ => None,
+    };
+    // Marks have the server's time, which the model knows only roughly.
+    let times = |response| match response {
+        VoterResponse::Observed(Observation { memory, unchanged, renewed_us, .. }) => {
+            [left(response), Some(memory.age), unchanged, renewed_us.map(Duration::from_micros)]
+        }
+        _ => [None; 4],
+    };
+    let is_near = |(real, model): (Option<Duration>, Option<Duration>)| {
+        real.is_some() == model.is_some()
+            && real.unwrap_or_default().abs_diff(model.unwrap_or_default()) <= SLACK
+    };
+    times(real).into_iter().zip(times(model)).all(is_near) && timeless(real) == timeless(model)
+}
+
+/// What a new instance says of the time depends on when exactly the script ran.
+fn timeless(response: VoterResponse) -> VoterResponse {
+    let VoterResponse::Observed(mut observation) = response else { return response };
+    (observation.time_us, observation.unchanged, observation.renewed_us) = (0, None, None);
+    observation.seen.instance.time_us = 0;
+    observation.memory = Remembered {
+        instance: quorate::core::Instance { time_us: 0, ..observation.memory.instance },
+        age: Duration::ZERO,
+        ..observation.memory
+    };
+    observation.key = match observation.key {
+        LeaseKey::Free => LeaseKey::Free,
+        LeaseKey::Holders { .. } => LeaseKey::Holders { left: Duration::ZERO },
+        LeaseKey::Foreign { left } => LeaseKey::Foreign { left: left.map(|_| Duration::ZERO) },
+    };
+    VoterResponse::Observed(observation)
+}
+
+fn time_of(rig: &Rig) -> u64 {
+    let time = rig.redis(&["TIME"]);
+    let (seconds, us) = time.split_once('\n').unwrap();
+    seconds.parse::<u64>().unwrap() * 1_000_000 + us.parse::<u64>().unwrap()
+}
+
+fn run_of(rig: &Rig) -> ServerLife {
+    let field = |section, name: &str| {
+        let text = rig.redis(&["INFO", section]);
+        let rest = text.split(&format!("\n{name}:")).nth(1).unwrap().to_owned();
+        rest.split('\r').next().unwrap().to_owned()
+    };
+    format!("{} {}", field("server", "run_id"), field("replication", "master_replid")).parse().unwrap()
+}
+
+fn the_model_answers_as_the_script_does(version: Version) {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let pair = std::cell::RefCell::new(Pair::new(version));
+    let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };
+    // The same sequences each time, so that what they reach does not depend on chance.
+    let random = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
+    let outcome = TestRunner::new_with_rng(config, random).run(&steps(), |steps| {
+        let mut pair = pair.borrow_mut();
+        pair.reset();
+        for step in steps {
+            runtime.block_on(pair.take(step));
+        }
+        Ok(())
+    });
+    // Its own text shows the shortest sequence.
+    assert!(outcome.is_ok(), "{}", outcome.unwrap_err());
+    let reached = &pair.borrow().reached;
+    let missing: Vec<_> = REACHABLE.iter().filter(|kind| !reached.contains(**kind)).collect();
+    assert!(
+        missing.is_empty(),
+        "a comparison that reaches too little proves nothing: {missing:?} of {reached:?}"
+    );
+}
+
+#[test]
+fn the_model_answers_as_the_script_does_on_redis_6_2() {
+    the_model_answers_as_the_script_does(Version::Redis62);
+}
+
+#[test]
+fn the_model_answers_as_the_script_does_on_redis_7_0() {
+    the_model_answers_as_the_script_does(Version::Redis70);
+}
+
+#[test]
+fn the_model_answers_as_the_script_does_on_valkey_8_1() {
+    the_model_answers_as_the_script_does(Version::Valkey81);
+}

@@ -1,0 +1,117 @@
+//! Notes at voters: written, replaced, expired, limited in number, and removed completely.
+
+use std::time::Duration;
+
+use crate::common::{PATIENT, Rig, eventually};
+use crate::on_every_server;
+use quorate::voter::{
+    LONGEST_MEMBER, LONGEST_NOTE, MOST_NOTES, Note, NotesAbout, VoterError, VoterErrorKind,
+};
+
+fn note(name: &str, text: &str, left: Duration) -> Note {
+    Note { name: name.to_owned(), text: text.to_owned(), left }
+}
+
+async fn try_to_write(
+    rig: &Rig,
+    info: NotesAbout,
+    note: Option<&Note>,
+) -> Result<Vec<Vec<Note>>, VoterError> {
+    let notes = note.map_or(&[][..], std::slice::from_ref);
+    rig.voter.notes(&[rig.scope.notes(info, "present")], notes, None, PATIENT).await
+}
+
+async fn write(rig: &Rig, info: NotesAbout, note: Option<&Note>) -> Vec<(String, String)> {
+    let notes = try_to_write(rig, info, note).await.unwrap().remove(0);
+    notes.into_iter().map(|note| (note.name, note.text)).collect()
+}
+
+fn pairs(notes: &[(&str, &str)]) -> Vec<(String, String)> {
+    notes.iter().map(|(name, text)| ((*name).to_owned(), (*text).to_owned())).collect()
+}
+
+on_every_server! {
+    async fn a_note_is_replaced_by_the_next_of_its_name_and_ends_by_itself(version) {
+        let rig = Rig::new(version);
+        let minute = Duration::from_mins(1);
+        assert_eq!(write(&rig, NotesAbout::Election, None).await, pairs(&[]));
+        write(&rig, NotesAbout::Election, Some(&note("a", "one", minute))).await;
+        write(&rig, NotesAbout::Election, Some(&note("b", "two \"quoted\"\n", minute))).await;
+        let both = write(&rig, NotesAbout::Election, Some(&note("a", "three", minute))).await;
+        assert_eq!(both, pairs(&[("a", "three"), ("b", "two \"quoted\"\n")]));
+        assert_eq!(write(&rig, NotesAbout::Prefix, None).await, pairs(&[]), "about all elections is another place");
+        write(&rig, NotesAbout::Election, Some(&note("a", "", minute))).await;
+        write(&rig, NotesAbout::Election, Some(&note("b", "short", Duration::from_millis(20)))).await;
+        eventually("nothing is left", || rig.redis(&["DBSIZE"]) == "0").await;
+    }
+}
+
+on_every_server! {
+    async fn notes_are_bounded_and_what_is_too_long_is_refused(version) {
+        let rig = Rig::new(version);
+        let minute = Duration::from_mins(1);
+        for number in 0..MOST_NOTES + 5 {
+            write(&rig, NotesAbout::Prefix, Some(&note(&number.to_string(), "x", minute))).await;
+        }
+        let kept = write(&rig, NotesAbout::Prefix, None).await;
+        assert_eq!((kept.len(), kept[0].0.as_str()), (MOST_NOTES, "104"), "the newest");
+        let long = note("a", &"x".repeat(LONGEST_NOTE + 1), minute);
+        let refused = try_to_write(&rig, NotesAbout::Prefix, Some(&long)).await;
+        assert_eq!(refused.unwrap_err().kind, VoterErrorKind::Other);
+    }
+}
+
+on_every_server! {
+    async fn a_group_may_have_a_thousand_members_and_those_that_leave_are_gone(version) {
+        let rig = Rig::new(version);
+        let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
+        let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, PATIENT).await;
+        // Each request reads and returns all members, so most of them are put there directly: name, text and end in ms.
+        let end_ms = quorate::clock::now().wall_us / 1000 + 3_600_000;
+        let earlier: Vec<_> = (10..1000).map(|number| (member(number, "1").name, "1", end_ms)).collect();
+        rig.redis(&["SET", "quorate:memory:members:shards", &serde_json::to_string(&earlier).unwrap()]);
+        for number in 0..10 {
+            members(Some(&member(number, "1"))).await.unwrap();
+        }
+        assert_eq!(members(None).await.unwrap().len(), 1000);
+        members(Some(&member(7, ""))).await.unwrap();
+        assert_eq!(members(None).await.unwrap().len(), 999);
+        let size: usize = rig.redis(&["STRLEN", "quorate:memory:members:shards"]).parse().unwrap();
+        assert!(size < 50_000, "{size} bytes");
+        let long = note("a", &"x".repeat(LONGEST_MEMBER + 1), Duration::from_mins(1));
+        assert_eq!(members(Some(&long)).await.unwrap_err().kind, VoterErrorKind::Other);
+    }
+}
+
+on_every_server! {
+    async fn several_notes_are_written_and_several_kinds_read_in_one_request(version) {
+        let rig = Rig::new(version);
+        let minute = Duration::from_mins(1);
+        let (listener, mut heard) = tokio::sync::mpsc::channel(4);
+        let other = [rig.scope.notes(NotesAbout::Prefix, "other")];
+        rig.voter.notes(&other, &[note("x", "1", minute)], None, PATIENT).await.unwrap();
+        let changes = rig.scope.of_prefix();
+        rig.voter.listen(&changes, listener).unwrap().await.unwrap();
+        let kinds = [rig.scope.notes(NotesAbout::Election, "present"), rig.scope.notes(NotesAbout::Prefix, "other")];
+        let written = [note("a", "one", minute), note("b", "two", minute), note("a", "three", minute)];
+        let read = rig.voter.notes(&kinds, &written, Some(&changes), PATIENT).await.unwrap();
+        let read: Vec<_> = read
+            .iter()
+            .map(|notes| notes.iter().map(|note| (note.name.as_str(), note.text.as_str())).collect::<Vec<_>>())
+            .collect();
+        assert_eq!(read, [vec![("a", "three"), ("b", "two")], vec![("x", "1")]]);
+        assert_eq!(tokio::time::timeout(PATIENT, heard.recv()).await.unwrap().unwrap().released, None);
+    }
+}
+
+/// Elections of one process share what one of them has read.
+#[tokio::test]
+async fn what_was_read_lately_is_not_read_again() {
+    let rig = Rig::new(crate::common::Version::Redis70);
+    let kind = rig.scope.notes(NotesAbout::Prefix, "present");
+    let age = Duration::from_hours(1);
+    let recent = async |age| rig.voter.recent_notes(&kind, age, PATIENT).await.unwrap().len();
+    assert_eq!(recent(age).await, 0);
+    write(&rig, NotesAbout::Prefix, Some(&note("a", "one", Duration::from_mins(1)))).await;
+    assert_eq!((recent(age).await, recent(Duration::ZERO).await, recent(age).await), (0, 1, 1));
+}
