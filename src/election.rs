@@ -48,7 +48,8 @@ pub use gate_metrics::{GateErrorKind, GateName};
 pub use group::SetStatus;
 pub use leadership::ElectionHandle;
 pub use metrics_sink::{
-    AttemptResult, ENDS, ElectionReason, Fact, MetricsSink, OperationKind, WorkEnd, end_word, reset_word,
+    AttemptResult, ENDS, ElectionReason, Fact, JobEnd, MetricsSink, OperationKind, WorkEnd, end_word,
+    reset_word,
 };
 #[cfg(all(test, feature = "cli"))]
 pub(crate) use observed::VoterState;

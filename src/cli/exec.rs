@@ -22,7 +22,7 @@ use super::flags::ConfigFlags;
 use super::{Exit, Supervision, fences, interpreter, output};
 use crate::config::{Config, Loaded, Watchdog, duration};
 use crate::gate::health::{Check, HealthTarget, Probe};
-use crate::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, HANDED_ON, OnExit, OnLost};
+use crate::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, HANDED_ON, Obstacle, OnExit, OnLost};
 use crate::guardian::{Isolation, ParentLease, Task};
 use crate::processes;
 
@@ -46,6 +46,10 @@ pub(super) struct ExecArguments {
     /// Give up with 75 if another candidate leads after this time [default: never]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = time)]
     acquire_timeout: Option<Duration>,
+    /// End with this code instead of 75 if another candidate leads after --acquire-timeout, like flock -E. Missing
+    /// voters, a pause and a job that was stopped keep their codes
+    #[arg(long, requires = "acquire_timeout", value_name = "CODE")]
+    conflict_exit_code: Option<u8>,
     #[arg(
         long,
         help = "Keep the lease for at least this time from the start of the command, like ShedLock's \
@@ -212,7 +216,7 @@ pub(super) fn execute(
     let isolation = choose_isolation(arguments.pid_namespace)?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;
     fences::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
-    let on_exit = arguments.on_exit;
+    let ExecArguments { on_exit, conflict_exit_code, .. } = *arguments;
     let is_lock = arguments.acquire_timeout.is_some();
     agent::campaign(&config, TakenPort::Replace, stops, is_lock, |handles: AgentContext| {
         // For the election's thread, and for the command's thread, which it starts. The other threads already run.
@@ -222,20 +226,21 @@ pub(super) fn execute(
             runner::start(plan, handles.context, deadline_sender).context("no thread for the command")?;
         let beside = Box::pin(async move {
             let Ok(outcome) = outcome.await else { bail!("the thread of the command broke") };
-            Ok(exit(outcome, on_exit))
+            Ok(exit(outcome, on_exit, conflict_exit_code))
         });
         Ok(AgentExtension { gates: vec![gate], beside, outlasts: true })
     })
 }
 
-fn exit(outcome: ExecOutcome, on_exit: WhenExited) -> Exit {
+fn exit(outcome: ExecOutcome, on_exit: WhenExited, conflict_code: Option<u8>) -> Exit {
     match outcome {
         // A job succeeds only if its command does. A service succeeds if it was asked to stop.
         ExecOutcome::ShutDown if on_exit == WhenExited::Exit => Exit::NotElected,
         ExecOutcome::ShutDown => Exit::Success,
         ExecOutcome::Command(ended) => Exit::Command(ended.code),
-        ExecOutcome::NotElected { had_quorum: false } => Exit::NoQuorum,
-        ExecOutcome::NotElected { had_quorum: true } | ExecOutcome::Lost => Exit::NotElected,
+        ExecOutcome::NotElected(Obstacle::Holder) => conflict_code.map_or(Exit::NotElected, Exit::Command),
+        ExecOutcome::NotElected(Obstacle::NoQuorum) => Exit::NoQuorum,
+        ExecOutcome::NotElected(Obstacle::Other) | ExecOutcome::Lost => Exit::NotElected,
     }
 }
 

@@ -44,6 +44,19 @@ words! {
     }
 }
 
+words! {
+    /// How a command ended that `exec` does not start again.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum JobEnd {
+        /// It exited by itself with 0.
+        Completed = "completed",
+        /// It exited by itself with another code.
+        Failed = "failed",
+        /// It was stopped before its end.
+        Interrupted = "interrupted",
+    }
+}
+
 /// Every end of a leadership.
 pub const ENDS: [EndReason; 5] = [
     EndReason::Resigned,

@@ -35,14 +35,14 @@ use super::signal_forwarding::{Forwards, stops_standby};
 use super::{Backoff, Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
 use crate::clock;
 use crate::core::{Cooldown, EndReason, Moment, Term, whole_ms};
-use crate::election::{Alarm, CandidateControl, ElectionHandle, MetricsSink, Resigner, end_word};
+use crate::election::{Alarm, CandidateControl, ElectionHandle, MetricsSink, Resigner};
 use crate::guardian::{DeadlineSender, Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 use leading::CommandExit;
 use work::ProcessTree;
 
 pub use super::signal_forwarding::HANDED_ON;
-pub use acquire::Acquire;
+pub use acquire::{Acquire, Obstacle};
 pub use roles::Roles;
 
 /// Shortest and longest pause between two runs of a command that ends by itself. With a pause of a second, a command
@@ -103,6 +103,13 @@ pub struct CommandPlan {
     pub health_pause: Duration,
 }
 
+impl CommandPlan {
+    /// Whether the command is a job: it runs once, and only if this candidate is elected in time.
+    fn is_job(&self) -> bool {
+        self.acquire != Acquire::Forever && self.on_exit == OnExit::Exit
+    }
+}
+
 /// What a runner depends on.
 pub struct RunnerContext {
     /// The leadership to follow.
@@ -125,10 +132,7 @@ pub enum ExecOutcome {
     /// The command ended, and `exec` ends with its exit code.
     Command(ProcessExit),
     /// Not elected in time.
-    NotElected {
-        /// Whether a quorum of voters answered. If not, waiting longer would not have helped.
-        had_quorum: bool,
-    },
+    NotElected(Obstacle),
     /// Leadership was lost, and `--on-lost` or the watchdog ends the process then; or a handover has stopped a job.
     Lost,
 }
@@ -178,6 +182,8 @@ struct Runner {
     alarm: Alarm,
     pause_after_exit: Backoff,
     pause_after_illness: Backoff,
+    /// Whether the command has been started for any term.
+    has_started: bool,
     /// Set once the process is to end.
     outcome: Option<ExecOutcome>,
     /// Until the outcome has been sent.
@@ -201,6 +207,7 @@ impl Runner {
             forwards: Forwards::new()?,
             pause_after_exit: Backoff::new(shortest, longest),
             pause_after_illness: Backoff::new(plan.health_pause, plan.health_pause * LONGEST_HEALTH_PAUSE),
+            has_started: false,
             outcome: None,
             decided: Some(decided),
             plan,
@@ -228,7 +235,8 @@ impl Runner {
 
     /// Waits until this candidate leads; no command runs meanwhile. `None`: the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
-        let mut given_up = Box::pin(acquire::given_up(self.plan.acquire, self.leadership.clone()));
+        let CommandPlan { acquire, hold_at_least, .. } = self.plan;
+        let mut given_up = Box::pin(acquire::given_up(acquire, hold_at_least, self.leadership.clone()));
         loop {
             let is_campaigning = self.outcome.is_none() && !self.shutdown.is_cancelled();
             tokio::select! {
@@ -241,7 +249,11 @@ impl Runner {
                 },
                 () = self.children.changed() => drop(self.children.reap()),
                 signal = self.forwards.next() => if stops_standby(signal) { self.end_without_command(signal) },
-                outcome = &mut given_up, if is_campaigning => self.end(outcome),
+                obstacle = &mut given_up, if is_campaigning => {
+                    // After a start here, the leader is no proof that another host does this run.
+                    let is_first = !self.has_started || obstacle != Obstacle::Holder;
+                    self.end(ExecOutcome::NotElected(if is_first { obstacle } else { Obstacle::Other }));
+                }
             }
         }
     }
@@ -287,11 +299,7 @@ impl Runner {
             Some(EndReason::Resigned) if self.shutdown.is_cancelled() => {
                 self.end(ExecOutcome::Command(ending.ended));
             }
-            Some(reason) if self.plan.on_lost == OnLost::ExitJob => {
-                tracing::warn!(%election, reason = end_word(reason),
-                    "the job was stopped because leadership ended, and may be incomplete; not starting it again");
-                self.end(ExecOutcome::Lost);
-            }
+            Some(_) if self.plan.on_lost == OnLost::ExitJob => self.end(ExecOutcome::Lost),
             Some(EndReason::Resigned) => {}
             Some(_) if self.plan.on_lost == OnLost::Exit => self.end(ExecOutcome::Lost),
             Some(_) if self.plan.watchdog == Watchdog::Exit && ending.was_killed => {

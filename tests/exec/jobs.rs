@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate::local::RestartData;
+use serde_json::Value;
 
 use crate::common::candidate::{Agent, Voters, count, eventually};
-use crate::common::process::said;
+use crate::common::process::{quorate, said};
 use crate::harness::Stage;
 use crate::{ENDLESS, STEADY, TTL};
 
@@ -137,4 +138,84 @@ fn a_job_begins_again_after_a_loss_if_that_was_chosen() {
     eventually("the job is stopped", || count(&job.log(), "command ended") == 1);
     stage.voters.resume(0..2);
     eventually("it begins again", || stage.text("runs").lines().count() == 2);
+}
+
+/// A command of `quorate` for the election of this stage, and what it prints.
+fn operate(stage: &Stage, arguments: &[&str]) -> String {
+    said(quorate(arguments, stage.voters.urls()).arg("--election=orders"))
+}
+
+/// Why each leadership ended, by `quorate history`.
+fn ends(stage: &Stage) -> Vec<String> {
+    let history: Vec<Value> = serde_json::from_str(&operate(stage, &["history", "--output=json"])).unwrap();
+    history.iter().filter_map(|tenure| Some(tenure["ended"].as_str()?.to_owned())).collect()
+}
+
+#[test]
+fn the_history_says_whether_a_job_completed_failed_or_was_cut_off() {
+    let stage = Stage::new(STEADY);
+    let job = ["--acquire-timeout=10s", "--on-exit=exit"];
+    assert_eq!(stage.exec("one", &job, "sleep 0.2").ended().0, Some(0));
+    assert_eq!(stage.exec("one", &job, "sleep 0.2; exit 3").ended().0, Some(3));
+
+    let stopped = stage.exec("one", &job, LONG_JOB);
+    stage.settled("runs");
+    let (code, log) = stopped.end();
+    assert_eq!((code, count(&log, "the job was stopped")), (Some(0), 1), "{log}");
+
+    let held = stage.exec("one", &[&job[..], &["--hold-at-least=1h"]].concat(), "true");
+    eventually("it keeps the lease", || count(&held.log(), "keeping the lease") == 1);
+    operate(&stage, &["pause", "--for=1h"]);
+    let (code, log) = held.ended();
+    assert_eq!((code, count(&log, "the job was stopped")), (Some(0), 0), "{log}");
+    assert_eq!(ends(&stage), ["completed", "failed", "interrupted", "completed"]);
+}
+
+#[test]
+fn the_conflict_exit_code_is_only_for_a_job_that_another_host_runs() {
+    let stage = Stage::new(TTL);
+    let options = ["--acquire-timeout=0", "--on-exit=exit", "--conflict-exit-code=0"];
+    let first = stage.exec("first", &options, LONG_JOB);
+    stage.settled("runs");
+    assert_eq!(stage.exec("second", &options, LONG_JOB).ended().0, Some(0));
+
+    operate(&stage, &["pause", "--for=1h"]);
+    assert_eq!(first.ended().0, Some(75), "it was cut off");
+    assert_eq!(stage.exec("second", &options, LONG_JOB).ended().0, Some(75), "in a pause");
+    assert_eq!(ends(&stage), ["pause"]);
+
+    stage.voters.stop(0..2);
+    let (code, log) = stage.exec("second", &options, LONG_JOB).ended();
+    stage.voters.resume(0..2);
+    assert_eq!(code, Some(69), "{log}");
+    assert_eq!(stage.text("runs"), "begun\n");
+}
+
+#[test]
+fn a_job_that_was_cut_off_does_not_get_the_conflict_exit_code_when_it_campaigns_again() {
+    let stage = Stage::new(STEADY);
+    let options = ["--acquire-timeout=1s", "--on-exit=exit", "--on-lost=restandby", "--conflict-exit-code=0"];
+    let job = stage.exec("job", &options, LONG_JOB);
+    stage.settled("runs");
+    let other = stage.exec("other", &[], "exec sleep 600");
+    eventually("the other one stands by", || other.sees("job"));
+    // The process may end before it responds.
+    drop(ureq::post(format!("http://{}/resign?forMs=60000", job.address)).send_empty());
+    let (code, log) = job.ended();
+    assert_eq!((code, count(&log, "not elected: another candidate leads")), (Some(75), 1), "{log}");
+}
+
+#[test]
+fn a_run_that_meets_the_lease_of_the_run_before_warns() {
+    const WARNING: &str = "this run may be skipped on every host";
+    let stage = Stage::new(STEADY);
+    let options = |hold| ["--acquire-timeout=0", "--on-exit=exit", hold];
+    let _first = stage.exec("first", &options("--hold-at-least=1h"), "touch done");
+    stage.settled("done");
+    let (code, log) = stage.exec("same-run", &options("--hold-at-least=1h"), "true").ended();
+    assert_eq!((code, count(&log, WARNING)), (Some(75), 0), "{log}");
+    // The period of the job.
+    std::thread::sleep(Duration::from_secs(1));
+    let (code, log) = stage.exec("next-run", &options("--hold-at-least=1s"), "true").ended();
+    assert_eq!((code, count(&log, WARNING)), (Some(75), 1), "{log}");
 }

@@ -65,7 +65,7 @@ pub(super) fn execute(
             runner::start(plan, context, deadline_sender).context("no thread for the command")?;
         let follower = Follower { leadership, shutdown, gate: Some(gate), closed: None, outcome };
         let outcome = follower.follow(lease, wishes, stops).await?;
-        Ok(exit(outcome, WhenExited::Exit))
+        Ok(exit(outcome, WhenExited::Exit, None))
     })
 }
 

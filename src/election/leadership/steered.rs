@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::ElectionHandle;
 use crate::core::{Now, Term};
+use crate::election::JobEnd;
 use crate::election::claim::Claim;
 use crate::election::steering::{HandoverReason, Pause, Tenure};
 
@@ -19,6 +20,8 @@ pub(in crate::election) struct Steered {
     ended: Option<(Term, u64)>,
     /// Why this leadership is handed over, and who requested it.
     cause: Option<(Term, HandoverReason, Option<String>)>,
+    /// How the job of this term ended.
+    job: Option<(Term, JobEnd)>,
 }
 
 impl Steered {
@@ -76,6 +79,12 @@ impl ElectionHandle {
         }
     }
 
+    /// Notes for the history how the job of this term ended. To be called before the lease is released.
+    #[cfg(feature = "cli")]
+    pub(crate) fn job_ended(&self, term: Term, end: JobEnd) {
+        self.observations().steered.job = Some((term, end));
+    }
+
     /// Why this leadership ended, and who requested it. More exact than `reason`, which the election's task gives.
     pub(in crate::election) fn cause_of_end(
         &self,
@@ -83,6 +92,11 @@ impl ElectionHandle {
         reason: Option<&'static str>,
     ) -> (&'static str, Option<String>) {
         const RESIGNED: &str = "resigned";
+        let job = self.observations().steered.job.filter(|(of, _)| *of == term).map(|(_, end)| end);
+        // What happens to the lease after the end of a job does not change its result.
+        if let Some(end @ (JobEnd::Completed | JobEnd::Failed)) = job {
+            return (end.word(), None);
+        }
         let reason = reason.unwrap_or(RESIGNED);
         if reason != RESIGNED {
             return (reason, None);
@@ -90,6 +104,7 @@ impl ElectionHandle {
         let cause = self.observations().steered.cause.clone().filter(|(of, ..)| *of == term);
         match cause {
             Some((_, cause, by)) => (cause.word(), by),
+            None if job.is_some() => (JobEnd::Interrupted.word(), None),
             None if self.is_ending() => ("shutdown", None),
             None if self.has_failed_work(crate::clock::now().at) => ("failed", None),
             None => (RESIGNED, None),

@@ -41,7 +41,8 @@ pub struct Tenure {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<String>,
     /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`; `lapsed`, `lost`,
-    /// `clock_diverged`, `clock_stood` as in the metrics; `expired`: no reason was given, as after a crash.
+    /// `clock_diverged`, `clock_stood` as in the metrics; `expired`: no reason was given, as after a crash. For a job of
+    /// `quorate exec` also `completed` and `interrupted`.
     pub ended: Option<String>,
     /// Who requested the end, if a person did.
     pub by: Option<String>,

@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use super::ExecOutcome;
 use crate::clock;
-use crate::core::{Now, whole_ms};
+use crate::core::{Now, Term, whole_ms};
 use crate::election::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus};
 
 /// Between two checks whether another candidate leads. An election takes less than a millisecond.
@@ -12,6 +11,21 @@ const LOOK: Duration = Duration::from_millis(2);
 
 /// After this many ttls, new voters can vote, and the lease of a crashed leader of any version has expired.
 const TTLS_TO_DECIDE: u32 = 5;
+
+/// A term that is older than this belongs to an earlier run, however long the hold is: cron starts a job at most once a
+/// minute, and a host may be some seconds late.
+const OLDEST_OF_THIS_RUN: Duration = Duration::from_secs(50);
+
+/// Why a candidate was not elected in time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// Another candidate or client holds the lease.
+    Holder,
+    /// Fewer than a quorum of voters answer.
+    NoQuorum,
+    /// Anything else, such as a pause: nobody is known to do the work.
+    Other,
+}
 
 /// How long to wait to be elected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,11 +38,11 @@ pub enum Acquire {
     Within(Duration),
 }
 
-/// Returns when waiting is over, but never while this candidate leads.
-pub(super) async fn given_up(acquire: Acquire, leadership: ElectionHandle) -> ExecOutcome {
+/// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`.
+pub(super) async fn given_up(acquire: Acquire, hold: Duration, leadership: ElectionHandle) -> Obstacle {
     let Acquire::Within(limit) = acquire else { return std::future::pending().await };
     let ttl = leadership.candidate_info().ttl;
-    let begun = clock::now().at;
+    let Now { at: begun, wall_us: begun_wall_us, .. } = clock::now();
     loop {
         tokio::time::sleep(limit.saturating_sub(clock::now().at.observer_elapsed(begun)).max(LOOK)).await;
         let now = clock::now();
@@ -59,8 +73,25 @@ pub(super) async fn given_up(acquire: Acquire, leadership: ElectionHandle) -> Ex
     }
     let now = clock::now();
     let snapshot = leadership.snapshot(now);
-    tell_why(&leadership, &snapshot, now);
-    ExecOutcome::NotElected { had_quorum: answering(&snapshot) >= snapshot.quorum }
+    let obstacle = log_obstacle(&leadership, &snapshot, now);
+    if let Some(leader) = snapshot.leader.as_ref().filter(|_| obstacle == Obstacle::Holder)
+        && let Some(age) = age_of_earlier_run(leader.term, begun_wall_us, hold)
+    {
+        tracing::warn!(election = %snapshot.election, leader = leader.identity.as_deref().unwrap_or("unknown"),
+            term = leader.term, elected_ago_ms = whole_ms(age), hold_ms = whole_ms(hold),
+            "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
+            the job itself must be shorter than the time between two runs");
+    }
+    if answering(&snapshot) < snapshot.quorum { Obstacle::NoQuorum } else { obstacle }
+}
+
+/// How long before this process the leader was elected, if that is too long for the same run of a job.
+///
+/// A term is about its leader's Unix time in milliseconds. Each host starts a job by its own clock, so a difference
+/// between the clocks cancels out. Without a hold the command is no periodic job, and a long holder is nothing special.
+fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
+    let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
+    (!hold.is_zero() && age > (hold / 2).min(OLDEST_OF_THIS_RUN)).then_some(age)
 }
 
 fn answering(snapshot: &Snapshot) -> usize {
@@ -73,7 +104,7 @@ fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> Strin
 }
 
 /// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
-fn tell_why(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) {
+fn log_obstacle(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) -> Obstacle {
     let election = &snapshot.election;
     let wait = leadership.wait();
     let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
@@ -91,16 +122,19 @@ fn tell_why(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) {
         let until = leadership.leased_until(now);
         tracing::info!(%election, leader = identity, term = leader.term, until, renewed_ago_ms, retry_in_ms,
             "not elected: another candidate leads until then, and longer if it renews its lease");
+        return Obstacle::Holder;
     } else if leadership.is_taken() {
         let voters = names(snapshot, |voter| voter.foreign_key.is_some());
         let left_ms = snapshot.voter.iter().filter_map(|voter| voter.foreign_key?.ttl_ms).max();
         tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");
+        return Obstacle::Holder;
     } else {
         let joining = names(snapshot, |voter| voter.standing == Some(StandingWord::Joining));
         tracing::warn!(%election, joining, retry_in_ms,
             "not elected: voters that have just been started cannot vote yet, or the lease of a crashed leader has \
             not expired; try again after one ttl");
     }
+    Obstacle::Other
 }
 
 #[cfg(test)]
@@ -138,9 +172,21 @@ mod tests {
         for voter in 0..3 {
             leadership.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
         }
-        let mut waiting = Box::pin(given_up(Acquire::Within(Duration::ZERO), leadership.clone()));
+        let mut waiting =
+            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, leadership.clone()));
         assert!(tokio::time::timeout(LOOK * 50, &mut waiting).await.is_err(), "it would not say why");
         leadership.set_voter(0, held(LeaseKey::Foreign { left: Some(TTL) }));
-        assert!(matches!(waiting.await, ExecOutcome::NotElected { had_quorum: true }));
+        assert_eq!(waiting.await, Obstacle::Holder);
+    }
+
+    #[test]
+    fn a_term_belongs_to_an_earlier_run_after_half_the_hold_or_most_of_a_minute() {
+        let is_earlier = |age_s: u64, hold_s| {
+            age_of_earlier_run(1_000_000, (1_000 + age_s) * 1_000_000, Duration::from_secs(hold_s)).is_some()
+        };
+        assert!(!is_earlier(30, 60) && is_earlier(31, 60));
+        assert!(!is_earlier(50, 3_600) && is_earlier(59, 3_600));
+        assert!(!is_earlier(3_600, 0), "a lock");
+        assert_eq!(age_of_earlier_run(2_000, 1_000_000, TTL), None, "a term that is ahead of the clock");
     }
 }

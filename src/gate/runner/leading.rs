@@ -10,7 +10,7 @@ use super::work::{ProcessTree, SWEEP_PAUSE};
 use super::{GateCommand, OnExit, Runner, set_environment};
 use crate::clock;
 use crate::core::{EndReason, Moment, Term, whole_ms};
-use crate::election::{Fact, WorkEnd, end_word};
+use crate::election::{Fact, JobEnd, WorkEnd, end_word};
 use crate::gate::closing::SETTLE_TIME;
 use crate::gate::health::Check;
 use crate::guardian::{Isolation, Task, work_command};
@@ -109,6 +109,7 @@ impl Runner {
             }
         };
         tracing::info!(%election, term, pid = child.pid.as_raw(), "command started");
+        self.has_started = true;
         let work = ProcessTree::new(child, Some(term), now);
         Some(Leading { lease, work, limit: None, reason: None })
     }
@@ -208,7 +209,25 @@ impl Runner {
         if ended.code == 0 {
             self.leadership.work_succeeded();
         }
-        CommandExit { ended, reason, was_signalled, was_killed, lasted: now.observer_elapsed(work.begun) }
+        let lasted = now.observer_elapsed(work.begun);
+        let ending = CommandExit { ended, reason, was_signalled, was_killed, lasted };
+        if let Some(term) = term.filter(|_| self.plan.on_exit == OnExit::Exit) {
+            self.report_job(term, &ending);
+        }
+        ending
+    }
+
+    /// Reports for the history how a command ended that is not run again. A service that was stopped is no news.
+    fn report_job(&self, term: Term, ending: &CommandExit) {
+        let code = ending.ended.code;
+        if ending.reason.is_none() && !ending.was_signalled {
+            self.leadership.job_ended(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed });
+        } else if self.plan.is_job() {
+            tracing::warn!(election = %self.leadership.candidate_info().election, term, code,
+                reason = ending.reason.map_or("signal", end_word),
+                "the job was stopped before its end, and may be incomplete");
+            self.leadership.job_ended(term, JobEnd::Interrupted);
+        }
     }
 
     pub(super) fn lower_fence(&mut self) {
