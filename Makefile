@@ -52,12 +52,15 @@ demo-live: ## the same live, and you break it: keys kill, stop and restart leade
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo
 
 RUN_TESTS = scripts/bounded.sh $(TEST_LIMIT) scripts/run-tests.py --programs $(TEST_PROGRAMS) --threads $(TEST_THREADS)
+# As in scripts/run-tests.py: the package with its crates, but for the core, which alone plants bugs in its tests.
+WORKSPACE = --workspace $(addprefix --exclude=,quorate-proto quorate-proof quorate-python bench-quorate)
 BUSY = scripts/busy.sh '$(RUNS)'
 
 .PHONY: test
 test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 and Valkey 8.1
 	@scripts/tools.sh rust servers neighbours resources chart network browser
-	cargo test --locked --features planted-bugs --no-run
+	cargo test --locked --features planted-bugs $(WORKSPACE) --no-run
+	cargo test --locked --package quorate-proto --no-run
 	cargo test --locked --profile proof --package quorate-proof --no-run
 	@scripts/dependencies.sh put
 	@# Else the tests of upgrades would compile them next to the others. 3: the repository's history is missing.
@@ -67,7 +70,7 @@ test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 an
 .PHONY: test-busy
 test-busy: ## the Rust tests that involve time or processes, next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 	@scripts/tools.sh rust servers neighbours resources chart network browser
-	cargo test --locked --features planted-bugs --no-run
+	cargo test --locked --features planted-bugs $(WORKSPACE) --no-run
 	$(BUSY) $(RUN_TESTS) --waiting -- $(TESTS)
 
 # What a voter does. The tests name the servers that `make test` has: these take their places.
@@ -76,7 +79,7 @@ SERVER_TESTS = --test voter
 .PHONY: test-servers
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them
 	@scripts/tools.sh rust servers newer
-	cargo test --locked --features planted-bugs $(SERVER_TESTS) --no-run
+	cargo test --locked --features planted-bugs $(WORKSPACE) $(SERVER_TESTS) --no-run
 	shopt -s nullglob; \
 	for server in $(CURDIR)/.tools/redis-server-*/bin/redis-server; do \
 	    QUORATE_TEST_REDIS_70=$$server $(RUN_TESTS) $(SERVER_TESTS) -- --skip redis_6_2 --skip valkey_8_1; \
@@ -301,7 +304,7 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 .PHONY: pages
 pages: ## write the tables of docs/configuration.md and docs/metrics.md from the code
 	@scripts/tools.sh rust
-	QUORATE_WRITE_PAGES=1 cargo test --locked --features planted-bugs --lib --test cli documented
+	QUORATE_WRITE_PAGES=1 cargo test --locked --features planted-bugs $(WORKSPACE) --lib --test cli documented
 
 .PHONY: doc
 doc: ## the library's documentation, in target/doc
@@ -321,7 +324,7 @@ install: ## the program, its manual, completions and pages, below PREFIX (/usr/l
 .PHONY: fmt
 fmt: ## format the code
 	@scripts/tools.sh rust
-	cargo fmt
+	cargo fmt --all
 
 .PHONY: tools
 tools: ## install what building and testing need, and only what is missing

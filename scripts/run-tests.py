@@ -21,6 +21,11 @@ from typing import IO
 
 ROOT = Path(__file__).resolve().parents[1]
 PRODUCT = ["cargo", "test", "--locked", "--features", "planted-bugs"]
+# With the crates below it, in one build, so that all have the same features of their dependencies. The core has none, and plants
+# bugs in its own tests alone.
+APART = ["quorate-proto", "quorate-proof", "quorate-python", "bench-quorate"]
+WORKSPACE = ["--workspace", *(f"--exclude={package}" for package in APART)]
+CORE = ["cargo", "test", "--locked", "--package", "quorate-proto"]
 PROOF = ["cargo", "test", "--locked", "--profile", "proof", "--package", "quorate-proof"]
 
 # The tests that do not depend on time, by program, as a pattern for the start of their names. The same holds for the proof and
@@ -30,8 +35,9 @@ COMPUTING = {
     "agent": "hostile::configuration::",
     "cli": "usage::|config::",
     "documents": "",
-    "lib": "balance::|core::",
     "library": "public_api::",
+    "quorate_proto": "",
+    "rules": "",
     "voter": "admin::a_hundred_thousand_names|model::",
 }
 # The demo measures times against limits of its own. They leave room for a busy machine, but not for the other tests as well.
@@ -40,7 +46,7 @@ ALONE = {"cli": "demo::script::every_step"}
 BY_MODULE = {"agent", "cli", "voter"}
 # These take longest, so they begin first.
 LONGEST = ["cli (alone)", "exec", "cli demo", "agent http", "agent operations", "agent redlock_failures", "library", "chart"]
-LONGEST += ["agent several", "agent fencing", "agent chaos", "proof lib", "chart (computing)"]
+LONGEST += ["agent several", "agent fencing", "agent chaos", "proof quorate_proof", "chart (computing)"]
 # A third of the normal share: tests that wait get the processor first, and a busy machine does not starve the others.
 NICENESS = 5
 
@@ -91,7 +97,7 @@ def compiled(cargo: list[str]) -> Iterator[tuple[str, str, Path]]:
     for message in map(json.loads, run.stdout.splitlines()):
         if message.get("executable") and message["profile"]["test"]:
             target = message["target"]
-            name = target["name"] if target["kind"] == ["test"] else target["kind"][0]
+            name = "main" if target["kind"] == ["bin"] else target["name"]
             yield name, message["executable"], Path(message["manifest_path"]).parent
 
 
@@ -119,10 +125,12 @@ def split(name: str, file: str, package: Path, asked: argparse.Namespace) -> Ite
 def programs(asked: argparse.Namespace) -> Iterator[Program]:
     """All that were asked for."""
     arguments = asked.arguments
-    for name, file, package in compiled(PRODUCT + [f"--test={name}" for name in asked.test]):
+    for name, file, package in compiled(PRODUCT + WORKSPACE + [f"--test={name}" for name in asked.test]):
         yield from split(name, file, package, asked)
     if not asked.test and not asked.waiting:
-        yield Program("doc", [*PRODUCT, "--doc", "--", *arguments], ROOT, False)
+        for name, file, package in compiled(CORE):
+            yield from split(name, file, package, asked)
+        yield Program("doc", [*PRODUCT, *WORKSPACE, "--doc", "--", *arguments], ROOT, False)
         for name, file, package in compiled(PROOF):
             yield Program(f"proof {name}", [file, *arguments], package, False)
         yield Program("proof doc", [*PROOF, "--doc", "--", *arguments], ROOT, False)

@@ -8,6 +8,7 @@ mod agent;
 mod answering;
 mod check;
 mod completion;
+#[cfg(feature = "demo")]
 mod demo;
 mod exec;
 mod fences;
@@ -24,7 +25,6 @@ mod resign;
 mod run;
 mod several;
 mod status;
-mod style;
 mod switchover;
 mod version;
 mod voters;
@@ -38,6 +38,7 @@ use anyhow::Context;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
+use quorate_host::style;
 use tokio::runtime;
 
 use crate::config::masking::masked;
@@ -141,6 +142,7 @@ enum Command {
     Resume(pause::ResumeArguments),
     History(history::HistoryArguments),
     Reset(reset::ResetArguments),
+    #[cfg(feature = "demo")]
     Demo(demo::DemoArguments),
     Install(install::InstallArguments),
     Completion(completion::CompletionArguments),
@@ -260,6 +262,7 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         Command::Reset(arguments) => {
             configured(&arguments.config, |loaded| reset::execute(loaded, &arguments))
         }
+        #[cfg(feature = "demo")]
         Command::Demo(arguments) => demo::execute(&arguments),
         Command::Install(arguments) => install::execute(&arguments),
         Command::Completion(arguments) => completion::execute(&arguments, Arguments::command()),

@@ -87,27 +87,14 @@
 //! Items that are public but hidden from this documentation are for the binary, the benchmarks and the tests of the
 //! repository. They may change at any time.
 
-#[cfg(not(target_os = "linux"))]
-compile_error!("Quorate runs on Linux only: its validity rests on CLOCK_BOOTTIME and CLOCK_MONOTONIC_RAW");
-
 #[macro_use]
-mod words;
+extern crate quorate_proto as _;
 
-#[doc(hidden)]
-pub mod balance;
 #[cfg(feature = "cli")]
 #[doc(hidden)]
 pub mod cli;
 #[doc(hidden)]
-pub mod clock;
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod config;
-#[doc(hidden)]
-pub mod core;
-#[doc(hidden)]
 pub mod election;
-mod files;
 #[cfg(feature = "cli")]
 mod gate;
 #[cfg(feature = "cli")]
@@ -117,18 +104,23 @@ mod http;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod library;
-#[doc(hidden)]
-pub mod local;
 #[cfg(feature = "cli")]
 mod metrics;
 #[cfg(feature = "cli")]
 mod processes;
 #[cfg(feature = "cli")]
 mod telemetry;
-#[doc(hidden)]
-pub mod voter;
 
-pub use crate::core::{EndReason, ResetPolicy, Term};
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub use quorate_config as config;
+#[doc(hidden)]
+pub use quorate_host::{clock, files};
+#[doc(hidden)]
+pub use quorate_proto::{self as core, balance};
+#[doc(hidden)]
+pub use quorate_redis as voter;
+
 pub use election::{
     ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterStatus,
 };
@@ -136,9 +128,4 @@ pub use library::{
     Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Leadership, Lock,
     LockBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };
-
-/// The bug in each test of the core: none. `make mutants` runs them from another crate (proof/src/lib.rs).
-#[cfg(test)]
-fn planted_everywhere() -> Option<String> {
-    None
-}
+pub use quorate_proto::{EndReason, ResetPolicy, Term};

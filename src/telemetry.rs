@@ -10,6 +10,7 @@ use std::io::{self, IsTerminal, Write};
 use std::os::fd::AsFd;
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use quorate_host::style::is_coloured;
 use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
 use tracing_subscriber::Layer;
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -22,6 +23,9 @@ use crate::config::{Log, LogFormat, LogLevel};
 /// How many lines may wait for standard error before more are dropped: minutes at `info`, a burst at `trace`. Their
 /// memory is allocated at once, 32 bytes each; the crate's default would take half of the process's memory.
 const LINES_WAITING: usize = 4096;
+
+/// The start of the targets of all crates of Quorate, such as `quorate::cli` and `quorate_runtime::driver`.
+const OUR_TARGETS: &str = "quorate";
 
 /// Starts logging, for the rest of the process. Dropping the guard writes the last lines.
 ///
@@ -93,12 +97,6 @@ fn is_json(format: LogFormat, is_terminal: bool) -> bool {
     }
 }
 
-/// Whether to use colours: on a terminal that supports them, unless `NO_COLOR` is set (<https://no-color.org>).
-pub(crate) fn is_coloured(is_terminal: bool) -> bool {
-    let is_dumb = std::env::var_os("TERM").is_some_and(|term| term == "dumb");
-    is_terminal && !is_dumb && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
-}
-
 fn filter(level: LogLevel) -> Targets {
     let (ours, others) = match level {
         LogLevel::Error => (LevelFilter::ERROR, LevelFilter::ERROR),
@@ -108,7 +106,7 @@ fn filter(level: LogLevel) -> Targets {
         LogLevel::Trace => (LevelFilter::TRACE, LevelFilter::DEBUG),
     };
     // `kube` logs the whole of a response that it cannot parse. Quorate reports the error itself, in one line.
-    let targets = Targets::new().with_target(env!("CARGO_CRATE_NAME"), ours).with_default(others);
+    let targets = Targets::new().with_target(OUR_TARGETS, ours).with_default(others);
     if level == LogLevel::Trace { targets } else { targets.with_target("kube_client", LevelFilter::OFF) }
 }
 
@@ -133,6 +131,7 @@ mod tests {
     fn other_crates_are_quiet_at_info() {
         let filter = filter(LogLevel::Info);
         assert!(filter.would_enable("quorate::election", &tracing::Level::INFO));
+        assert!(filter.would_enable("quorate_runtime::driver", &tracing::Level::INFO));
         assert!(!filter.would_enable("redis", &tracing::Level::INFO));
         assert!(filter.would_enable("redis", &tracing::Level::WARN));
     }

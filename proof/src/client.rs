@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use crate::core::{
-    Action, Caller, Candidate, CandidateSettings, Event, Instance, KnownVoter, ModelReply, Moment, Now,
-    Server, VoterModel, VoterRequest,
-};
 use crate::redlock::{RedlockClient, RedlockStore};
 use crate::rng::Rng;
+use quorate_model::{Caller, ModelReply, Server, VoterModel};
+use quorate_proto::{
+    Action, Candidate, CandidateSettings, Event, Instance, KnownVoter, Moment, Now, VoterRequest,
+};
 
 /// Which protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

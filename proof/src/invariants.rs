@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use crate::core::Term;
+use quorate_proto::Term;
 
 /// What is promised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

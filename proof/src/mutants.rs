@@ -5,11 +5,11 @@
 
 use std::ops::ControlFlow;
 
-use crate::core::{Bug, Mutation};
 use crate::runner::for_each_seed;
 use crate::search::{SearchResult, Variant, search};
 use crate::simulation::{Scenario, Simulation};
 use crate::storms::SIZES;
+use quorate_proto::{Bug, Mutation};
 
 /// How many storms it takes until one breaks a promise with this bug planted; sizes take turns. `None`: no storm of
 /// these seeds does.

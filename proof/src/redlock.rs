@@ -7,10 +7,10 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::core::{
+use quorate_model::Server;
+use quorate_proto::{
     Action, Ballot, Cooldown, EndReason, Event, GrantTerm, Instance, Moment, Now, Operation, Randomness,
-    RecordVersion, Refusal, RequestId, Server, ServerLife, Timing, VoterRequest, VoterResponse, nanos,
-    whole_ms,
+    RecordVersion, Refusal, RequestId, ServerLife, Timing, VoterRequest, VoterResponse, nanos, whole_ms,
 };
 
 /// What a Redlock server stores: one key.

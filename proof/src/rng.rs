@@ -1,6 +1,6 @@
 //! Seeded randomness: the same seed, the same simulation.
 
-use crate::core::Randomness;
+use quorate_proto::Randomness;
 
 /// `SplitMix64`.
 #[derive(Clone, Debug)]

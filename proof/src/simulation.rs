@@ -26,10 +26,6 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use crate::client::{Client, Protocol, VoterStore};
-use crate::core::{
-    CandidateSettings, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term, Timing,
-    VoterModel, VoterRequest, VoterResponse, observer_wait,
-};
 use crate::coverage::{Coverage, Reached};
 use crate::event_queue::EventQueue;
 use crate::fault_rates::FaultRates;
@@ -39,6 +35,11 @@ use crate::names::{BUSY_NAME, SimulatedElection};
 use crate::redlock::RedlockStore;
 use crate::rng::Rng;
 use crate::server::VoterServer;
+use quorate_model::VoterModel;
+use quorate_proto::{
+    CandidateSettings, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term, Timing,
+    VoterRequest, VoterResponse, observer_wait,
+};
 
 use self::balance::Group;
 pub use self::limits::Limit;

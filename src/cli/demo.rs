@@ -1,26 +1,7 @@
-//! `quorate demo`: real servers and real candidates, and what happens when things break.
-//!
-//! Promise: however the demo ends, it ends all its processes and removes their files. The exit code is 0 only if
-//! everything that it saw is as the protocol promises.
+//! `quorate demo`: its arguments. The demo itself is [`quorate_demo`].
 
-mod ask;
-mod candidate;
-mod closing;
-mod cluster;
-mod interrupt;
-mod leadership_log;
-mod live;
-mod printer;
-mod scenario;
-mod script;
-mod scripted;
-mod times;
-mod watch;
-
-use std::path::PathBuf;
-
-use anyhow::Context;
 use clap::Args;
+use quorate_demo::Outcome;
 
 use super::{Exit, output};
 
@@ -50,41 +31,17 @@ temporary directory, and all of it is gone at the end.
 
 Ends with 1 if anything was not as the protocol promises.";
 
-/// The programs that can be a voter; the first one found is used.
-const SERVERS: [&str; 2] = ["redis-server", "valkey-server"];
-
 pub(super) fn execute(arguments: &DemoArguments) -> anyhow::Result<Exit> {
     let DemoArguments { script } = arguments;
-    if !script && !live::is_possible() {
+    if !script && !quorate_demo::has_terminal() {
         output::print_error(
             "the live demo needs a terminal for its screen and its keys, and there is none here: run `quorate demo \
              --script`, which needs no terminal",
         );
         return Ok(Exit::Usage);
     }
-    let binary = SERVERS.iter().find_map(|name| on_the_path(name)).context(
-        "the demo needs a Redis server, and neither redis-server nor valkey-server is on the PATH; install one (Debian, \
-         Ubuntu: apt-get install redis-server; Fedora: dnf install valkey), or run `make demo`, which does",
-    )?;
-    if *script { script::execute(&binary) } else { live::execute(&binary) }
-}
-
-/// Finds a program in `PATH`, as a shell does.
-fn on_the_path(name: &str) -> Option<PathBuf> {
-    use std::os::unix::fs::PermissionsExt;
-    let is_program = |file: &PathBuf| {
-        file.metadata().is_ok_and(|info| info.is_file() && info.permissions().mode() & 0o111 != 0)
-    };
-    let path = std::env::var_os("PATH")?;
-    std::env::split_paths(&path).map(|directory| directory.join(name)).find(is_program)
-}
-
-/// From `INFO server`; Valkey also reports the version of Redis that it is compatible with.
-fn server_name(info: &str) -> String {
-    let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-    match (field("valkey_version:"), field("redis_version:")) {
-        (Some(version), _) => format!("Valkey {version}"),
-        (None, Some(version)) => format!("Redis {version}"),
-        (None, None) => "server".to_owned(),
-    }
+    Ok(match if *script { quorate_demo::play_script()? } else { quorate_demo::play_live()? } {
+        Outcome::Passed => Exit::Success,
+        Outcome::Failed => Exit::Failed,
+    })
 }

@@ -66,17 +66,7 @@ pub const ENDS: [EndReason; 5] = [
     EndReason::ClockStood,
 ];
 
-/// The word for an end in JSON, logs and labels.
-#[must_use]
-pub fn end_word(reason: EndReason) -> &'static str {
-    match reason {
-        EndReason::Resigned => "resigned",
-        EndReason::Lapsed => "lapsed",
-        EndReason::Lost => "lost",
-        EndReason::ClockDiverged => "clock_diverged",
-        EndReason::ClockStood => "clock_stood",
-    }
-}
+pub use quorate_proto::end_word;
 
 /// The word for a kind of epoch reset in JSON, logs and labels.
 #[must_use]

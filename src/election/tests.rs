@@ -10,10 +10,10 @@ use tokio::time::timeout;
 
 use super::*;
 use crate::core::{
-    Caller, EndReason, LONGEST_TTL, Moment, Mutation, Now, Operation, Server, ServerLife, VoterModel,
-    VoterRequest, VoterResponse,
+    EndReason, LONGEST_TTL, Moment, Mutation, Now, Operation, ServerLife, VoterRequest, VoterResponse,
 };
 use crate::voter::{Details, Reply};
+use quorate_model::{Caller, Server, VoterModel};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);

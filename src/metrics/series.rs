@@ -185,7 +185,7 @@ impl MetricsSink for Series {
                 match why {
                     EndReason::ClockDiverged => self.clock_diverged.inc(),
                     EndReason::ClockStood => self.clock_stood.inc(),
-                    EndReason::Resigned | EndReason::Lapsed | EndReason::Lost => {}
+                    _ => {}
                 }
             }
             Fact::FailedOver { kind, took } => {

@@ -2,8 +2,7 @@
 #![cfg(feature = "cli")]
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
-#[path = "../common/mod.rs"]
-mod common;
+use quorate_testkit as common;
 
 mod chaos;
 mod fencing;

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use crate::common::candidate::{Agent, Launch, Voters as Servers, eventually};
 use crate::common::process;
-use quorate::local::LocalServer;
 use quorate::{Election, Voters};
+use quorate_local::LocalServer;
 use serde_json::{Value, json};
 
 /// Long enough for a busy machine to renew in.

@@ -14,7 +14,7 @@ use crate::common::forwarder::Forwarder;
 use crate::common::onlookers::{Onlookers, Yes};
 use crate::common::process::quorate;
 use quorate::core::observer_wait;
-use quorate::local::{LocalServer, RestartData};
+use quorate_local::{LocalServer, RestartData};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a quarantine.
 const TTL: Duration = Duration::from_secs(2);

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use crate::common::candidate::{Agent, Launch, Voters, eventually};
 use crate::common::process;
-use quorate::local::LocalServer;
+use quorate_local::LocalServer;
 use serde_json::Value;
 
 /// Long enough for a busy machine to renew in, short enough to wait for.

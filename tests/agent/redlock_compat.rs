@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::common::candidate::{Agent, Launch, Voters, boot, count, eventually, field, has_lease, since};
 use crate::common::process::quorate;
 use lock::{Kind, Lock};
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 
 /// Long enough for a busy machine to renew in.
 const TTL: Duration = Duration::from_secs(2);

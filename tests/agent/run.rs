@@ -13,7 +13,7 @@ use crate::common::candidate::{
 use crate::common::process::{Process, quorate};
 use crate::common::{RIGHTS, Version, start};
 use nix::sys::signal::Signal;
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(2);

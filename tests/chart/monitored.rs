@@ -141,7 +141,7 @@ fn draw(monitoring: &Monitoring, deployment: &mut Deployment, begun: Duration, p
     deployment.voters.stop(2..3);
     std::thread::sleep(QUIET);
     deployment.voters.resume(2..3);
-    deployment.voters.servers[1].restart(quorate::local::RestartData::Empty).unwrap();
+    deployment.voters.servers[1].restart(quorate_local::RestartData::Empty).unwrap();
     std::thread::sleep(QUIET * 2);
     let mut command = Command::new(package().join(".tools/picture/python"));
     command.env("PYTHONPATH", package().join(".tools/picture"));

@@ -7,7 +7,7 @@ use crate::common::candidate::{LETTERS, Launch, Voters, eventually};
 use crate::common::mock::{Mock, like_redis};
 use crate::common::process::quorate;
 use crate::common::{FORMER_RIGHTS, RIGHTS, Version, back_up, start};
-use quorate::local::{LocalServer, RestartData, ServerOptions};
+use quorate_local::{LocalServer, RestartData, ServerOptions};
 use serde_json::Value;
 
 const TTL: Duration = Duration::from_secs(10);

@@ -10,7 +10,7 @@ use crate::common::onlookers::Onlookers;
 use crate::common::process::quorate;
 use crate::common::{FORMER_RIGHTS, PATIENT, Version};
 use quorate::core::{LONGEST_TTL, observer_wait};
-use quorate::local::{LocalServer, RestartData};
+use quorate_local::{LocalServer, RestartData};
 
 const TTL: Duration = Duration::from_secs(1);
 const MEMORY: &str = "quorate:memory";

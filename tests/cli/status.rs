@@ -7,8 +7,8 @@ use crate::common::process::{Process, quorate};
 use crate::common::{PATIENT, TTL, Version, eventually, observation, settings};
 use nix::sys::signal::Signal;
 use quorate::core::{Ballot, GrantTerm, Operation, VoterRequest, VoterResponse};
-use quorate::local::{LocalServer, RestartData};
 use quorate::voter::{Scope, Voter};
+use quorate_local::{LocalServer, RestartData};
 use serde_json::{Value, json};
 
 const VOTERS: [&str; 3] = ["a", "b", "c"];

@@ -4,8 +4,7 @@
 //! cluster they report that they did nothing.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-#[path = "../common/mod.rs"]
-mod common;
+use quorate_testkit as common;
 
 mod documented;
 mod faults;

@@ -44,7 +44,7 @@ fn has_fields(code: &str, wanted: &str) -> bool {
 
 #[test]
 fn every_released_log_message_has_its_fields_and_its_text_or_the_one_that_docs_upgrading_names() {
-    let sources: String = texts(&["src"]).into_values().collect();
+    let sources: String = texts(&["src", "crates"]).into_values().collect();
     let sources: String = sources.split("\\\n").map(str::trim_start).collect();
     let messages = log_messages(&sources);
     let page = fs::read_to_string(package().join("docs/upgrading.md")).unwrap();

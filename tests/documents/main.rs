@@ -1,10 +1,10 @@
 //! The pages of the repository: every link leads to an existing file and heading, and every page named by code or
 //! charts exists, as does every function that docs/architecture.md names.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test that fails may panic")]
+#![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
-mod layering;
 mod log;
+mod purity;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -118,6 +118,7 @@ fn every_link_leads_to_a_file_and_a_heading_that_exist() {
 fn every_page_that_the_sources_name_exists() {
     let sources = texts(&[
         "src",
+        "crates",
         "tests",
         "proof/src",
         "proof/tests",
@@ -201,7 +202,7 @@ fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign
 fn every_test_that_tries_what_cannot_happen_exists() {
     let page = fs::read_to_string(package().join("docs/verification.md")).unwrap();
     let section = page.split("\n## ").find(|section| section.starts_with("What cannot happen")).unwrap();
-    let sources: String = texts(&["src", "tests", "proof/tests"]).into_values().collect();
+    let sources: String = texts(&["src", "crates", "tests", "proof/tests"]).into_values().collect();
     let last_cells = section.lines().filter_map(|row| row.strip_suffix("` |")?.rsplit(" | ").next());
     let tests: Vec<_> =
         last_cells.flat_map(|cell| cell.split(", ")).map(|test| test.trim_matches('`')).collect();

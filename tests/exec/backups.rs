@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use quorate::local::LocalServer;
+use quorate_local::LocalServer;
 
 use crate::TTL;
 use crate::common::back_up;

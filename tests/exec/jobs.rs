@@ -4,7 +4,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 use serde_json::Value;
 
 use crate::common::candidate::{Agent, Voters, count, eventually};

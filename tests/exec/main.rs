@@ -1,8 +1,7 @@
 //! `quorate exec` as a process: real servers, real children, real signals.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-#[path = "../common/mod.rs"]
-mod common;
+use quorate_testkit as common;
 
 mod backups;
 mod demotions;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use quorate::core::LONGEST_TTL;
-use quorate::local::LocalServer;
 use quorate::{Election, EndReason, Error, Lock, LockBuilder, Voters};
+use quorate_local::LocalServer;
 
 use crate::common::candidate::{LETTERS, Launch, NOWHERE, Voters as Servers, boot, eventually, since};
 use crate::common::forwarder::Forwarder;

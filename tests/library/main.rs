@@ -1,8 +1,7 @@
 //! The library as a program uses it: through its public surface, against real servers.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-#[path = "../common/mod.rs"]
-mod common;
+use quorate_testkit as common;
 
 mod asking;
 mod example;

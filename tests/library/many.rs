@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate::local::{LocalServer, RestartData};
 use quorate::{Election, ElectionBuilder, Leadership, Voters};
+use quorate_local::{LocalServer, RestartData};
 
 use crate::common::candidate::{Voters as Servers, boot, eventually, field};
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};

@@ -7,8 +7,8 @@ use quorate::core::{
     Ballot, GrantTerm, Instance, LONGEST_TTL, Operation, RecordVersion, TERM_LIMIT, VoterRequest,
     VoterResponse,
 };
-use quorate::local::LocalServer;
 use quorate::voter::{Scope, Voter};
+use quorate_local::LocalServer;
 use tokio::task::JoinSet;
 
 use crate::common::candidate::{Launch, Voters as Servers, boot, eventually};

@@ -1,7 +1,7 @@
 //! Voters with the data of another list of voters: one of them stops nobody, and inertness ends with its cause.
 
-use quorate::local::LocalServer;
 use quorate::{Assignment, Elections, Error};
+use quorate_local::LocalServer;
 
 use crate::common::candidate::{Launch, Voters as Servers, count, eventually, lines};
 use crate::{PATIENCE, TTL, VOTER_TIMEOUT, block_on, candidate, connect, soon};

@@ -45,7 +45,7 @@ fn whatever_the_surface_names_can_be_named_by_a_program() {
     let own: BTreeSet<_> = exported.values().flatten().cloned().collect();
     let named = identifiers(surface().parse().unwrap());
     for module in exported.keys() {
-        for item in sources(&package().join("src"), module).iter().flat_map(|file| parse_file(file).items) {
+        for item in sources(module).iter().flat_map(|file| parse_file(file).items) {
             let (Item::Struct(ItemStruct { ident, .. }) | Item::Enum(ItemEnum { ident, .. })) = item else {
                 continue;
             };
@@ -75,20 +75,48 @@ fn what_is_public_without_being_meant_for_programs_is_hidden() {
     }
 }
 
-#[test]
-fn without_default_features_nothing_of_the_binary_comes_along() {
-    let arguments = ["tree", "--locked", "--offline", "--no-default-features", "--edges", "normal"];
+/// The packages that a build with these arguments of cargo has, each with its features.
+fn built_with(arguments: &[&str]) -> String {
     let output = Command::new(env!("CARGO"))
+        .args([
+            "tree",
+            "--locked",
+            "--offline",
+            "--edges",
+            "normal",
+            "--prefix",
+            "none",
+            "--format",
+            "{p} {f}",
+        ])
         .args(arguments)
-        .args(["--prefix", "none", "--format", "{p}"])
         .current_dir(package())
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let tree = String::from_utf8(output.stdout).unwrap();
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// cargo unifies features, so one dependency that asks for planted bugs would bring them into the product.
+#[test]
+fn nothing_that_is_shipped_or_measured_has_planted_bugs_or_test_code() {
+    for arguments in [&[][..], &["--package=quorate-python"], &["--package=bench-quorate"]] {
+        let tree = built_with(arguments);
+        assert!(tree.contains("quorate-proto"), "{tree}");
+        for unwanted in ["planted-bugs", "quorate-model", "quorate-testkit"] {
+            assert!(!tree.contains(unwanted), "{unwanted} with {arguments:?}");
+        }
+    }
+}
+
+#[test]
+fn without_default_features_nothing_of_the_binary_comes_along() {
+    let tree = built_with(&["--no-default-features"]);
     let crates: BTreeSet<_> = tree.lines().filter_map(|line| line.split(' ').next()).collect();
     assert!(crates.contains("redis") && crates.contains("tokio"), "{tree}");
-    for foreign in ["anyhow", "axum", "clap", "hyper", "k8s-openapi", "kube", "prometheus", "serde-saphyr"] {
+    for foreign in
+        ["anyhow", "axum", "clap", "hyper", "k8s-openapi", "kube", "prometheus", "ratatui", "serde-saphyr"]
+    {
         assert!(!crates.contains(foreign), "{foreign} is built for a program that only wants the library");
     }
 }
@@ -112,9 +140,10 @@ fn the_oldest_rust_is_the_one_that_we_build_with_and_told_the_same_everywhere() 
 fn exported() -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for item in parse("src/lib.rs").items {
-        let Item::Use(ItemUse { vis: Visibility::Public(_), tree, .. }) = item else { continue };
-        let mut path = Vec::new();
-        follow(&tree, &mut path, &mut found);
+        let Item::Use(ItemUse { vis: Visibility::Public(_), tree, attrs, .. }) = item else { continue };
+        if !attrs.iter().any(is_hidden) {
+            follow(&tree, &mut Vec::new(), &mut found);
+        }
     }
     found
 }
@@ -137,8 +166,11 @@ fn follow(tree: &UseTree, path: &mut Vec<String>, found: &mut BTreeMap<String, B
 
 fn surface() -> String {
     let mut items = Vec::new();
-    for (module, names) in exported() {
-        let files: Vec<_> = sources(&package().join("src"), &module);
+    let mut exported = Vec::from_iter(exported());
+    // From the lowest layer up.
+    exported.sort_by_key(|(module, _)| !module.starts_with("quorate_"));
+    for (module, names) in exported {
+        let files: Vec<_> = sources(&module);
         let all: Vec<Item> = files.iter().flat_map(|file| parse_file(file).items).collect();
         for name in names {
             let defined = all.iter().find_map(|item| definition(item, &name));
@@ -232,10 +264,13 @@ fn is_hidden(attribute: &Attribute) -> bool {
         && attribute.parse_args::<syn::Ident>().is_ok_and(|argument| argument == "hidden")
 }
 
-/// The files of a top-level module, in order.
-fn sources(src: &Path, module: &str) -> Vec<PathBuf> {
-    let mut found = vec![src.join(format!("{module}.rs"))];
-    let mut folders = vec![src.join(module)];
+/// The files of a top-level module or of one of the workspace's crates, in order.
+fn sources(module: &str) -> Vec<PathBuf> {
+    let (mut found, folder) = match module.strip_prefix("quorate_") {
+        Some(name) => (Vec::new(), format!("crates/{name}/src")),
+        None => (vec![package().join(format!("src/{module}.rs"))], format!("src/{module}")),
+    };
+    let mut folders = vec![package().join(folder)];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();

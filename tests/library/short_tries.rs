@@ -5,8 +5,8 @@
 use std::process::Command;
 use std::time::Duration;
 
-use quorate::local::{LocalServer, RestartData};
 use quorate::{Error, NotAcquired, Voters};
+use quorate_local::{LocalServer, RestartData};
 
 use crate::common::candidate::{
     Agent, Launch, Voters as Servers, boot, count, eventually, has_lease, lines, since,

@@ -1,7 +1,7 @@
 //! `examples/stream.rs`: the shards of a Redis stream, read by programs that start and stop.
 
 use nix::sys::signal::Signal;
-use quorate::local::LocalServer;
+use quorate_local::LocalServer;
 
 use crate::TTL;
 use crate::common::Version;

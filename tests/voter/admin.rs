@@ -1,12 +1,20 @@
 //! What `quorate reset` and `quorate check` do at a voter, script by script.
 
 use crate::common::{FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, Version, WHO, settings, start};
-use crate::on_every_server;
 use quorate::core::{Ballot, Operation, VoterRequest, VoterResponse};
-use quorate::local::RestartData;
 use quorate::voter::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
+use quorate_local::RestartData;
+use quorate_testkit::on_every_server;
 
-impl Rig {
+trait Administer {
+    async fn survey(&self) -> Survey;
+    async fn remove(&self, survey: &Survey) -> Removal;
+    fn exists(&self, key: &str) -> bool;
+    fn other(&mut self, election: &str);
+    fn old_record(&self, election: &str, voters: &str) -> String;
+}
+
+impl Administer for Rig {
     async fn survey(&self) -> Survey {
         let old = self.voter.elections_of_format_1(&self.scope, PATIENT).await.ok();
         self.voter.survey(&self.scope, old.as_ref(), PATIENT).await.unwrap()

@@ -13,12 +13,13 @@ use crate::common::{PATIENT, Rig, Version, WHO};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate::core::{
-    Ballot, Caller, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, Memory as Remembered, Mutation,
-    Observation, Operation, PollOptions, RecordLocation, RecordVersion, Server, ServerLife, VoterModel,
-    VoterRequest, VoterResponse, group_of,
+    Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, Memory as Remembered, Mutation,
+    Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, VoterRequest,
+    VoterResponse, group_of,
 };
-use quorate::local::{RestartData, ServerOptions};
 use quorate::voter::Scope;
+use quorate_local::{RestartData, ServerOptions};
+use quorate_model::{Caller, Server, VoterModel};
 
 /// So long that no key ends during a test.
 const TTLS: [Duration; 3] = [Duration::from_secs(200), Duration::from_mins(5), Duration::from_mins(10)];

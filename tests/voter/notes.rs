@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crate::common::{PATIENT, Rig, eventually};
-use crate::on_every_server;
 use quorate::voter::{
     LONGEST_MEMBER, LONGEST_NOTE, MOST_NOTES, Note, NotesAbout, VoterError, VoterErrorKind,
 };
+use quorate_testkit::on_every_server;
 
 fn note(name: &str, text: &str, left: Duration) -> Note {
     Note { name: name.to_owned(), text: text.to_owned(), left }

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 use quorate::core::leader_validity;
-use quorate::local::{LocalServer, RestartData, ServerOptions};
+use quorate_local::{LocalServer, RestartData, ServerOptions};
 use tokio::runtime::{Builder, Runtime};
 
 use crate::agent::Answer;

@@ -194,7 +194,7 @@ elections: {{ kindIs "string" . | ternary (list .) . | join "\n" | quote }}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if candidates take this URL, which has no user and no password (src/voter/url.rs). */}}
+{{/* Not empty if candidates take this URL, which has no user and no password (crates/redis/src/url.rs). */}}
 {{- define "quorate-sidecar.isUrl" -}}
 {{- $port := regexReplaceAll "^0+" (include "quorate-sidecar.address" . | splitList ":" | last) "" | int64 -}}
 {{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}

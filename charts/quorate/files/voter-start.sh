@@ -4,7 +4,7 @@
 # PORT. No message has any part of a password.
 set -eu
 
-# Sets $password to what candidates read from this key of the Secret (src/files.rs): the text without a byte-order mark and without
+# Sets $password to what candidates read from this key of the Secret (crates/host/src/files.rs): the text without a byte-order mark and without
 # one line end. It is empty if the key is empty or missing. Fails, with the reason in $problem, if the key holds no usable password.
 read_password() { # key
     password=

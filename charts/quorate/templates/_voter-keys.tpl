@@ -21,7 +21,7 @@
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if candidates take this URL, which has no user and no password (src/voter/url.rs). */}}
+{{/* Not empty if candidates take this URL, which has no user and no password (crates/redis/src/url.rs). */}}
 {{- define "quorate.isUrl" -}}
 {{- $port := regexReplaceAll "^0+" (include "quorate.address" . | splitList ":" | last) "" | int64 -}}
 {{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 
 use super::*;
 use crate::documented;
@@ -15,12 +16,24 @@ const SEEDS: &str = "QUORATE_MUTANTS_SEEDS";
 /// Bugs that this many storms catch are tried in every run of the tests.
 const SOON: u64 = 100;
 
+/// The test programs of the core, which has the directed tests. `make test` has compiled them already.
+static PROGRAMS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
+    let built = Command::new(env!("CARGO"))
+        .args(["test", "--locked", "--package", "quorate-proto", "--no-run", "--message-format=json"])
+        .current_dir(env!("CARGO_MANIFEST_DIR"))
+        .output()
+        .unwrap();
+    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+    let messages = String::from_utf8(built.stdout).unwrap();
+    messages.split(r#""executable":""#).skip(1).map(|rest| rest.split('"').next().unwrap().into()).collect()
+});
+
 /// The directed tests of each bug: those that name it.
 fn directed() -> BTreeMap<String, BTreeSet<String>> {
-    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("../src/core");
-    let beside = fs::read_dir(core.join("tests")).unwrap().map(|entry| entry.unwrap().path());
+    let core = Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/proto");
+    let beside = fs::read_dir(core.join("tests/rules")).unwrap().map(|entry| entry.unwrap().path());
     let mut directed: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for file in beside.chain([core.join("ledger.rs")]) {
+    for file in beside.chain([core.join("src/ledger/tests.rs")]) {
         let text = fs::read_to_string(&file).unwrap();
         for test in text.split("#[test]").skip(1) {
             let name = test.split("fn ").nth(1).unwrap().split('(').next().unwrap();
@@ -36,9 +49,13 @@ fn directed() -> BTreeMap<String, BTreeSet<String>> {
 /// Those of these tests that fail with the bug planted in all of them. Limits of memory and time end a test that runs
 /// away because of it.
 fn failing(bug: Bug, tests: &BTreeSet<String>) -> BTreeSet<String> {
+    PROGRAMS.iter().flat_map(|program| failing_in(program, bug, tests)).collect()
+}
+
+fn failing_in(program: &Path, bug: Bug, tests: &BTreeSet<String>) -> BTreeSet<String> {
     let run = Command::new("sh")
         .args(["-c", "ulimit -v 4194304 && exec timeout 300 \"$0\" \"$@\""])
-        .arg(std::env::current_exe().unwrap())
+        .arg(program)
         .arg("--test-threads=1")
         .args(tests)
         .env("QUORATE_PLANTED", format!("{bug:?}"))
@@ -51,8 +68,11 @@ fn failing(bug: Bug, tests: &BTreeSet<String>) -> BTreeSet<String> {
 
 #[test]
 fn without_a_planted_bug_the_directed_tests_pass() {
-    let run = Command::new(std::env::current_exe().unwrap()).arg("product::core").output().unwrap();
-    assert!(run.status.success());
+    let tests: BTreeSet<String> = directed().into_values().flatten().collect();
+    assert_eq!(PROGRAMS.len(), 2, "the unit tests and tests/rules");
+    for program in &*PROGRAMS {
+        assert!(Command::new(program).args(&tests).output().unwrap().status.success());
+    }
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Rules that a search can leave out.
 
 use super::{Bounds, Ttl};
-use crate::core::{Bug, Mutation};
 use crate::invariants::Invariant;
+use quorate_proto::{Bug, Mutation};
 
 /// Which rule is left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

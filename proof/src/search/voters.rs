@@ -7,9 +7,10 @@ use std::time::Duration;
 use super::Ttl;
 use super::rules::{AttemptIndex, Term};
 use super::state::{MOST_ATTEMPTS, VOTER_BITS};
-use crate::core::{
-    Ballot, Caller, GrantTerm, Mutation, Observation, Operation, RecordVersion, Server, ServerLife,
-    VoterModel, VoterResponse, observer_wait,
+use quorate_model::{Caller, Server, VoterModel};
+use quorate_proto::{
+    Ballot, GrantTerm, Mutation, Observation, Operation, RecordVersion, ServerLife, VoterResponse,
+    observer_wait,
 };
 
 const CALLER: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "n" };

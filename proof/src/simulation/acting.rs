@@ -2,12 +2,12 @@
 
 use super::{Fault, Simulation, SimulationEvent, Trace};
 use crate::client::Protocol;
-use crate::core::{
-    Action, Ballot, EndReason, GrantTerm, Moment, Operation, ResetKind, Term, VoterRequest, nanos,
-};
 use crate::coverage::Reached;
 use crate::host::{Belief, ObservedAttempt};
 use crate::invariants::Invariant;
+use quorate_proto::{
+    Action, Ballot, EndReason, GrantTerm, Moment, Operation, ResetKind, Term, VoterRequest, nanos,
+};
 
 impl Simulation {
     /// Carries out an action. `shown_holder` is the holder in the observation just handled, if it was one.
@@ -181,6 +181,7 @@ impl Simulation {
             EndReason::Lost => Reached::Lost,
             EndReason::ClockDiverged => Reached::TripWire,
             EndReason::ClockStood => Reached::ClockStoodTripWire,
+            _ => unreachable!("{reason:?} needs a counter of its own"),
         });
         if reason == EndReason::Resigned && self.hosts[host].work_running {
             self.report_violation(Invariant::ReleaseAfterWork, || {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::delivery::ballot_of;
 use super::{RequestInTransit, Simulation};
-use crate::core::{GrantTerm, Operation, Refusal, VoterResponse};
 use crate::coverage::Reached;
+use quorate_proto::{GrantTerm, Operation, Refusal, VoterResponse};
 
 impl Simulation {
     pub(super) fn count_reply(&mut self, asked: &RequestInTransit, server: usize, response: &VoterResponse) {

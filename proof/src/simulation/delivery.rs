@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use super::{RequestInTransit, ResponseInTransit, Simulation, SimulationEvent, Trace};
 use crate::client::Client;
-use crate::core::{
-    Action, Ballot, Caller, Event, GrantTerm, KnownVoter, Moment, Operation, RequestId, VoterRequest,
-    VoterResponse,
-};
 use crate::coverage::Reached;
+use quorate_model::Caller;
+use quorate_proto::{
+    Action, Ballot, Event, GrantTerm, KnownVoter, Moment, Operation, RequestId, VoterRequest, VoterResponse,
+};
 
 /// The way to a voter, and the way back.
 const THERE: usize = 0;

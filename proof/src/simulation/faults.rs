@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::{LULL_NS, MS, STORM_NS, Simulation, SimulationEvent, Trace};
-use crate::core::{Ballot, Cooldown, Event, Operation, Randomness, ReleasedRecord, VoterResponse};
 use crate::fault_rates::FaultKind;
 use crate::rng::Rng;
+use quorate_proto::{Ballot, Cooldown, Event, Operation, Randomness, ReleasedRecord, VoterResponse};
 
 impl Simulation {
     pub(super) fn on_fault(&mut self) {

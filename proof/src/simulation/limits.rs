@@ -212,8 +212,8 @@ impl Simulation {
     /// Lets another candidate lead, and keeps copies of the voters' memories from when they were released.
     fn hand_over(&mut self, leader: usize) {
         self.keeps_released = true;
-        let cooldown = crate::core::Cooldown::For(self.longest_ttl());
-        self.tell(leader, crate::core::Event::Resign { cooldown });
+        let cooldown = quorate_proto::Cooldown::For(self.longest_ttl());
+        self.tell(leader, quorate_proto::Event::Resign { cooldown });
     }
 
     /// Rolls a quorum of voters back to when they were released. No candidate that has seen more polls them.

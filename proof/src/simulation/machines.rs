@@ -2,9 +2,9 @@
 
 use super::{Simulation, SimulationEvent};
 use crate::clock::Clock;
-use crate::core::{ClockId, Randomness};
 use crate::fault_rates::FaultKind;
 use crate::host::Try;
+use quorate_proto::{ClockId, Randomness};
 
 /// How far the wall clock of one machine may be ahead for a whole simulation: an hour.
 const FAR_AHEAD_US: i64 = 3_600_000_000;

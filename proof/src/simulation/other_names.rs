@@ -4,8 +4,9 @@
 use std::time::Duration;
 
 use super::Simulation;
-use crate::core::{
-    Ballot, Caller, GrantTerm, KnownVoter, Operation, Randomness, RecordVersion, VoterRequest, VoterResponse,
+use quorate_model::Caller;
+use quorate_proto::{
+    Ballot, GrantTerm, KnownVoter, Operation, Randomness, RecordVersion, VoterRequest, VoterResponse,
 };
 
 const EARLIER: &str = "earlier lock";

@@ -2,8 +2,8 @@
 
 use super::Limit;
 use crate::client::Protocol;
-use crate::core::Mutation;
 use crate::fault_rates::{FaultKind, PerMille};
+use quorate_proto::Mutation;
 
 /// What goes wrong in a simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use super::{Fault, Scenario, Simulation, SimulationEvent, Trace};
 use crate::client::Protocol;
-use crate::core::{Cooldown, Event};
 use crate::coverage::Reached;
 use crate::rng::Rng;
+use quorate_proto::{Cooldown, Event};
 
 /// How many of 1000 storms have wishes.
 const STORMS_WITH_WISHES: u64 = 400;

@@ -186,7 +186,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                 tracing::info!(%election, term, "releasing");
                 self.releasing = self.attempt.as_ref().map(|attempt| Releasing::new(term, attempt.ballot));
             }
-            EndReason::Lapsed | EndReason::Lost | EndReason::ClockDiverged | EndReason::ClockStood => {
+            _ => {
                 tracing::warn!(%election, term, reason = end_word(reason), "lost");
             }
         }

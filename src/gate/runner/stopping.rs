@@ -27,7 +27,7 @@ impl Limit {
             // A new leader cannot lead before `until`.
             EndReason::Lost | EndReason::Lapsed => Self::hard(claim),
             // The clock that would measure the remaining time cannot be trusted.
-            EndReason::ClockDiverged | EndReason::ClockStood => Self(now),
+            _ => Self(now),
         }
     }
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 
 use crate::chaos::world::{CANDIDATES, TTL, VOTERS, World};
 use crate::common::candidate::{boot, eventually};

@@ -5,7 +5,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::local::{LocalServer, RestartData, ServerOptions};
+use quorate_local::{LocalServer, RestartData, ServerOptions};
 
 use crate::chaos::network::Host;
 use crate::common::Version;

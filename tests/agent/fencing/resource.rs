@@ -8,7 +8,7 @@ use std::process::{Child, Command, Output, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate::local::LocalServer;
+use quorate_local::LocalServer;
 use tempfile::TempDir;
 
 use crate::common::Version;

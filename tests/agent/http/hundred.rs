@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 use serde_json::Value;
 
 use crate::common::candidate::{Agent, Launch, Voters, eventually};

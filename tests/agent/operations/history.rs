@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 
 use super::{ANN, LONG_TTL, TTL, candidate, led_by, quorate};
 use crate::common::PATIENT;

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::local::{LocalServer, RestartData};
+use quorate_local::{LocalServer, RestartData};
 
 use super::{ANN, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate, quorate_without};
 use crate::common::candidate::{

@@ -3,7 +3,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::local::LocalServer;
+use quorate_local::LocalServer;
 
 use super::{ANN, LONG_TTL, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate};
 use crate::common::candidate::{Agent, Launch, Voters, boot, eventually, lines, since, throughout};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::local::LocalServer;
+use quorate_local::LocalServer;
 
 use super::{TTL, candidate};
 use crate::common::candidate::{

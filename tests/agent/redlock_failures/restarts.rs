@@ -1,7 +1,7 @@
 //! Voters and candidates that are restarted.
 
 use quorate::core::leader_validity;
-use quorate::local::{LocalServer, RestartData};
+use quorate_local::{LocalServer, RestartData};
 
 use super::{TTL, candidate};
 use crate::common::candidate::{

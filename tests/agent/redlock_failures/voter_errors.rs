@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::common::candidate::{Agent, LETTERS, Launch, Voters, boot, eventually, lines, since};
 use crate::common::forwarder::Forwarder;
 use crate::common::{Version, port_that_says, start};
-use quorate::local::{LocalServer, RestartData};
+use quorate_local::{LocalServer, RestartData};
 
 /// So long that nobody takes a voter for silent that is only slow, because the machine is busy.
 const TTL: Duration = Duration::from_secs(5);
@@ -48,7 +48,7 @@ fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, t
 }
 
 /// A server that takes seconds to load its data, and answers all the while.
-fn slow_to_load() -> quorate::local::ServerOptions {
+fn slow_to_load() -> quorate_local::ServerOptions {
     let options = Version::Redis70.options().line("key-load-delay 100").line("rdbcompression no");
     options.line("loading-process-events-interval-bytes 65536")
 }

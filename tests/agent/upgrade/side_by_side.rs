@@ -1,6 +1,6 @@
 //! This version and the one before, in any mixture.
 
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 
 use crate::common::candidate::{Launch, eventually, field, record, throughout};
 use crate::upgrade::harness::Program::{Format1, Present, Previous};

@@ -1,6 +1,6 @@
 //! What the released programs stored opens whole.
 
-use quorate::local::RestartData;
+use quorate_local::RestartData;
 
 use crate::common::candidate::{boot, eventually, field, record, since};
 use crate::upgrade::harness::Program::{Format1, Present, Previous};

@@ -6,8 +6,8 @@ use quorate::core::{Operation, PollOptions};
 
 use crate::common::candidate::{Launch, eventually};
 use crate::common::{Rig, Version, above, observation};
-use crate::on_every_server;
 use crate::upgrade::harness::{MEMORY, Program, RECORD};
+use quorate_testkit::on_every_server;
 
 async fn is_unused(rig: &Rig) -> Option<bool> {
     let instance = rig.propose(1).await.memory.instance;
@@ -20,7 +20,7 @@ async fn is_unused(rig: &Rig) -> Option<bool> {
 
 /// How many of the scripts that this version looks for the server knows.
 fn known_scripts(rig: &Rig) -> usize {
-    let texts = include_str!("../../../src/voter/redis/marker.rs").split('"');
+    let texts = include_str!("../../../crates/redis/src/redis/marker.rs").split('"');
     let hashes = texts.filter(|text| text.len() == 40 && text.chars().all(|digit| digit.is_ascii_hexdigit()));
     hashes.filter(|hash| rig.redis(&["SCRIPT", "EXISTS", hash]).trim() == "1").count()
 }

@@ -9,7 +9,7 @@ use tokio::sync::mpsc;
 
 use super::{answered, error, kind, look};
 use crate::common::{FORMER_RIGHTS, PATIENT, RIGHTS, Rig, WHO, eventually, scope, settings, start};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 fn with(settings: VoterSettings, credentials: Credentials) -> Voter {
     Voter::new(VoterSettings { credentials, ..settings })

@@ -3,13 +3,13 @@
 use std::time::{Duration, Instant};
 
 use quorate::core::VoterResponse;
-use quorate::local::{LocalServer, RestartData};
 use quorate::voter::{Voter, VoterErrorKind};
+use quorate_local::{LocalServer, RestartData};
 use tokio::sync::mpsc;
 
 use super::{SHORT, answered, kind, look};
 use crate::common::{PATIENT, Rig, eventually, settings};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 on_every_server! {
     async fn a_unix_socket_and_a_database_number_are_used(version) {

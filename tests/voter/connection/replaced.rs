@@ -4,8 +4,8 @@
 use std::time::{Duration, Instant};
 
 use quorate::core::{GrantTerm, Operation, VoterRequest, VoterResponse};
-use quorate::local::LocalServer;
 use quorate::voter::{Scope, Voter, VoterErrorKind};
+use quorate_local::LocalServer;
 use tokio::sync::mpsc;
 
 use super::{answered, look, repeat_until};
@@ -13,7 +13,7 @@ use crate::common::candidate;
 use crate::common::failover::{World, follow};
 use crate::common::forwarder::Forwarder;
 use crate::common::{PATIENT, RIGHTS, Rig, Version, WHO, eventually, grant, scope, settings, start};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 fn subscribers(server: &LocalServer) -> usize {
     let counted = server.command(&["PUBSUB", "NUMSUB", scope().hint_channel()]).unwrap();

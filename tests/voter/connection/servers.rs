@@ -5,12 +5,12 @@ use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
 use quorate::core::{GrantTerm, VoterResponse};
-use quorate::local::RestartData;
 use quorate::voter::{Voter, VoterErrorKind};
+use quorate_local::RestartData;
 
 use super::{answered, error, kind, look};
 use crate::common::{PATIENT, Rig, Version, eventually, grant, port_that_says, settings, start};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 on_every_server! {
     async fn scripts_are_loaded_before_the_first_question_and_again_when_the_server_lost_them(version) {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use quorate::Voters;
 use quorate::core::{Ballot, LONGEST_TTL, Operation, VoterRequest, VoterResponse};
-use quorate::local::LocalServer;
 use quorate::voter::{NotesAbout, Scope, Voter, VoterErrorKind};
+use quorate_local::LocalServer;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 

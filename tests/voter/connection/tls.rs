@@ -1,7 +1,7 @@
 //! The certificates of the server and of the client.
 
-use quorate::local::LocalServer;
 use quorate::voter::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
+use quorate_local::LocalServer;
 
 use super::{SHORT, answered, error, kind, look};
 use crate::common::{PATIENT, Version, settings, start};

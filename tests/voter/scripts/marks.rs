@@ -6,12 +6,12 @@ use quorate::core::{
     Ballot, ClockId, GrantTerm, HostReading, LONGEST_TTL, Observation, Operation, PollOptions,
     RecordLocation, RecordVersion, Refusal, VoterRequest, VoterResponse,
 };
-use quorate::local::ServerOptions;
 use quorate::voter::Scope;
+use quorate_local::ServerOptions;
 
 use crate::common::wall_clock::WallClock;
 use crate::common::{NAMES, PATIENT, Rig, TTL, Version, WHO, above, grant, observation};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 /// More than a test takes, so that the server's clock never limits what a mark proves after such a step.
 const HOUR_US: i64 = 3_600_000_000;

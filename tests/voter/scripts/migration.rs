@@ -6,11 +6,11 @@ use std::time::Duration;
 use quorate::core::{
     Ballot, GrantTerm, LONGEST_TTL, LeaseKey, Operation, RecordLocation, Refusal, Standing, VoterResponse,
 };
-use quorate::local::RestartData;
 use quorate::voter::Voter;
+use quorate_local::RestartData;
 
 use crate::common::{FORMER_RIGHTS, Rig, TTL, above, grant, observation, settings};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 const RECORD: &str = "quorate:{orders}:record";
 const HOLDER: Ballot = Ballot(7);

@@ -9,7 +9,7 @@ use quorate::core::{
 
 use crate::common::candidate::{boot, since};
 use crate::common::{Rig, TTL, WHO, grant, ripen};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 /// A join that gives a floor, or adds to the time that was counted.
 fn join(instance: Instance, floor: Option<u64>, waited: u64, add: u64) -> Operation {

@@ -6,14 +6,14 @@ use quorate::core::{
     Ballot, GrantTerm, LONGEST_TTL, LeaseKey, Operation, RecordLocation, Refusal, Standing, TERM_LIMIT,
     VoterRequest, VoterResponse,
 };
-use quorate::local::RestartData;
 use quorate::voter::{Scope, Voter, VoterErrorKind};
+use quorate_local::RestartData;
 
 use crate::common::{
     FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, WHO, above, eventually, grant, observation, ripen,
     settings,
 };
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 fn another_election() -> Scope {
     Scope::new("quorate", "billing", NAMES, "a")

@@ -1,12 +1,12 @@
 //! The usual requests are handled without the rules, which take twice as long.
 
 use crate::common::Rig;
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 /// The script as the program sends it, but for rules that refuse everything.
 fn without_rules() -> String {
     let part = |name: &str| {
-        let path = format!("{}/src/voter/{name}.lua", env!("CARGO_MANIFEST_DIR"));
+        let path = format!("{}/crates/redis/src/{name}.lua", env!("CARGO_MANIFEST_DIR"));
         std::fs::read_to_string(path).unwrap()
     };
     let beginning = "local function rules()\n";

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use quorate::core::{Operation, PollOptions, ServerUse, VoterResponse};
-use quorate::local::{RestartData, ServerOptions};
 use quorate::voter::Voter;
+use quorate_local::{RestartData, ServerOptions};
 
 use crate::common::wall_clock::WallClock;
 use crate::common::{RIGHTS, Rig, TTL, above, observation, settings};
-use crate::on_every_server;
+use quorate_testkit::on_every_server;
 
 /// What a new process finds.
 async fn is_unused(rig: &mut Rig, login: &str) -> bool {

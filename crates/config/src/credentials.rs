@@ -1,0 +1,191 @@
+//! Credentials for voters: `auth` and `tls`, common or of one voter.
+//!
+//! A voter's own keys override the common ones one by one, except for those that belong together. Its own password
+//! replaces the common password *and* the common previous one, which would otherwise be sent to a server that it is not
+//! meant for. Its own certificate replaces the common certificate and key.
+
+use std::path::{Path, PathBuf};
+
+use super::environment::Environment;
+use super::judge::checked_file;
+use super::problem::{Problem, ProblemNoted, Problems};
+use super::values::{SourcedValue, SourcedValues};
+use quorate_host::files::{self, FileError};
+use quorate_redis::{Credentials, PasswordSource, TlsIdentity, TlsSettings};
+
+/// A voter's own credentials, completed by the common ones.
+pub(super) fn credentials_or(own: Credentials, common: &Credentials) -> Credentials {
+    let (password, previous_password_file) = match own.password {
+        Some(password) => (Some(password), own.previous_password_file),
+        None => (common.password.clone(), common.previous_password_file.clone()),
+    };
+    let username = own.username.or_else(|| common.username.clone());
+    Credentials { username, password, previous_password_file }
+}
+
+/// A voter's own TLS settings, completed by the common ones.
+pub(super) fn tls_or(own: TlsSettings, common: &TlsSettings) -> TlsSettings {
+    TlsSettings {
+        ca_file: own.ca_file.or_else(|| common.ca_file.clone()),
+        identity: own.identity.or_else(|| common.identity.clone()),
+        server_name: own.server_name.or_else(|| common.server_name.clone()),
+    }
+}
+
+/// A mapping that may have `auth` and `tls`.
+pub(super) struct AuthSection<'a> {
+    /// What precedes a key in messages: nothing, or `voters[0].`.
+    pub(super) label: &'a str,
+    pub(super) entries: &'a SourcedValues,
+    pub(super) environment: &'a Environment,
+}
+
+impl AuthSection<'_> {
+    fn entry(&self, key: &str) -> Option<&SourcedValue> {
+        self.entries.get(key).filter(|entry| !entry.value.is_empty())
+    }
+
+    fn name(&self, key: &str) -> String {
+        format!("{}{key}", self.label)
+    }
+
+    /// Whether any key of a mapping is given here.
+    pub(super) fn has(&self, mapping: &str) -> bool {
+        self.entries.iter().any(|(key, entry)| key.starts_with(mapping) && !entry.value.is_empty())
+    }
+
+    /// The password that is given here, by a file or a variable; of two sources the later one.
+    fn password(&self) -> Result<Option<PasswordSource>, Problem> {
+        let (file, variable) = (self.entry("auth.passwordFile"), self.entry("auth.passwordEnv"));
+        match (file, variable) {
+            (None, None) => Ok(None),
+            (Some(file), Some(variable)) if file.origin.is_stronger_than(&variable.origin) => {
+                self.password_in_file(file)
+            }
+            (Some(file), Some(variable)) if variable.origin.is_stronger_than(&file.origin) => {
+                self.password_in_variable(variable)
+            }
+            (Some(file), Some(_)) => {
+                let rule = "cannot be combined with auth.passwordEnv";
+                Err(Problem::new(self.name("auth.passwordFile"), rule, "keep one of the two")
+                    .at(&file.origin))
+            }
+            (Some(file), None) => self.password_in_file(file),
+            (None, Some(variable)) => self.password_in_variable(variable),
+        }
+    }
+
+    fn password_in_file(&self, entry: &SourcedValue) -> Result<Option<PasswordSource>, Problem> {
+        let path = self.password_file("auth.passwordFile", entry, files::read_password)?;
+        Ok(Some(PasswordSource::File(path)))
+    }
+
+    fn password_file<T>(
+        &self,
+        key: &str,
+        entry: &SourcedValue,
+        read: fn(&Path) -> Result<T, FileError>,
+    ) -> Result<PathBuf, Problem> {
+        let checked = checked_file(&self.name(key), entry, read);
+        // A word without a slash may be the password itself.
+        checked.map_err(|problem| if entry.value.contains('/') { problem } else { problem.without_value() })
+    }
+
+    fn password_in_variable(&self, entry: &SourcedValue) -> Result<Option<PasswordSource>, Problem> {
+        let problem =
+            |rule, remedy| Problem::new(self.name("auth.passwordEnv"), rule, remedy).at(&entry.origin);
+        let is_name = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
+        if !entry.value.chars().all(is_name) {
+            // Not repeated: it may be the password itself.
+            let rule = "must be the name of an environment variable, of A to Z, 0 to 9 and `_`";
+            return Err(problem(rule, "put the password into a variable and give its name here"));
+        }
+        match self.environment.text(&entry.value) {
+            Some(_) => Ok(Some(PasswordSource::Env(entry.value.clone()))),
+            None => Err(problem("names a variable that is not set", "set it, or use auth.passwordFile")
+                .with_value(&entry.value)),
+        }
+    }
+
+    pub(super) fn auth(&self, problems: &mut Problems) -> Option<Credentials> {
+        let password = problems.note(self.password());
+        let previous = self.entry("auth.previousPasswordFile");
+        // Empty before the first rotation, and after the old password was revoked.
+        let may_be_empty = |path: &Path| match files::read_password(path) {
+            Ok(_) | Err(FileError::Empty) => Ok(()),
+            Err(error) => Err(error),
+        };
+        let previous = previous
+            .map(|entry| self.password_file("auth.previousPasswordFile", entry, may_be_empty))
+            .transpose();
+        let previous = problems.note(previous);
+        let username = problems.note(self.text(
+            "auth.username",
+            |name| !name.contains(char::is_whitespace),
+            [
+                "must not contain blanks or line ends, because no user of Redis has any",
+                "write the name alone",
+            ],
+        ))?;
+        let auth = Credentials { username, password: password?, previous_password_file: previous? };
+        if let (Some(_), None) = (&auth.previous_password_file, &auth.password) {
+            let remedy = "give auth.passwordFile or auth.passwordEnv too";
+            let key = self.name("auth.previousPasswordFile");
+            problems.push(Problem::new(key, "needs a present password, too", remedy));
+            return None;
+        }
+        Some(auth)
+    }
+
+    pub(super) fn tls(&self, problems: &mut Problems) -> Option<TlsSettings> {
+        let ca_file = self.checked("tls.caFile", files::read_certificates, problems);
+        let cert_file = self.checked("tls.certFile", files::read_certificates, problems);
+        let key_file = self.checked("tls.keyFile", files::read_private_key, problems);
+        let identity = match (cert_file.ok()?, key_file.ok()?) {
+            (None, None) => None,
+            (Some(cert_file), Some(key_file)) => Some(TlsIdentity { cert_file, key_file }),
+            (cert_file, _) => {
+                let (given, missing) = if cert_file.is_some() {
+                    ("tls.certFile", "tls.keyFile")
+                } else {
+                    ("tls.keyFile", "tls.certFile")
+                };
+                let rule = format!("needs {missing}, too");
+                problems.push(Problem::new(self.name(given), rule, "give both, or neither"));
+                return None;
+            }
+        };
+        let server_name = problems.note(self.text(
+            "tls.serverName",
+            |name| rustls::pki_types::ServerName::try_from(name).is_ok(),
+            ["must be a DNS name or an IP address", "give the name that stands in the voters' certificates"],
+        ))?;
+        Some(TlsSettings { ca_file: ca_file.ok()?, identity, server_name })
+    }
+
+    /// The value of a key, if `is_allowed` accepts it; else the rule and the remedy.
+    fn text(
+        &self,
+        key: &str,
+        is_allowed: impl Fn(&str) -> bool,
+        [rule, remedy]: [&str; 2],
+    ) -> Result<Option<String>, Problem> {
+        match self.entry(key) {
+            Some(entry) if !is_allowed(&entry.value) => {
+                Err(Problem::new(self.name(key), rule, remedy).with_value(&entry.value).at(&entry.origin))
+            }
+            entry => Ok(entry.map(|entry| entry.value.clone())),
+        }
+    }
+
+    /// The path, if the key is given and `read` accepts its file.
+    fn checked<T>(
+        &self,
+        key: &str,
+        read: fn(&Path) -> Result<T, FileError>,
+        problems: &mut Problems,
+    ) -> Result<Option<PathBuf>, ProblemNoted> {
+        let Some(entry) = self.entry(key) else { return Ok(None) };
+        problems.note(checked_file(&self.name(key), entry, read)).map(Some).ok_or(ProblemNoted)
+    }
+}

@@ -1,0 +1,226 @@
+//! What Kubernetes shows of leadership, and the pod of this process, which the downward API puts into the environment.
+
+use std::net::IpAddr;
+
+use super::judge::Judge;
+use super::keys::{KEYS, Key};
+use super::problem::{ConfigError, Problem, ProblemNoted};
+use super::{Config, Environment};
+use quorate_redis::{is_dns_label, object_name};
+
+/// What Kubernetes shows of leadership; all off by default.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GateSettings {
+    /// The key of the label on the leader's pod.
+    pub pod_label: Option<String>,
+    /// The Service without selector whose endpoints name the leader.
+    pub endpoint_slice: Option<String>,
+    /// Whether rollouts delete the leader's pod last.
+    pub pod_deletion_cost: bool,
+    /// Whether Events about the pod are written.
+    pub events: bool,
+    /// The name of the Lease that shows who leads.
+    pub lease_mirror: Option<String>,
+}
+
+/// The pod of this process.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PodInfo {
+    /// `POD_NAME`.
+    pub name: String,
+    /// `POD_NAMESPACE`.
+    pub namespace: String,
+    /// `NODE_NAME`.
+    pub node: Option<String>,
+    /// `POD_UID`; without it `kubectl describe` does not find the Events of the pod.
+    pub uid: Option<String>,
+    /// `POD_IP` and `POD_IPS`. Only the first address of each family is used.
+    pub addresses: Vec<IpAddr>,
+}
+
+impl GateSettings {
+    /// Whether any of these is on.
+    #[must_use]
+    pub fn is_any(&self) -> bool {
+        *self != Self::default()
+    }
+}
+
+const DEFAULT_LABEL: &str = "quorate.dev/role";
+/// The label has two annotations next to it, whose names are up to this much longer (`-election`).
+const SUFFIX_LENGTH: usize = 9;
+/// The longest name, without prefix, of a label or an annotation.
+const NAME_LIMIT: usize = 63;
+const SUBDOMAIN_LIMIT: usize = 253;
+/// The variables that lead to an API server: in a pod, and anywhere else.
+const SERVERS: [&str; 2] = ["KUBERNETES_SERVICE_HOST", "KUBECONFIG"];
+
+/// The pod of this process, if its name and namespace are given.
+pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
+    let text = |name| environment.text(name).map(str::to_owned);
+    let listed = environment.text("POD_IPS").unwrap_or_default().split(',');
+    let addresses = environment.text("POD_IP").into_iter().chain(listed);
+    Some(PodInfo {
+        name: text("POD_NAME")?,
+        namespace: text("POD_NAMESPACE")?,
+        node: text("NODE_NAME"),
+        uid: text("POD_UID"),
+        addresses: addresses.filter_map(|address| address.trim().parse().ok()).collect(),
+    })
+}
+
+/// The gates that are on, with the names of their objects.
+pub(super) fn gates(judge: &mut Judge<'_>, election: Option<&str>) -> Result<GateSettings, ProblemNoted> {
+    let lease = election.map(object_name);
+    let pod_label = named(judge, "gates.podLabel.enabled", "gates.podLabel.key", Some(DEFAULT_LABEL));
+    let slice = named(judge, "gates.endpointSlice.enabled", "gates.endpointSlice.service", None);
+    let pod_deletion_cost = is_on(judge, "gates.podDeletionCost.enabled");
+    let events = is_on(judge, "gates.events.enabled");
+    let mirror = named(judge, "gates.leaseMirror.enabled", "gates.leaseMirror.name", lease.as_deref());
+    Ok(GateSettings {
+        pod_label: pod_label?,
+        endpoint_slice: slice?,
+        pod_deletion_cost: pod_deletion_cost?,
+        events: events?,
+        lease_mirror: mirror?,
+    })
+}
+
+fn is_on(judge: &mut Judge<'_>, key: &str) -> Result<bool, ProblemNoted> {
+    let is_on = judge.switch(key, false).ok_or(ProblemNoted)?;
+    if is_on && !cfg!(feature = "kubernetes") {
+        let remedy = "set it to false, or build with the feature kubernetes";
+        judge.refuse(key, "is not part of this build", remedy);
+        return Err(ProblemNoted);
+    }
+    Ok(is_on)
+}
+
+/// The name of a gate's object, if the gate is on.
+fn named(
+    judge: &mut Judge<'_>,
+    switch: &str,
+    key: &str,
+    default: Option<&str>,
+) -> Result<Option<String>, ProblemNoted> {
+    if !is_on(judge, switch)? {
+        return Ok(None);
+    }
+    let Some(name) = judge.text(key).map(|entry| entry.value.as_str()).or(default) else {
+        // Without an election there is no default name. That problem is noted elsewhere.
+        if key == "gates.endpointSlice.service" {
+            let remedy = "name a Service without selector, in the namespace of the pod";
+            judge.refuse(key, "must be given", remedy);
+        }
+        return Err(ProblemNoted);
+    };
+    let (is_good, rule, remedy) = match key {
+        "gates.podLabel.key" => (
+            is_label_key(name),
+            format!(
+                "must be the key of a label: [DNS-1123 subdomain/]name, with a name of at most {} characters",
+                NAME_LIMIT - SUFFIX_LENGTH
+            ),
+            "give one such as quorate.dev/role",
+        ),
+        "gates.endpointSlice.service" => (
+            is_dns_label(name),
+            format!("must be the name of a Service: a DNS label of at most {NAME_LIMIT} characters"),
+            "give its name alone, without the namespace",
+        ),
+        _ => (
+            name.len() <= SUBDOMAIN_LIMIT && is_dns(name),
+            format!(
+                "must be the name of a Lease: a DNS-1123 subdomain of at most {SUBDOMAIN_LIMIT} characters"
+            ),
+            "give one such as orders-writer",
+        ),
+    };
+    if is_good {
+        return Ok(Some(name.to_owned()));
+    }
+    judge.refuse(key, rule, remedy);
+    Err(ProblemNoted)
+}
+
+impl Config {
+    /// Checks that a candidate has what its gates need here. No other command needs it.
+    ///
+    /// # Errors
+    ///
+    /// What is missing.
+    pub fn check_place(&self, environment: &Environment) -> Result<(), ConfigError> {
+        let mut gates = KEYS.iter().filter(|key| key.path.starts_with("gates."));
+        let Some(Key { path: key, .. }) = gates.find(|key| (key.shown)(self).is_some()) else {
+            return Ok(());
+        };
+        let refuse = |key: &str, rule: String, remedy: &str| Err(Problem::new(key, rule, remedy).into());
+        if SERVERS.iter().all(|name| environment.raw(name).is_none()) {
+            let rule = "needs a Kubernetes API server, and this process is not in a pod".to_owned();
+            return refuse(key, rule, "set it to false, or give a KUBECONFIG outside of a pod");
+        }
+        let missing =
+            ["POD_NAME", "POD_NAMESPACE"].into_iter().filter(|name| environment.text(name).is_none());
+        let missing: Vec<_> = missing.collect();
+        if !missing.is_empty() {
+            let rule = format!("needs {}, which the environment does not have", missing.join(" and "));
+            let remedy = "take them from metadata.name and metadata.namespace, by the downward API";
+            return refuse(key, rule, remedy);
+        }
+        if self.gates.endpoint_slice.is_some() && pod(environment).is_none_or(|pod| pod.addresses.is_empty())
+        {
+            let rule = "needs POD_IP with an IP address, which the environment does not have".to_owned();
+            let remedy = "take it from status.podIP, by the downward API";
+            return refuse("gates.endpointSlice.enabled", rule, remedy);
+        }
+        Ok(())
+    }
+}
+
+fn is_label_key(text: &str) -> bool {
+    let (prefix, name) = text.split_once('/').map_or((None, text), |(prefix, name)| (Some(prefix), name));
+    let is_inner = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    prefix.is_none_or(|prefix| prefix.len() <= SUBDOMAIN_LIMIT && is_dns(prefix))
+        && (1..=NAME_LIMIT - SUFFIX_LENGTH).contains(&name.len())
+        && name.chars().all(is_inner)
+        && name.starts_with(|c: char| c.is_ascii_alphanumeric())
+        && name.ends_with(|c: char| c.is_ascii_alphanumeric())
+}
+
+/// Whether this is a DNS-1123 subdomain, whatever its length.
+fn is_dns(text: &str) -> bool {
+    text.split('.').all(is_dns_label)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_leaves_room_for_the_annotations_beside_it() {
+        assert!(is_label_key("quorate.dev/role") && is_label_key("role"));
+        assert!(is_label_key(&format!("quorate.dev/{}", "r".repeat(54))));
+        for wrong in
+            [&format!("quorate.dev/{}", "r".repeat(55)), "", "/role", "Quorate/role", "a/b/c", "a/-b"]
+        {
+            assert!(!is_label_key(wrong), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn a_pod_is_one_with_name_and_namespace() {
+        let of = |variables: &[(&str, &str)]| pod(&Environment::new(variables.iter().copied(), None));
+        assert_eq!(of(&[("POD_NAME", "a")]), None);
+        let all = [
+            ("POD_NAME", "a"),
+            ("POD_NAMESPACE", "b"),
+            ("POD_IP", "10.0.0.1"),
+            ("POD_IPS", "10.0.0.1,fd00::1"),
+        ];
+        let addresses = of(&all).map(|pod| pod.addresses).unwrap_or_default();
+        assert_eq!(
+            addresses,
+            ["10.0.0.1", "10.0.0.1", "fd00::1"].map(|ip| ip.parse().unwrap_or(IpAddr::from([0; 4])))
+        );
+    }
+}

@@ -1,0 +1,137 @@
+//! Validates single keys. Each method returns the value or default of a key. If the value is wrong, it notes the
+//! problem and returns `None`; the other keys are still validated, so that one run reports every problem.
+
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use super::duration;
+use super::problem::{Problem, Problems};
+use super::values::{SourcedValue, Values};
+use quorate_host::files::FileError;
+
+pub(super) struct Judge<'a> {
+    values: &'a Values,
+    problems: &'a mut Problems,
+}
+
+impl<'a> Judge<'a> {
+    pub(super) fn new(values: &'a Values, problems: &'a mut Problems) -> Self {
+        Self { values, problems }
+    }
+
+    /// What was written for a key.
+    pub(super) fn written(&self, key: &str) -> Option<&'a SourcedValue> {
+        self.values.get(key)
+    }
+
+    /// What was written for a key, unless it is empty.
+    pub(super) fn text(&self, key: &str) -> Option<&'a SourcedValue> {
+        self.written(key).filter(|entry| !entry.value.is_empty())
+    }
+
+    pub(super) fn note<T>(&mut self, result: Result<T, Problem>) -> Option<T> {
+        self.problems.note(result)
+    }
+
+    /// Notes that the value of a key breaks a rule.
+    pub(super) fn refuse(&mut self, key: &str, rule: impl Into<String>, remedy: impl Into<String>) {
+        let problem = Problem::new(key, rule, remedy);
+        self.problems.push(match self.written(key) {
+            Some(entry) => problem.with_value(&entry.value).at(&entry.origin),
+            None => problem,
+        });
+    }
+
+    /// A duration between two bounds, both included; `allowed` names them in messages.
+    pub(super) fn duration(
+        &mut self,
+        key: &str,
+        default: Duration,
+        shortest: Duration,
+        longest: Duration,
+        allowed: &str,
+    ) -> Option<Duration> {
+        let Some(entry) = self.written(key) else { return Some(default) };
+        match duration::parse(&entry.value) {
+            Some(duration) if (shortest..=longest).contains(&duration) => return Some(duration),
+            Some(refused) => {
+                let (bound, limit) = if refused < shortest { ("least", shortest) } else { ("most", longest) };
+                let remedy = format!("give at {bound} {}", duration::format(limit));
+                self.refuse(key, format!("must be {allowed}"), remedy);
+            }
+            None => {
+                let rule = format!("must be a duration of {allowed}");
+                self.refuse(key, rule, "write it with its unit, as 500ms, 1.5s or 1m30s");
+            }
+        }
+        None
+    }
+
+    /// A whole number in this range.
+    pub(super) fn number(&mut self, key: &str, default: u16, allowed: RangeInclusive<u16>) -> Option<u16> {
+        let Some(entry) = self.text(key) else { return Some(default) };
+        let number = entry.value.parse().ok().filter(|number| allowed.contains(number));
+        if number.is_none() {
+            let rule = format!("must be a number from {} to {}", allowed.start(), allowed.end());
+            self.refuse(key, rule, format!("leave it out for {default}"));
+        }
+        number
+    }
+
+    /// One of these values, by its word.
+    pub(super) fn choice<T: Copy>(
+        &mut self,
+        key: &str,
+        default: T,
+        all: &[T],
+        word: fn(T) -> &'static str,
+    ) -> Option<T> {
+        let choices: Vec<_> = all.iter().map(|&value| (word(value), value)).collect();
+        self.one_of(key, default, &choices)
+    }
+
+    /// One of a few words.
+    pub(super) fn one_of<T: Copy>(&mut self, key: &str, default: T, choices: &[(&str, T)]) -> Option<T> {
+        let Some(entry) = self.written(key) else { return Some(default) };
+        if let Some((_, value)) = choices.iter().find(|(name, _)| *name == entry.value) {
+            return Some(*value);
+        }
+        let names: Vec<&str> = choices.iter().map(|(name, _)| *name).collect();
+        self.refuse(key, format!("must be one of {}", names.join(", ")), "choose one, in small letters");
+        None
+    }
+
+    /// `true` or `false`.
+    pub(super) fn switch(&mut self, key: &str, default: bool) -> Option<bool> {
+        self.one_of(key, default, &[("true", true), ("false", false)])
+    }
+}
+
+/// The path in an entry, if `read` accepts its file.
+pub(super) fn checked_file<T>(
+    key: &str,
+    entry: &SourcedValue,
+    read: fn(&Path) -> Result<T, FileError>,
+) -> Result<PathBuf, Problem> {
+    let path = PathBuf::from(&entry.value);
+    match read(&path) {
+        Ok(_) => Ok(path),
+        Err(why) => {
+            let remedy = match why {
+                FileError::Unreadable(_) => "give the path of a file that this process may read",
+                FileError::Pipe => "write it to a file, and give the path of that",
+                FileError::NotText | FileError::Empty => "write the password into it, and nothing else",
+                FileError::EncryptedKey => {
+                    "write the key without its passphrase to another file, by `openssl pkey -in KEY -out NEW`, and name that"
+                }
+                FileError::NoCertificate | FileError::NoPrivateKey => {
+                    "give the path of a PEM file, with lines of -----BEGIN … and -----END …"
+                }
+            };
+            Err(Problem::new(key, format!("names a file that {why}"), remedy)
+                .with_value(&entry.value)
+                .at(&entry.origin))
+        }
+    }
+}

@@ -1,0 +1,380 @@
+//! Configuration: a YAML file, then the environment, then flags, become a [`Config`], which is always valid.
+//!
+//! Each error is a sentence with key, value, origin, what is allowed and what to do ([`ConfigError`]). All errors are
+//! reported together. Files that are named here could be read when the configuration was loaded; the servers are
+//! checked at run time. Keys, defaults and ranges: docs/configuration.md.
+
+mod credentials;
+pub mod duration;
+mod elections;
+mod environment;
+mod fields;
+mod gates;
+mod judge;
+pub mod keys;
+mod log;
+pub mod masking;
+mod preference;
+mod print;
+mod problem;
+mod timing;
+mod values;
+mod voters;
+mod yaml;
+
+use quorate_proto::words;
+use std::collections::BTreeSet;
+use std::net::{IpAddr, SocketAddr};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use judge::Judge;
+use keys::CONFIG_ENVIRONMENT;
+use problem::Problems;
+use quorate_host::files;
+use quorate_proto::ResetPolicy;
+use quorate_redis::{PasswordSource, VoterSettings};
+pub use values::LIST;
+use values::Values;
+
+pub use elections::{ElectionSet, names as election_names, read as read_elections};
+pub use environment::Environment;
+pub use gates::{GateSettings, PodInfo};
+pub use log::{Log, LogFormat, LogLevel};
+pub use problem::{ConfigError, Origin, Problem};
+pub use timing::ElectionTiming;
+
+/// Read if no other file is named and this one exists.
+pub const DEFAULT_FILE: &str = "/etc/quorate/quorate.yaml";
+
+/// A valid configuration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Config {
+    /// The name of the election: a line of printable text of at most 200 bytes, in NFC.
+    pub election: String,
+    /// All elections, if there are several. `election` is then the first one.
+    pub election_set: Option<ElectionSet>,
+    /// A candidate leads only if no candidate with a higher priority is able to.
+    pub priority: u16,
+    /// How long this candidate must be able to lead before it replaces a leader with a lower priority; `None`: never.
+    pub failback: Option<Duration>,
+    /// What every key on the voters begins with.
+    pub key_prefix: String,
+    /// The name of this candidate, for people.
+    pub identity: String,
+    /// The name of its cluster, for people.
+    pub cluster: Option<String>,
+    /// The address of its HTTP API, for people.
+    pub advertise: Advertise,
+    /// An odd number from 1 to 9, with different names and addresses.
+    pub voters: Vec<VoterSettings>,
+    /// Whether a single voter is allowed.
+    pub allow_single_voter: bool,
+    /// Durations that leave room for one missed renewal.
+    pub timing: ElectionTiming,
+    /// When `/readyz` answers 200, unless the request names a role.
+    pub readiness: Readiness,
+    /// What happens if work has not stopped in time; `None`: the default of the command.
+    pub watchdog: Option<Watchdog>,
+    /// The key that gave the watchdog: the present name, or the former one.
+    pub watchdog_name: &'static str,
+    /// Where the status file is written.
+    pub status_file: Option<PathBuf>,
+    /// What to do when a majority of voters has lost its data.
+    pub on_epoch_reset: ResetPolicy,
+    /// The HTTP API.
+    pub http: Http,
+    /// The metrics of several elections.
+    pub metrics: MetricsConfig,
+    /// What Kubernetes shows of leadership.
+    pub gates: GateSettings,
+    /// The pod of this process, if the environment names one.
+    pub pod: Option<PodInfo>,
+    /// How and how much is logged.
+    pub log: Log,
+}
+
+/// The HTTP API.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Http {
+    /// Where it listens; port 0 lets the kernel choose.
+    pub listen: SocketAddr,
+    /// Whether `listen` was configured.
+    pub is_listen_given: bool,
+    /// The file with the token that lets other hosts ask for a handover.
+    pub resign_token_file: Option<PathBuf>,
+}
+
+/// The metrics of several elections.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MetricsConfig {
+    /// The label `election` of the metrics that they share.
+    pub set_name: String,
+    /// With more elections than this, none has metrics of its own.
+    pub own_series: usize,
+}
+
+/// What identifies the agent of this host.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OwnAgent {
+    /// Its HTTP API.
+    pub http: Http,
+    /// The elections that it takes part in, if they are configured here.
+    pub elections: BTreeSet<String>,
+    /// Its name, if that is configured here.
+    pub identity: Option<String>,
+}
+
+/// The address of the HTTP API that others see.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Advertise {
+    /// As configured.
+    Given(String),
+    /// This host with the port that HTTP listens on.
+    Host(String),
+}
+
+words! {
+    /// When `/readyz` answers 200.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+    pub enum Readiness {
+        /// While the candidate is able to take part.
+        #[default]
+        Candidate = "candidate",
+        /// While it leads.
+        Leader = "leader",
+    }
+}
+
+words! {
+    /// What happens if work has not stopped near the end of the lease.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Watchdog {
+        /// Nothing more.
+        None = "none",
+        /// The process ends itself, if it runs.
+        Exit = "exit",
+        /// The kernel kills the process, even if it is stopped or frozen.
+        Kill = "kill",
+    }
+}
+
+/// The command line: the path of the file, and the keys that flags have set.
+#[derive(Clone, Debug, Default)]
+pub struct Flags {
+    /// `--config`.
+    pub file: Option<PathBuf>,
+    /// Keys of [`keys::KEYS`] with their texts, for the flags that were given.
+    pub values: Vec<(&'static keys::Key, String)>,
+    /// Each `--voter name=url`. They replace the list of voters, unless there are none.
+    pub voters: Vec<String>,
+}
+
+/// A configuration, and what to log about its sources.
+#[derive(Clone, Debug)]
+pub struct Loaded {
+    /// The configuration.
+    pub config: Config,
+    /// The file that was read.
+    pub file: Option<PathBuf>,
+    /// Warnings for the log.
+    pub warnings: Vec<String>,
+    /// There is a password on the command line, which every user of this host may read.
+    pub shows_password: bool,
+}
+
+/// Reads and validates the configuration from all sources.
+///
+/// # Errors
+///
+/// Everything that is wrong, without secrets.
+pub fn load(flags: &Flags, environment: &Environment) -> Result<Loaded, ConfigError> {
+    let mut values = Values::default();
+    let mut problems = Problems::default();
+    let file = read_file(flags, environment, &mut values, &mut problems)?;
+    let mut warnings = environment::read(environment, &mut values, &mut problems);
+    read_flags(flags, &mut values);
+    let config = judge(&values, environment, &mut problems, &mut warnings);
+    problems.into_result()?;
+    match config {
+        Some(config) => {
+            let has_secret = |voter: &VoterSettings| {
+                matches!(voter.credentials.password, Some(PasswordSource::Literal(_)))
+            };
+            let shows_password = !flags.voters.is_empty() && config.voters.iter().any(has_secret);
+            Ok(Loaded { config, file, warnings, shows_password })
+        }
+        None => Err(Problem::new("the configuration", "could not be judged", "report this as a bug").into()),
+    }
+}
+
+/// Reads from all sources what identifies the agent of this host, and validates nothing else.
+///
+/// # Errors
+///
+/// What is wrong with these keys, or with the format of a source.
+pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAgent, ConfigError> {
+    let mut values = Values::default();
+    let mut problems = Problems::default();
+    read_file(flags, environment, &mut values, &mut problems)?;
+    // The agent itself has logged these warnings.
+    let _ignored = environment::read(environment, &mut values, &mut problems);
+    read_flags(flags, &mut values);
+    let mut judge = Judge::new(&values, &mut problems);
+    let http = fields::http(&mut judge);
+    let is_given = judge.text("election").or(judge.text("electionFile")).is_some();
+    let elections = is_given.then(|| elections::elections(&mut judge)).flatten();
+    let names = |(name, several): (String, Option<ElectionSet>)| match several {
+        Some(several) => several.names,
+        None => BTreeSet::from([name]),
+    };
+    let elections = elections.map(names).unwrap_or_default();
+    let identity = fields::name_for_people(&mut judge, "identity").unwrap_or_default();
+    problems.into_result()?;
+    let http = http.ok_or_else(|| Problem::new("http", "could not be judged", "report this as a bug"))?;
+    Ok(OwnAgent { http, elections, identity })
+}
+
+/// Reads the file that `--config` names, else that of the variable, else the default one, which may be missing.
+fn read_file(
+    flags: &Flags,
+    environment: &Environment,
+    values: &mut Values,
+    problems: &mut Problems,
+) -> Result<Option<PathBuf>, ConfigError> {
+    let (path, origin, is_optional) = match (&flags.file, environment.raw(CONFIG_ENVIRONMENT)) {
+        (Some(path), _) => (path.clone(), Origin::Flag { name: "--config".to_owned() }, false),
+        (None, Some(path)) => {
+            (path.into(), Origin::Environment { name: CONFIG_ENVIRONMENT.to_owned() }, false)
+        }
+        (None, None) => {
+            let path = PathBuf::from(DEFAULT_FILE);
+            let origin = Origin::File { path: path.clone(), line: 1, column: 1 };
+            (path, origin, true)
+        }
+    };
+    let refuse = |rule: String, remedy: &str| {
+        ConfigError::from(
+            Problem::new("config", rule, remedy).with_value(&path.display().to_string()).at(&origin),
+        )
+    };
+    let bytes = match files::read_once(&path) {
+        Ok(bytes) => bytes,
+        Err(error) if is_optional && error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
+        Err(error) => {
+            let remedy = "give the path of a YAML file that this process may read";
+            return Err(refuse(format!("names a file that cannot be read, {error}"), remedy));
+        }
+    };
+    let text = files::text(bytes)
+        .ok_or_else(|| refuse("is not text in UTF-8 or UTF-16".to_owned(), "save it as UTF-8"))?;
+    yaml::read(&text, &path, values, problems)?;
+    Ok(Some(path))
+}
+
+fn read_flags(flags: &Flags, values: &mut Values) {
+    for (key, text) in &flags.values {
+        let name = key.flag.unwrap_or(key.path).to_owned();
+        values.set(key.path, text, Origin::Flag { name });
+    }
+    if !flags.voters.is_empty() {
+        let origin = Origin::Flag { name: "--voter".to_owned() };
+        values.set_voters(flags.voters.iter().map(String::as_str), &origin);
+    }
+}
+
+/// Validates all keys, and notes every problem. Returns `None` if there is one.
+fn judge(
+    values: &Values,
+    environment: &Environment,
+    problems: &mut Problems,
+    warnings: &mut Vec<String>,
+) -> Option<Config> {
+    let mut judge = Judge::new(values, problems);
+    let (election, several) = elections::elections(&mut judge).unzip();
+    let (priority, failback) = (preference::priority(&mut judge), preference::failback(&mut judge));
+    let key_prefix = fields::key_prefix(&mut judge);
+    let default_identity = environment.text("POD_NAME").or(environment.host_name());
+    let identity = fields::name_for_people(&mut judge, "identity");
+    let cluster = fields::name_for_people(&mut judge, "cluster");
+    let advertise = fields::name_for_people(&mut judge, "advertise");
+    let allow_single = judge.switch("allowSingleVoter", false);
+    let timing = timing::judge(&mut judge);
+    let readiness = judge.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
+    let on_epoch_reset = judge.choice("onEpochReset", ResetPolicy::default(), RESET_POLICIES, reset_policy);
+    let watchdog = fields::watchdog(&mut judge);
+    let status_file = fields::status_file(&mut judge);
+    let http = fields::http(&mut judge);
+    let metrics = fields::metrics(&mut judge);
+    let log = fields::log(&mut judge);
+    let gates = gates::gates(&mut judge, election.as_deref());
+    let is_unfit = default_identity.is_some_and(|name| name.is_empty() || name.chars().any(char::is_control));
+    if values.get("identity").is_none() && is_unfit {
+        judge.refuse(
+            "identity",
+            "is POD_NAME, which must be text without control characters",
+            "set --identity",
+        );
+    }
+    if values.get("identity").is_none() && default_identity.is_none() {
+        judge.refuse(
+            "identity",
+            "must be given, because there is neither POD_NAME nor a host name",
+            "set --identity",
+        );
+    }
+    let voters = voters::judge(values, environment, allow_single.unwrap_or(true), problems, warnings);
+    let (watchdog_name, watchdog) = watchdog.ok()?;
+    Some(Config {
+        election: election?,
+        election_set: several?,
+        priority: priority?,
+        failback,
+        key_prefix: key_prefix?,
+        identity: identity.ok()?.or_else(|| default_identity.map(str::to_owned))?,
+        cluster: cluster.ok()?,
+        advertise: advertise.ok()?.map_or_else(|| default_advertise(environment), Advertise::Given),
+        voters: voters?,
+        allow_single_voter: allow_single?,
+        timing: timing?,
+        readiness: readiness?,
+        watchdog,
+        watchdog_name,
+        status_file: status_file.ok()?,
+        on_epoch_reset: on_epoch_reset?,
+        http: http?,
+        metrics: metrics?,
+        gates: gates.ok()?,
+        pod: gates::pod(environment),
+        log: log?,
+    })
+}
+
+const RESET_POLICIES: &[ResetPolicy] = &[ResetPolicy::Continue, ResetPolicy::Halt];
+
+/// The word for it in the configuration.
+fn reset_policy(policy: ResetPolicy) -> &'static str {
+    match policy {
+        ResetPolicy::Continue => "continue",
+        ResetPolicy::Halt => "halt",
+    }
+}
+
+fn default_advertise(environment: &Environment) -> Advertise {
+    let host = environment.text("POD_IP").or(environment.host_name()).unwrap_or("localhost");
+    Advertise::Host(host.to_owned())
+}
+
+impl Advertise {
+    /// The address, given the port that HTTP listens on in the end.
+    #[must_use]
+    pub fn address(&self, port: u16) -> String {
+        match self {
+            Self::Given(address) => address.clone(),
+            Self::Host(host) => match host.parse::<IpAddr>() {
+                Ok(ip) => SocketAddr::new(ip, port).to_string(),
+                Err(_) => format!("{host}:{port}"),
+            },
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! The effective configuration as YAML that loads again, without a secret: passwords in URLs are masked.
+//!
+//! Everything is written out: derived durations as values, common credentials at each voter. The row of a key in
+//! [`KEYS`] says what is shown.
+
+use std::path::Path;
+
+use serde::ser::{Serialize, SerializeMap, Serializer};
+
+use super::Config;
+use super::keys::KEYS;
+use quorate_redis::{Address, Credentials, MASK, PasswordSource, TlsSettings, VoterSettings};
+
+/// The value of a key.
+#[derive(Clone, Debug, serde::Serialize)]
+#[serde(untagged)]
+pub(super) enum PrintedValue {
+    Text(String),
+    Switch(bool),
+    List(Vec<String>),
+    Voters(Vec<Mapping>),
+}
+
+/// Values by path. Paths with a common beginning have to be next to each other, and become a mapping of their own.
+#[derive(Clone, Debug)]
+pub(super) struct Mapping(Vec<(&'static str, PrintedValue)>);
+
+impl Mapping {
+    fn new(all: impl IntoIterator<Item = (&'static str, Option<PrintedValue>)>) -> Self {
+        Self(all.into_iter().filter_map(|(path, shown)| Some((path, shown?))).collect())
+    }
+}
+
+/// The mapping that a path begins with.
+fn parent(path: &str) -> Option<&str> {
+    path.split_once('.').map(|(parent, _)| parent)
+}
+
+impl Serialize for Mapping {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut mapping = serializer.serialize_map(None)?;
+        for keys in self.0.chunk_by(|(a, _), (b, _)| parent(a).is_some() && parent(a) == parent(b)) {
+            let Some((path, shown)) = keys.first() else { continue };
+            match parent(path) {
+                None => mapping.serialize_entry(path, shown)?,
+                Some(parent) => {
+                    let inner = |(path, shown): &(&'static str, PrintedValue)| {
+                        path.split_once('.').map(|(_, inner)| (inner, shown.clone()))
+                    };
+                    mapping.serialize_entry(parent, &Self(keys.iter().filter_map(inner).collect()))?;
+                }
+            }
+        }
+        mapping.end()
+    }
+}
+
+impl Config {
+    /// This configuration as YAML that loads again. Passwords in URLs are masked; others are named by file or variable.
+    ///
+    /// # Errors
+    ///
+    /// The YAML writer fails, which no valid configuration causes.
+    pub fn to_yaml(&self) -> Result<String, serde_yaml::SerializeError> {
+        serde_yaml::to_string(&Mapping::new(KEYS.iter().map(|key| (key.path, (key.shown)(self)))))
+    }
+}
+
+pub(super) fn text(value: impl Into<String>) -> PrintedValue {
+    PrintedValue::Text(value.into())
+}
+
+pub(super) fn path(value: &Path) -> PrintedValue {
+    text(value.display().to_string())
+}
+
+pub(super) fn voters(voters: &[VoterSettings]) -> PrintedValue {
+    PrintedValue::Voters(voters.iter().map(voter).collect())
+}
+
+fn voter(voter: &VoterSettings) -> Mapping {
+    let VoterSettings { name, endpoint, credentials } = voter;
+    let Credentials { username, password, previous_password_file } = credentials;
+    let (password_file, password_env, masked) = match password {
+        Some(PasswordSource::File(path)) => (Some(path), None, None),
+        Some(PasswordSource::Env(name)) => (None, Some(name), None),
+        Some(PasswordSource::Literal(_)) => (None, None, Some(MASK)),
+        None => (None, None, None),
+    };
+    let none = TlsSettings::default();
+    let TlsSettings { ca_file, identity, server_name } = match &endpoint.address {
+        Address::Tls { tls, .. } => tls,
+        Address::Tcp { .. } | Address::Unix { .. } => &none,
+    };
+    Mapping::new([
+        ("name", Some(text(name))),
+        ("url", Some(text(endpoint.url(masked)))),
+        ("auth.username", username.as_ref().map(text)),
+        ("auth.passwordFile", password_file.map(|file| path(file))),
+        ("auth.passwordEnv", password_env.map(text)),
+        ("auth.previousPasswordFile", previous_password_file.as_deref().map(path)),
+        ("tls.caFile", ca_file.as_deref().map(path)),
+        ("tls.certFile", identity.as_ref().map(|identity| path(&identity.cert_file))),
+        ("tls.keyFile", identity.as_ref().map(|identity| path(&identity.key_file))),
+        ("tls.serverName", server_name.as_ref().map(text)),
+    ])
+}

@@ -1,0 +1,75 @@
+//! What the sources say, before it is validated: a text for each key, and its origin.
+//!
+//! Sources in the order file, environment, flags: a later one replaces single keys, and the list of voters as a whole.
+
+use std::collections::BTreeMap;
+
+use super::problem::Origin;
+
+/// Separates the items of a list that is kept as one text. No name, path or word may have this character.
+pub const LIST: &str = "\u{1e}";
+
+/// A text, and where it came from.
+#[derive(Clone, Debug)]
+pub(crate) struct SourcedValue {
+    pub(crate) value: String,
+    pub(crate) origin: Origin,
+}
+
+/// The texts of one mapping, by path.
+pub(crate) type SourcedValues = BTreeMap<&'static str, SourcedValue>;
+
+/// One voter as it was written.
+#[derive(Clone, Debug)]
+pub(crate) struct WrittenVoter {
+    /// The origin of the whole entry.
+    pub(crate) origin: Origin,
+    pub(crate) entries: SourcedValues,
+}
+
+/// The list of voters as it was written.
+#[derive(Clone, Debug)]
+pub(crate) struct WrittenVoters {
+    pub(crate) origin: Origin,
+    pub(crate) voters: Vec<WrittenVoter>,
+}
+
+/// Everything that was written.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Values {
+    pub(crate) entries: SourcedValues,
+    pub(crate) voters: Option<WrittenVoters>,
+}
+
+impl Values {
+    /// Adds or replaces the text of a key.
+    pub(crate) fn set(&mut self, path: &'static str, value: impl Into<String>, origin: Origin) {
+        self.entries.insert(path, SourcedValue { value: value.into(), origin });
+    }
+
+    /// The text of a key, if there is one.
+    pub(crate) fn get(&self, path: &str) -> Option<&SourcedValue> {
+        self.entries.get(path)
+    }
+
+    /// Replaces the list of voters by `name=url` pairs. A text without `=` becomes a voter without a name, which is
+    /// refused later, together with all other problems of the list.
+    pub(crate) fn set_voters<'a>(&mut self, pairs: impl IntoIterator<Item = &'a str>, origin: &Origin) {
+        let voters = pairs.into_iter().map(|pair| WrittenVoter::from_pair(pair, origin)).collect();
+        self.voters = Some(WrittenVoters { origin: origin.clone(), voters });
+    }
+}
+
+impl WrittenVoter {
+    fn from_pair(pair: &str, origin: &Origin) -> Self {
+        let entry = |value: &str| SourcedValue { value: value.trim().to_owned(), origin: origin.clone() };
+        // A name has no "://", so `redis://host?a=b` is a URL without a name, not a name with one.
+        let entries = match pair.split_once('=') {
+            Some((name, url)) if !name.contains("://") => {
+                SourcedValues::from([("name", entry(name)), ("url", entry(url))])
+            }
+            _ => SourcedValues::from([("url", entry(pair))]),
+        };
+        Self { origin: origin.clone(), entries }
+    }
+}

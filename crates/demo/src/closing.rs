@@ -1,0 +1,63 @@
+//! The end of the demo: a timeline of the leaders, and a table of what was promised and seen.
+
+use std::io;
+use std::time::Duration;
+
+use super::cluster::NAMES;
+use super::leadership_log::{LeadershipLog, Life, Reign};
+use super::printer::{Printer, Row, WIDTH};
+use quorate_host::style::Mark;
+
+/// What the names leave of a line.
+const BAR_WIDTH: usize = WIDTH - 10;
+const WHAT_WIDTH: usize = 38;
+const PROMISED_WIDTH: usize = 24;
+
+/// Who led when. A cell is full if its candidate was seen leading in any part of it, a dot if only its process was
+/// running, and empty otherwise.
+pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io::Result<()> {
+    let begun = leaderships.lives.iter().map(|life| life.from).min().unwrap_or_default();
+    let end = leaderships.lives.iter().map(|life| life.to).max().unwrap_or_default();
+    let whole = end.saturating_sub(begun).max(Duration::from_millis(1));
+    let cell = |at: Duration| {
+        let share = at.saturating_sub(begun).as_secs_f64() / whole.as_secs_f64();
+        // A share is between 0 and 1, so only the fraction is cut off.
+        #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "0 to BAR_WIDTH")]
+        let cell = (share * bar_width()) as usize;
+        cell.min(BAR_WIDTH - 1)
+    };
+    printer.line(&format!(
+        "\n  {}",
+        printer.paint.on(&format!("Who led, over {:.0} s", whole.as_secs_f64()), Mark::Bold)
+    ))?;
+    for (candidate, name) in NAMES.iter().enumerate() {
+        let mut cells = [' '; BAR_WIDTH];
+        for Life { from, to, .. } in leaderships.lives.iter().filter(|life| life.candidate == candidate) {
+            cells[cell(*from)..=cell(*to)].fill('·');
+        }
+        for Reign { begun, last_yes, .. } in
+            leaderships.reigns.iter().filter(|reign| reign.candidate == candidate)
+        {
+            cells[cell(*begun)..=cell(last_yes.1.max(*begun))].fill('█');
+        }
+        let bar: String = cells.iter().collect();
+        printer.line(&format!("  {name}  {}", printer.paint.on(bar.trim_end(), Mark::Good)))?;
+    }
+    Ok(())
+}
+
+fn bar_width() -> f64 {
+    f64::from(u32::try_from(BAR_WIDTH).unwrap_or_default())
+}
+
+/// The table, with a tick at each row.
+pub(super) fn table(printer: &mut Printer, rows: &[Row]) -> io::Result<()> {
+    let head = format!("     {:<WHAT_WIDTH$} {:<PROMISED_WIDTH$} seen", "", "promised");
+    printer.line(&format!("\n{}", printer.paint.on(&head, Mark::Faint)))?;
+    for (n, Row { what, promised, seen }) in rows.iter().enumerate() {
+        let tick = printer.paint.on("✔", Mark::Good);
+        printer
+            .line(&format!("  {tick} {} {what:<WHAT_WIDTH$} {promised:<PROMISED_WIDTH$} {seen}", n + 1))?;
+    }
+    Ok(())
+}

@@ -1,0 +1,86 @@
+//! `quorate demo`: real servers and real candidates, and what happens when things break.
+//!
+//! Promise: however the demo ends, it ends all its processes and removes their files. The exit code is 0 only if
+//! everything that it saw is as the protocol promises.
+
+mod ask;
+mod candidate;
+mod closing;
+mod cluster;
+mod interrupt;
+mod leadership_log;
+mod live;
+mod printer;
+mod scenario;
+mod script;
+mod scripted;
+mod times;
+mod watch;
+
+use std::path::PathBuf;
+
+use anyhow::Context;
+
+/// The programs that can be a voter; the first one found is used.
+const SERVERS: [&str; 2] = ["redis-server", "valkey-server"];
+
+/// How a demo ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// Everything was as the protocol promises.
+    Passed,
+    /// Something was not, or the demo was interrupted. It has said which.
+    Failed,
+}
+
+/// Whether there is a terminal for the screen and the keys of the live demo.
+#[must_use]
+pub fn has_terminal() -> bool {
+    live::is_possible()
+}
+
+/// Shows servers and candidates on the terminal, and lets the user break them. The candidates are `quorate run` of the
+/// program that calls this.
+///
+/// # Errors
+///
+/// If no server is installed, or a process or the terminal cannot be used.
+pub fn play_live() -> anyhow::Result<Outcome> {
+    live::execute(&server_program()?)
+}
+
+/// Plays and measures the eight scenes.
+///
+/// # Errors
+///
+/// As [`play_live`].
+pub fn play_script() -> anyhow::Result<Outcome> {
+    script::execute(&server_program()?)
+}
+
+fn server_program() -> anyhow::Result<PathBuf> {
+    SERVERS.iter().find_map(|name| on_the_path(name)).context(
+        "the demo needs a Redis server, and neither redis-server nor valkey-server is on the PATH; install one (Debian, \
+         Ubuntu: apt-get install redis-server; Fedora: dnf install valkey), or run `make demo`, which does",
+    )
+}
+
+/// Finds a program in `PATH`, as a shell does.
+fn on_the_path(name: &str) -> Option<PathBuf> {
+    use std::os::unix::fs::PermissionsExt;
+    let is_program = |file: &PathBuf| {
+        file.metadata().is_ok_and(|info| info.is_file() && info.permissions().mode() & 0o111 != 0)
+    };
+    let path = std::env::var_os("PATH")?;
+    std::env::split_paths(&path).map(|directory| directory.join(name)).find(is_program)
+}
+
+/// From `INFO server`; Valkey also reports the version of Redis that it is compatible with.
+fn server_name(info: &str) -> String {
+    let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
+    match (field("valkey_version:"), field("redis_version:")) {
+        (Some(version), _) => format!("Valkey {version}"),
+        (None, Some(version)) => format!("Redis {version}"),
+        (None, None) => "server".to_owned(),
+    }
+}

@@ -1,0 +1,107 @@
+//! The live demo: the same servers and candidates as in the script, but a person decides what breaks.
+//!
+//! Its parts exchange messages: the screen with its keys (here), a thread that controls the processes, and threads that
+//! poll them. [`model::Model`] derives from the messages what is shown, and a pure function draws it.
+
+mod draw;
+mod facts;
+mod headline;
+mod keys;
+mod model;
+mod pollers;
+mod process_control;
+mod screen;
+#[cfg(test)]
+mod tests;
+
+use std::io::{IsTerminal, stdin, stdout};
+use std::path::Path;
+use std::sync::mpsc::{Receiver, TryRecvError, channel};
+use std::time::Duration;
+
+use anyhow::bail;
+
+use self::draw::{Palette, draw};
+use self::facts::{Act, Actor, DemoEvent, ProcessCommand};
+use self::model::{Model, Reaction};
+use self::process_control::{ProcessControl, voter_options};
+use self::screen::Screen;
+use super::cluster::{Cluster, NAMES};
+use super::interrupt::Interrupt;
+use super::printer::is_dumb;
+use super::server_name;
+use super::times::{Times, now};
+use crate::Outcome;
+use quorate_host::output;
+use quorate_host::style::Paint;
+
+/// Short enough for bars that move smoothly. Keys do not wait for it.
+const FRAME: Duration = Duration::from_millis(50);
+
+/// Whether there is a terminal with a screen and keys.
+pub(super) fn is_possible() -> bool {
+    stdin().is_terminal() && stdout().is_terminal() && !is_dumb()
+}
+
+pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
+    let interrupt = Interrupt::listen(screen::restore)?;
+    let cluster = Cluster::start(&voter_options(binary), &interrupt)?;
+    let server = server_name(&cluster.voters[0].command(&["INFO", "server"])?);
+    let mut model = Model::new(server, Times::derived());
+    let (tell, told) = channel();
+    let mut screen = Screen::enter()?;
+    let processes = ProcessControl::begin(cluster, interrupt.clone(), tell)?;
+    let played = play(&mut screen, &mut model, &processes, &told, &interrupt);
+    drop(screen);
+    drop(processes);
+    played?;
+    conclude(&model)
+}
+
+/// Runs until a key or a signal ends the demo.
+fn play(
+    screen: &mut Screen,
+    model: &mut Model,
+    processes: &ProcessControl,
+    told: &Receiver<DemoEvent>,
+    interrupt: &Interrupt,
+) -> anyhow::Result<()> {
+    let palette = Palette { is_coloured: Paint::of_stdout() == Paint::Colours };
+    while !interrupt.has_come() {
+        screen.draw(|frame| draw(frame, model, now(), palette))?;
+        for key in screen.keys(FRAME)? {
+            match model.press(key, now()) {
+                Reaction::Nothing => {}
+                Reaction::Carry(order) => processes.carry(order),
+                Reaction::Begin => {
+                    (0..NAMES.len()).for_each(|n| {
+                        processes.carry(ProcessCommand { actor: Actor::Candidate(n), act: Act::Start });
+                    });
+                }
+                Reaction::Quit => return Ok(()),
+            }
+        }
+        loop {
+            match told.try_recv() {
+                Ok(happening) => model.take(happening),
+                Err(TryRecvError::Empty) => break,
+                Err(TryRecvError::Disconnected) => bail!("the demo's own thread has ended; this is a bug"),
+            }
+        }
+    }
+    Ok(())
+}
+
+fn conclude(model: &Model) -> anyhow::Result<Outcome> {
+    if let Some(violation) = model.leaderships.violation() {
+        output::print_error(&format!("not as promised: {violation}; this is a bug, please report it"));
+        return Ok(Outcome::Failed);
+    }
+    let (responses, terms) = (model.leaderships.total(), model.leaderships.reigns.len());
+    let order = if terms > 1 { format!("; {terms} terms, each larger than the last") } else { String::new() };
+    output::print(&format!(
+        "{responses} answers, never two leaders at once{order}.\nServers, candidates and their files are gone. Yours next: \
+         `quorate run --help`.\n"
+    ))?;
+    Ok(Outcome::Passed)
+}

@@ -1,0 +1,149 @@
+//! The events that reach the screen: executed commands, and what candidates and voters respond, each with its time.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use crate::cluster::{NAMES, VOTERS};
+use quorate_proto::Term;
+
+/// One of the processes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Actor {
+    Candidate(usize),
+    Voter(usize),
+}
+
+impl Actor {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Candidate(n) => NAMES[n],
+            Self::Voter(n) => VOTERS[n],
+        }
+    }
+}
+
+/// What can be done to a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Act {
+    /// SIGKILL.
+    Kill,
+    /// SIGSTOP.
+    Stop,
+    /// SIGCONT.
+    Resume,
+    /// SIGTERM, to a candidate.
+    End,
+    /// A new process for a candidate.
+    Start,
+    /// A new process for a voter, without its data.
+    StartEmpty,
+    /// A new process for a voter, with all data that it had written to disk.
+    StartWithData,
+}
+
+/// An action, and the process that it is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct ProcessCommand {
+    pub(super) actor: Actor,
+    pub(super) act: Act,
+}
+
+/// Something that happened; the instant is on `CLOCK_MONOTONIC`.
+#[derive(Clone, Debug)]
+pub(super) struct DemoEvent {
+    pub(super) at: Duration,
+    pub(super) what: DemoEventKind,
+}
+
+#[derive(Clone, Debug)]
+pub(super) enum DemoEventKind {
+    /// A command was carried out.
+    Done(ProcessCommand),
+    /// A command failed, and why.
+    Failed(ProcessCommand, String),
+    /// A candidate's process ended without being killed: how.
+    Ended(usize, String),
+    /// A candidate's response, and when the request was sent.
+    Status { candidate: usize, sent: Duration, status: Status },
+    /// A candidate did not respond.
+    Silence(usize),
+    /// An event from a candidate's `/watch`.
+    News(usize, News),
+    /// What a voter stores; `None` if it does not respond.
+    Recollection(usize, Option<Recollection>),
+}
+
+/// The part of `/status` that is shown.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Status {
+    pub(super) phase: SeenPhase,
+    pub(super) term: Option<Term>,
+    pub(super) validity_remaining_ms: u64,
+    pub(super) leader: Option<SeenLeader>,
+    /// In the order of the configuration.
+    pub(super) voter: Vec<SeenVoter>,
+}
+
+/// A voter as a candidate sees it.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct SeenVoter {
+    pub(super) reachable: bool,
+    pub(super) holds_us: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) enum SeenPhase {
+    Observing,
+    Electing,
+    Leading,
+    Jeopardy,
+    Stopping,
+    Resigned,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub(super) struct SeenLeader {
+    pub(super) identity: Option<String>,
+    pub(super) term: Term,
+}
+
+/// One event of `/watch`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct News {
+    pub(super) event: String,
+    pub(super) data: NewsData,
+}
+
+/// The part of an event's data that is shown.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+pub(super) struct NewsData {
+    pub(super) term: Option<Term>,
+    pub(super) reason: Option<String>,
+}
+
+/// What a voter's memory and lease key contain.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Recollection {
+    pub(super) standing: SeenStanding,
+    /// Changes whenever the voter loses its data.
+    pub(super) instance: String,
+    /// The largest term stored for the election.
+    pub(super) term: Option<Term>,
+    /// Who holds the lease here, or held it last.
+    pub(super) holder: Option<String>,
+    pub(super) is_released: bool,
+    /// When the lease key expires; `None` if there is none.
+    pub(super) lease_until: Option<Duration>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum SeenStanding {
+    /// It stores nothing.
+    Blank,
+    Joining,
+    Member,
+}

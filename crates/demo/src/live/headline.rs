@@ -1,0 +1,89 @@
+//! One sentence about the present state, and its reason.
+
+use std::time::Duration;
+
+use super::facts::Actor;
+use super::model::{Life, Model, Tone};
+use crate::cluster::{NAMES, QUORUM, VOTERS};
+use crate::times::{named, shown};
+
+pub(super) fn headline(model: &Model, now: Duration) -> (Tone, String) {
+    if let Some(violation) = model.leaderships.violation() {
+        return (Tone::Bad, format!("NOT AS PROMISED: {violation}. This is a bug: please report it."));
+    }
+    match (model.leader(), model.believer(now)) {
+        (Some(reign), _) => led(model, NAMES[reign.candidate]),
+        (None, Some((candidate, until))) => fading(model, candidate, until.saturating_sub(now)),
+        (None, None) => (Tone::Bad, vacant(model)),
+    }
+}
+
+fn led(model: &Model, name: &str) -> (Tone, String) {
+    let (up, all) = (model.voters_up(), VOTERS.len());
+    let renewed = shown(model.times.renew);
+    match up {
+        QUORUM => (
+            Tone::Good,
+            format!(
+                "{name} leads with exactly a majority of the voters: one more that fails, and it has to stop."
+            ),
+        ),
+        up if up > QUORUM => (
+            Tone::Good,
+            format!(
+                "{name} leads. Every {renewed} it renews its lease at all voters; a renewal counts once {QUORUM} of {all} \
+                 have acknowledged it."
+            ),
+        ),
+        _ => (
+            Tone::Bad,
+            format!(
+                "{name} still leads, by what is left of its validity: {up} of {all} voters answer, so no renewal counts. \
+                 It stops before the bar is empty."
+            ),
+        ),
+    }
+}
+
+/// No candidate says that it leads, but this one may still believe it.
+fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
+    let (name, watch) = (NAMES[candidate], named("O", model.times.watch));
+    let text = match model.life(Actor::Candidate(candidate)) {
+        Life::Stopped => format!(
+            "{name} is stopped, and if it went on now, it would still lead for {} more. So the others wait: \
+             {watch} after its last renewal.",
+            shown(left)
+        ),
+        _ => format!(
+            "{name} is giving up: its work stops in the validity that is left. Nobody else can lead before that is over."
+        ),
+    };
+    (Tone::Bad, text)
+}
+
+/// No candidate leads, and none may believe that it does.
+fn vacant(model: &Model) -> String {
+    let (up, all, watch) = (model.voters_up(), VOTERS.len(), named("O", model.times.watch));
+    let runs = |n: usize| matches!(model.candidates[n].life, Life::Up | Life::Starting);
+    if up < QUORUM {
+        return format!(
+            "Nobody can lead: {up} of {all} voters answer, and it takes {QUORUM}. Choose one that is down or stopped (1 to \
+             {all}), then press e, d or r."
+        );
+    }
+    if !(0..NAMES.len()).any(runs) {
+        return "Nobody wants to lead: no candidate runs. n starts one.".to_owned();
+    }
+    let forgetful = up - model.members();
+    if up - forgetful < QUORUM {
+        let who = if forgetful == 1 { "1 voter has".to_owned() } else { format!("{forgetful} voters have") };
+        return format!(
+            "Nobody may lead yet: {who} no data, and may have lost that of a leader. All wait for {watch}; by then any \
+             such leader has stopped."
+        );
+    }
+    format!(
+        "Nobody leads. The candidates watch the voters' records: one that has not changed for {watch} has no \
+         leader any more."
+    )
+}

@@ -1,0 +1,276 @@
+//! The state behind the screen, derived from events and pressed keys. Pure: the caller passes every instant.
+
+mod telling;
+mod wishes;
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+pub(super) use self::wishes::Reaction;
+use super::facts::{
+    Act, Actor, DemoEvent, DemoEventKind, ProcessCommand, Recollection, SeenPhase, SeenStanding, Status,
+};
+use crate::ask::LeaderzResponse;
+use crate::cluster::{NAMES, VOTERS};
+use crate::leadership_log::{LeadershipLog, Reign, Sample};
+use crate::times::Times;
+
+/// How many entries of the log are kept: more than fit on any screen.
+const LOG_KEPT: usize = 200;
+
+/// The state of a candidate's or a voter's process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Life {
+    Starting,
+    Up,
+    /// By SIGSTOP.
+    Stopped,
+    /// Asked to end, and ending.
+    Ending,
+    Down,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Candidate {
+    pub(super) life: Life,
+    /// Its latest response, while it responds.
+    pub(super) status: Option<Status>,
+    /// When its validity ends; `None` if it does not lead, or only an earlier process did.
+    pub(super) until: Option<Duration>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Voter {
+    pub(super) life: Life,
+    pub(super) recollection: Option<Recollection>,
+    /// Its latest restart, until it votes again: when, and the memory's instance before.
+    pub(super) forgot: Option<(Duration, Option<String>)>,
+}
+
+/// How an entry of the log, or a headline, is to stand out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Tone {
+    Plain,
+    /// What the person at the keys did.
+    Yours,
+    Good,
+    Bad,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Entry {
+    /// Since the beginning of the demo.
+    pub(super) at: Duration,
+    pub(super) tone: Tone,
+    pub(super) text: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum View {
+    /// The explanation at the beginning, when only the voters run.
+    Beginning,
+    /// The explanation, opened by a key.
+    Explanation,
+    Live,
+}
+
+/// Which process the keys act on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Choice {
+    /// The candidate that leads, or led last.
+    Leader,
+    This(Actor),
+}
+
+/// When and how the latest leadership ended, for the log entry of the next one.
+#[derive(Clone, Debug)]
+struct Loss {
+    at: Duration,
+    how: String,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Model {
+    /// Such as `Redis 7.0.15`.
+    pub(super) server: String,
+    pub(super) times: Times,
+    /// When the candidates were started.
+    pub(super) begun: Duration,
+    pub(super) candidates: [Candidate; NAMES.len()],
+    pub(super) voters: [Voter; VOTERS.len()],
+    pub(super) leaderships: LeadershipLog,
+    pub(super) log: VecDeque<Entry>,
+    /// Why a key did nothing.
+    pub(super) why_not: Option<String>,
+    pub(super) view: View,
+    choice: Choice,
+    /// The candidate that leads, or led last.
+    last_leader: usize,
+    loss: Option<Loss>,
+}
+
+impl Model {
+    /// All voters run. The candidates are started after the first page.
+    pub(super) fn new(server: String, times: Times) -> Self {
+        let candidate = Candidate { life: Life::Starting, status: None, until: None };
+        let voter = Voter { life: Life::Up, recollection: None, forgot: None };
+        Self {
+            server,
+            times,
+            begun: Duration::ZERO,
+            candidates: [const { None::<()> }; NAMES.len()].map(|_| candidate.clone()),
+            voters: [const { None::<()> }; VOTERS.len()].map(|_| voter.clone()),
+            leaderships: LeadershipLog::default(),
+            log: VecDeque::new(),
+            why_not: None,
+            view: View::Beginning,
+            choice: Choice::Leader,
+            last_leader: 0,
+            loss: None,
+        }
+    }
+
+    /// Updates the model after an event.
+    pub(super) fn take(&mut self, happening: DemoEvent) {
+        let DemoEvent { at, what } = happening;
+        match what {
+            DemoEventKind::Done(order) => {
+                self.tell_done(at, order);
+                self.done(at, order);
+            }
+            DemoEventKind::Failed(order, why) => {
+                self.set_life(order.actor, Life::Down);
+                let what = if order.act == Act::Kill { "end" } else { "start" };
+                self.tell(at, Tone::Bad, format!("{} did not {what}: {why}", order.actor.name()));
+            }
+            DemoEventKind::Ended(candidate, how) => {
+                self.tell_ended(at, candidate, &how);
+                self.down(candidate);
+            }
+            DemoEventKind::Status { candidate, sent, status } => self.answered(candidate, sent, at, status),
+            DemoEventKind::Silence(candidate) => {
+                self.candidates[candidate].status = None;
+                self.leaderships.close(candidate);
+            }
+            DemoEventKind::News(candidate, events) => self.tell_news(at, candidate, &events),
+            DemoEventKind::Recollection(voter, recollection) => self.recalled(at, voter, recollection),
+        }
+    }
+
+    fn done(&mut self, at: Duration, order: ProcessCommand) {
+        match (order.actor, order.act) {
+            (Actor::Candidate(candidate), Act::Kill) => self.down(candidate),
+            (Actor::Candidate(candidate), Act::Start) => {
+                self.candidates[candidate].life = Life::Up;
+                self.leaderships.open(candidate, at);
+            }
+            (actor, Act::Kill) => self.set_life(actor, Life::Down),
+            (actor, Act::Stop) => self.set_life(actor, Life::Stopped),
+            (actor, Act::End) => self.set_life(actor, Life::Ending),
+            (actor, Act::Resume | Act::Start) => self.set_life(actor, Life::Up),
+            (actor, Act::StartEmpty | Act::StartWithData) => {
+                self.set_life(actor, Life::Up);
+                if let Actor::Voter(voter) = actor {
+                    let voter = &mut self.voters[voter];
+                    let before = voter.recollection.take().map(|recollection| recollection.instance);
+                    voter.forgot = Some((at, before));
+                }
+            }
+        }
+    }
+
+    fn down(&mut self, candidate: usize) {
+        self.candidates[candidate] = Candidate { life: Life::Down, status: None, until: None };
+        self.leaderships.close(candidate);
+    }
+
+    fn answered(&mut self, candidate: usize, sent: Duration, received: Duration, status: Status) {
+        let validity = Duration::from_millis(status.validity_remaining_ms);
+        let code = if status.phase == SeenPhase::Leading { 200 } else { 503 };
+        let term = status.term.or(status.leader.as_ref().map(|leader| leader.term));
+        let response = LeaderzResponse { code, term, validity };
+        self.leaderships.note(candidate, Sample { sent, received, response });
+        if code == 200 {
+            self.last_leader = candidate;
+        }
+        let place = &mut self.candidates[candidate];
+        place.until = (!validity.is_zero()).then_some(sent + validity);
+        place.status = Some(status);
+    }
+
+    fn recalled(&mut self, at: Duration, voter: usize, recollection: Option<Recollection>) {
+        let place = &mut self.voters[voter];
+        if let (Some((since, before)), Some(now)) = (&place.forgot, &recollection) {
+            let is_back = now.standing == SeenStanding::Member && before.as_ref() != Some(&now.instance);
+            if is_back {
+                let since = *since;
+                place.forgot = None;
+                self.tell_back(at, voter, since);
+            }
+        }
+        self.voters[voter].recollection = recollection;
+    }
+
+    pub(super) fn life(&self, actor: Actor) -> Life {
+        match actor {
+            Actor::Candidate(n) => self.candidates[n].life,
+            Actor::Voter(n) => self.voters[n].life,
+        }
+    }
+
+    fn set_life(&mut self, actor: Actor, life: Life) {
+        match actor {
+            Actor::Candidate(n) => self.candidates[n].life = life,
+            Actor::Voter(n) => self.voters[n].life = life,
+        }
+    }
+
+    /// The leadership of the candidate whose latest response said "I lead", unless that is stopped now.
+    pub(super) fn leader(&self) -> Option<Reign> {
+        self.leaderships.leader().filter(|reign| self.candidates[reign.candidate].life != Life::Stopped)
+    }
+
+    /// Who may believe that it leads, and until when: the leader, else the candidate with the latest end.
+    pub(super) fn believer(&self, now: Duration) -> Option<(usize, Duration)> {
+        let believes = |(n, candidate): (usize, &Candidate)| {
+            candidate.until.filter(|until| *until > now).map(|until| (n, until))
+        };
+        let all = self.candidates.iter().enumerate().filter_map(believes);
+        let leader = self.leader().map(|reign| reign.candidate);
+        all.max_by_key(|(n, until)| (Some(*n) == leader, *until))
+    }
+
+    /// The process that the keys act on.
+    pub(super) fn chosen(&self) -> Actor {
+        match self.choice {
+            Choice::Leader => Actor::Candidate(self.last_leader),
+            Choice::This(actor) => actor,
+        }
+    }
+
+    /// Whether the keys act on the leader, also when it changes.
+    pub(super) fn follows_the_leader(&self) -> bool {
+        self.choice == Choice::Leader
+    }
+
+    /// How many voters run.
+    pub(super) fn voters_up(&self) -> usize {
+        self.voters.iter().filter(|voter| voter.life == Life::Up).count()
+    }
+
+    /// How many of the running voters are members.
+    pub(super) fn members(&self) -> usize {
+        let is_member = |voter: &&Voter| {
+            let standing = voter.recollection.as_ref().map(|recollection| recollection.standing);
+            voter.life == Life::Up && voter.forgot.is_none() && standing == Some(SeenStanding::Member)
+        };
+        self.voters.iter().filter(is_member).count()
+    }
+
+    fn tell(&mut self, at: Duration, tone: Tone, text: impl Into<String>) {
+        if self.log.len() == LOG_KEPT {
+            self.log.pop_front();
+        }
+        self.log.push_back(Entry { at: at.saturating_sub(self.begun), tone, text: text.into() });
+    }
+}

@@ -1,0 +1,146 @@
+//! The output of the scripted demo: headings, sentences, ticks, and a line that moves during a wait.
+//!
+//! The moving line needs a terminal. So do colours, unless `NO_COLOR` is set (<https://no-color.org>).
+
+use std::io::{self, IsTerminal};
+use std::time::Duration;
+
+use super::times::shown;
+use quorate_host::output;
+use quorate_host::style::{Mark, Paint};
+
+/// Fits the narrowest common terminal.
+pub(super) const WIDTH: usize = 80;
+const INDENT: &str = "     ";
+/// A space at which no line is broken, as between a number and its unit; printed as an ordinary one.
+pub(super) const UNBROKEN: char = '\u{a0}';
+/// The frame depends on the time waited, so that it moves only while the demo does.
+const SPINNER: [&str; 4] = ["◐", "◓", "◑", "◒"];
+const SPINNER_FRAME: Duration = Duration::from_millis(120);
+
+/// Standard output.
+#[derive(Debug)]
+pub(super) struct Printer {
+    is_terminal: bool,
+    pub(super) paint: Paint,
+    /// What is waited for.
+    waiting: Option<String>,
+    /// The present text of the moving line.
+    moving: String,
+}
+
+impl Printer {
+    pub(super) fn of_this_process() -> Self {
+        let is_terminal = io::stdout().is_terminal() && !is_dumb();
+        Self { is_terminal, paint: Paint::of_stdout(), waiting: None, moving: String::new() }
+    }
+
+    pub(super) fn line(&mut self, text: &str) -> io::Result<()> {
+        self.settle()?;
+        output::print(&(text.replace(UNBROKEN, " ") + "\n"))
+    }
+
+    /// Prints the heading of a step, and its explanation.
+    pub(super) fn step(&mut self, number: usize, title: &str, lesson: &str) -> io::Result<()> {
+        let title = self.paint.on(&format!("{number}  {title}"), Mark::Bold);
+        self.line(&format!("\n  {title}"))?;
+        for line in wrapped(lesson, WIDTH - INDENT.len()) {
+            self.line(&format!("{INDENT}{line}"))?;
+        }
+        Ok(())
+    }
+
+    /// Prints something that was seen as promised.
+    pub(super) fn good(&mut self, text: &str) -> io::Result<()> {
+        self.marked(Mark::Good, "✔", text)
+    }
+
+    /// Prints something that was not as promised.
+    pub(super) fn bad(&mut self, text: &str) -> io::Result<()> {
+        self.marked(Mark::Bad, "✘", text)
+    }
+
+    fn marked(&mut self, colour: Mark, mark: &str, text: &str) -> io::Result<()> {
+        let mark = self.paint.on(mark, colour);
+        for (n, line) in wrapped(text, WIDTH - INDENT.len() - 2).iter().enumerate() {
+            let mark = if n == 0 { mark.as_str() } else { " " };
+            self.line(&format!("{INDENT}{mark} {line}"))?;
+        }
+        Ok(())
+    }
+
+    /// Sets the text of the following [`Self::tick`]s.
+    pub(super) fn wait_for(&mut self, what: &str) {
+        self.waiting = Some(what.to_owned());
+    }
+
+    /// Updates the moving line.
+    pub(super) fn tick(&mut self, waited: Duration) -> io::Result<()> {
+        let Some(what) = self.waiting.as_ref().filter(|_| self.is_terminal) else { return Ok(()) };
+        let frame = waited.as_millis() / SPINNER_FRAME.as_millis();
+        let spinner = SPINNER[usize::try_from(frame).unwrap_or_default() % SPINNER.len()];
+        let text = format!("{spinner} {what} … {:.1} s", waited.as_secs_f64());
+        let text: String = text.chars().take(WIDTH - INDENT.len() - 1).collect();
+        if text == self.moving {
+            return Ok(());
+        }
+        let drawn = self.paint.on(&text.replace(UNBROKEN, " "), Mark::Faint);
+        self.moving = text;
+        output::print(&format!("\r{INDENT}{drawn}\x1b[K"))
+    }
+
+    /// Removes the moving line.
+    fn settle(&mut self) -> io::Result<()> {
+        self.moving.clear();
+        if self.waiting.take().is_some() && self.is_terminal { output::print("\r\x1b[K") } else { Ok(()) }
+    }
+}
+
+/// Whether the terminal can only print.
+pub(super) fn is_dumb() -> bool {
+    std::env::var_os("TERM").is_some_and(|term| term == "dumb")
+}
+
+/// The result of a step, for the table at the end.
+#[derive(Clone, Debug)]
+pub(super) struct Row {
+    pub(super) what: &'static str,
+    pub(super) promised: String,
+    pub(super) seen: String,
+}
+
+impl Row {
+    /// Something that had to happen within a time.
+    pub(super) fn within(what: &'static str, limit: Duration, seen: Duration) -> Self {
+        Self { what, promised: format!("within {}", shown(limit)), seen: shown(seen) }
+    }
+}
+
+/// Splits a text between words into lines of at most so many characters.
+pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ').filter(|word| !word.is_empty()) {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    lines
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_break_between_words_and_a_long_word_stands_alone() {
+        assert_eq!(wrapped("D = 2\u{a0}s", 6), ["D =", "2\u{a0}s"]);
+        assert_eq!(
+            wrapped("one two  three extraordinarily long", 9),
+            ["one two", "three", "extraordinarily", "long"]
+        );
+    }
+}

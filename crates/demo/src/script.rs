@@ -1,0 +1,102 @@
+//! The scripted demo: eight steps, what was promised and what was seen, and the verdict.
+
+use std::path::Path;
+
+use super::closing;
+use super::cluster::{NAMES, Stop, VOTERS};
+use super::interrupt::Interrupt;
+use super::printer::{Printer, Row};
+use super::scripted::ScriptedDemo;
+use super::times::{SAMPLE_INTERVAL, TTL, Times, now, shown};
+use super::{scenario, server_name};
+use crate::Outcome;
+use quorate_config::duration;
+use quorate_host::output;
+use quorate_host::style::Mark;
+
+/// Ends with 0 only if everything that was seen is as the protocol promises.
+pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
+    // No setting of the terminal is changed, so there is nothing to restore.
+    let interrupt = Interrupt::listen(|| ())?;
+    let printer = Printer::of_this_process();
+    let begun = now();
+    let mut demo = ScriptedDemo::set(binary, printer, interrupt)?;
+    let mut rows = Vec::new();
+    let played = introduce(&mut demo).and_then(|()| scenario::play(&mut demo, &mut rows));
+    let exit = close(&mut demo, played, &rows)?;
+    drop(demo);
+    if exit == Outcome::Passed {
+        let took = shown(now().saturating_sub(begun));
+        output::print(&format!(
+            "\n  All of it in {took}; servers, candidates and their files are gone.\n\n"
+        ))?;
+    }
+    Ok(exit)
+}
+
+fn introduce(demo: &mut ScriptedDemo) -> Result<(), Stop> {
+    let Times { renew, .. } = demo.times;
+    let title = "Quorate elects one leader by a majority of independent Redis servers";
+    let title = demo.printer.paint.on(title, Mark::Bold);
+    let info = demo.cluster.voters[0].command(&["INFO", "server"])?;
+    let server = server_name(&info);
+    demo.printer.line(&format!("\n  {title}\n"))?;
+    let facts = [
+        ("voters", format!("{}: five independent {server} processes", VOTERS.join(" "))),
+        ("candidates", format!("{}: three processes of `quorate run`", NAMES.join(" "))),
+        (
+            "lease",
+            format!(
+                "ttl {}, renewed every {}; granted by 3 of 5",
+                duration::format(TTL),
+                duration::format(renew)
+            ),
+        ),
+        (
+            "watched",
+            format!(
+                "/leaderz of each candidate every {}: who says \"I lead\"?",
+                duration::format(SAMPLE_INTERVAL)
+            ),
+        ),
+    ];
+    for (name, fact) in facts {
+        demo.printer.line(&format!("  {name:<11} {fact}"))?;
+    }
+    Ok(())
+}
+
+fn close(demo: &mut ScriptedDemo, played: Result<(), Stop>, rows: &[Row]) -> anyhow::Result<Outcome> {
+    let sentence = match played {
+        Ok(()) => {
+            summarise(demo, rows)?;
+            return Ok(Outcome::Passed);
+        }
+        Err(Stop::Interrupted) => {
+            demo.printer.line("\n  Interrupted: servers and candidates are being ended.\n")?;
+            return Ok(Outcome::Failed);
+        }
+        Err(Stop::Broken(sentence)) => sentence,
+        Err(Stop::Trouble(error)) => format!("{error:#}"),
+    };
+    demo.printer.bad(&sentence)?;
+    demo.show_logs()?;
+    let verdict = format!("Not as promised: step {} of 8; the later ones were not run.", rows.len() + 1);
+    let verdict = demo.printer.paint.on(&verdict, Mark::Bad);
+    demo.printer.line(&format!("\n  {verdict}"))?;
+    demo.printer.line("  On a machine that is very busy, run it again before you suspect Quorate.\n")?;
+    Ok(Outcome::Failed)
+}
+
+fn summarise(demo: &mut ScriptedDemo, rows: &[Row]) -> std::io::Result<()> {
+    let leaderships = demo.leaderships().clone();
+    closing::timeline(&mut demo.printer, &leaderships)?;
+    closing::table(&mut demo.printer, rows)?;
+    let (responses, leaderships) = (leaderships.total(), leaderships.reigns.len());
+    let verdict = format!(
+        "{responses} answers, never two leaders at once; {leaderships} terms, each larger than the last."
+    );
+    let verdict = demo.printer.paint.on(&verdict, Mark::Bold);
+    demo.printer.line(&format!("\n  {verdict}"))?;
+    demo.printer.line("  Yours next: `quorate run --help`. What this rests on: docs/safety.md.")
+}

@@ -1,0 +1,78 @@
+//! Clears up what crashed holders left, and names that were released or pinned and not removed then.
+//!
+//! The script goes through a page of the memory at a time; the model takes all records as one page.
+
+use std::time::Duration;
+
+use super::{Record, RequestContext};
+use quorate_proto::Bug;
+use quorate_proto::{LONGEST_TTL, SHORTEST_TTL, observer_wait};
+
+/// What is noted about a version: mostly what `waited` was then.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Note {
+    /// The time that is added next may have begun before the version did.
+    Before(Duration),
+    /// This value arose after the version, so all time that is added to it has passed since.
+    Since(Duration),
+    /// The version is a grant over a pin. If it is released without a confirm, the record becomes a pin again.
+    OverPin,
+}
+
+impl RequestContext<'_> {
+    pub(super) fn clear_up(&mut self) {
+        for (election, record) in self.memory.records.clone() {
+            if self.is_recent(&election, record) {
+                continue;
+            }
+            if !record.released && self.is_abandoned(&election, record) {
+                // Names no holder: the former one may still lead elsewhere, and take this voter back.
+                let cleared = Record { released: true, version: record.version + 1, holder: None, ..record };
+                self.memory.store(&election, cleared, self.planted);
+            }
+            self.memory.remove_released(&election, self.planted);
+        }
+    }
+
+    /// Whether it was renewed or pinned within its ttl. That spares a living holder's record a note, and a pin until its
+    /// grant comes.
+    fn is_recent(&self, election: &str, record: Record) -> bool {
+        let written = self.memory.marks_of(election, record.version).and_then(|marks| marks.holder);
+        let ago_us = written.and_then(|mark| self.server.time_us.checked_sub(mark.at.time_us));
+        ago_us.is_some_and(|ago_us| Some(Duration::from_micros(ago_us)) < record.ttl)
+            && !self.planted.has(Bug::ClearedUpUnseen)
+            && !self.planted.has(Bug::ClearedUpTooSoon)
+    }
+
+    /// Whether a held record has stayed unchanged for 2·O: twice as long as a candidate watches it, which would rather
+    /// take it as it is. Notes its version if that is not known yet.
+    fn is_abandoned(&mut self, election: &str, record: Record) -> bool {
+        let (planted, waited, ttl) = (self.planted, self.memory.waited, record.ttl.unwrap_or(LONGEST_TTL));
+        let marks = self.memory.marks_of(election, record.version);
+        let wait = if planted.has(Bug::ClearedUpTooSoon) { Duration::ZERO } else { 2 * observer_wait(ttl) };
+        if marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, planted)) >= Some(wait) {
+            return true;
+        }
+        let note = match marks.and_then(|marks| marks.note).filter(|&note| note != Note::OverPin) {
+            None if planted.has(Bug::NoteCountedAtOnce) => Note::Since(waited),
+            None if planted.has(Bug::ClearedUpUnseen) => Note::Since(Duration::ZERO),
+            None => Note::Before(waited),
+            Some(Note::Before(before)) if before < waited => Note::Since(waited),
+            Some(note) => note,
+        };
+        self.memory.marks_of_mut(election, record.version).note = Some(note);
+        matches!(note, Note::Since(since) if waited.saturating_sub(since) >= wait)
+    }
+
+    /// Lowers the longest ttl from the value that a reset assumes to that of the holders, once no leader can rely on it.
+    pub(super) fn forget_assumed_ttl(&mut self) {
+        let memory = &mut *self.memory;
+        let is_over = memory.is_older_than(LONGEST_TTL, self.planted)
+            || self.planted.has(Bug::AssumedTtlForgottenEarly);
+        if memory.longest_ttl == LONGEST_TTL && is_over {
+            let is_held = |record: &&Record| !record.released && !self.planted.has(Bug::HeldTtlForgotten);
+            let ttls = memory.records.values().filter(is_held).filter_map(|record| record.ttl);
+            memory.longest_ttl = ttls.fold(SHORTEST_TTL, Duration::max);
+        }
+    }
+}

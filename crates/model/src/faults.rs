@@ -1,0 +1,60 @@
+//! Changes of a voter's data that no request makes.
+
+use std::time::Duration;
+
+use super::{Server, StoredKey, VoterModel};
+
+impl VoterModel {
+    /// Everything is gone, as after `FLUSHALL` or a restart without data.
+    pub fn flush(&mut self) {
+        self.memory = None;
+        self.keys.clear();
+    }
+
+    /// The lease key is gone and nothing else, as after a stray `DEL` or an eviction.
+    pub fn drop_key(&mut self, election: &str) {
+        self.keys.remove(election);
+    }
+
+    /// All lease keys are gone.
+    pub fn drop_keys(&mut self) {
+        self.keys.clear();
+    }
+
+    /// The memory is gone and nothing else, as after a stray `DEL` or an eviction.
+    pub fn drop_memory(&mut self) {
+        self.memory = None;
+    }
+
+    /// Keeps only what the next operation depends on, for a search over memories of one election that tracks their
+    /// changes itself: versions and instances begin anew, and released records lose their holder. `longest_ttl` is the
+    /// longest that the search has.
+    pub fn forget_history(&mut self, longest_ttl: Duration) {
+        use super::{Instance, Record};
+        use quorate_proto::observer_wait;
+
+        let settle = |record: &mut Record| {
+            record.version = 1;
+            record.holder = record.holder.filter(|_| !record.released);
+        };
+        if let Some(memory) = &mut self.memory {
+            memory.instance = Instance { proposal: 0, time_us: 0, run: memory.run };
+            memory.removals = 0;
+            if memory.age() >= observer_wait(longest_ttl) {
+                memory.lost_ttl = Some(Duration::ZERO);
+            }
+            memory.record_marks.clear();
+            memory.records.values_mut().for_each(settle);
+            // Floor and removed terms are read only if there is no record, and the larger one counts.
+            let removed = std::mem::take(&mut memory.removed).into_values().map(|record| record.term).max();
+            let is_read = memory.records.is_empty();
+            memory.floor = memory.floor.max(removed).map(|floor| if is_read { floor } else { 0 });
+        }
+    }
+
+    /// A classic Redlock client takes the lease key, if it is free.
+    pub fn take_foreign(&mut self, election: &str, server: &Server, ttl: Option<Duration>) {
+        self.expire(server);
+        self.keys.entry(election.into()).or_insert(StoredKey::new(None, server, ttl));
+    }
+}

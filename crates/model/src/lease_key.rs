@@ -1,0 +1,57 @@
+//! The lease key next to a record: what classic Redlock clients see.
+
+use std::time::Duration;
+
+use super::{RequestContext, Server};
+use quorate_proto::whole_ms;
+use quorate_proto::{Ballot, LeaseKey};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct StoredKey {
+    /// `None`: the key is foreign.
+    pub(super) holder: Option<Ballot>,
+    /// On the server's wall clock; `None`: never.
+    expires_ms: Option<u64>,
+}
+
+impl StoredKey {
+    pub(super) fn new(holder: Option<Ballot>, server: &Server, ttl: Option<Duration>) -> Self {
+        Self { holder, expires_ms: ttl.map(|ttl| (server.time_us / 1000).saturating_add(whole_ms(ttl))) }
+    }
+
+    pub(super) fn has_expired(self, server: &Server) -> bool {
+        self.expires_ms.is_some_and(|expires| expires <= server.time_us / 1000)
+    }
+}
+
+impl RequestContext<'_> {
+    /// Deletes a lease key of Quorate that does not match the record: it belonged to an earlier holder.
+    pub(super) fn drop_stale_key(&mut self, holder: Option<Ballot>) {
+        self.key = self.key.filter(|key| key.holder.is_none() || key.holder == holder);
+    }
+
+    /// Shortens the holder's lease key to its ttl: after a clock step it may have more left.
+    pub(super) fn cut_key(&mut self, ttl: Duration) {
+        if let LeaseKey::Holders { left } = self.lease_key()
+            && left > ttl
+        {
+            self.key = self.key.map(|key| StoredKey::new(key.holder, self.server, Some(ttl)));
+        }
+    }
+
+    /// Sets the time that a holder's key has left. A foreign key stays as it is.
+    pub(super) fn renew_key(&mut self, holder: Ballot, ttl: Duration) {
+        if self.key.is_none_or(|key| key.holder.is_some()) {
+            self.key = Some(StoredKey::new(Some(holder), self.server, Some(ttl)));
+        }
+    }
+
+    pub(super) fn lease_key(&self) -> LeaseKey {
+        let Some(StoredKey { holder, expires_ms }) = self.key else { return LeaseKey::Free };
+        let left = expires_ms.map(|ms| Duration::from_millis(ms.saturating_sub(self.server.time_us / 1000)));
+        match holder {
+            Some(_) => LeaseKey::Holders { left: left.unwrap_or(Duration::MAX) },
+            None => LeaseKey::Foreign { left },
+        }
+    }
+}

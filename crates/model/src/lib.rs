@@ -1,0 +1,288 @@
+//! A voter as the protocol describes it: what the Lua script does on a real server, in Rust.
+//!
+//! The script is authoritative. This model lets the simulation run without servers, and a differential test compares
+//! the two. Each call is one atomic operation; the caller provides the server's time, life and role.
+//!
+//! This file has the stored data. The submodules: `operations` has the five operations, `records` writes, pins and
+//! removes records, `clearing` clears up, `marks` keeps marks, `lease_key` keeps the lease key, and `faults` loses data.
+//! The conversion of records of format 1 is left to the script.
+
+mod clearing;
+mod faults;
+mod lease_key;
+mod marks;
+mod operations;
+mod records;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use self::lease_key::StoredKey;
+use self::marks::{Marks, RecordMarks};
+use quorate_proto::HostReading;
+use quorate_proto::ReleasedRecord;
+use quorate_proto::{
+    Ballot, HighWater, Instance, Operation, RecordLocation, ServerLife, Term, VoterRequest, VoterResponse,
+    group_of,
+};
+use quorate_proto::{Bug, Mutation};
+use quorate_proto::{LONGEST_TTL, observer_wait};
+
+/// The server under the voter at the instant of a call.
+#[derive(Clone, Copy, Debug)]
+pub struct Server {
+    /// Its life.
+    pub run: ServerLife,
+    /// Whether it is a primary.
+    pub primary: bool,
+    /// Its wall clock, in microseconds since 1970: what its keys expire by.
+    pub time_us: u64,
+    /// How long it has been running, in whole seconds.
+    pub uptime: Duration,
+    /// It knows neither the marker nor a script of a released version, and its statistics show no loss of data.
+    pub is_unused: bool,
+}
+
+impl Server {
+    /// A primary that has been used before.
+    #[must_use]
+    pub const fn primary(run: ServerLife, time_us: u64) -> Self {
+        Self { run, primary: true, time_us, uptime: Duration::ZERO, is_unused: false }
+    }
+}
+
+/// What a request says about its caller: names that must agree with the memory, and the election.
+#[derive(Clone, Copy, Debug)]
+pub struct Caller<'a> {
+    /// The sorted names of all voters, as `1 a,b,c`.
+    pub electorate: &'a str,
+    /// What the caller calls this voter.
+    pub voter: &'a str,
+    /// The election.
+    pub election: &'a str,
+}
+
+/// A response, and the release notification that was published with it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ModelReply {
+    /// To the caller.
+    pub response: VoterResponse,
+    /// To all subscribers.
+    pub notification: Option<ReleasedRecord>,
+}
+
+/// The voter that a memory belongs to.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct Belonging {
+    electorate: Box<str>,
+    voter: Box<str>,
+}
+
+/// The record of one election; or the largest numbers of all removed records of a group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+struct Record {
+    version: u64,
+    released: bool,
+    term: Term,
+    ttl: Option<Duration>,
+    holder: Option<Ballot>,
+}
+
+impl Record {
+    /// Of a name that nobody has held here.
+    const NONE: Self = Self { version: 0, released: true, term: 0, ttl: None, holder: None };
+}
+
+/// The hash that a voter keeps for all elections of a key prefix.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+struct StoredMemory {
+    belonging: Option<Belonging>,
+    run: ServerLife,
+    instance: Instance,
+    floor: Option<Term>,
+    highest: Term,
+    waited: Duration,
+    /// What marks have proven of its age.
+    marked_age: Duration,
+    marks: Marks,
+    unused_for: Option<Duration>,
+    longest_ttl: Duration,
+    lost_ttl: Option<Duration>,
+    removals: u64,
+    records: BTreeMap<Box<str>, Record>,
+    record_marks: BTreeMap<Box<str>, RecordMarks>,
+    removed: BTreeMap<u16, Record>,
+}
+
+impl StoredMemory {
+    fn age(&self) -> Duration {
+        if self.is_old() { self.waited } else { self.waited.max(self.marked_age) }
+    }
+
+    /// Whether so much time has been counted that the other fields about its age decide nothing, and are not read.
+    fn is_old(&self) -> bool {
+        self.waited >= observer_wait(LONGEST_TTL)
+    }
+
+    /// The longest ttl of a leader whose record may have been lost here.
+    fn lost_ttl(&self, planted: Mutation) -> Duration {
+        self.lost_ttl
+            .filter(|_| !self.is_old() && !planted.has(Bug::LaterTtlsWaitedFor))
+            .unwrap_or(self.longest_ttl)
+    }
+
+    /// Whether this memory began so long ago that no leader of an election with this ttl can rely on an earlier one.
+    fn is_older_than(&self, ttl: Duration, planted: Mutation) -> bool {
+        let is_ignored = planted.has(Bug::LongestTtlWithoutHints) || planted.has(Bug::LostTtlNotChecked);
+        let ttl = if is_ignored { ttl } else { self.lost_ttl(planted).clamp(ttl, 2 * ttl) };
+        let wait = if planted.has(Bug::NoRateMargin) { ttl } else { observer_wait(ttl) };
+        let age = self.age().saturating_add(self.unused_for.unwrap_or_default());
+        self.floor.is_some() && (age >= wait || planted.has(Bug::NoQuarantine))
+    }
+
+    /// The election's record, or what stands for it.
+    fn recall(&self, election: &str) -> (RecordLocation, Record) {
+        if let Some(&record) = self.records.get(election) {
+            return (RecordLocation::Memory, record);
+        }
+        let rest = self.removed.get(&group_of(election)).copied().unwrap_or(Record::NONE);
+        (RecordLocation::Nowhere, Record { term: rest.term.max(self.floor.unwrap_or_default()), ..rest })
+    }
+}
+
+/// All data of one voter.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct VoterModel {
+    memory: Option<StoredMemory>,
+    /// The lease key of each election that has one.
+    keys: BTreeMap<Box<str>, StoredKey>,
+    planted: Mutation,
+}
+
+impl VoterModel {
+    /// A voter without data, with one rule left out if a test says so.
+    #[must_use]
+    pub fn new(planted: Mutation) -> Self {
+        Self { planted, ..Self::default() }
+    }
+
+    /// Whether the memory has a record of this election.
+    #[must_use]
+    pub fn has_record(&self, election: &str) -> bool {
+        self.memory.as_ref().is_some_and(|memory| memory.records.contains_key(election))
+    }
+
+    /// How many elections the memory has a record of.
+    #[must_use]
+    pub fn records(&self) -> usize {
+        self.memory.as_ref().map_or(0, |memory| memory.records.len())
+    }
+
+    /// How many of them somebody holds.
+    #[must_use]
+    pub fn held(&self) -> usize {
+        let records = self.memory.iter().flat_map(|memory| memory.records.values());
+        records.filter(|record| !record.released).count()
+    }
+
+    /// Handles one request as the script does.
+    pub fn apply(&mut self, server: &Server, caller: &Caller<'_>, request: &VoterRequest) -> ModelReply {
+        self.expire(server);
+        if !server.primary && !self.planted.has(Bug::RoleIgnored) {
+            return quietly(VoterResponse::Replica);
+        }
+        let before = self.keys.get(caller.election).copied();
+        let belonging = self.memory.as_ref().and_then(|memory| memory.belonging.as_ref());
+        if let Some(electorate_differs) = belonging.and_then(|belonging| belonging.differs(caller)) {
+            let has_holder = before.is_some_and(|key| key.holder.is_some());
+            return quietly(VoterResponse::Mismatch { electorate_differs, has_holder });
+        }
+        if self.has_forgotten(server, caller, request.high_water) {
+            let Operation::Observe { proposal: Some(proposal), .. } = request.operation else {
+                return quietly(VoterResponse::Amnesia);
+            };
+            self.begin_memory(server, proposal);
+        }
+        let Some(memory) = &mut self.memory else { return quietly(VoterResponse::Amnesia) };
+        let (planted, high_water) = (self.planted, request.high_water);
+        let sent = request.sent.filter(|_| !planted.has(Bug::NoMarks));
+        let mut voter = RequestContext { memory, key: before, server, caller, planted, high_water, sent };
+        let reply = voter.response(request.operation);
+        match voter.key {
+            after if after == before => {}
+            Some(key) => drop(self.keys.insert(caller.election.into(), key)),
+            None => drop(self.keys.remove(caller.election)),
+        }
+        reply
+    }
+
+    fn expire(&mut self, server: &Server) {
+        self.keys.retain(|_, key| !key.has_expired(server));
+    }
+
+    /// Whether there is no memory of this life of the server, or the caller has seen it further.
+    fn has_forgotten(&self, server: &Server, caller: &Caller<'_>, high_water: Option<HighWater>) -> bool {
+        let Some(memory) = &self.memory else { return true };
+        let is_alive = if self.planted.has(Bug::RunWithoutReplid) {
+            memory.run.process == server.run.process
+        } else {
+            memory.run.history == server.run.history
+        };
+        let is_above =
+            |seen: HighWater| seen.is_above(memory.instance, memory.recall(caller.election).1.version);
+        !is_alive || high_water.is_some_and(is_above)
+    }
+
+    fn begin_memory(&mut self, server: &Server, proposal: u128) {
+        let run = server.run;
+        let instance = if self.planted.has(Bug::InstanceRepeated) {
+            Instance { proposal: 0, time_us: 0, run: ServerLife { process: [0; 20], history: [0; 20] } }
+        } else {
+            Instance { proposal, time_us: server.time_us, run }
+        };
+        let old = self.memory.take();
+        let (belonging, highest, longest_ttl) =
+            old.map_or((None, 0, Duration::ZERO), |old| (old.belonging, old.highest, old.longest_ttl));
+        self.memory = Some(StoredMemory {
+            belonging: belonging.filter(|_| !self.planted.has(Bug::ElectorateDropped)),
+            run,
+            instance,
+            floor: None,
+            highest,
+            waited: Duration::ZERO,
+            marked_age: Duration::ZERO,
+            marks: Marks::default(),
+            unused_for: None,
+            longest_ttl,
+            lost_ttl: None,
+            removals: 0,
+            records: BTreeMap::new(),
+            record_marks: BTreeMap::new(),
+            removed: BTreeMap::new(),
+        });
+    }
+}
+
+impl Belonging {
+    /// `None` if it is the caller's; `Some(true)` if the set of voters differs.
+    fn differs(&self, caller: &Caller<'_>) -> Option<bool> {
+        let electorate_differs = *self.electorate != *caller.electorate;
+        (electorate_differs || *self.voter != *caller.voter).then_some(electorate_differs)
+    }
+}
+
+/// A voter that has its memory, and one request to it.
+struct RequestContext<'a> {
+    memory: &'a mut StoredMemory,
+    /// The election's lease key.
+    key: Option<StoredKey>,
+    server: &'a Server,
+    caller: &'a Caller<'a>,
+    planted: Mutation,
+    high_water: Option<HighWater>,
+    sent: Option<HostReading>,
+}
+
+fn quietly(response: VoterResponse) -> ModelReply {
+    ModelReply { response, notification: None }
+}

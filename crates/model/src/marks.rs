@@ -1,0 +1,162 @@
+//! Marks: since when a host has known a memory, or one version of a record (protocol.md §3).
+
+use std::time::Duration;
+
+use super::clearing::Note;
+use super::{RequestContext, StoredMemory};
+use quorate_proto::HostReading;
+use quorate_proto::whole_ms;
+use quorate_proto::{Bug, Mutation};
+use quorate_proto::{LONGEST_TTL, observer_wait};
+
+/// How many hosts may have a mark on one memory or record.
+const MOST_HOSTS: usize = 16;
+
+/// The clocks of a request's host and of the server.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Clocks {
+    sent: HostReading,
+    pub(super) time_us: u64,
+}
+
+/// At these readings, `passed` had passed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub(super) struct Mark {
+    pub(super) at: Clocks,
+    passed: Duration,
+}
+
+impl Mark {
+    /// How much has passed by `now`. `None`: it is another host's, or one of the clocks shows less than it did.
+    fn proves(&self, now: Clocks, planted: Mutation) -> Option<Duration> {
+        let Clocks { sent, time_us } = self.at;
+        if sent.clock != now.sent.clock && !planted.has(Bug::MarkOfAnyClock) {
+            return None;
+        }
+        let by_host =
+            now.sent.boot_ms.checked_sub(sent.boot_ms)?.min(now.sent.raw_ms.checked_sub(sent.raw_ms)?);
+        let by_server = now.time_us.checked_sub(time_us)? / 1000;
+        let least = if planted.has(Bug::MarkWithoutServerTime) { by_host } else { by_host.min(by_server) };
+        // Both readings were rounded down.
+        Some(self.passed + Duration::from_millis(least.saturating_sub(1)))
+    }
+}
+
+/// The first marks of some hosts, the oldest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct Marks(Vec<Mark>);
+
+impl Marks {
+    fn prove(&self, now: Clocks, planted: Mutation) -> Option<Duration> {
+        self.0.iter().filter_map(|mark| mark.proves(now, planted)).max()
+    }
+
+    fn has_host(&self, now: Clocks) -> bool {
+        self.0.iter().any(|mark| mark.at.sent.clock == now.sent.clock)
+    }
+
+    /// Keeps a mark of this host that proves something. If all places are taken, the others get the longest ttl to come
+    /// back: otherwise many hosts that take turns would remove each other's marks for ever. But they may never come back,
+    /// so a host that `is_waiting` takes the last place.
+    fn leave(&mut self, now: Clocks, passed: Duration, is_waiting: bool, planted: Mutation) {
+        if self.prove(now, planted).is_some() {
+            return;
+        }
+        self.0.retain(|mark| mark.at.sent.clock != now.sent.clock);
+        if self.0.len() >= MOST_HOSTS {
+            if Duration::from_micros(now.time_us.abs_diff(self.0[0].at.time_us)) >= LONGEST_TTL {
+                self.0.remove(0);
+            } else if is_waiting && !planted.has(Bug::NoPlaceForAMark) {
+                self.0.pop();
+            } else {
+                return;
+            }
+        }
+        self.0.push(Mark { at: now, passed: Duration::from_millis(whole_ms(passed)) });
+    }
+}
+
+/// What is known about one version of a held record.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(super) struct RecordMarks {
+    version: u64,
+    pub(super) holder: Option<Mark>,
+    pub(super) note: Option<Note>,
+    observers: Marks,
+}
+
+impl RecordMarks {
+    /// For how long the version has stayed unchanged, as far as the host of `now` can know.
+    pub(super) fn prove(&self, now: Clocks, planted: Mutation) -> Option<Duration> {
+        self.holder.and_then(|mark| mark.proves(now, planted)).max(self.observers.prove(now, planted))
+    }
+}
+
+impl StoredMemory {
+    /// The marks of this version of a record.
+    pub(super) fn marks_of(&self, election: &str, version: u64) -> Option<&RecordMarks> {
+        self.record_marks.get(election).filter(|marks| marks.version == version)
+    }
+
+    /// The same, to be changed; those of another version are dropped.
+    pub(super) fn marks_of_mut(&mut self, election: &str, version: u64) -> &mut RecordMarks {
+        let marks = self.record_marks.entry(election.into()).or_default();
+        if marks.version != version {
+            *marks = RecordMarks { version, ..RecordMarks::default() };
+        }
+        marks
+    }
+}
+
+impl RequestContext<'_> {
+    pub(super) fn clocks(&self) -> Option<Clocks> {
+        self.sent.map(|sent| Clocks { sent, time_us: self.server.time_us })
+    }
+
+    /// Whether the caller had seen this memory when it read its clocks.
+    pub(super) fn has_seen_memory(&self) -> bool {
+        self.high_water.is_some_and(|seen| seen.instance == self.memory.instance)
+    }
+
+    /// Leaves a mark on a memory that is too young for some ttl. With `asks_marks` also raises its age by that mark.
+    pub(super) fn mark_memory(&mut self, asks_marks: bool) {
+        let Some(now) = self.clocks().filter(|_| self.memory.age() < observer_wait(LONGEST_TTL)) else {
+            return;
+        };
+        let may_mark = self.has_seen_memory() || self.planted.has(Bug::MarkBeforeSeen);
+        let memory = &mut *self.memory;
+        if may_mark && (asks_marks || !memory.marks.has_host(now)) {
+            memory.marks.leave(now, Duration::ZERO, asks_marks, self.planted);
+        }
+        if asks_marks {
+            memory.marked_age =
+                memory.marked_age.max(memory.marks.prove(now, self.planted).unwrap_or_default());
+        }
+    }
+
+    /// Leaves the observer's mark, if it has watched this version for so long.
+    pub(super) fn mark_record(&mut self, version: u64, watched: Duration) {
+        let is_seen = self.has_seen_memory() && self.high_water.is_some_and(|seen| seen.version == version);
+        if let Some(now) = self.clocks().filter(|_| is_seen || self.planted.has(Bug::MarkOfAnyVersion)) {
+            let marks = self.memory.marks_of_mut(self.caller.election, version);
+            marks.observers.leave(now, watched, true, self.planted);
+        }
+    }
+
+    /// Sets the holder's mark for the record's new version. If the same ballot held the version before, a request that
+    /// was sent later may have arrived earlier: the later reading stays, and without a known one there is no mark.
+    pub(super) fn mark_holder(&mut self, version: u64, is_new_holder: bool) {
+        let (election, now) = (self.caller.election, self.clocks());
+        let before = self.memory.marks_of(election, version.saturating_sub(1)).and_then(|marks| marks.holder);
+        let later = |now: Clocks| {
+            let before = before.map(|mark| mark.at.sent).filter(|sent| sent.clock == now.sent.clock)?;
+            let is_overtaken = (before.boot_ms, before.raw_ms) > (now.sent.boot_ms, now.sent.raw_ms);
+            Some(if is_overtaken { Clocks { sent: before, ..now } } else { now })
+        };
+        let at =
+            if is_new_holder || self.planted.has(Bug::HolderMarkFalls) { now } else { now.and_then(later) };
+        if let Some(at) = at {
+            self.memory.marks_of_mut(election, version).holder = Some(Mark { at, passed: Duration::ZERO });
+        }
+    }
+}

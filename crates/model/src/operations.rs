@@ -1,0 +1,267 @@
+//! The five operations.
+
+use std::time::Duration;
+
+use super::clearing::Note;
+use super::{ModelReply, Record, RequestContext, quietly};
+use quorate_proto::Bug;
+use quorate_proto::LONGEST_TTL;
+use quorate_proto::PollOptions;
+use quorate_proto::ReleasedRecord;
+use quorate_proto::{
+    Ballot, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
+    ServerUse, Term, VoterResponse,
+};
+
+/// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
+/// lost its data grants nothing. Clocks that agree so well give equal terms at all voters.
+const MOST_AHEAD_MS: Term = 500;
+/// One in so many grants of a name without a record clears up.
+const GRANTS_PER_CLEARING: u128 = 32;
+/// A server counts its uptime in whole seconds, of which it may show one too many; and one more for safety.
+const UPTIME_MARGIN: Duration = Duration::from_secs(2);
+
+impl RequestContext<'_> {
+    pub(super) fn response(&mut self, operation: Operation) -> ModelReply {
+        let (place, record) = self.memory.recall(self.caller.election);
+        self.drop_stale_key(record.holder);
+        quietly(match operation {
+            Operation::Observe { proposal, options } => {
+                self.observe(place, record, proposal.map(|_| options))
+            }
+            Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {
+                self.grant(ballot, ttl, seen, key_did_not_expire, term)
+            }
+            Operation::Confirm { ballot, term, ttl } => self.confirm(record, ballot, term, ttl),
+            Operation::Release { ballot } => return self.release(record, ballot),
+            Operation::Join { instance, .. } if instance != self.memory.instance => {
+                VoterResponse::Refused(Refusal::Changed)
+            }
+            Operation::Join { instance: _, floor, add, waited, ttl, unused_for } => {
+                let has_floor = floor.is_some_and(|floor| self.give_floor(floor, ttl, unused_for));
+                let has_counted = self.count(waited, add);
+                self.remove_unless_pinned();
+                if has_floor || has_counted {
+                    self.forget_assumed_ttl();
+                    self.belong();
+                    VoterResponse::Joined
+                } else {
+                    VoterResponse::Refused(Refusal::Changed)
+                }
+            }
+        })
+    }
+
+    /// Without `options` it only looks.
+    fn observe(
+        &mut self,
+        place: RecordLocation,
+        record: Record,
+        options: Option<PollOptions>,
+    ) -> VoterResponse {
+        self.cut_key(record.ttl.unwrap_or(LONGEST_TTL));
+        if let Some(options) = options {
+            let was_old = self.memory.is_older_than(LONGEST_TTL, self.planted);
+            self.mark_memory(options.asks_marks);
+            // Short locks count no time.
+            if !was_old && self.memory.is_older_than(LONGEST_TTL, self.planted) {
+                self.forget_assumed_ttl();
+            }
+            if let Some(watched) = options.unchanged.filter(|_| !record.released) {
+                self.mark_record(record.version, watched);
+            }
+        }
+        let shows_marks = options.is_some_and(|options| options.asks_marks || options.unchanged.is_some());
+        let asks_if_unused = options.is_some_and(|options| options.asks_if_unused) && self.has_seen_memory();
+        let stored = &*self.memory;
+        let memory = Memory {
+            instance: stored.instance,
+            has_floor: stored.floor.is_some(),
+            highest: stored.highest,
+            waited: stored.waited,
+            age: stored.age(),
+            unused_for: stored.unused_for.filter(|_| !stored.is_old()).unwrap_or_default(),
+            longest_ttl: stored.longest_ttl,
+            lost_ttl: stored.lost_ttl(self.planted),
+            removals: stored.removals,
+        };
+        let Record { version, released, term, ttl, holder } = record;
+        let marks = stored.marks_of(self.caller.election, version).filter(|_| shows_marks && !released);
+        VoterResponse::Observed(Observation {
+            standing: memory.standing(place),
+            memory,
+            location: place,
+            seen: RecordVersion { instance: stored.instance, holder, version, released },
+            term,
+            ttl,
+            key: self.lease_key(),
+            time_us: self.server.time_us,
+            run: self.server.run,
+            unchanged: marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.planted)),
+            renewed_us: marks.and_then(|marks| Some(marks.holder?.at.time_us)),
+            server_use: asks_if_unused.then(|| self.server_use()),
+        })
+    }
+
+    fn server_use(&self) -> ServerUse {
+        if !self.server.is_unused && !self.planted.has(Bug::UsedServerTrusted) {
+            return ServerUse::Used;
+        }
+        let age =
+            Duration::from_millis(self.server.time_us.saturating_sub(self.memory.instance.time_us) / 1000);
+        ServerUse::Unused(self.server.uptime.saturating_sub(UPTIME_MARGIN + age))
+    }
+
+    fn grant(
+        &mut self,
+        ballot: Ballot,
+        ttl: Duration,
+        seen: RecordVersion,
+        key_did_not_expire: bool,
+        term: GrantTerm,
+    ) -> VoterResponse {
+        self.mark_memory(false);
+        let (place, mut record) = self.memory.recall(self.caller.election);
+        let (is_blank, is_instance_seen) =
+            (place == RecordLocation::Nowhere, seen.instance == self.memory.instance);
+        let may_adopt = matches!(term, GrantTerm::Adopt(_)) && is_instance_seen;
+        if is_blank && !self.memory.is_older_than(ttl, self.planted) && !may_adopt {
+            return VoterResponse::Refused(Refusal::Joining);
+        }
+        if record.holder == Some(ballot) {
+            return self.repeat_grant(record, ballot, ttl, term);
+        }
+        if !is_instance_seen || !self.is_as_seen(place, record, seen, term) {
+            if is_blank && is_instance_seen {
+                self.pin(record, ttl);
+            }
+            return VoterResponse::Refused(Refusal::Changed);
+        }
+        match self.lease_key() {
+            LeaseKey::Foreign { .. } if !self.planted.has(Bug::ForeignOverwritten) => {
+                return VoterResponse::Refused(Refusal::Foreign);
+            }
+            LeaseKey::Holders { .. } if !key_did_not_expire => return VoterResponse::Refused(Refusal::Held),
+            LeaseKey::Free | LeaseKey::Holders { .. } | LeaseKey::Foreign { .. } => {}
+        }
+        let is_cut = !self.planted.has(Bug::SuggestionNotCut);
+        let most = if is_cut { self.server.time_us / 1000 + MOST_AHEAD_MS } else { Term::MAX };
+        record.term = match term {
+            GrantTerm::Proposed(term) | GrantTerm::Free(term) => term.min(most).max(record.term + 1),
+            GrantTerm::Adopt(term) => term.max(record.term),
+        };
+        self.key = None;
+        self.belong();
+        let is_over_pin = self.is_pinned(record) && self.sent.is_some();
+        if self.planted.has(Bug::VersionReset) {
+            record.version = 0;
+        }
+        let Record { term, version, .. } = self.renew(record, ballot, ttl);
+        if is_over_pin {
+            self.memory.marks_of_mut(self.caller.election, version).note = Some(Note::OverPin);
+        }
+        if is_blank && ballot.0 % GRANTS_PER_CLEARING == GRANTS_PER_CLEARING - 1 {
+            self.clear_up();
+        }
+        VoterResponse::Granted { term, version }
+    }
+
+    /// Whether the grant's reason is true of the record.
+    fn is_as_seen(
+        &self,
+        place: RecordLocation,
+        record: Record,
+        seen: RecordVersion,
+        term: GrantTerm,
+    ) -> bool {
+        let planted = self.planted;
+        let is_same = seen.version == record.version || planted.has(Bug::VersionNotCompared);
+        match term {
+            GrantTerm::Free(_) => {
+                (place == RecordLocation::Nowhere || planted.has(Bug::HeldNameTakenAsFree))
+                    && (seen.version > record.version || is_same)
+            }
+            // A release notification may name the version of a record that is still held.
+            GrantTerm::Proposed(_) if seen.released => {
+                is_same && (record.released || planted.has(Bug::ReleaseNotChecked))
+            }
+            GrantTerm::Proposed(_) | GrantTerm::Adopt(_) => is_same,
+        }
+    }
+
+    /// A duplicate of a grant: an acknowledgement always renews.
+    fn repeat_grant(
+        &mut self,
+        mut record: Record,
+        ballot: Ballot,
+        ttl: Duration,
+        term: GrantTerm,
+    ) -> VoterResponse {
+        if record.released {
+            return VoterResponse::Refused(Refusal::Released);
+        }
+        if !self.planted.has(Bug::RepeatedGrantNotRenewed) {
+            if let GrantTerm::Adopt(adopted) = term {
+                record.term = record.term.max(adopted);
+            }
+            record = self.renew(record, ballot, ttl);
+        }
+        VoterResponse::Granted { term: record.term, version: record.version }
+    }
+
+    fn confirm(&mut self, record: Record, ballot: Ballot, term: Term, ttl: Duration) -> VoterResponse {
+        if record.holder != Some(ballot) || record.released {
+            return VoterResponse::Lost;
+        }
+        let raised = Record { term: record.term.max(term), ..record };
+        VoterResponse::Confirmed { term: self.renew(raised, ballot, ttl).term }
+    }
+
+    fn release(&mut self, record: Record, ballot: Ballot) -> ModelReply {
+        let election = self.caller.election;
+        let is_held = record.holder == Some(ballot) && !record.released;
+        if self.key.is_some_and(|key| key.holder == Some(ballot)) || self.planted.has(Bug::BlindDelete) {
+            self.key = None;
+        }
+        if is_held {
+            let note = self.memory.marks_of(election, record.version).and_then(|marks| marks.note);
+            let holder = record.holder.filter(|_| note != Some(Note::OverPin));
+            let released = Record { released: true, version: record.version + 1, holder, ..record };
+            self.memory.store(election, released, self.planted);
+            if holder.is_none() {
+                self.mark_holder(released.version, true);
+            }
+        }
+        self.remove_unless_pinned();
+        let version = self.memory.recall(election).1.version;
+        ModelReply {
+            response: VoterResponse::Released,
+            notification: is_held.then_some(ReleasedRecord { holder: ballot, version }),
+        }
+    }
+
+    /// Returns `false` if the memory had a floor.
+    fn give_floor(&mut self, floor: Term, ttl: Duration, unused_for: Duration) -> bool {
+        let memory = &mut *self.memory;
+        let is_first = memory.floor.is_none();
+        if is_first {
+            (memory.floor, memory.highest) = (Some(floor), memory.highest.max(floor));
+        }
+        memory.longest_ttl = memory.longest_ttl.max(ttl);
+        memory.lost_ttl = Some(memory.longest_ttl);
+        if !unused_for.is_zero() {
+            memory.unused_for.get_or_insert(unused_for);
+        }
+        is_first
+    }
+
+    /// Returns `false` if there is nothing to add, or another candidate has counted this time.
+    fn count(&mut self, waited: Duration, add: Duration) -> bool {
+        if add.is_zero() || self.memory.waited != waited && !self.planted.has(Bug::WaitingCountedTwice) {
+            return false;
+        }
+        self.memory.waited += add;
+        self.clear_up();
+        true
+    }
+}

@@ -1,0 +1,55 @@
+//! How long a candidate leaves a free election to others before it asks for the lease itself.
+//!
+//! The caller sets this for a pause, a switchover to another candidate, or priorities. It cannot cause two leaders,
+//! because no rule requires a candidate to ask.
+
+use std::time::Duration;
+
+use super::Candidate;
+use crate::time::Moment;
+
+/// The requested delay, and since when the election has been free.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Deferral {
+    by: Duration,
+    free_since: Option<Moment>,
+}
+
+impl Deferral {
+    /// An endless delay, as in a pause, leaves the election to nobody. So a delay that follows it counts from now.
+    pub(super) fn set(&mut self, by: Duration) {
+        if std::mem::replace(&mut self.by, by) == Duration::MAX {
+            self.free_since = None;
+        }
+    }
+
+    /// Somebody leads. The next delay begins when the election is free again.
+    pub(super) fn note_led(&mut self) {
+        self.free_since = None;
+    }
+
+    /// Whether the delay is over, for an election that is free at `now`.
+    fn is_over(&mut self, now: Moment) -> bool {
+        let since = *self.free_since.get_or_insert(now);
+        self.by.is_zero() || now.observer_elapsed(since) >= self.by
+    }
+
+    /// When the delay is over; `None` if it is endless or has not begun.
+    pub(super) fn ends(&self) -> Option<Moment> {
+        self.free_since.filter(|_| self.by < Duration::MAX).map(|since| since.plus(self.by))
+    }
+}
+
+impl Candidate {
+    /// Whether this candidate may ask now that a quorum of voters could grant.
+    pub(super) fn may_ask(&mut self, now: Moment) -> bool {
+        self.deferral.is_over(now)
+    }
+
+    /// Called when no quorum of voters could grant. A failed attempt of another candidate does not restart the delay.
+    pub(super) fn note_whether_led(&mut self, now: Moment) {
+        if self.deferral.free_since.is_some() && self.observed_leader(now).is_some() {
+            self.deferral.note_led();
+        }
+    }
+}

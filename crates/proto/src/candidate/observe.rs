@@ -1,0 +1,296 @@
+//! Polls of the voters, and what follows from them: which voters are eligible (rules 1 and 2), and when to attempt.
+
+use std::time::Duration;
+
+use super::inert::OddVoter;
+use super::requests::{PendingRequest, RequestKind};
+use super::voter_memory::{Life, VoterTracker, WatchedRecord};
+use super::{Candidate, State, Wake};
+use crate::event::VoterIndex;
+use crate::planted::Bug;
+use crate::record::{
+    HighWater, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, Standing, VoterResponse,
+};
+use crate::time::{Moment, Now};
+use crate::voter_set::VoterSet;
+
+/// The most polls of one voter under way: the regular one, and one for a notification that came in the meantime.
+const MOST_POLLS_IN_FLIGHT: usize = 2;
+/// The round trip that is assumed until one has been measured.
+const ASSUMED_ROUND_TRIP: Duration = Duration::from_millis(1);
+
+impl Candidate {
+    /// Rule 1: observe every voter about every L/20.
+    pub(super) fn poll_round(&mut self, now: Moment) {
+        let timing = self.settings.timing;
+        self.pending_requests.forget_before(now.minus(2 * timing.ttl));
+        let overdue = now.minus(timing.voter_timeout);
+        for voter in 0..self.voters.len() {
+            let watched = &mut self.voters[voter];
+            watched.notified_polls = 0;
+            while let Some(sent) =
+                watched.in_flight.first().copied().filter(|sent| sent.is_at_or_before(overdue))
+            {
+                watched.in_flight.remove(0);
+                if !watched.answered.is_some_and(|answered| sent.is_before(answered)) {
+                    watched.note_failure();
+                }
+            }
+            if watched.in_flight.is_empty() {
+                self.poll(now, voter);
+            }
+        }
+        let leads = matches!(self.state, State::Leading(_));
+        let interval = if leads { timing.observe_interval } else { timing.standby_interval };
+        self.next_poll = timing.tick(now, interval);
+    }
+
+    pub(super) fn poll_where_due(&mut self, now: Moment) {
+        for voter in 0..self.voters.len() {
+            if self.voters[voter].poll_at.is_some_and(|due| due.is_at_or_before(now)) {
+                self.poll(now, voter);
+            }
+        }
+    }
+
+    /// Observes one voter now, or as soon as one of the polls under way has ended.
+    pub(super) fn poll(&mut self, now: Moment, voter: VoterIndex) {
+        let longest_gap = self.longest_gap_of_polls();
+        let watched = &mut self.voters[voter];
+        if watched.in_flight.len() >= MOST_POLLS_IN_FLIGHT {
+            watched.poll_again = true;
+            watched.poll_at = None;
+            return;
+        }
+        watched.poll_at = None;
+        watched.note_poll(now, longest_gap);
+        self.observe(now, voter);
+    }
+
+    /// The q-th quickest voter's round trip.
+    pub(super) fn round_trip(&self) -> Duration {
+        let mut known: Vec<_> = self.voters.iter().filter_map(VoterTracker::usual_round_trip).collect();
+        known.sort_unstable();
+        known.get(self.quorum() - 1).copied().unwrap_or(ASSUMED_ROUND_TRIP)
+    }
+
+    /// Returns `false` if the observation changes nothing for any rule.
+    pub(super) fn on_observed(
+        &mut self,
+        now: Now,
+        pending: &PendingRequest,
+        received: Moment,
+        observation: &Observation,
+    ) -> bool {
+        let (voter, sent, interval) = (pending.voter, pending.sent, self.settings.timing.observe_interval);
+        let observation = &self.judged(observation);
+        let watched = &mut self.voters[voter];
+        let is_known = watched.knows(observation);
+        watched.landed(now.at, sent);
+        let is_late = watched.answered.is_some_and(|answered| sent.is_before(answered));
+        if is_late && !self.settings.planted.has(Bug::OldPollAccepted) {
+            return !is_known;
+        }
+        watched.answered = Some(sent);
+        (watched.reachable, watched.odd) = (true, None);
+        if watched.round_trip().is_none() {
+            // The first poll included connecting. Another one measures the round trip, once an election would be over:
+            // a leader needs it only where a voter lacks a floor, which it gets when others have been polled again.
+            let is_wanted = watched.poll_at.is_some();
+            watched.look_by(now.at.plus(interval / 10));
+            watched.polls_to_measure = !is_wanted;
+        }
+        watched.note_round_trip(received.leader_elapsed(sent));
+        let is_new_memory = watched.life.is_none_or(|life| life.instance != observation.memory.instance);
+        watched.life = Some(Life::seen(watched.life, observation, received));
+        if observation.memory.has_floor {
+            watched.member_silence = None;
+        }
+        watched.note_time(observation.time_us, sent, received);
+        let RecordVersion { instance, version, .. } = observation.seen;
+        let before = watched.high_water.filter(|water| water.instance == instance);
+        let version = before.map_or(version, |water| water.version.max(version));
+        watched.high_water = Some(HighWater { instance, version });
+        watched.drop_outdated_notification(sent, &observation.seen);
+        self.note_terms_and_ttl(observation);
+        self.watch(voter, received, observation);
+        if !observation.memory.has_floor {
+            self.poll_for_floor(now.at, voter, is_new_memory);
+        }
+        self.poll_when_old_enough(voter, received, observation);
+        match observation.seen.holder {
+            Some(holder) if !observation.seen.released && self.dead_ballots.contains(&holder) => {
+                self.release(now.at, voter, holder);
+            }
+            _ => {}
+        }
+        let matters_to_leader = matches!(self.state, State::Leading(_))
+            && self.on_observed_while_leading(now, voter, sent, observation);
+        !is_known || matters_to_leader || self.voters.iter().any(VoterTracker::lacks_floor)
+    }
+
+    /// The observation, with a `standing` that says whether the voter may vote for this candidate.
+    fn judged(&self, shown: &Observation) -> Observation {
+        let may_vote = shown.location != RecordLocation::Nowhere || self.is_free(&shown.memory);
+        let standing = if may_vote { Standing::Member } else { Standing::Joining };
+        Observation { standing, ..*shown }
+    }
+
+    /// Stores the observation, and since when the version has stayed unchanged.
+    pub(super) fn watch(&mut self, voter: VoterIndex, received: Moment, observation: &Observation) {
+        let same_version = |watch: &&WatchedRecord| {
+            watch.observation.seen == observation.seen && watch.observation.standing == observation.standing
+        };
+        let before = self.voters[voter].record.as_ref();
+        let unchanged = before.filter(same_version);
+        let since = unchanged.map_or(received, |watch| watch.since);
+        let by_mark = received.minus(observation.unchanged.unwrap_or_default());
+        let unchanged_since = unchanged.map_or(by_mark, |watch| watch.unchanged_since.earliest(by_mark));
+        let is_marked = observation.unchanged.is_some() || unchanged.is_some_and(|watch| watch.is_marked);
+        let wait = self.wait_for(self.ttl_of(observation));
+        let waited = [unchanged_since.plus(wait), unchanged_since.plus(2 * wait)];
+        let renewed_us = observation.renewed_us.or(unchanged.and_then(|watch| watch.observation.renewed_us));
+        let is_same_server = before.is_some_and(|watch| watch.observation.run == observation.run);
+        let observation = Observation { renewed_us, ..*observation };
+        self.voters[voter].record =
+            Some(WatchedRecord { observation, since, unchanged_since, is_marked, waited });
+        if !is_same_server {
+            self.note_same_servers();
+        }
+    }
+
+    /// Finds voters that show the same server process: together they count as none.
+    fn note_same_servers(&mut self) {
+        let process =
+            |watched: &VoterTracker| watched.record.as_ref().map(|watch| watch.observation.run.process);
+        for voter in 0..self.voters.len() {
+            let own = process(&self.voters[voter]);
+            let is_twin = |&other: &VoterIndex| other != voter && process(&self.voters[other]) == own;
+            self.voters[voter].same_server = own.and_then(|_| (0..self.voters.len()).find(is_twin));
+        }
+    }
+
+    pub(super) fn note_terms_and_ttl(&mut self, observation: &Observation) {
+        let Memory { has_floor, highest, age, unused_for, .. } = observation.memory;
+        self.note_term(observation.term);
+        self.largest_term = self.largest_term.max(highest);
+        // The floor of a young memory may belong to a first epoch that another candidate is just beginning.
+        let is_new = has_floor && age + unused_for < self.wait_for(self.settings.timing.ttl);
+        self.knows_a_term |= highest > 0 && !is_new;
+        let is_hint = observation.location == RecordLocation::Nowhere;
+        if let Some(ttl) = observation.ttl
+            && !(is_hint && self.settings.planted.has(Bug::LongestTtlWithoutHints))
+        {
+            // A live holder with a longer ttl than this makes the candidate inert.
+            self.longest_ttl = self.longest_ttl.max(ttl.min(2 * self.settings.timing.ttl));
+        }
+    }
+
+    /// The longest time between two polls of a voter while this process runs: one interval and one timeout, doubled
+    /// because a busy machine is late.
+    fn longest_gap_of_polls(&self) -> Duration {
+        2 * (self.settings.timing.standby_interval + self.settings.timing.voter_timeout)
+    }
+
+    /// The poll ended without an observation.
+    pub(super) fn on_poll_failed(&mut self, now: Moment, pending: &PendingRequest, response: &VoterResponse) {
+        let watched = &mut self.voters[pending.voter];
+        watched.landed(now, pending.sent);
+        if watched.answered.is_some_and(|answered| pending.sent.is_before(answered)) {
+            return;
+        }
+        watched.note_failure();
+        if matches!(response, VoterResponse::Amnesia | VoterResponse::Mismatch { .. }) {
+            watched.record = None;
+            watched.odd = OddVoter::of(response, now);
+            watched.answered = Some(pending.sent);
+            self.note_same_servers();
+            self.on_forgotten_while_leading(pending.voter, pending.sent);
+        }
+    }
+
+    fn ttl_of(&self, observation: &Observation) -> Duration {
+        let own = self.settings.timing.ttl;
+        if self.settings.planted.has(Bug::OwnTtlObserved) {
+            return own;
+        }
+        observation.ttl.unwrap_or(self.longest_ttl)
+    }
+
+    /// Rule 2: `Some` if the voter is eligible. What a grant compares, and whether the lease key failed to expire.
+    pub(super) fn eligible(&self, voter: VoterIndex, now: Moment) -> Option<(RecordVersion, bool)> {
+        let watched = &self.voters[voter];
+        let watch = watched.record.as_ref().filter(|_| watched.reachable && watched.is_up_to_date())?;
+        let Observation { standing, seen, key, .. } = &watch.observation;
+        let is_blank = watch.observation.location == RecordLocation::Nowhere;
+        if *standing != Standing::Member
+            || watched.same_server.is_some()
+            || is_blank && !self.is_free(&watch.observation.memory)
+        {
+            return None;
+        }
+        let may_be_taken = match key {
+            LeaseKey::Free => seen.released || watch.has_stayed_unchanged(now),
+            LeaseKey::Holders { .. } => watch.has_stayed_unchanged_twice_as_long(now),
+            LeaseKey::Foreign { .. } => self.settings.planted.has(Bug::ForeignOverwritten) && seen.released,
+        };
+        may_be_taken.then_some((*seen, matches!(key, LeaseKey::Holders { .. })))
+    }
+
+    /// Rule 3's first half: when to attempt.
+    pub(super) fn campaign(&mut self, now: Moment) {
+        self.look_after_the_wait(now);
+        let may_not = self.withdrawn || self.is_halted || self.mismatch.is_some() || self.is_reset_due();
+        if may_not || !self.no_campaign_before.is_at_or_before(now) {
+            return;
+        }
+        let eligible: VoterSet =
+            (0..self.voters.len()).filter(|&voter| self.eligible(voter, now).is_some()).collect();
+        let without_silent = eligible.without(self.recently_silent);
+        let (voters, given_back) = if without_silent.len() >= self.quorum() {
+            (without_silent, None)
+        } else if eligible.len() >= self.quorum() {
+            (eligible, None)
+        } else if let Some(given_back) = self.ongoing_release(now) {
+            (VoterSet::EMPTY, Some(given_back))
+        } else {
+            return self.note_whether_led(now);
+        };
+        if self.may_ask(now) {
+            self.begin_attempt(now, voters, given_back);
+        }
+    }
+
+    /// Polls a voter again if its record stayed unchanged for O, but the last poll still showed its lease key.
+    fn look_after_the_wait(&mut self, now: Moment) {
+        for voter in 0..self.voters.len() {
+            let watched = &self.voters[voter];
+            let Some(watch) = watched.record.as_ref().filter(|watch| watch.is_held()) else { continue };
+            let looked_since = watched.polled.is_some_and(|polled| !polled.is_before(watch.waited[0]));
+            let key_was_there = !matches!(watch.observation.key, LeaseKey::Free);
+            let waiting = watched.poll_at.is_some();
+            if watch.has_stayed_unchanged(now) && key_was_there && !looked_since && !waiting {
+                self.poll_soon(now, voter);
+            }
+        }
+    }
+
+    pub(super) fn campaign_wakes(&self, wake: &mut Wake) {
+        wake.at(self.no_campaign_before);
+        self.deferral.ends().into_iter().for_each(|end| wake.at(end));
+        let held =
+            self.voters.iter().filter_map(|watched| watched.record.as_ref()).filter(|watch| watch.is_held());
+        held.for_each(|watch| wake.at(watch.waited[0]));
+    }
+
+    /// Whether an adopt was sent less than a polling interval ago.
+    pub(super) fn has_just_sent_adopt(&self, voter: VoterIndex, now: Moment) -> bool {
+        let interval = self.settings.timing.observe_interval;
+        self.voters[voter].adopt_sent.is_some_and(|sent| !sent.plus(interval).is_at_or_before(now))
+    }
+
+    /// Whether a request of this kind to this voter is under way and has not timed out.
+    pub(super) fn is_asking(&self, voter: VoterIndex, now: Moment, kind: fn(RequestKind) -> bool) -> bool {
+        self.pending_requests.is_waiting(voter, now.minus(self.settings.timing.voter_timeout), kind)
+    }
+}

@@ -1,0 +1,101 @@
+//! One poll for all elections that a process leads. A leader polls the voters that it holds only to check that they
+//! have kept their memory, and that its own clocks run: this is the same for all its elections.
+//!
+//! Each election still renews by itself, and so learns of a loss. Nothing that the proof relies on is shared.
+
+use std::time::Duration;
+
+use super::clock_check::CLOCK_TRIP;
+use super::requests::PendingRequest;
+use super::{Candidate, State};
+use crate::event::VoterIndex;
+use crate::record::{ClockReading, Instance};
+use crate::time::Moment;
+
+/// What all elections of a process know about their polls of one voter.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct SharedPolls {
+    /// When one of them last sent a poll for all.
+    sent: Option<Moment>,
+}
+
+impl SharedPolls {
+    /// The last reading, if another election has polled in the present interval. `None`: this election has to poll;
+    /// also if the reading is old, because the voter has stopped responding.
+    pub fn share(
+        &mut self,
+        now: Moment,
+        interval: Duration,
+        last: Option<ClockReading>,
+    ) -> Option<ClockReading> {
+        let is_recent = |then: Moment, limit| now.observer_elapsed(then) < limit;
+        let has_gone_out = self.sent.is_some_and(|sent| is_recent(sent, interval / 2));
+        let reading = last.filter(|last| has_gone_out && is_recent(last.sent, interval * 2));
+        if reading.is_none() {
+            self.sent = Some(now);
+        }
+        reading
+    }
+}
+
+impl Candidate {
+    /// The memory that the voter must still have, if another election's reading can replace a poll of it. Only `handle`
+    /// changes this.
+    #[must_use]
+    pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
+        let State::Leading(leadership) = &self.state else { return None };
+        let watched = &self.voters[voter];
+        let memory = &watched.record.as_ref()?.observation.memory;
+        let life = watched.life.filter(|life| life.waited >= self.wait_for_free(memory))?;
+        let is_ours = leadership.counts(voter) && !leadership.is_unconfirmed(voter);
+        let is_settled = watched.reachable && watched.same_server.is_none() && is_ours;
+        let all_vote = self.voters.iter().all(|watched| !watched.lacks_floor());
+        (is_settled && all_vote).then_some(life.instance)
+    }
+
+    /// `true` if the reading makes this leader distrust its clocks.
+    pub(super) fn on_shared_reading(
+        &mut self,
+        now: Moment,
+        pending: &PendingRequest,
+        reading: &ClockReading,
+    ) -> bool {
+        let watched = &mut self.voters[pending.voter];
+        watched.landed(now, pending.sent);
+        watched.member_silence = None;
+        watched.note_time(reading.time_us, reading.sent, reading.received);
+        watched.time_excess.is_some_and(|excess| excess > CLOCK_TRIP)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const INTERVAL: Duration = Duration::from_millis(500);
+
+    fn at(ms: u64) -> Moment {
+        Moment::from_nanos(ms * 1_000_000, ms * 1_000_000)
+    }
+
+    fn read(ms: u64) -> ClockReading {
+        ClockReading { time_us: ms * 1000, sent: at(ms), received: at(ms + 1) }
+    }
+
+    #[test]
+    fn of_many_polls_for_one_interval_the_first_goes_out_and_the_others_have_the_reading_before() {
+        let mut polls = SharedPolls::default();
+        assert_eq!(polls.share(at(1000), INTERVAL, Some(read(500))), None);
+        assert_eq!(polls.share(at(1001), INTERVAL, Some(read(500))), Some(read(500)));
+        assert_eq!(polls.share(at(1002), INTERVAL, Some(read(1000))), Some(read(1000)));
+        assert_eq!(polls.share(at(1499), INTERVAL, Some(read(1000))), None);
+    }
+
+    #[test]
+    fn a_voter_that_has_stopped_answering_is_polled_by_everybody() {
+        let mut polls = SharedPolls::default();
+        assert_eq!(polls.share(at(3000), INTERVAL, Some(read(1000))), None);
+        assert_eq!(polls.share(at(3001), INTERVAL, Some(read(1000))), None);
+        assert_eq!(polls.share(at(3002), INTERVAL, None), None);
+    }
+}

@@ -1,0 +1,75 @@
+use super::*;
+
+fn at(ms: u64) -> Moment {
+    Moment::from_nanos(ms * 1_000_000, ms * 1_000_000)
+}
+
+fn elected_at(ms: u64) -> Ledger {
+    elected_without(ms, Mutation::none())
+}
+
+fn elected_without(ms: u64, planted: Mutation) -> Ledger {
+    let planted = planted.or_named(std::env::var("QUORATE_PLANTED").ok().as_deref());
+    let mut ledger = Ledger::new(5, 3, planted);
+    (0..3).for_each(|voter| ledger.taken(voter, at(ms), at(ms)));
+    ledger
+}
+
+#[test]
+fn validity_counts_from_the_qth_latest_acknowledged_sending() {
+    let mut ledger = elected_at(100);
+    assert_eq!(ledger.renewed_at(), Some(at(100)));
+    ledger.confirmed(0, at(200), at(201));
+    ledger.confirmed(1, at(300), at(301));
+    assert_eq!(ledger.renewed_at(), Some(at(100)), "two of five are no quorum");
+    ledger.confirmed(2, at(250), at(251));
+    assert_eq!(ledger.renewed_at(), Some(at(200)));
+}
+
+#[test]
+fn a_slow_voter_merely_does_not_move_it() {
+    let mut ledger = elected_at(100);
+    ledger.taken(3, at(90), at(101));
+    for voter in [0, 1, 3] {
+        ledger.confirmed(voter, at(200), at(205));
+    }
+    assert_eq!(ledger.renewed_at(), Some(at(200)));
+}
+
+#[test]
+fn a_voter_taken_later_does_not_count_for_what_came_before() {
+    let adopted_late = |planted| {
+        let mut ledger = elected_without(100, planted);
+        ledger.strike(2, at(120));
+        ledger.taken(3, at(150), at(180));
+        ledger.confirmed(0, at(170), at(171));
+        ledger.confirmed(1, at(170), at(171));
+        ledger
+    };
+    let mut ledger = adopted_late(Mutation::none());
+    assert_eq!(ledger.renewed_at(), None, "voter 3 was not certainly ours at 150");
+    assert_eq!(adopted_late(Mutation::bug(Bug::LedgerWithoutTaken)).renewed_at(), Some(at(150)));
+    for voter in [0, 1, 3] {
+        ledger.confirmed(voter, at(200), at(201));
+    }
+    assert_eq!(ledger.renewed_at(), Some(at(200)));
+}
+
+#[test]
+fn a_struck_voter_comes_back_from_the_receipt_of_its_next_confirm() {
+    let mut ledger = elected_at(100);
+    ledger.strike(0, at(150));
+    ledger.confirmed(0, at(200), at(210));
+    assert_eq!(ledger.entry(0), Some(Entry { sent: at(200), taken: at(210) }));
+}
+
+#[test]
+fn what_was_sent_before_a_voter_was_struck_does_not_bring_it_back() {
+    let mut ledger = elected_at(100);
+    ledger.strike(0, at(150));
+    ledger.confirmed(0, at(140), at(210));
+    ledger.taken(0, at(130), at(211));
+    assert_eq!(ledger.entry(0), None);
+    ledger.taken(0, at(150), at(220));
+    assert_eq!(ledger.entry(0), Some(Entry { sent: at(150), taken: at(220) }), "the adopt that struck it");
+}

@@ -1,0 +1,36 @@
+//! The core: the lease protocol, without I/O. [`balance`] spreads many elections over processes.
+//!
+//! The core reads no clock and has no randomness of its own. Time ([`Now`]), random bits and the voters' responses come
+//! in as values; requests to voters and changes of leadership go out as actions. The product and the simulation run the
+//! same code.
+
+pub mod balance;
+mod candidate;
+mod event;
+mod identity;
+mod ledger;
+mod mark;
+mod planted;
+mod record;
+mod released;
+mod time;
+mod timing;
+mod voter_set;
+mod words;
+
+pub use candidate::{Candidate, KnownVoter, Outlook, SharedPolls};
+pub use event::{
+    Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
+    ResetPolicy, VoterIndex, VoterView, end_word,
+};
+pub use mark::{ClockId, HostReading, PollOptions};
+pub use planted::{Bug, Mutation};
+pub use record::{
+    Ballot, ClockReading, FORMAT, FORMAT_1, GROUPS, GrantTerm, HighWater, Instance, LeaseKey, Malformed,
+    Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerLife, ServerUse, Standing,
+    TERM_LIMIT, Term, VoterRequest, VoterResponse, group_of,
+};
+pub use released::ReleasedRecord;
+pub use time::{Moment, Now, nanos, whole_ms};
+pub use timing::{LONGEST_TTL, SHORTEST_TTL, Timing, leader_validity, observer_wait, required_ttl};
+pub use voter_set::MOST_VOTERS;

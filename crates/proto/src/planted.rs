@@ -1,0 +1,198 @@
+//! The safety rules that a test may switch off, one at a time, to see which test notices.
+//!
+//! Without the feature `planted-bugs` nothing can be switched off, and every check here is a constant.
+
+macro_rules! bugs {
+    ($(#[doc = $words:literal] $bug:ident,)*) => {
+        /// One rule of the protocol left out.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+        pub enum Bug {
+            $(#[doc = $words] $bug,)*
+        }
+
+        impl Bug {
+            /// All of them, each with what is left out.
+            pub const ALL: &[(Self, &str)] = &[$((Self::$bug, $words),)*];
+        }
+    };
+}
+
+bugs! {
+    /// Validity counted from when the response arrived, not from before the request was sent.
+    ValidityFromReply,
+    /// No margin for clocks that run at different rates.
+    NoRateMargin,
+    /// One ballot for all attempts of a candidate.
+    BallotReused,
+    /// A release deletes the lease key without comparing.
+    BlindDelete,
+    /// Leadership kept as a flag that only an event takes away.
+    LeadershipIsAFlag,
+    /// An answer to a question of an earlier attempt is accepted.
+    StaleReplyAccepted,
+    /// A quorum of ⌊N/2⌋.
+    QuorumOfHalf,
+    /// A repeated grant is acknowledged without renewing, and counted as a renewal.
+    RepeatedGrantNotRenewed,
+    /// A grant starts the version again.
+    VersionReset,
+    /// Leading right after the grants.
+    NoVerify,
+    /// Observing with this candidate's ttl instead of the record's.
+    OwnTtlObserved,
+    /// T without the ttl hints of records.
+    LongestTtlWithoutHints,
+    /// T without what was seen earlier.
+    LongestTtlWithoutMemory,
+    /// A voter that lost its data hears nothing of the ttls that the others know.
+    LongestTtlNotPassedOn,
+    /// Nobody has an unknown ttl, although too few voters can be read.
+    UnreadableTtlIgnored,
+    /// The ledger ignores when a voter was taken.
+    LedgerWithoutTaken,
+    /// A late reply to an older poll is accepted.
+    OldPollAccepted,
+    /// A reseed accepts reads that began before the amnesia was seen.
+    EarlyReseedReads,
+    /// A free name is taken without waiting.
+    NoQuarantine,
+    /// Adopting without fresh confirms.
+    AdoptWithoutConfirms,
+    /// A floor above the terms of one election only.
+    FloorOfOneElection,
+    /// The same instance after each amnesia.
+    InstanceRepeated,
+    /// The double collect counts polls that were not answered.
+    UnansweredPollCollected,
+    /// No reset while members are unreadable.
+    NoUnreadableReset,
+    /// That reset without waiting.
+    UnreadableResetAtOnce,
+    /// A voter's life known by its process only, not by its history of writes.
+    RunWithoutReplid,
+    /// A replica votes.
+    RoleIgnored,
+    /// Amnesia forgets whose record it is.
+    ElectorateDropped,
+    /// A foreign lease key is overwritten.
+    ForeignOverwritten,
+    /// The lease is released before the work has stopped.
+    ReleaseBeforeStop,
+    /// A grant compares the life of a memory, and not the version.
+    VersionNotCompared,
+    /// A grant that relies on a release takes a record that is still held.
+    ReleaseNotChecked,
+    /// A candidate suggests terms without regard to the clock.
+    TermWithoutClock,
+    /// A released record is removed from a memory that is younger than its ttl.
+    RemovedTooEarly,
+    /// The version of a removed record is forgotten.
+    RemovedVersionForgotten,
+    /// The term of a removed record is forgotten.
+    RemovedTermForgotten,
+    /// A term that was stored before the floor was given is forgotten.
+    TermBeforeFloorForgotten,
+    /// The ttl of a removed record is forgotten.
+    RemovedTtlForgotten,
+    /// A record is cleared up although its holder has renewed.
+    ClearedUpUnseen,
+    /// A record is cleared up before its holder's lease is over.
+    ClearedUpTooSoon,
+    /// A name that is expected to be free is granted although somebody holds it.
+    HeldNameTakenAsFree,
+    /// Two candidates count the same time of a memory.
+    WaitingCountedTwice,
+    /// Time that may have begun before a version was noted counts for clearing up.
+    NoteCountedAtOnce,
+    /// No marks: time passes only while a candidate watches.
+    NoMarks,
+    /// The mark of another host counts.
+    MarkOfAnyClock,
+    /// The mark of another version counts.
+    MarkOfAnyVersion,
+    /// A request leaves a mark on a memory that its caller had not seen.
+    MarkBeforeSeen,
+    /// A late renewal moves the holder's mark back.
+    HolderMarkFalls,
+    /// A mark counts for more than the server's clock has advanced.
+    MarkWithoutServerTime,
+    /// The marks of 16 hosts that never come back leave no place for another.
+    NoPlaceForAMark,
+    /// A name that is refused because of its group gets no record of its own.
+    NoPin,
+    /// The release of a failed attempt removes a pin.
+    PinRemovedByRelease,
+    /// A name gets a released record in a memory that is too young.
+    PinInYoungMemory,
+    /// A suggested term is not cut down to the server's clock.
+    SuggestionNotCut,
+    /// Attempts do not pause when their terms are ahead of the clock.
+    NoPauseAhead,
+    /// A voter checks its age against the caller's ttl alone.
+    LostTtlNotChecked,
+    /// Ttls that were granted after the floor make others wait.
+    LaterTtlsWaitedFor,
+    /// An assumed ttl is forgotten while a leader may still rely on it.
+    AssumedTtlForgottenEarly,
+    /// The ttls of holders are forgotten with the assumed one.
+    HeldTtlForgotten,
+    /// The uptime of a server counts although it has been used.
+    UsedServerTrusted,
+    /// The uptime counts although not all voters are unused.
+    SomeUnusedTrusted,
+    /// A reset although a voter shows another list of voters.
+    ResetNextToOddVoter,
+    /// A holder at a voter with another list of voters is ignored.
+    OddHolderIgnored,
+    /// One voter with another list of voters makes a candidate inert.
+    OneOddVoterStopsAll,
+    /// A lock waits as long as an election before it takes voters for unreadable.
+    LockWaitsForUnreadable,
+}
+
+/// Which rule is left out: none, in a product build.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Mutation {
+    #[cfg(any(test, feature = "planted-bugs"))]
+    bug: Option<Bug>,
+}
+
+impl Mutation {
+    /// Every rule in force.
+    #[must_use]
+    pub const fn none() -> Self {
+        Self {
+            #[cfg(any(test, feature = "planted-bugs"))]
+            bug: None,
+        }
+    }
+
+    /// One rule left out.
+    #[cfg(any(test, feature = "planted-bugs"))]
+    #[must_use]
+    pub const fn bug(bug: Bug) -> Self {
+        Self { bug: Some(bug) }
+    }
+
+    /// This mutation; if it has no bug, the bug of that name. `make mutants` plants a bug in all tests this way.
+    #[cfg(any(test, feature = "planted-bugs"))]
+    #[must_use]
+    pub fn or_named(self, name: Option<&str>) -> Self {
+        let named = Bug::ALL.iter().map(|(bug, _)| *bug).find(|bug| name == Some(&format!("{bug:?}")));
+        Self { bug: self.bug.or(named) }
+    }
+
+    /// Whether this rule is left out.
+    #[cfg(any(test, feature = "planted-bugs"))]
+    #[must_use]
+    pub fn has(self, bug: Bug) -> bool {
+        self.bug == Some(bug)
+    }
+
+    /// Whether this rule is left out: never.
+    #[cfg(not(any(test, feature = "planted-bugs")))]
+    #[must_use]
+    pub const fn has(self, _: Bug) -> bool {
+        false
+    }
+}

@@ -1,0 +1,65 @@
+//! Candidates that leave a free election to others: for a pause, a switchover or priorities.
+
+use std::time::Duration;
+
+use super::lab::{Lab, TTL};
+use quorate_proto::{Cooldown, Event, Mutation, observer_wait};
+
+fn defer(lab: &mut Lab, participant: usize, by: Duration) {
+    lab.tell(participant, Event::Defer { by });
+}
+
+#[test]
+fn of_several_standbys_the_one_that_does_not_wait_is_the_next_leader() {
+    for next in 1..=3 {
+        let mut lab = Lab::with_standbys(3, 3, Mutation::none());
+        (0..=3).filter(|&other| other != next).for_each(|other| defer(&mut lab, other, TTL / 5));
+        lab.resign(0, Cooldown::For(Duration::ZERO));
+        let took = lab.pass_until(TTL, |lab| lab.leaders() == [next]);
+        assert!(took <= Duration::from_millis(20), "{took:?}");
+        lab.pass(TTL);
+        assert_eq!(lab.leaders(), [next], "nobody takes it away");
+    }
+}
+
+#[test]
+fn if_that_one_is_gone_another_leads_when_its_wait_is_over() {
+    let mut lab = Lab::with_standbys(3, 2, Mutation::none());
+    defer(&mut lab, 2, TTL / 5);
+    lab.crash(1);
+    lab.resign(0, Cooldown::ForGood);
+    let took = lab.pass_until(TTL, |lab| lab.leaders() == [2]);
+    assert!(took >= TTL / 5 && took <= TTL / 4, "{took:?}");
+
+    // After a crash the delay begins when the lease may be taken.
+    lab.start(1);
+    lab.pass(TTL / 2);
+    defer(&mut lab, 1, TTL / 5);
+    lab.crash(2);
+    let took = lab.pass_until(2 * TTL, |lab| lab.leaders() == [1]);
+    assert!(took >= TTL && took <= observer_wait(TTL) + TTL / 5 + TTL / 10, "{took:?}");
+}
+
+#[test]
+fn whoever_defers_for_ever_does_not_lead_but_helps_voters_until_told_otherwise() {
+    let mut lab = Lab::with_leader(3, 1, Mutation::none());
+    defer(&mut lab, 0, Duration::MAX);
+    lab.pass(TTL);
+    assert!(lab.leads(0), "a leadership goes on");
+    lab.resign(0, Cooldown::For(Duration::ZERO));
+    lab.pass(TTL / 2);
+    lab.restart_empty(2);
+    lab.pass(3 * TTL);
+    assert_eq!(lab.leaders(), [] as [usize; 0]);
+    assert!(lab.observe(2).memory.has_floor, "it may vote again");
+    defer(&mut lab, 0, Duration::ZERO);
+    let took = lab.pass_until(TTL, |lab| lab.leads(0));
+    assert!(took <= Duration::from_millis(20), "{took:?}");
+
+    defer(&mut lab, 0, Duration::MAX);
+    lab.resign(0, Cooldown::For(Duration::ZERO));
+    lab.pass(TTL);
+    defer(&mut lab, 0, TTL / 5);
+    let took = lab.pass_until(TTL, |lab| lab.leads(0));
+    assert!(took >= TTL / 5 && took <= TTL / 4, "those who go first have their time after that: {took:?}");
+}

@@ -1,0 +1,50 @@
+//! The rules of protocol.md §4 in virtual time, each with the planted bug that its test catches.
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test may end by a panic")]
+#![expect(clippy::unchecked_time_subtraction, reason = "an overflow fails the test")]
+
+use quorate_proto::{Bug, Mutation};
+
+/// The mutation that a test asks for; if it asks for no bug, the one that `make mutants` plants in all tests to see
+/// which of them fail.
+fn planted(asked: Mutation) -> Mutation {
+    asked.or_named(std::env::var("QUORATE_PLANTED").ok().as_deref())
+}
+
+/// Asserts that something happens if the rule is left out, and only then.
+#[track_caller]
+fn only_with(bug: Bug, happens: impl Fn(Mutation) -> bool) {
+    assert!(!happens(Mutation::none()));
+    assert!(happens(Mutation::bug(bug)), "it does not depend on the rule");
+}
+
+/// Asserts that something holds unless the rule is left out.
+#[track_caller]
+fn only_without(bug: Bug, holds: impl Fn(Mutation) -> bool) {
+    only_with(bug, |planted| !holds(planted));
+}
+
+mod clocks;
+mod deferring;
+mod electing;
+mod ending;
+mod healing;
+mod lab;
+mod leading;
+mod marks;
+mod messages;
+mod names;
+mod notifications;
+mod odd_voter;
+mod outcomes;
+mod patience;
+mod quorum_first;
+mod rejoining;
+mod removing;
+mod resetting;
+mod short_tries;
+mod starting;
+mod terms;
+mod unused;
+mod voter;
+mod waiting_together;
+mod watching;

@@ -1,0 +1,139 @@
+//! Starts candidates and servers in the laboratory.
+
+use std::time::Duration;
+
+use super::lab::{Lab, ONE_WAY, Participant, TTL};
+use quorate_proto::{
+    Candidate, CandidateSettings, Cooldown, Event, KnownVoter, Moment, Mutation, Observation, Randomness,
+    Timing, observer_wait,
+};
+
+struct Counter(u64);
+
+impl Randomness for Counter {
+    fn bits(&mut self) -> u64 {
+        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 >> 8
+    }
+}
+
+impl Participant {
+    fn know(&mut self, voter: usize, observation: &Observation, now: Moment) {
+        let before = self.known[voter];
+        self.known[voter] = Some(KnownVoter::after(before, observation, now, 2 * ONE_WAY));
+    }
+}
+
+impl Lab {
+    /// Candidate 0 leads and holds every voter; the others have not started.
+    pub fn with_leader(voters: usize, candidates: usize, planted: Mutation) -> Self {
+        let mut lab = Self::new(voters, candidates, planted);
+        lab.start(0);
+        lab.pass(observer_wait(TTL) + TTL / 2);
+        assert!(lab.leads(0), "the first candidate leads: {:?}", lab.participants[0].told);
+        lab
+    }
+
+    /// The same, and candidate 1 has watched it for a while.
+    pub fn with_standby(voters: usize, planted: Mutation) -> Self {
+        Self::with_standbys(voters, 1, planted)
+    }
+
+    /// The same with several standbys, from candidate 1 on.
+    pub fn with_standbys(voters: usize, standbys: usize, planted: Mutation) -> Self {
+        let mut lab = Self::with_leader(voters, 1 + standbys, planted);
+        (1..=standbys).for_each(|standby| lab.start(standby));
+        lab.pass(TTL / 10);
+        lab
+    }
+
+    pub fn start(&mut self, participant: usize) {
+        self.start_with(participant, self.settings());
+    }
+
+    pub fn start_with_ttl(&mut self, participant: usize, ttl: Duration) {
+        self.start_with(participant, CandidateSettings { timing: Timing::of_ttl(ttl), ..self.settings() });
+    }
+
+    /// Starts a lock in a new process.
+    pub fn start_lock(&mut self, participant: usize, ttl: Duration) {
+        self.start_with(
+            participant,
+            CandidateSettings { timing: Timing::of_ttl(ttl), is_lock: true, ..self.settings() },
+        );
+    }
+
+    /// A new process tries to take a lock for `wait`, gives up or releases it, and ends. Returns the term that it had.
+    pub fn try_lock(&mut self, participant: usize, ttl: Duration, wait: Duration) -> Option<u64> {
+        self.start_lock(participant, ttl);
+        let end = self.now() + wait;
+        while !self.leads(participant) && self.now() < end {
+            self.pass((wait / 100).max(ONE_WAY));
+        }
+        let term = self.terms(participant).last().copied().filter(|_| self.leads(participant));
+        self.resign(participant, Cooldown::ForGood);
+        self.pass(4 * ONE_WAY);
+        self.crash(participant);
+        term
+    }
+
+    /// Starts a candidate in another election on the same voters.
+    pub fn start_in(&mut self, participant: usize, election: &'static str) {
+        self.participants[participant].election = election;
+        self.start(participant);
+    }
+
+    /// Starts a candidate that expects its election to be free, in a process that knows the voters.
+    pub fn start_expecting_free(&mut self, participant: usize, election: &'static str) {
+        self.participants[participant].election = election;
+        self.get_to_know_voters(participant);
+        self.start_with_what_is_known(participant);
+    }
+
+    /// Lets its process poll the voters.
+    pub fn get_to_know_voters(&mut self, participant: usize) {
+        let now = self.moment(participant);
+        for voter in 0..self.voters.len() {
+            let observation = self.observe_about(self.participants[participant].election, voter);
+            self.participants[participant].know(voter, &observation, now);
+        }
+    }
+
+    /// Starts a candidate that expects its election to be free, with what its process knows by now.
+    pub fn start_with_what_is_known(&mut self, participant: usize) {
+        self.make(participant, CandidateSettings { is_lock: true, ..self.settings() });
+        let now = self.moment(participant);
+        let Participant { candidate, known, .. } = &mut self.participants[participant];
+        candidate.as_mut().unwrap().expect_free(now, known);
+        self.tell(participant, Event::Wake);
+    }
+
+    pub fn start_with(&mut self, participant: usize, settings: CandidateSettings) {
+        self.make(participant, settings);
+        self.tell(participant, Event::Wake);
+    }
+
+    fn make(&mut self, participant: usize, mut settings: CandidateSettings) {
+        settings.planted = super::planted(settings.planted);
+        // Processes that were started at different times have different phases.
+        settings.timing.phase = settings.timing.observe_interval / 7 * u32::try_from(participant).unwrap();
+        let seed = Box::new(Counter(1 + participant as u64 + self.now().as_secs() + self.asked.len() as u64));
+        self.participants[participant].candidate = Some(Candidate::new(settings, seed));
+        self.participants[participant].life += 1;
+    }
+
+    pub fn crash(&mut self, participant: usize) {
+        self.participants[participant].candidate = None;
+    }
+
+    /// The voter's server is started again without data.
+    pub fn restart_empty(&mut self, voter: usize) {
+        self.voters[voter].flush();
+        self.restart_with_data(voter);
+    }
+
+    /// The voter's server is started again with its data.
+    pub fn restart_with_data(&mut self, voter: usize) {
+        self.servers[voter].run = self.fresh_run();
+    }
+}

@@ -1,0 +1,75 @@
+//! Removes what a survey has found, unless it changed after the survey.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::{ELECTIONS_AT_ONCE, Stamp};
+use crate::error::{VoterError, VoterErrorKind};
+use crate::redis::REMOVE;
+use crate::{Scope, Voter};
+
+/// The outcome of a removal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Removal {
+    /// Everything that was surveyed is removed.
+    Removed,
+    /// The data changed after the survey. The memory is still there.
+    Changed,
+}
+
+impl Voter {
+    /// Removes the memory, the records of format 1 and Quorate's lease keys, unless they changed after the survey.
+    /// Lease keys of other clients stay.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response. Unless the server is a replica, part of the data may have been removed.
+    pub async fn remove(
+        &self,
+        scope: &Scope,
+        stamp: &Stamp,
+        timeout: Duration,
+    ) -> Result<Removal, VoterError> {
+        let flag = if stamp.counts_writes { "1" } else { "0" };
+        let close = ["close", &stamp.memory, &stamp.memory];
+        let closed = self.run_admin(&REMOVE, scope, &[], &[&[flag][..], &close].concat(), timeout).await?;
+        let [_, run] = closed.as_slice() else { return removal(&closed) };
+        let is_changed = !stamp.counts_writes
+            && self.records_in_memory(scope, timeout).await?.unwrap_or_default() != stamp.fields
+            || self.remove_elections(scope, stamp, timeout).await? == Removal::Changed;
+        let step = if is_changed { "open" } else { "finish" };
+        let arguments = ["0", step, &stamp.memory, run];
+        removal(&self.run_admin(&REMOVE, scope, &[], &arguments, timeout).await?)
+    }
+
+    /// Removes records of format 1 and lease keys.
+    async fn remove_elections(
+        &self,
+        scope: &Scope,
+        stamp: &Stamp,
+        timeout: Duration,
+    ) -> Result<Removal, VoterError> {
+        let in_memory = stamp.fields.keys().filter_map(|field| field.strip_prefix('='));
+        let old = stamp.old.iter().map(|(election, stamp)| (election.as_str(), stamp.as_str()));
+        let elections: BTreeMap<&str, &str> = in_memory.map(|election| (election, "")).chain(old).collect();
+        let elections: Vec<_> = elections.into_iter().collect();
+        let mut outcome = Removal::Removed;
+        for page in elections.chunks(ELECTIONS_AT_ONCE) {
+            let (names, stamps): (Vec<&str>, Vec<&str>) = page.iter().copied().unzip();
+            let arguments = [&["0", "elections", &stamp.memory][..], &stamps].concat();
+            let response = self.run_admin(&REMOVE, scope, &names, &arguments, timeout).await?;
+            if removal(&response)? == Removal::Changed {
+                outcome = Removal::Changed;
+            }
+        }
+        Ok(outcome)
+    }
+}
+
+fn removal(response: &[String]) -> Result<Removal, VoterError> {
+    match response.first().map(String::as_str) {
+        Some("removed") => Ok(Removal::Removed),
+        Some("changed") => Ok(Removal::Changed),
+        _ => Err(VoterError::new(VoterErrorKind::Malformed)),
+    }
+}

@@ -1,0 +1,196 @@
+//! What a voter stores for a key prefix, as its survey script reports it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::wire::stored_ttl;
+use quorate_proto::{ServerLife, Term};
+
+/// What a voter stores for a key prefix.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Survey {
+    /// The server's process and history of writes.
+    pub run: ServerLife,
+    /// The server's `TIME`, in microseconds since 1970.
+    pub time_us: u64,
+    /// The owners of the data: of the memory, and of records of format 1 with the names of their elections.
+    pub owners: BTreeMap<Owner, Vec<String>>,
+    /// Whether the memory has a floor.
+    pub has_floor: bool,
+    /// The largest term that the memory has stored, if it is a number.
+    pub highest: Option<Term>,
+    /// The longest ttl that the memory knows (`:told`), if it is a valid one.
+    pub longest_ttl: Option<Duration>,
+    /// The lease key of the scope's election.
+    pub key: SurveyedKey,
+    /// Whether the user may list all elections (`HSCAN`, `SCAN`). If not, only the scope's election is known, and any
+    /// write to the server counts as a change.
+    pub is_complete: bool,
+    /// Records of format 1.
+    old: BTreeMap<String, SurveyedRecord>,
+    /// The elections in [`Self::old`] that have a holder: not released, and the lease key exists.
+    held: BTreeSet<String>,
+    pub(super) stamp: Stamp,
+}
+
+/// The configuration that a memory or a record belongs to, as its fields say; absent ones are empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Owner {
+    /// The format.
+    pub format: String,
+    /// The generation and the names of the voters.
+    pub voters: String,
+    /// The name of this voter.
+    pub voter: String,
+}
+
+/// Two stamps are equal if the surveyed data did not change in between and the server did not restart.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Stamp {
+    /// Covers the server's life, and the memory without its records.
+    pub(super) memory: String,
+    /// Whether any write to the server changes [`Self::memory`].
+    pub(super) counts_writes: bool,
+    /// The memory's records, by field.
+    pub(super) fields: BTreeMap<String, String>,
+    /// The stamps of records of format 1; empty if there is none.
+    pub(super) old: BTreeMap<String, String>,
+}
+
+/// The fields of a record as they are stored, unchecked; absent ones are empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct SurveyedRecord {
+    /// The ballot of the present or last holder.
+    pub holder: String,
+    /// Whether the holder released it.
+    pub is_released: bool,
+    /// The largest term stored, if it is a number.
+    pub term: Option<Term>,
+    /// The holder's ttl, if it is a valid one.
+    pub ttl: Option<Duration>,
+    /// JSON that the holder wrote about itself.
+    pub who: String,
+}
+
+/// The owner of a lease key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SurveyedKey {
+    /// There is no lease key.
+    Free,
+    /// It has a ballot of Quorate.
+    Ours,
+    /// It belongs to another client.
+    Foreign,
+}
+
+impl Survey {
+    /// See [`Stamp`].
+    #[must_use]
+    pub fn stamp(&self) -> &Stamp {
+        &self.stamp
+    }
+
+    /// Whether the voter stores nothing of Quorate for this key prefix.
+    #[must_use]
+    pub fn is_clean(&self) -> bool {
+        self.owners.is_empty() && self.stamp.fields.is_empty() && self.key != SurveyedKey::Ours
+    }
+
+    /// All records, by election.
+    pub fn records(&self) -> impl Iterator<Item = (&str, SurveyedRecord)> {
+        let in_memory = self.stamp.fields.iter().filter_map(|(field, text)| {
+            let election = field.strip_prefix('=').filter(|election| !self.old.contains_key(*election))?;
+            Some((election, SurveyedRecord::of_field(text)))
+        });
+        in_memory.chain(self.old.iter().map(|(election, record)| (election.as_str(), record.clone())))
+    }
+
+    /// Whether this election has a holder in a record of format 1.
+    #[must_use]
+    pub fn is_held_in_format_1(&self, election: &str) -> bool {
+        self.held.contains(election)
+    }
+
+    /// Whether that holder is a program of format 1. One of format 2 that keeps such a record also gives the memory a
+    /// floor, and a field for the election.
+    #[must_use]
+    pub fn is_held_by_format_1(&self, election: &str) -> bool {
+        let lacks_field = self.is_complete && !self.stamp.fields.contains_key(&format!("={election}"));
+        self.is_held_in_format_1(election) && (!self.has_floor || lacks_field)
+    }
+
+    /// An election whose record differs from that of an earlier survey.
+    #[must_use]
+    pub fn changed_since(&self, before: &Self) -> Option<(&str, SurveyedRecord)> {
+        self.records().find(|(election, _)| {
+            let field = format!("={election}");
+            self.stamp.fields.get(&field) != before.stamp.fields.get(&field)
+                || self.stamp.old.get(*election) != before.stamp.old.get(*election)
+        })
+    }
+
+    /// Adds what the script reports about one election.
+    pub(super) fn add(&mut self, election: &str, fields: &[String], is_own: bool) {
+        let [stamp, key, format, voters, voter, holder, released, term, ttl, who] = fields else { return };
+        if is_own {
+            self.key = match key.as_str() {
+                "free" => SurveyedKey::Free,
+                "ours" => SurveyedKey::Ours,
+                _ => SurveyedKey::Foreign,
+            };
+        }
+        self.stamp.old.insert(election.to_owned(), stamp.clone());
+        if !stamp.is_empty() {
+            let owner = Owner { format: format.clone(), voters: voters.clone(), voter: voter.clone() };
+            self.owners.entry(owner).or_default().push(election.to_owned());
+            let record = SurveyedRecord::new(holder, released, term, ttl, who);
+            if key == "ours" && !record.is_released {
+                self.held.insert(election.to_owned());
+            }
+            self.old.insert(election.to_owned(), record);
+        }
+    }
+}
+
+impl SurveyedRecord {
+    /// Parses a field of the memory; parts that cannot be parsed are absent.
+    fn of_field(text: &str) -> Self {
+        let mut parts = text.splitn(6, ' ').skip(1);
+        let mut next = || parts.next().unwrap_or_default();
+        let (released, term, ttl) = (next(), next(), next());
+        let holder = Some(next()).filter(|holder| *holder != "-").unwrap_or_default();
+        Self::new(holder, released, term, ttl, next())
+    }
+
+    fn new(holder: &str, released: &str, term: &str, ttl: &str, who: &str) -> Self {
+        Self {
+            holder: holder.to_owned(),
+            is_released: released == "1",
+            term: term.parse().ok(),
+            ttl: stored_ttl(ttl),
+            who: who.to_owned(),
+        }
+    }
+}
+
+/// Parses what the script reports about the memory.
+pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
+    let [kind, stamp, is_there, run, time_us, format, voters, voter, floor, highest, told] = fields else {
+        return None;
+    };
+    (kind == "surveyed").then_some(())?;
+    let owner = Owner { format: format.clone(), voters: voters.clone(), voter: voter.clone() };
+    Some(Survey {
+        run: run.parse().ok()?,
+        time_us: time_us.parse().ok()?,
+        owners: (is_there == "1").then(|| (owner, Vec::new())).into_iter().collect(),
+        has_floor: !floor.is_empty(),
+        highest: highest.parse().ok(),
+        longest_ttl: stored_ttl(told),
+        key: SurveyedKey::Free,
+        is_complete,
+        old: BTreeMap::new(),
+        held: BTreeSet::new(),
+        stamp: Stamp { memory: stamp.clone(), counts_writes: !is_complete, ..Stamp::default() },
+    })
+}

@@ -1,0 +1,324 @@
+//! Sends requests of the same moment together, as one command.
+//!
+//! Polls of all elections of a process are due at the same instants. So a poll waits until every task that is ready has
+//! made its request, and all go together. So does any other request while a command is under way, because many elections
+//! may be asking; else it is sent at once. If [`REQUESTS_AT_ONCE`] commands are under way, requests wait until one of those
+//! is answered. A request whose caller has given up is not sent. Requests keep their order, because a release should not
+//! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts, or if
+//! the connection is replaced meanwhile. Then a candidate that is gone holds this voter until its lease ends.
+//!
+//! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, further polls
+//! let all other requests go first: a late poll costs time, and a late renewal costs a leadership.
+//!
+//! If the user has no right to the keys of one election, the server refuses the whole command. Its requests are then
+//! sent again, one by one, before all that wait; except for grants whose release was requested meanwhile.
+
+use std::collections::VecDeque;
+use std::future::{Future, poll_fn};
+use std::pin::{Pin, pin};
+use std::slice;
+use std::sync::{Arc, Mutex, MutexGuard};
+use std::task::Poll;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::runtime::Handle;
+use tokio::sync::oneshot;
+use tokio::task::unconstrained;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::lanes::{Lane, PerLane};
+use super::redis::VoterConnection;
+use super::{ScopedRequest, lock};
+use quorate_host::clock;
+use quorate_proto::{Ballot, Moment, Operation};
+
+/// Commands of one lane under way at a time. One election has at most a poll, a renewal and an extra poll.
+const REQUESTS_AT_ONCE: usize = 4;
+/// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
+const MOST_TOGETHER: usize = 100;
+
+/// Limits [`Queue::released`], which may never become empty: more than are released during the longest command.
+const MOST_RELEASED: usize = 1 << 16;
+
+/// The script's response, and when it was read.
+type Said = Result<(String, Moment), VoterError>;
+
+#[derive(Default)]
+pub(super) struct Batches(PerLane<Mutex<Queue>>);
+
+/// The queue of one lane of a connection.
+#[derive(Clone)]
+struct QueueHandle {
+    link: Arc<VoterConnection>,
+    lane: Lane,
+}
+
+impl QueueHandle {
+    fn lock(&self) -> MutexGuard<'_, Queue> {
+        lock(self.link.batches.0.get(self.lane))
+    }
+}
+
+#[derive(Default)]
+struct Queue {
+    under_way: usize,
+    /// The connection does not have the last command yet. The next one waits for that, as tasks run in any order.
+    is_sending: bool,
+    waiting: VecDeque<QueuedRequest>,
+    /// Polls that are sent after all of `waiting`.
+    late_polls: VecDeque<QueuedRequest>,
+    /// How many commands with several requests are under way.
+    shared: usize,
+    /// Ballots whose release was requested since the first of those commands was sent.
+    released: Vec<Ballot>,
+}
+
+struct QueuedRequest {
+    asked: ScopedRequest,
+    timeout: Duration,
+    tell: oneshot::Sender<Said>,
+    /// It was refused together with others, and is sent alone now.
+    goes_alone: bool,
+}
+
+impl QueuedRequest {
+    fn goes_with(&self, other: &Self) -> bool {
+        self.goes_alone == other.goes_alone && self.asked.scope.goes_with(&other.asked.scope)
+    }
+
+    fn is_grant_of(&self, ballots: &[Ballot]) -> bool {
+        matches!(self.asked.request.operation, Operation::Grant { ballot, .. } if ballots.contains(&ballot))
+    }
+}
+
+impl Queue {
+    fn push(&mut self, request: QueuedRequest) {
+        let is_poll = matches!(request.asked.request.operation, Operation::Observe { .. });
+        let has_backlog = self.waiting.len() >= MOST_TOGETHER || !self.late_polls.is_empty();
+        let queue = if is_poll && has_backlog { &mut self.late_polls } else { &mut self.waiting };
+        queue.push_back(request);
+    }
+
+    /// The first request that waits and those that can go with it, in the order in which they came.
+    fn next(&mut self) -> Vec<QueuedRequest> {
+        let mut batch: Vec<QueuedRequest> = Vec::new();
+        for queue in [&mut self.waiting, &mut self.late_polls] {
+            let mut others = Vec::new();
+            while batch.len() < MOST_TOGETHER
+                && let Some(waiting) = queue.pop_front()
+            {
+                if waiting.tell.is_closed() {
+                    continue;
+                }
+                let goes = batch.first().is_none_or(|first| first.goes_with(&waiting));
+                let place = if goes { &mut batch } else { &mut others };
+                place.push(waiting);
+            }
+            others.into_iter().rev().for_each(|waiting| queue.push_front(waiting));
+            if queue.is_empty() {
+                // It may have been large: thousands of elections renew at the same time.
+                queue.shrink_to(MOST_TOGETHER);
+            }
+        }
+        self.shared += usize::from(is_shared(&batch));
+        batch
+    }
+
+    /// Puts refused requests before all others, except for those that were refused earlier.
+    fn send_again(&mut self, refused: impl IntoIterator<Item = QueuedRequest>) {
+        let place = self.waiting.iter().take_while(|waiting| waiting.goes_alone).count();
+        refused
+            .into_iter()
+            .enumerate()
+            .for_each(|(offset, waiting)| self.waiting.insert(place + offset, waiting));
+    }
+}
+
+/// Whether a refusal of this command may be due to any one of several requests.
+fn is_shared(batch: &[QueuedRequest]) -> bool {
+    batch.len() > 1 && !batch[0].goes_alone
+}
+
+/// A request that was made. Small, because thousands wait at a time.
+pub(super) enum Answering {
+    /// It is sent together with others.
+    Waiting(oneshot::Receiver<Said>),
+    /// It is sent alone, once this future is polled.
+    Alone(Pin<Box<dyn Future<Output = Said> + Send>>),
+}
+
+impl Answering {
+    /// The script's response, and when it was read. After an error, the server may have executed the request.
+    pub(super) async fn said(self) -> Said {
+        match self {
+            Self::Waiting(said) => {
+                said.await.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Unreachable)))
+            }
+            Self::Alone(said) => said.await,
+        }
+    }
+}
+
+impl VoterConnection {
+    pub(super) fn ask(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> Answering {
+        let queue = QueueHandle { link: Arc::clone(self), lane: Lane::of(timeout) };
+        let (said, gathers) = {
+            let mut state = queue.lock();
+            if let Operation::Release { ballot } = asked.request.operation
+                && state.shared > 0
+            {
+                if state.released.len() == MOST_RELEASED {
+                    state.released.drain(..MOST_RELEASED / 2);
+                }
+                state.released.push(ballot);
+            }
+            let may_go = state.under_way < REQUESTS_AT_ONCE && !state.is_sending;
+            let is_only_one = state.under_way == 0;
+            state.under_way += usize::from(may_go);
+            state.is_sending |= may_go;
+            if may_go && is_only_one && !matches!(asked.request.operation, Operation::Observe { .. }) {
+                drop(state);
+                let unsent = Unsent(queue.clone());
+                return Answering::Alone(Box::pin(Turn::new(&queue, &[]).take_one(asked, unsent)));
+            }
+            let (tell, said) = oneshot::channel();
+            state.push(QueuedRequest { asked, timeout, tell, goes_alone: false });
+            (said, may_go)
+        };
+        if gathers {
+            // Without the lock: a runtime that shuts down drops the task at once, which takes the lock again.
+            tokio::spawn(Turn::new(&queue, &[]).gather(Unsent(queue.clone())));
+        }
+        Answering::Waiting(said)
+    }
+}
+
+/// The first poll of `request` gives the command to the connection. Then the next one may be sent.
+async fn hand_over<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
+    let mut request = pin!(request);
+    let first = poll_fn(|context| Poll::Ready(request.as_mut().poll(context))).await;
+    drop(unsent);
+    match first {
+        Poll::Ready(done) => done,
+        Poll::Pending => request.await,
+    }
+}
+
+/// Sends requests that wait, if another command may be sent now.
+fn go_on(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
+    // Without a runtime no caller waits.
+    let Ok(runtime) = Handle::try_current() else { return };
+    if state.is_sending || state.under_way >= REQUESTS_AT_ONCE {
+        return;
+    }
+    let batch = state.next();
+    if !batch.is_empty() {
+        state.under_way += 1;
+        state.is_sending = true;
+        drop(state);
+        runtime.spawn(Turn::new(queue, &batch).take(batch, Unsent(queue.clone())));
+    }
+}
+
+/// One of the commands that may be under way. When it is dropped, requests that wait are sent.
+struct Turn {
+    queue: QueueHandle,
+    /// Whether it counts in [`Queue::shared`].
+    is_shared: bool,
+    /// Requests to send again, with the server's error.
+    refused: Vec<(QueuedRequest, Said)>,
+}
+
+/// A command that the connection has not been given yet.
+struct Unsent(QueueHandle);
+
+impl Drop for Unsent {
+    fn drop(&mut self) {
+        let mut state = self.0.lock();
+        state.is_sending = false;
+        go_on(&self.0, state);
+    }
+}
+
+impl Turn {
+    fn new(queue: &QueueHandle, batch: &[QueuedRequest]) -> Self {
+        Self { queue: queue.clone(), is_shared: is_shared(batch), refused: Vec::new() }
+    }
+
+    async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> Said {
+        let responses = hand_over(self.queue.link.request(slice::from_ref(&asked)), unsent).await?;
+        Ok((responses.into_iter().next().unwrap_or_default(), clock::now().at))
+    }
+
+    /// Lets every task that is ready make its request first.
+    async fn gather(mut self, unsent: Unsent) {
+        tokio::task::yield_now().await;
+        let batch = self.queue.lock().next();
+        self.is_shared = is_shared(&batch);
+        if !batch.is_empty() {
+            self.take(batch, unsent).await;
+        }
+    }
+
+    async fn take(mut self, batch: Vec<QueuedRequest>, unsent: Unsent) {
+        // No caller waits for longer, and a server that does not answer must not keep the connection.
+        let limit = batch.iter().map(|waiting| waiting.timeout).max().unwrap_or_default();
+        let go_alone = batch.first().is_some_and(|waiting| waiting.goes_alone);
+        let (asked, askers): (Vec<_>, Vec<_>) =
+            batch.into_iter().map(|waiting| (waiting.asked, (waiting.timeout, waiting.tell))).unzip();
+        let responses = {
+            let request = async {
+                if !go_alone {
+                    return self.responses(&asked, limit).await;
+                }
+                let each = asked.iter().map(|asked| self.responses(slice::from_ref(asked), limit));
+                // Unconstrained, so that the first poll gives all of them to the connection.
+                unconstrained(join_all(each)).await.into_iter().flatten().collect()
+            };
+            hand_over(request, unsent).await
+        };
+        let lacks_right =
+            |said: &Said| said.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
+        // It may be the right to the keys of one election; then the server has executed none of them.
+        let is_refused = self.is_shared && responses.iter().any(lacks_right);
+        for ((asked, (timeout, tell)), said) in asked.into_iter().zip(askers).zip(responses) {
+            if is_refused {
+                self.refused.push((QueuedRequest { asked, timeout, tell, goes_alone: true }, said));
+            } else {
+                // The caller may have given up by now.
+                let _ = tell.send(said);
+            }
+        }
+    }
+
+    async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<Said> {
+        let responses = tokio::time::timeout(limit, self.queue.link.request(asked)).await;
+        let received = clock::now().at;
+        match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
+            Ok(responses) => responses.into_iter().map(|response| Ok((response, received))).collect(),
+            Err(error) => vec![Err(error); asked.len()],
+        }
+    }
+}
+
+impl Drop for Turn {
+    fn drop(&mut self) {
+        let refused = std::mem::take(&mut self.refused);
+        let mut state = self.queue.lock();
+        let (taken_back, again): (Vec<_>, Vec<_>) =
+            refused.into_iter().partition(|(waiting, _)| waiting.is_grant_of(&state.released));
+        state.send_again(again.into_iter().map(|(waiting, _)| waiting));
+        if self.is_shared {
+            state.shared -= 1;
+            if state.shared == 0 {
+                state.released.clear();
+            }
+        }
+        state.under_way -= 1;
+        go_on(&self.queue, state);
+        for (waiting, said) in taken_back {
+            let _ = waiting.tell.send(said);
+        }
+    }
+}

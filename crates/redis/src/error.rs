@@ -1,0 +1,222 @@
+//! Why a voter did not vote, in words that tell an operator what to do.
+//!
+//! An error never has a password, a URL or a server's raw bytes. Servers may echo the arguments of a command that they
+//! refuse, so only the part of their message before the echo is kept.
+
+mod server;
+
+use quorate_proto::words;
+use std::fmt;
+
+use super::tls;
+
+/// Why a response was silence, *replica* or *mismatch*. Displays as a sentence: the problem and the remedy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct VoterError {
+    /// The kind of error, for a metric's label and to notice changes.
+    pub kind: VoterErrorKind,
+    detail: String,
+    /// The remedy, if there is a more precise one than that of the kind.
+    remedy: Option<String>,
+    /// The right that the user lacks, as in an ACL.
+    lacks: Option<String>,
+}
+
+words! {
+    /// The kinds of errors: a closed list, each with a value for the label `kind` of `quorate_voter_errors_total`.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum VoterErrorKind {
+        /// No complete response within the request's timeout.
+        Timeout = "timeout",
+        /// Nothing listens at the address.
+        Refused = "refused",
+        /// There is no route to the server, or the connection broke.
+        Unreachable = "unreachable",
+        /// The host name cannot be resolved.
+        Dns = "dns",
+        /// TLS failed: because of certificates, names, or the configured files.
+        Tls = "tls",
+        /// The configured password cannot be read.
+        Credentials = "credentials",
+        /// `NOAUTH`: a password is needed and none is configured.
+        NoAuth = "noauth",
+        /// `WRONGPASS`: user or password are wrong.
+        WrongPass = "wrongpass",
+        /// `NOPERM`: the user lacks a right.
+        NoPerm = "noperm",
+        /// `DENIED`: protected mode, which allows connections from the server's own host only.
+        Protected = "denied",
+        /// `LOADING`: reading its data set from disk.
+        Loading = "loading",
+        /// `BUSY`: a script has been running for too long.
+        Busy = "busy",
+        /// `MISCONF`: refuses writes because it cannot persist.
+        Misconf = "misconf",
+        /// `NOREPLICAS`: refuses writes because too few replicas follow it.
+        NoReplicas = "noreplicas",
+        /// `READONLY`: refuses writes because it is a replica.
+        ReadOnly = "readonly",
+        /// `OOM`: refuses writes because its memory is full.
+        OutOfMemory = "oom",
+        /// It is part of a cluster, or a sentinel.
+        Cluster = "cluster",
+        /// Its connections are used up.
+        MaxClients = "maxclients",
+        /// It is not a primary.
+        Replica = "replica",
+        /// The data belongs to another list of voters, another voter or another format.
+        Mismatch = "mismatch",
+        /// It is the same server as another configured voter. Found by comparing the voters, not by a request.
+        Duplicate = "duplicate",
+        /// What listens there does not speak the Redis protocol.
+        Garbage = "garbage",
+        /// It speaks the protocol, but the response is not one that Quorate's scripts give.
+        Malformed = "malformed",
+        /// A kind of server that cannot vote, such as Dragonfly or Redis Enterprise.
+        Unsuitable = "unsuitable",
+        /// Any other error of the server.
+        Other = "other",
+    }
+}
+
+impl VoterErrorKind {
+    /// The problem, a semicolon, and the remedy. The first part fits one voter and several: "a, b: no answer in time".
+    const fn sentence(self) -> &'static str {
+        match self {
+            Self::Timeout => "no answer in time; is the server stopped, overloaded or cut off?",
+            Self::Refused => "nothing listens at the address; start the server or correct the voter's url",
+            Self::Unreachable => {
+                "no connection, or closed by the other end; check the server and the network between"
+            }
+            Self::Dns => "the host name does not resolve; correct the voter's url or the name service",
+            Self::Tls => {
+                "no TLS session; check scheme and port, the server's name, and the certificates of both sides"
+            }
+            Self::Credentials => "cannot read the configured password; check its file or variable",
+            Self::NoAuth => {
+                "a password is needed (NOAUTH); give one by auth or --password-file, in a program by password_file"
+            }
+            Self::WrongPass => {
+                "wrong user or password (WRONGPASS); correct those that are configured, or the user on the server"
+            }
+            Self::NoPerm => "the user lacks a right (NOPERM); grant the rights listed in docs/voters.md",
+            Self::Protected => {
+                "protected mode lets in no other host (DENIED); set a password on the server (requirepass) and configure it \
+                 for this voter, or, in a closed network, set protected-mode to no"
+            }
+            Self::Loading => "still reading its data from disk (LOADING); it votes again when that is done",
+            Self::Busy => {
+                "busy with a script of another client (BUSY); end it with SCRIPT KILL. If that answers UNKILLABLE, the script has \
+                 written: wait for its end, or type SHUTDOWN NOSAVE and start the server again"
+            }
+            Self::Misconf => {
+                "no writes, because saving to disk fails (MISCONF); free the disk or stop saving"
+            }
+            Self::NoReplicas => {
+                "no writes, because too few replicas follow (NOREPLICAS); set min-replicas-to-write to 0, a voter needs no replicas"
+            }
+            Self::ReadOnly => "no writes (READONLY): it is a replica; a voter must be a primary of its own",
+            Self::OutOfMemory => {
+                "no writes, because the memory is full (OOM); raise maxmemory or free memory"
+            }
+            Self::Cluster => "in cluster or sentinel mode; a voter must be a standalone server of its own",
+            Self::MaxClients => "no connection left (maxclients); raise maxclients or close idle clients",
+            Self::Replica => "it is a replica; a voter must be a primary of its own",
+            Self::Mismatch => {
+                "its data belongs to another configuration; give the voters, names and version that wrote it, or see \"Change the list of voters\" in docs/voters.md"
+            }
+            Self::Duplicate => {
+                "the same server as another voter, so neither counts; give each voter a server of its own"
+            }
+            Self::Garbage => {
+                "no answer in the Redis protocol; correct the voter's url, or its scheme if TLS is on"
+            }
+            Self::Malformed => {
+                "an answer that Quorate never writes; if somebody edited its data by hand, `quorate reset` removes it"
+            }
+            Self::Unsuitable => {
+                "a kind of server that cannot vote; use Redis or Valkey, see \"Which servers can vote\" in docs/voters.md"
+            }
+            Self::Other => "an error of the server",
+        }
+    }
+}
+
+impl VoterError {
+    /// The problem, and the remedy if there is one.
+    #[must_use]
+    pub fn advice(&self) -> (String, Option<String>) {
+        let (what, remedy) = self.parts();
+        let what = if self.detail.is_empty() { what.to_owned() } else { format!("{what} [{}]", self.detail) };
+        (what, remedy.map(str::to_owned))
+    }
+
+    fn parts(&self) -> (&str, Option<&str>) {
+        let (what, usual) = match self.kind.sentence().split_once("; ") {
+            Some((what, remedy)) => (what, Some(remedy)),
+            None => (self.kind.sentence(), None),
+        };
+        (what, self.remedy.as_deref().or(usual))
+    }
+
+    pub(super) fn new(kind: VoterErrorKind) -> Self {
+        Self::with(kind, "")
+    }
+
+    /// With a detail that helps to find the cause. Text from a server must be made harmless first.
+    pub(super) fn with(kind: VoterErrorKind, detail: impl Into<String>) -> Self {
+        Self { kind, detail: detail.into(), remedy: None, lacks: None }
+    }
+
+    /// With a remedy for this case.
+    pub(super) fn but_do(self, remedy: &str) -> Self {
+        Self { remedy: Some(remedy.to_owned()), ..self }
+    }
+
+    /// With one more detail.
+    pub(super) fn and(self, more: &str) -> Self {
+        let detail =
+            if self.detail.is_empty() { more.to_owned() } else { format!("{}; {more}", self.detail) };
+        Self { detail, ..self }
+    }
+
+    /// From an error when a stream was opened, read or written.
+    pub(super) fn of_stream(error: &std::io::Error) -> Self {
+        if let Some(error) = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>()) {
+            // A server that demands a client certificate says so only after the handshake.
+            return tls::refused(error);
+        }
+        let kind = match error.kind() {
+            std::io::ErrorKind::InvalidData => VoterErrorKind::Garbage,
+            std::io::ErrorKind::ConnectionRefused | std::io::ErrorKind::NotFound => VoterErrorKind::Refused,
+            std::io::ErrorKind::TimedOut => VoterErrorKind::Timeout,
+            _ => VoterErrorKind::Unreachable,
+        };
+        Self::with(kind, error.to_string())
+    }
+}
+
+impl fmt::Display for VoterError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (what, remedy) = self.parts();
+        f.write_str(what)?;
+        if let Some(remedy) = remedy {
+            write!(f, "; {remedy}")?;
+        }
+        if self.detail.is_empty() { Ok(()) } else { write!(f, " [{}]", self.detail) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_kind_is_listed_once_with_a_label_of_its_own() {
+        let labels: std::collections::BTreeSet<_> =
+            VoterErrorKind::ALL.iter().map(|kind| kind.word()).collect();
+        assert_eq!(labels.len(), VoterErrorKind::ALL.len());
+        assert!(VoterErrorKind::ALL.windows(2).all(|pair| pair[0] < pair[1]));
+        assert_eq!(VoterErrorKind::ALL.last(), Some(&VoterErrorKind::Other), "the last variant");
+    }
+}

@@ -1,0 +1,138 @@
+//! Turns a server's error reply into a kind of error and a remedy.
+
+use super::{VoterError, VoterErrorKind};
+
+/// How much of a server's message is kept, in characters.
+const MESSAGE_LIMIT: usize = 160;
+
+impl VoterError {
+    /// From an error reply: its first word, and the rest.
+    pub(crate) fn of_server(code: &str, message: &str) -> Self {
+        let kind = kind_of_code(code)
+            // 6.2 wraps errors inside a script: "ERR Error running script (call to f_…): @user_script: 12: -OOM …".
+            .or_else(|| message.split([' ', '-', ':']).find_map(kind_of_code))
+            .or_else(|| kind_of_words(message))
+            .unwrap_or(VoterErrorKind::Other);
+        let lacks = (kind == VoterErrorKind::NoPerm).then(|| missing_right(message)).flatten();
+        // An error of Quorate's scripts has no code: its first word is "quorate:".
+        let whole = format!("{code} {message}");
+        let remedy = remedy_of_words(&whole).map(str::to_owned);
+        Self { kind, detail: harmless(&whole), remedy, lacks }
+    }
+
+    /// Adds the command that grants the missing right to this user, if the server named the right.
+    pub(crate) fn of_user(self, username: &str) -> Self {
+        let grant =
+            self.lacks.as_ref().map(|right| format!("type `ACL SETUSER {username} {right}` at this server"));
+        Self { remedy: grant.or(self.remedy), ..self }
+    }
+}
+
+fn kind_of_code(code: &str) -> Option<VoterErrorKind> {
+    Some(match code {
+        "NOAUTH" => VoterErrorKind::NoAuth,
+        "WRONGPASS" => VoterErrorKind::WrongPass,
+        "NOPERM" => VoterErrorKind::NoPerm,
+        "DENIED" => VoterErrorKind::Protected,
+        "LOADING" => VoterErrorKind::Loading,
+        "BUSY" => VoterErrorKind::Busy,
+        "MISCONF" => VoterErrorKind::Misconf,
+        "NOREPLICAS" => VoterErrorKind::NoReplicas,
+        "READONLY" => VoterErrorKind::ReadOnly,
+        "MASTERDOWN" => VoterErrorKind::Replica,
+        "OOM" => VoterErrorKind::OutOfMemory,
+        "WRONGTYPE" => VoterErrorKind::Malformed,
+        "CLUSTERDOWN" | "MOVED" | "ASK" | "CROSSSLOT" => VoterErrorKind::Cluster,
+        _ => return None,
+    })
+}
+
+/// For errors without a code of their own.
+fn kind_of_words(message: &str) -> Option<VoterErrorKind> {
+    let has = |words: &str| message.contains(words);
+    if has("max number of clients") {
+        Some(VoterErrorKind::MaxClients)
+    } else if has("user executing the script can't") || has("ACL failure in script") {
+        Some(VoterErrorKind::NoPerm)
+    } else if has("without any password configured") || has("invalid password") {
+        Some(VoterErrorKind::WrongPass)
+    } else {
+        None
+    }
+}
+
+/// A remedy for messages for which that of the kind is not precise enough.
+fn remedy_of_words(message: &str) -> Option<&'static str> {
+    if message.contains("DB index is out of range") {
+        Some(
+            "the server has fewer databases than the number in the voter's url; leave the number out, or raise `databases`",
+        )
+    } else if message.contains("without any password configured") {
+        Some(
+            "the server has no password for this user; remove auth for this voter, or set the password on the server",
+        )
+    } else if message.contains("quorate: ") && message.contains("is damaged") {
+        Some("somebody edited the data by hand; `quorate reset` removes it")
+    } else if message.contains("FUNCTION KILL") {
+        Some(
+            "it is a function: end it with FUNCTION KILL. If that answers UNKILLABLE, the function has written: wait for its end, \
+             or type SHUTDOWN NOSAVE and start the server again",
+        )
+    } else {
+        None
+    }
+}
+
+/// The command in "… no permissions to run the 'select' command", as an ACL grants it.
+fn missing_right(message: &str) -> Option<String> {
+    let (_, rest) = message.split_once("permissions to run the '")?;
+    let (command, _) = rest.split_once('\'')?;
+    let is_command = |c: char| c.is_ascii_alphanumeric() || matches!(c, '|' | '-' | '_' | '.');
+    (!command.is_empty() && command.chars().all(is_command)).then(|| format!("+{command}"))
+}
+
+/// A server's message in one line of limited length, without the arguments that it may echo.
+fn harmless(message: &str) -> String {
+    let told = message.split_once("with args").map_or(message, |(told, _echo)| told);
+    told.trim_end_matches([' ', ','])
+        .chars()
+        .map(|c| if c.is_control() { ' ' } else { c })
+        .take(MESSAGE_LIMIT)
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_that_a_server_echoes_is_not_told() {
+        let echo = "unknown command `HELLO`, with args beginning with: `3`, `AUTH`, `default`, `s3cret`, ";
+        let error = VoterError::of_server("ERR", echo);
+        assert!(!error.to_string().contains("s3cret"), "{error}");
+        assert!(error.to_string().contains("unknown command `HELLO`"), "{error}");
+    }
+
+    #[test]
+    fn errors_inside_a_script_are_recognised_as_6_2_wraps_them() {
+        let wrapped = "Error running script (call to f_5a): @user_script:12: @user_script: 12: -OOM command not allowed";
+        assert_eq!(VoterError::of_server("ERR", wrapped).kind, VoterErrorKind::OutOfMemory);
+        let wrapped = "Error running script (call to f_5a): @user_script:12: @user_script: 12: The user executing \
+                       the script can't run this command or subcommand";
+        assert_eq!(VoterError::of_server("ERR", wrapped).kind, VoterErrorKind::NoPerm);
+    }
+
+    #[test]
+    fn a_missing_right_is_told_as_the_command_that_grants_it() {
+        for message in [
+            "this user has no permissions to run the 'select' command or its subcommand",
+            "User orders has no permissions to run the 'select' command",
+        ] {
+            let (_, remedy) = VoterError::of_server("NOPERM", message).of_user("orders").advice();
+            assert_eq!(remedy.as_deref(), Some("type `ACL SETUSER orders +select` at this server"));
+        }
+        let key = "this user has no permissions to access one of the keys used as arguments";
+        let (_, remedy) = VoterError::of_server("NOPERM", key).of_user("orders").advice();
+        assert!(remedy.is_some_and(|remedy| remedy.contains("docs/voters.md")));
+    }
+}

@@ -1,0 +1,206 @@
+//! Checks a server for everything that an election needs, without disturbing one.
+//!
+//! Nothing is written. Rights are tested by commands that fail or do nothing after the server has checked the rights
+//! (probe.lua): the documented user may not call `ACL DRYRUN`, and Redis 6.2 does not have it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::redis::{PROBE, VoterConnection};
+use super::{Scope, Voter, products};
+use quorate_host::clock;
+use quorate_proto::{Moment, Now};
+
+/// The result of an inspection.
+#[derive(Clone, Debug)]
+pub struct Inspection {
+    /// The time to connect: dialling, TLS, login, loading the scripts.
+    pub connect: Duration,
+    /// What the server reports about itself (`INFO`); empty if that is not allowed.
+    pub facts: BTreeMap<String, String>,
+    /// The server's wall clock minus this host's, in µs, if the server read it half-way through the request.
+    pub clock_offset_us: Option<i64>,
+    /// The rights that the user lacks, as in an ACL.
+    pub lacking: Vec<String>,
+    /// Whether the user may clean up old records (`HSCAN`, `HDEL`); nothing else depends on that.
+    pub may_tidy: bool,
+    /// Commands that are allowed and fail nevertheless, and why.
+    pub failing: Vec<(String, VoterError)>,
+    /// `repl-backlog-ttl` in seconds; `None` if the server does not say.
+    pub backlog_ttl: Option<u64>,
+    /// Why release notifications cannot be received.
+    pub subscription_error: Option<VoterError>,
+    /// How many connections are subscribed to the election's release notifications; `None` if the user may not ask.
+    pub listeners: Option<u64>,
+}
+
+/// Rights that programs of format 1 did not need.
+const TIDYING: [&str; 2] = ["+hdel", "+hscan"];
+/// The right to notify others of a release. The scripts go on without it.
+const NOTIFYING: &str = "+publish";
+
+impl Inspection {
+    /// The missing rights without which the voter does not vote.
+    #[must_use]
+    pub fn lacking_to_vote(&self) -> Vec<&str> {
+        self.lacking.iter().map(String::as_str).filter(|right| *right != NOTIFYING).collect()
+    }
+
+    /// Whether the user may notify others of a release.
+    #[must_use]
+    pub fn may_notify(&self) -> bool {
+        !self.lacking.iter().any(|right| right == NOTIFYING)
+    }
+}
+
+impl Voter {
+    /// Inspects the server, for at most about `patience`. Only the first call on a voter measures how long connecting
+    /// takes.
+    ///
+    /// # Errors
+    ///
+    /// Why the server cannot be inspected.
+    pub async fn inspect(&self, scope: &Scope, patience: Duration) -> Result<Inspection, VoterError> {
+        let begun = clock::now().at;
+        self.with_connection(patience, async |link| {
+            let connect = clock::now().at.leader_elapsed(begun);
+            let mut lacking = Vec::new();
+            let asked = clock::now();
+            let facts = facts(link, &mut lacking).await?;
+            let clock_offset_us = offset_us(&facts, asked, clock::now().at);
+            let failing = rights(link, scope, &mut lacking).await?;
+            let may_tidy = !lacking.iter().any(|right| TIDYING.contains(&right.as_str()));
+            lacking.retain(|right| !TIDYING.contains(&right.as_str()));
+            let channels = [scope.hint_channel().to_owned()];
+            let listeners = link.listeners(&channels).await.ok();
+            let backlog_ttl = link.backlog_ttl().await;
+            let deaf = link.subscribe(&channels).await.err();
+            if deaf.is_none() {
+                link.unsubscribe(scope.hint_channel()).await?;
+            }
+            Ok(Inspection {
+                connect,
+                facts,
+                clock_offset_us,
+                lacking,
+                may_tidy,
+                failing,
+                backlog_ttl,
+                subscription_error: deaf,
+                listeners,
+            })
+        })
+        .await
+    }
+}
+
+async fn facts(
+    link: &VoterConnection,
+    lacking: &mut Vec<String>,
+) -> Result<BTreeMap<String, String>, VoterError> {
+    let text = match link.info(&[]).await {
+        Ok(text) => text,
+        Err(error) if error.kind == VoterErrorKind::NoPerm => {
+            lacking.push("+info".to_owned());
+            String::new()
+        }
+        Err(error) => return Err(error),
+    };
+    let pairs = text.lines().filter_map(|line| line.trim_end().split_once(':'));
+    Ok(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+}
+
+fn offset_us(facts: &BTreeMap<String, String>, asked: Now, answered: Moment) -> Option<i64> {
+    let theirs_us: i64 = facts.get("server_time_usec")?.parse().ok()?;
+    let half_us = i64::try_from(answered.leader_elapsed(asked.at).as_micros() / 2).ok()?;
+    theirs_us.checked_sub(i64::try_from(asked.wall_us).ok()?.checked_add(half_us)?)
+}
+
+/// Adds missing rights to `lacking`, and returns commands that fail for other reasons.
+async fn rights(
+    link: &VoterConnection,
+    scope: &Scope,
+    lacking: &mut Vec<String>,
+) -> Result<Vec<(String, VoterError)>, VoterError> {
+    let keys = [scope.memory_key(), scope.record_key(), scope.lease_key()];
+    let refused = match link.run_admin(&PROBE, &keys, &[scope.hint_channel()]).await {
+        Ok(refused) => refused,
+        Err(failure) => return Ok(vec![("EVALSHA".to_owned(), failure)]),
+    };
+    let mut failing = Vec::new();
+    for refusal in refused.chunks_exact(3) {
+        let [command, place, error] = refusal else { continue };
+        match Denial::of(error) {
+            Some(Denial::Command) => lacking.push(format!("+{}", command.to_ascii_lowercase())),
+            // The user needs no right to the key and the channel next to the election's.
+            Some(Denial::Place) if place == "beside" => {}
+            Some(Denial::Place) => lacking.push(format!("~{}", keys.join(" ~"))),
+            None => {
+                let (code, message) = error.split_once(' ').unwrap_or((error, ""));
+                failing.push((command.clone(), products::trouble_of_script(code, message)));
+            }
+        }
+    }
+    lacking.sort();
+    lacking.dedup();
+    Ok(failing)
+}
+
+/// What an ACL denies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Denial {
+    Command,
+    /// A key or a channel.
+    Place,
+}
+
+impl Denial {
+    /// From the error texts of Redis 6.2, Redis 7.0 and Valkey 8.1; inside a script there is no other sign.
+    fn of(error: &str) -> Option<Self> {
+        let has = |words: &str| error.contains(words);
+        if has("can't run this command") || has("no permissions to run") {
+            Some(Self::Command)
+        } else if has("can't access at least one of the keys")
+            || has("No permissions to access a key")
+            || has("can't publish to the channel")
+            || has("No permissions to access a channel")
+        {
+            Some(Self::Place)
+        } else {
+            None
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    const SCRIPT: &str = concat!(
+        include_str!("beginning.lua"),
+        include_str!("rules.lua"),
+        include_str!("marks.lua"),
+        include_str!("clearing.lua"),
+        include_str!("format_1.lua"),
+        include_str!("operations.lua"),
+        include_str!("quick.lua"),
+        include_str!("answers.lua")
+    );
+
+    /// The commands that a script names after one of the texts in `before`.
+    fn commands(script: &'static str, before: &[&str]) -> BTreeSet<&'static str> {
+        let after = |call: &&str| -> Vec<&'static str> {
+            let parts = script.split(call as &str).skip(1);
+            parts.filter_map(|rest| rest.split('\'').next()).collect()
+        };
+        before.iter().flat_map(after).collect()
+    }
+
+    #[test]
+    fn every_command_of_the_operations_is_tried_and_no_other() {
+        let called = commands(SCRIPT, &["redis.call('", "redis.pcall('"]);
+        let tried = commands(include_str!("probe.lua"), &["'ours', '", "'beside', '"]);
+        assert_eq!(called, tried);
+    }
+}

@@ -1,0 +1,56 @@
+//! What elections of a process have read from a voter, so that later ones need not read it again.
+
+use std::time::Duration;
+
+use super::Scope;
+use quorate_host::clock;
+use quorate_proto::{ClockReading, Instance, KnownVoter, Moment, Operation, SharedPolls, VoterResponse};
+
+#[derive(Default)]
+pub(super) struct VoterCache {
+    /// What the last observation showed that is true for all elections, and of which memory.
+    voter: Option<(Scope, KnownVoter)>,
+    pub(super) is_answering: bool,
+    polls: SharedPolls,
+    /// This process has seen a floor here, so a server without one is no newcomer's: it replaces another.
+    pub(super) has_seen_floor: bool,
+}
+
+impl VoterCache {
+    /// Notes what a response shows.
+    pub(super) fn answered(
+        &mut self,
+        scope: &Scope,
+        operation: &Operation,
+        response: &VoterResponse,
+        received: Moment,
+        took: Duration,
+    ) {
+        self.is_answering = true;
+        if let VoterResponse::Observed(observation) = response {
+            let before = self.voter.take().filter(|(of, _)| of.goes_with(scope)).map(|(_, known)| known);
+            self.voter = Some((scope.clone(), KnownVoter::after(before, observation, received, took)));
+            self.has_seen_floor |= observation.memory.has_floor;
+        } else if let Some((_, known)) = &mut self.voter {
+            known.round_trip = (known.round_trip * 7 + took) / 8;
+            known.note_response(operation, response, received);
+        }
+    }
+
+    /// The voter's clock as another election's poll has read it, if a leader whose voter has this memory can use it.
+    pub(super) fn share_poll(
+        &mut self,
+        scope: &Scope,
+        instance: Instance,
+        interval: Duration,
+    ) -> Option<ClockReading> {
+        let known = self.info(scope).filter(|known| known.memory.instance == instance);
+        self.polls.share(clock::now().at, interval, known.map(|known| known.reading))
+    }
+
+    /// What a new election may rely on.
+    pub(super) fn info(&self, scope: &Scope) -> Option<KnownVoter> {
+        let voter = self.voter.as_ref().filter(|(of, _)| self.is_answering && of.goes_with(scope));
+        voter.map(|&(_, known)| known)
+    }
+}

@@ -1,0 +1,264 @@
+//! One configured Redis server as a voter: one request, one response, within a time limit.
+//!
+//! [`Voter::ask`] ends within its timeout whatever the server does, and the server executes a request at most once.
+//! Without a well-formed response the result is [`VoterResponse::Silent`], or [`VoterResponse::Replica`], with a
+//! [`VoterError`] that says why. This module decides nothing. All elections of a process share a [`Voter`].
+
+mod admin;
+mod batches;
+mod error;
+mod inspection;
+mod known;
+mod lanes;
+mod liveness;
+mod naming;
+mod notes;
+mod products;
+mod reading;
+mod redis;
+mod scope;
+mod secret;
+mod settings;
+mod shared_connection;
+mod shared_log;
+mod subscriptions;
+mod tls;
+mod transport;
+mod url;
+mod warnings;
+mod wire;
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use self::known::VoterCache;
+use self::lanes::PerLane;
+use self::notes::RecentNotes;
+use self::shared_connection::ConnectionState;
+use self::subscriptions::Listener;
+use self::transport::Route;
+use quorate_host::clock;
+use quorate_proto::{
+    ClockReading, Instance, KnownVoter, Moment, Operation, ServerUse, VoterRequest, VoterResponse,
+};
+
+pub use self::admin::{Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
+pub use self::error::{VoterError, VoterErrorKind};
+pub use self::inspection::Inspection;
+pub use self::naming::{
+    InvalidText, check_election, check_key_prefix, check_text_for_people, check_voter, is_dns_label,
+    object_name,
+};
+pub use self::notes::{
+    LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,
+};
+pub use self::scope::Scope;
+pub use self::secret::{MASK, Secret};
+pub use self::settings::{
+    Address, Credentials, Endpoint, PasswordSource, TlsIdentity, TlsSettings, VoterSettings,
+};
+pub use self::shared_log::{Message, SharedLog};
+pub use self::subscriptions::Notification;
+pub use self::warnings::Warnings;
+
+#[derive(Clone, Debug)]
+struct ScopedRequest {
+    scope: Scope,
+    request: VoterRequest,
+    /// The JSON about the holder that a grant stores.
+    who: Option<Arc<str>>,
+}
+
+/// A voter's response, or why there is none.
+#[derive(Clone, Debug)]
+pub struct Reply {
+    /// Yes, no, or silence.
+    pub response: VoterResponse,
+    /// Read when the whole response had arrived, or the request had failed.
+    pub received: Moment,
+    /// For an observation or a *mismatch*.
+    pub details: Option<Details>,
+    /// Why the response is silence, *replica* or *mismatch*.
+    pub error: Option<VoterError>,
+}
+
+/// What people are shown about a voter's data; no decision uses it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Details {
+    /// JSON about the holder: identity, cluster, address; empty if the voter has no record of the election.
+    pub who: String,
+    /// The list of voters in the voter's data; absent until a candidate has written one.
+    pub electorate: Option<String>,
+    /// In a *mismatch*, the format of the voter's data if it is not the expected one.
+    pub foreign_format: Option<String>,
+    /// `maxmemory_policy`; empty if the request had a proposal, because reading it costs as much as everything else.
+    pub eviction_policy: String,
+    /// The server's version, as the server reports it.
+    pub server_version: String,
+}
+
+/// One configured server.
+#[derive(Clone)]
+pub struct Voter {
+    shared: Arc<ConnectedVoter>,
+}
+
+struct ConnectedVoter {
+    settings: VoterSettings,
+    route: Route,
+    /// Locked for a few instructions at a time, never across an `await`.
+    state: Mutex<ConnectionState>,
+    /// The listeners of each channel.
+    listeners: Mutex<HashMap<String, Vec<Listener>>>,
+    /// Channels to which the present connection could not subscribe, and why.
+    failed_subscriptions: Mutex<HashMap<String, VoterError>>,
+    /// Why the configured password could not be read for the last connection.
+    unreadable: Mutex<Option<VoterError>>,
+    /// The last password that could be read.
+    password: Mutex<Option<Secret>>,
+    known: Mutex<VoterCache>,
+    log: Arc<SharedLog>,
+    /// Locked while notes are read, so that other elections of the lane wait for the result instead of reading, too.
+    recent_notes: PerLane<tokio::sync::Mutex<RecentNotes>>,
+}
+
+impl Voter {
+    /// A voter without a connection; the first request opens one.
+    #[must_use]
+    pub fn new(settings: VoterSettings) -> Self {
+        Self {
+            shared: Arc::new(ConnectedVoter {
+                settings,
+                route: Route::default(),
+                state: Mutex::default(),
+                listeners: Mutex::default(),
+                failed_subscriptions: Mutex::default(),
+                unreadable: Mutex::default(),
+                password: Mutex::default(),
+                known: Mutex::default(),
+                log: Arc::default(),
+                recent_notes: PerLane::default(),
+            }),
+        }
+    }
+
+    /// The configured name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        &self.shared.settings.name
+    }
+
+    /// The server's address.
+    #[must_use]
+    pub fn address(&self) -> &Address {
+        &self.shared.settings.endpoint.address
+    }
+
+    /// The user that logs in at the server.
+    #[must_use]
+    pub fn username(&self) -> &str {
+        self.shared.settings.username()
+    }
+
+    /// What the elections of this process have logged about the voter.
+    #[must_use]
+    pub fn log(&self) -> Arc<SharedLog> {
+        Arc::clone(&self.shared.log)
+    }
+
+    /// Returns when the host name of this voter is resolved, or after `longest`. For callers that send a single
+    /// request; a candidate need not wait, because it retries.
+    pub async fn look_up(&self, longest: Duration) {
+        if self.shared.connected().is_none() {
+            // If the look-up takes longer, the first request reports that.
+            let _ = tokio::time::timeout(longest, self.shared.route.look_up(self.address())).await;
+        }
+    }
+
+    /// Sends one request and waits for the response for at most `timeout`, connecting included. A grant stores `who`.
+    /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
+    /// time are sent together.
+    ///
+    /// Must be called inside a tokio runtime.
+    pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
+        let (mut used, began) = (None, clock::now().at);
+        let asked = tokio::time::timeout(timeout, async {
+            let (link, _) = used.insert((self.shared.link(timeout).await?, clock::now().at));
+            let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
+            let (mut request, may_be_unused) = (*request, !lock(&self.shared.known).has_seen_floor);
+            let is_used = link.prepare(&mut request.operation, may_be_unused).await?;
+            let answering = link.ask(ScopedRequest { scope: scope.clone(), request, who }, timeout);
+            let (response, received) = answering.said().await?;
+            let mut understood = wire::understand(scope, request.operation, &response);
+            if is_used
+                && let Ok(wire::Understood { response: VoterResponse::Observed(shown), .. }) = &mut understood
+            {
+                shown.server_use = Some(ServerUse::Used);
+            }
+            // Damaged data on the server does not mean that the connection is broken.
+            let is_about_data =
+                ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning));
+            let is_unreadable =
+                |failure: &VoterError| failure.kind == VoterErrorKind::Malformed && !is_about_data;
+            if understood.as_ref().is_err_and(is_unreadable) {
+                // Later responses on this connection may then belong to other requests.
+                link.set_broken();
+            }
+            Ok((understood?, received))
+        })
+        .await
+        .unwrap_or_else(|_| Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout))));
+        if let Some((link, sent)) = &used {
+            match asked.as_ref().map_or_else(Some, |(understood, _)| understood.error.as_ref()) {
+                Some(error) => self.shared.note_error(link, error, *sent, timeout),
+                None => self.shared.retry_subscriptions(link, timeout),
+            }
+        }
+        match asked {
+            Ok((wire::Understood { response, details, error: failure }, received)) => {
+                let took = received.leader_elapsed(began);
+                lock(&self.shared.known).answered(scope, &request.operation, &response, received, took);
+                let version = || used.map(|(link, _)| link.version().to_owned()).unwrap_or_default();
+                let details = details.map(|details| Details { server_version: version(), ..details });
+                Reply { response, received, details, error: failure }
+            }
+            Err(failure) => {
+                let failure = failure.of_user(self.username());
+                lock(&self.shared.known).is_answering = false;
+                // A replica may refuse to run the script, which then cannot answer *replica*.
+                let is_replica = matches!(failure.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);
+                let response = if is_replica { VoterResponse::Replica } else { VoterResponse::Silent };
+                Reply { response, received: clock::now().at, details: None, error: Some(failure) }
+            }
+        }
+    }
+
+    /// What earlier elections of this key prefix have read from this voter, if it answered the last request.
+    #[must_use]
+    pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
+        lock(&self.shared.known).info(scope)
+    }
+
+    /// The voter's clock as another election polled it in this interval, if the voter still has the memory `instance`.
+    #[must_use]
+    pub fn share_poll(&self, scope: &Scope, instance: Instance, interval: Duration) -> Option<ClockReading> {
+        lock(&self.shared.known).share_poll(scope, instance, interval)
+    }
+
+    /// Problems that this election has with the voter although requests are answered.
+    #[must_use]
+    pub fn warnings(&self, scope: &Scope) -> Warnings {
+        let notifications =
+            lock(&self.shared.failed_subscriptions).get(&scope.keys.notification).cloned().map(Box::new);
+        Warnings {
+            subscription: notifications,
+            password: lock(&self.shared.unreadable).clone().map(Box::new),
+        }
+    }
+}
+
+/// Locks a poisoned mutex, too: code that holds one of these locks does not panic.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,89 @@
+//! Tells a connection that may be dead from a timeout that is too short for its voter.
+//!
+//! A connection is suspect if a request has timed out and nothing has been answered for several round trips. Any response
+//! ends that, also a late one. This module only keeps the times.
+
+use std::pin::pin;
+use std::sync::Mutex;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+
+use super::lock;
+use quorate_host::clock;
+use quorate_proto::Moment;
+
+/// A timeout that is too short ends within one round trip, and the `PING` that follows takes another. One more is margin.
+const SILENT_ROUND_TRIPS: u32 = 3;
+
+#[derive(Default)]
+pub(super) struct Liveness {
+    times: Mutex<Times>,
+    silence_ended: Notify,
+}
+
+#[derive(Default)]
+struct Times {
+    /// The last one that was measured on purpose, or a shorter one since. A stall of the server must not count.
+    round_trip: Option<Duration>,
+    answered: Moment,
+    /// When the first request was sent that has timed out since the last response.
+    silent_since: Option<Moment>,
+    is_probing: bool,
+}
+
+impl Liveness {
+    /// Notes the response to a command that was sent at `sent`.
+    pub(super) fn note_response(&self, sent: Moment) {
+        let now = clock::now().at;
+        let (mut times, took) = (lock(&self.times), now.leader_elapsed(sent));
+        times.answered = now;
+        times.round_trip = Some(times.round_trip.map_or(took, |before| before.min(took)));
+        if times.silent_since.take().is_some() {
+            self.silence_ended.notify_waiters();
+        }
+    }
+
+    /// Notes the timeout of a request that was sent at `sent`. Returns whether the caller must start [`Self::probe`].
+    pub(super) fn note_timeout(&self, sent: Moment) -> bool {
+        let mut times = lock(&self.times);
+        // If other requests were answered meanwhile, the server is only slow.
+        if sent.is_before(times.answered) {
+            return false;
+        }
+        times.silent_since.get_or_insert(sent);
+        !std::mem::replace(&mut times.is_probing, true)
+    }
+
+    /// Waits for a sign of life without a limit, then measures the round trip. `ping` is false if the connection has ended.
+    pub(super) async fn probe<F: Future<Output = bool>>(&self, ping: impl Fn() -> F) {
+        for is_measured in [false, true] {
+            let sent = clock::now().at;
+            if !ping().await {
+                return;
+            }
+            if is_measured {
+                let mut times = lock(&self.times);
+                (times.round_trip, times.is_probing) = (None, false);
+            }
+            self.note_response(sent);
+        }
+    }
+
+    /// For how long the connection has been silent, if it may be dead.
+    pub(super) fn suspect_for(&self) -> Option<Duration> {
+        let times = lock(&self.times);
+        let since = times.silent_since?;
+        let silence = clock::now().at.leader_elapsed(since);
+        (silence >= times.round_trip.unwrap_or_default() * SILENT_ROUND_TRIPS).then_some(silence)
+    }
+
+    /// Returns when the connection is not suspect.
+    pub(super) async fn recovery(&self) {
+        let mut ended = pin!(self.silence_ended.notified());
+        ended.as_mut().enable();
+        if self.suspect_for().is_some() {
+            ended.await;
+        }
+    }
+}

@@ -1,0 +1,185 @@
+//! Short texts that voters keep: notes about an election or all elections of a key prefix, and the members of a set of
+//! elections. They do not decide who may lead.
+//!
+//! Each kind of note about an election is one key, which expires with its last note. A voter that loses its data loses
+//! its notes: write them to all voters, and use the newest of those that they return.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Voter;
+use super::error::{VoterError, VoterErrorKind};
+use super::lanes::Lane;
+use super::scope::{Keys, Scope};
+use quorate_host::clock;
+use quorate_proto::Moment;
+
+/// The longest text of a note, in bytes.
+pub const LONGEST_NOTE: usize = 1000;
+/// The most notes of one kind about one election; the oldest are dropped.
+pub const MOST_NOTES: usize = 100;
+/// The most members of one group; those that were silent for longest are dropped.
+pub const MOST_MEMBERS: usize = 2000;
+/// The longest name and text of a member, in bytes. All members together need no more space than the longest notes.
+pub const LONGEST_MEMBER: usize = 50;
+/// The longest time after which a note may expire.
+pub const LONGEST_LAST: Duration = Duration::from_hours(24 * 366);
+
+/// A short text at a voter.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Note {
+    /// Its name: a new note with this name replaces it.
+    pub name: String,
+    /// At most [`LONGEST_NOTE`] bytes; an empty one removes the note.
+    pub text: String,
+    /// The time until it expires.
+    pub left: Duration,
+}
+
+/// What notes are about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum NotesAbout {
+    /// The scope's election.
+    Election,
+    /// All elections of its key prefix.
+    Prefix,
+}
+
+/// The key of the notes of one kind.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct NotesKey(String);
+
+/// The notes of each kind that were read last, and when.
+pub(super) type RecentNotes = HashMap<NotesKey, (Moment, Vec<Note>)>;
+
+impl Scope {
+    /// The key of the notes of a kind (a word in lower case).
+    #[must_use]
+    pub fn notes(&self, info: NotesAbout, kind: &str) -> NotesKey {
+        NotesKey(match info {
+            NotesAbout::Election => format!("{}:notes:{kind}", self.keys_begin()),
+            NotesAbout::Prefix => format!("{}:notes:{kind}", self.memory_key()),
+        })
+    }
+
+    /// A scope for all elections of the key prefix, like an election without a name. [Listeners](Voter::listen) of it
+    /// are notified of notes.
+    #[must_use]
+    pub fn of_prefix(&self) -> Self {
+        let key = |what| self.key("", what);
+        let Keys { electorate, memory, group, .. } = &*self.keys;
+        let keys = Keys {
+            election: "".into(),
+            electorate: electorate.clone(),
+            memory: memory.clone(),
+            group: group.clone(),
+            record: key("record"),
+            lease: key("lease"),
+            notification: key("hint"),
+        };
+        Self { keys: Arc::new(keys), voter: Arc::clone(&self.voter) }
+    }
+}
+
+/// Notes to write, how many are kept, how long they may be, and the channel to notify.
+struct Writing<'a> {
+    notes: &'a [Note],
+    most: usize,
+    longest: usize,
+    channel: &'a str,
+}
+
+impl Voter {
+    /// Writes notes of the first of these kinds if any are given, and returns all notes of each kind, newest first, in
+    /// one request. Listeners of the scope `tell` are notified.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response, or that a note is too long or lasts for too long.
+    pub async fn notes(
+        &self,
+        kinds: &[NotesKey],
+        notes: &[Note],
+        tell: Option<&Scope>,
+        timeout: Duration,
+    ) -> Result<Vec<Vec<Note>>, VoterError> {
+        let keys: Vec<&str> = kinds.iter().map(|key| key.0.as_str()).collect();
+        let channel = tell.map_or("", Scope::hint_channel);
+        self.write(&keys, Writing { notes, most: MOST_NOTES, longest: LONGEST_NOTE, channel }, timeout).await
+    }
+
+    /// The notes of a kind. Elections of one process share notes that one of them has read within `age`.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response.
+    pub async fn recent_notes(
+        &self,
+        key: &NotesKey,
+        age: Duration,
+        timeout: Duration,
+    ) -> Result<Vec<Note>, VoterError> {
+        // While one election reads, the others wait, and then use what it has read.
+        let reading =
+            tokio::time::timeout(timeout, self.shared.recent_notes.get(Lane::of(timeout)).lock()).await;
+        let mut recent = reading.map_err(|_| VoterError::new(VoterErrorKind::Timeout))?;
+        let now = clock::now().at;
+        if let Some((read, notes)) = recent.get(key).filter(|(read, _)| now.observer_elapsed(*read) < age) {
+            let passed = now.observer_elapsed(*read);
+            let later = |note: &Note| Note { left: note.left.saturating_sub(passed), ..note.clone() };
+            return Ok(notes.iter().map(later).collect());
+        }
+        let notes =
+            self.notes(std::slice::from_ref(key), &[], None, timeout).await?.pop().unwrap_or_default();
+        recent.insert(key.clone(), (now, notes.clone()));
+        Ok(notes)
+    }
+
+    /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
+    /// are notes of any other kind, because they are short.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response, or that the note is too long.
+    pub async fn members(
+        &self,
+        scope: &Scope,
+        group: &str,
+        member: Option<&Note>,
+        timeout: Duration,
+    ) -> Result<Vec<Note>, VoterError> {
+        let key = format!("{}:members:{group}", scope.memory_key());
+        let notes = member.map_or(&[][..], std::slice::from_ref);
+        let writing = Writing { notes, most: MOST_MEMBERS, longest: LONGEST_MEMBER, channel: "" };
+        Ok(self.write(&[&key], writing, timeout).await?.pop().unwrap_or_default())
+    }
+
+    async fn write(
+        &self,
+        keys: &[&str],
+        Writing { notes, most, longest, channel }: Writing<'_>,
+        timeout: Duration,
+    ) -> Result<Vec<Vec<Note>>, VoterError> {
+        let is_unfit =
+            |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > LONGEST_LAST;
+        if notes.iter().any(is_unfit) {
+            let limits = format!("a note has at most {longest} bytes and lasts for at most a year");
+            return Err(VoterError::with(VoterErrorKind::Other, limits));
+        }
+        let mut arguments = vec![most.to_string(), channel.to_owned()];
+        arguments.extend(
+            notes
+                .iter()
+                .flat_map(|note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()]),
+        );
+        let kinds = self.with_connection(timeout, async |link| link.note(keys, &arguments).await).await?;
+        let read = |note: &[String]| {
+            let [name, text, left] = note else { return None };
+            let left = Duration::from_millis(left.parse().ok()?);
+            Some(Note { name: name.clone(), text: text.clone(), left })
+        };
+        let kinds = kinds.iter().map(|fields| fields.chunks(3).map(read).collect::<Option<_>>());
+        kinds.collect::<Option<_>>().ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
+    }
+}

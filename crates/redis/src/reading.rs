@@ -1,0 +1,82 @@
+//! Reads files that are needed at every connection: passwords and certificates.
+//!
+//! A read that hangs, as on a lost network file system, must not block the connection, nor take a thread at each try.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate_host::files::FileError;
+
+/// Less than the default timeout of voters, so that the last known password can still be used in time.
+const LIMIT: Duration = Duration::from_millis(100);
+/// The most reads of one file at a time; several voters may share a file.
+const MOST_AT_ONCE: usize = 16;
+
+/// The reads of each file that have not returned: each has a reference. Threads that read never lock this mutex: if the
+/// program forked meanwhile, the child would find it locked forever.
+static UNDER_WAY: Mutex<BTreeMap<PathBuf, Weak<()>>> = Mutex::new(BTreeMap::new());
+
+/// Reads a file on a thread of its own. An error is a sentence that begins with the path.
+pub(super) async fn read<T: Send + 'static>(
+    file: &Path,
+    how: fn(&Path) -> Result<T, FileError>,
+) -> Result<T, String> {
+    let hangs = || format!("{} cannot be read in time: does its file system answer?", file.display());
+    let Some(under_way) = begin(file) else { return Err(hangs()) };
+    let path = file.to_owned();
+    let reading = tokio::task::spawn_blocking(move || {
+        let read = how(&path);
+        drop(under_way);
+        read
+    });
+    match tokio::time::timeout(LIMIT, reading).await {
+        Err(_) => Err(hangs()),
+        Ok(Err(error)) => Err(error.to_string()),
+        Ok(Ok(read)) => read.map_err(|error| format!("{} {error}", file.display())),
+    }
+}
+
+/// `None` if too many reads have begun.
+fn begin(file: &Path) -> Option<Arc<()>> {
+    let mut under_way = UNDER_WAY.lock().unwrap_or_else(PoisonError::into_inner);
+    under_way.retain(|_, reads| reads.strong_count() > 0);
+    let others = under_way.get(file).and_then(Weak::upgrade);
+    let this = others.unwrap_or_else(|| {
+        let first = Arc::default();
+        under_way.insert(file.to_owned(), Arc::downgrade(&first));
+        first
+    });
+    (Arc::strong_count(&this) <= MOST_AT_ONCE).then_some(this)
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[tokio::test]
+    async fn a_file_that_hangs_is_given_up_in_time_and_holds_few_threads() {
+        fn hang(path: &Path) -> Result<bool, FileError> {
+            while path.exists() {
+                std::thread::sleep(Duration::from_millis(5));
+            }
+            path.parent().map(Path::exists).ok_or(FileError::NotText)
+        }
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("password");
+        std::fs::write(&file, "").unwrap();
+        let tries = (0..2 * MOST_AT_ONCE).map(|_| read(&file, hang));
+        for refused in futures_util::future::join_all(tries).await {
+            assert!(refused.unwrap_err().ends_with("does its file system answer?"));
+        }
+        let under_way = || UNDER_WAY.lock().unwrap().get(&file).map_or(0, Weak::strong_count);
+        assert_eq!(under_way(), MOST_AT_ONCE);
+        std::fs::remove_file(&file).unwrap();
+        while under_way() > 0 {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+        assert_eq!(read(&file, hang).await, Ok(true));
+    }
+}

@@ -1,0 +1,385 @@
+//! One open connection to a server. Only this module uses the redis crate.
+//!
+//! The caller provides the stream and limits every wait: the crate has no timeouts of its own here, and never
+//! reconnects or repeats a command. Scripts are called by `EVALSHA`. If the server has lost one, it is loaded and
+//! called once more.
+
+mod admin;
+mod marker;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
+
+use futures_util::future;
+use redis::aio::MultiplexedConnection;
+use redis::{
+    AsyncConnectionConfig, Cmd, ErrorKind, ProtocolVersion, PushInfo, PushKind, RedisConnectionInfo,
+    RedisError, RedisResult, ServerErrorKind, Value, cmd,
+};
+use tokio::task::AbortHandle;
+
+use super::batches::Batches;
+use super::error::{VoterError, VoterErrorKind};
+use super::liveness::Liveness;
+use super::secret::Secret;
+use super::transport::Stream;
+use super::{ScopedRequest, products, wire};
+use quorate_host::clock;
+use quorate_proto::{Instance, Moment};
+
+/// Commands that may be queued for the connection; more wait for their turn within their own timeouts.
+pub(super) const QUESTIONS_IN_FLIGHT: usize = 256;
+
+/// The first major version that supports `#!lua` headers.
+const FIRST_WITH_FLAGS: u32 = 7;
+
+/// A script, for servers that know flags and for the others.
+pub(super) struct Script {
+    with_flags: ScriptText,
+    plain: ScriptText,
+}
+
+/// The text of a script, and the hash by which it is called.
+struct ScriptText {
+    text: &'static str,
+    hash: String,
+}
+
+impl ScriptText {
+    fn new(text: &'static str) -> Self {
+        Self { text, hash: redis::Script::new(text).get_hash().to_owned() }
+    }
+}
+
+/// A script from these files. Without the flag, a server of version 7 with full memory would not run it; 6.2 has no
+/// flags.
+macro_rules! script {
+    ($($file:literal),+) => {
+        LazyLock::new(|| Script {
+            with_flags: ScriptText::new(concat!("#!lua flags=allow-oom\n", $(include_str!($file)),+)),
+            plain: ScriptText::new(concat!($(include_str!($file)),+)),
+        })
+    };
+}
+
+static OPERATIONS: LazyLock<Script> = script!(
+    "beginning.lua",
+    "rules.lua",
+    "marks.lua",
+    "clearing.lua",
+    "format_1.lua",
+    "operations.lua",
+    "quick.lua",
+    "answers.lua"
+);
+pub(super) static SURVEY: LazyLock<Script> = script!("admin.lua", "survey.lua");
+pub(super) static REMOVE: LazyLock<Script> = script!("admin.lua", "remove.lua");
+pub(super) static PROBE: LazyLock<Script> = script!("probe.lua");
+static NOTES: LazyLock<Script> = script!("notes.lua");
+
+/// The credentials, and the database to select.
+pub(super) struct Login<'a> {
+    pub(super) username: Option<&'a str>,
+    pub(super) password: Option<&'a Secret>,
+    pub(super) database: u32,
+}
+
+/// A connection that is ready for requests. When it is dropped, it closes, and the requests under way end.
+pub(super) struct VoterConnection {
+    connection: MultiplexedConnection,
+    driver: AbortHandle,
+    /// Whether the server supports `#!lua` headers.
+    has_flags: bool,
+    version: String,
+    /// Also set by the connection's own task, as soon as the server closes the connection.
+    is_broken: Arc<AtomicBool>,
+    pub(super) liveness: Arc<Liveness>,
+    /// Whether it has tried the channels that had listeners when it was opened.
+    pub(super) has_subscribed: AtomicBool,
+    /// The limit for confirming a subscription.
+    patience: Duration,
+    /// The last memory for which the marker was loaded. Behind a proxy a connection may outlive its server.
+    marked: tokio::sync::Mutex<Option<Instance>>,
+    pub(super) batches: Batches,
+}
+
+impl VoterConnection {
+    /// Logs in, refuses servers that are not standalone or cannot vote, and loads the scripts. `hear` gets the channel
+    /// and the text of every message on a subscribed channel, and must not block.
+    pub(super) async fn open(
+        stream: Stream,
+        login: Login<'_>,
+        patience: Duration,
+        hear: impl Fn(&[u8], &[u8]) + Send + Sync + 'static,
+    ) -> Result<Self, VoterError> {
+        let is_broken = Arc::new(AtomicBool::new(false));
+        let has_ended = Arc::clone(&is_broken);
+        let config = AsyncConnectionConfig::new()
+            .set_connection_timeout(None)
+            .set_response_timeout(None)
+            .set_pipeline_buffer_size(QUESTIONS_IN_FLIGHT)
+            .set_push_sender(move |push: PushInfo| {
+                match (push.kind, push.data.as_slice()) {
+                    (PushKind::Disconnection, _) => has_ended.store(true, Ordering::Relaxed),
+                    (PushKind::Message, [Value::BulkString(channel), Value::BulkString(message)]) => {
+                        hear(channel, message);
+                    }
+                    _ => {}
+                }
+                Ok::<(), ()>(())
+            });
+        let (connection, driver) = MultiplexedConnection::new_with_config(&info(&login), stream, config)
+            .await
+            .map_err(|error| trouble_of(&error))?;
+        let driver = tokio::spawn(driver).abort_handle();
+        let mut link = Self {
+            connection,
+            driver,
+            has_flags: false,
+            version: String::new(),
+            is_broken,
+            liveness: Arc::default(),
+            has_subscribed: AtomicBool::new(false),
+            patience,
+            marked: tokio::sync::Mutex::default(),
+            batches: Batches::default(),
+        };
+        link.get_ready(login.database).await?;
+        Ok(link)
+    }
+
+    async fn get_ready(&mut self, database: u32) -> Result<(), VoterError> {
+        // The crate has sent a `HELLO` to log in, but does not show the reply.
+        let hello = self.call(cmd("HELLO").arg(3)).await?;
+        let fact = |name| fact(&hello, name).unwrap_or_default();
+        if let Some(error) = products::by_hello(|name| self::fact(&hello, name)) {
+            return Err(error);
+        }
+        let mode = fact("mode");
+        if mode != "standalone" {
+            return Err(VoterError::with(VoterErrorKind::Cluster, format!("mode {mode:?}")));
+        }
+        fact("version").clone_into(&mut self.version);
+        let major = self.version.split('.').next().and_then(|digits| digits.parse::<u32>().ok());
+        self.has_flags = major.is_some_and(|major| major >= FIRST_WITH_FLAGS);
+        if database != 0 {
+            self.call(cmd("SELECT").arg(database)).await?;
+        }
+        // Together, so that connecting takes no extra round trip.
+        let (loaded, memory) = future::join(self.load(&OPERATIONS), self.info(&["memory"])).await;
+        loaded?;
+        // If the user lacks the right to `INFO`, the scripts report that.
+        memory.ok().and_then(|info| products::by_memory(&info)).map_or(Ok(()), Err)
+    }
+
+    /// Sends requests together as one command, and returns the script's responses in the same order. After an error it
+    /// is unknown whether the server executed the requests.
+    pub(super) async fn request(&self, asked: &[ScopedRequest]) -> Result<Vec<String>, VoterError> {
+        let Some(ScopedRequest { scope: first, .. }) = asked.first() else { return Ok(Vec::new()) };
+        let mut command = Cmd::with_capacity(6 + 15 * asked.len(), 512 + 512 * asked.len());
+        command
+            .arg("EVALSHA")
+            .arg(&self.text_of(&OPERATIONS).hash)
+            .arg(1 + 2 * asked.len())
+            .arg(&first.keys.memory);
+        for ScopedRequest { scope, .. } in asked {
+            command.arg(&scope.keys.record).arg(&scope.keys.lease);
+        }
+        command.arg(&first.keys.electorate).arg(&*first.voter);
+        for ScopedRequest { scope, request, who } in asked {
+            wire::arguments(scope, request, who.as_deref().unwrap_or_default(), |text| {
+                command.arg(text);
+            });
+        }
+        self.responses(self.evaluate(&OPERATIONS, &command).await?, asked.len())
+    }
+
+    fn text_of<'a>(&self, script: &'a Script) -> &'a ScriptText {
+        if self.has_flags { &script.with_flags } else { &script.plain }
+    }
+
+    /// Sends an `EVALSHA`. If the server has lost the script, loads it and sends the command once more.
+    async fn evaluate(&self, script: &Script, command: &Cmd) -> Result<Value, VoterError> {
+        let reply = self.send(command).await?;
+        if matches!(&reply, Value::ServerError(error) if error.kind() == Some(ServerErrorKind::NoScript)) {
+            self.load(script).await?;
+            return self.send(command).await;
+        }
+        Ok(reply)
+    }
+
+    /// Subscribes to these channels. If the server refuses one of them, it refuses them all.
+    pub(super) async fn subscribe(&self, channels: &[String]) -> Result<(), VoterError> {
+        let mut connection = self.connection.clone();
+        self.confirmed(connection.subscribe(channels)).await
+    }
+
+    pub(super) async fn unsubscribe(&self, channel: &str) -> Result<(), VoterError> {
+        let mut connection = self.connection.clone();
+        self.confirmed(connection.unsubscribe(channel)).await
+    }
+
+    /// Waits with a limit, because a call that waits keeps the connection open.
+    async fn confirmed(&self, response: impl Future<Output = RedisResult<()>>) -> Result<(), VoterError> {
+        let Ok(response) = tokio::time::timeout(self.patience, response).await else {
+            return Err(VoterError::new(VoterErrorKind::Timeout));
+        };
+        response.map_err(|error| self.noted(trouble_of(&error), &error))
+    }
+
+    /// The server's version, as the server reports it.
+    pub(super) fn version(&self) -> &str {
+        &self.version
+    }
+
+    /// Notes the timeout of a request that was sent at `sent`, and finds out whether the connection lives.
+    pub(super) fn note_timeout(&self, sent: Moment) {
+        if !self.liveness.note_timeout(sent) {
+            return;
+        }
+        // The task does not keep the connection open, and ends with it.
+        let (liveness, connection) = (Arc::clone(&self.liveness), self.connection.clone());
+        let ping = move || {
+            let mut connection = connection.clone();
+            // An error reply, such as `NOPERM`, is a sign of life, too.
+            async move { connection.send_packed_command(&cmd("PING")).await.is_ok() }
+        };
+        tokio::spawn(async move { liveness.probe(ping).await });
+    }
+
+    /// Whether no further request should be sent here.
+    pub(super) fn is_broken(&self) -> bool {
+        self.is_broken.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_broken(&self) {
+        self.is_broken.store(true, Ordering::Relaxed);
+    }
+
+    async fn load(&self, script: &Script) -> Result<(), VoterError> {
+        let script = self.text_of(script);
+        // Without the crate's function for this, which panics in a debug build if the server returns another hash.
+        let hash = text(self.call(cmd("SCRIPT").arg("LOAD").arg(script.text)).await?);
+        if hash.as_deref() == Some(&script.hash) {
+            return Ok(());
+        }
+        self.set_broken();
+        Err(VoterError::with(VoterErrorKind::Malformed, "SCRIPT LOAD")
+            .but_do("it does not load scripts as Redis does; is there a proxy? Connect to the server itself"))
+    }
+
+    async fn call(&self, command: &Cmd) -> Result<Value, VoterError> {
+        match self.send(command).await? {
+            Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
+            value => Ok(value),
+        }
+    }
+
+    async fn send(&self, command: &Cmd) -> Result<Value, VoterError> {
+        let sent = clock::now().at;
+        let reply = self.connection.clone().send_packed_command(command).await;
+        reply
+            .inspect(|_| self.liveness.note_response(sent))
+            .map_err(|error| self.noted(trouble_of(&error), &error))
+    }
+
+    fn responses(&self, reply: Value, count: usize) -> Result<Vec<String>, VoterError> {
+        let malformed = |()| {
+            self.set_broken();
+            VoterError::new(VoterErrorKind::Malformed)
+        };
+        match reply {
+            Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
+            // A single text: the server is a replica, or there was only one request.
+            Value::BulkString(_) => Ok(vec![text(reply).ok_or(()).map_err(malformed)?; count]),
+            Value::Array(values) if values.len() == count => {
+                values.into_iter().map(text).collect::<Option<_>>().ok_or(()).map_err(malformed)
+            }
+            _ => Err(malformed(())),
+        }
+    }
+
+    /// Marks the connection as broken if the server demands another login or has no connections left.
+    fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
+        let error = products::trouble_of_script(code, details.unwrap_or_default());
+        if matches!(
+            error.kind,
+            VoterErrorKind::NoAuth | VoterErrorKind::WrongPass | VoterErrorKind::MaxClients
+        ) {
+            self.set_broken();
+        }
+        error
+    }
+
+    fn noted(&self, failure: VoterError, error: &RedisError) -> VoterError {
+        if error.code().is_none() {
+            self.set_broken();
+        }
+        failure
+    }
+}
+
+impl Drop for VoterConnection {
+    fn drop(&mut self) {
+        // The crate would keep the socket open while responses are outstanding, which may be forever.
+        self.driver.abort();
+    }
+}
+
+/// `SELECT` is sent separately, because the crate drops the reason of a refusal. `CLIENT SETINFO` is not sent, because
+/// Redis 7.0 cannot read an ACL that names it.
+fn info(login: &Login<'_>) -> RedisConnectionInfo {
+    let mut info =
+        RedisConnectionInfo::default().set_protocol(ProtocolVersion::RESP3).set_skip_set_lib_name();
+    if let Some(username) = login.username {
+        info = info.set_username(username);
+    }
+    if let Some(password) = login.password {
+        info = info.set_password(password.expose());
+    }
+    info
+}
+
+type SharedError = Arc<dyn std::error::Error + Send + Sync>;
+
+fn trouble_of(error: &RedisError) -> VoterError {
+    if let Some(code) = error.code() {
+        return VoterError::of_server(code, error.detail().unwrap_or_default());
+    }
+    match error.kind() {
+        ErrorKind::Parse => VoterError::new(VoterErrorKind::Garbage),
+        ErrorKind::RESP3NotSupported => {
+            VoterError::with(VoterErrorKind::Other, "too old: needs Redis 6.2 or later")
+        }
+        ErrorKind::Io => {
+            // The crate keeps the error of the stream in an `Arc`.
+            let source =
+                std::error::Error::source(error).and_then(|source| source.downcast_ref::<SharedError>());
+            let stream = source.and_then(|source| source.downcast_ref());
+            stream.map_or_else(|| VoterError::new(VoterErrorKind::Unreachable), VoterError::of_stream)
+        }
+        _ => VoterError::with(VoterErrorKind::Other, error.category()),
+    }
+}
+
+fn text(value: Value) -> Option<String> {
+    match value {
+        // One damaged record must not make the responses about other records unreadable.
+        Value::BulkString(bytes) => Some(
+            String::from_utf8(bytes)
+                .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()),
+        ),
+        _ => None,
+    }
+}
+
+fn fact<'a>(hello: &'a Value, name: &str) -> Option<&'a str> {
+    let Value::Map(facts) = hello else { return None };
+    facts.iter().find_map(|(key, value)| match (key, value) {
+        (Value::BulkString(key), Value::BulkString(value)) if key == name.as_bytes() => {
+            std::str::from_utf8(value).ok()
+        }
+        _ => None,
+    })
+}

@@ -1,0 +1,117 @@
+//! Scripts and commands that are no part of an election, over the same connection.
+
+use redis::{ToRedisArgs, Value, cmd};
+
+use super::{NOTES, Script, VoterConnection};
+use crate::error::{VoterError, VoterErrorKind};
+
+/// About how many entries a server reads for one page, which takes well below a millisecond.
+const PAGE: u32 = 1000;
+
+impl VoterConnection {
+    /// Runs an admin script and returns the fields of its response. After an error, the server may have acted.
+    pub(crate) async fn run_admin(
+        &self,
+        script: &Script,
+        keys: &[&str],
+        arguments: &[&str],
+    ) -> Result<Vec<String>, VoterError> {
+        // Damaged records must be shown and removed, too: invalid UTF-8 is replaced.
+        self.run(script, keys, arguments).await?.into_iter().map(lossy).collect()
+    }
+
+    /// Runs the script for notes, and returns the fields of its response for each kind.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response.
+    pub(crate) async fn note(
+        &self,
+        keys: &[&str],
+        arguments: &[String],
+    ) -> Result<Vec<Vec<String>>, VoterError> {
+        let fields = |kind| match kind {
+            Value::Array(values) => values.into_iter().map(super::text).collect(),
+            _ => None,
+        };
+        let kinds: Option<_> = self.run(&NOTES, keys, arguments).await?.into_iter().map(fields).collect();
+        kinds.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
+    }
+
+    async fn run(
+        &self,
+        script: &Script,
+        keys: &[&str],
+        arguments: &[impl ToRedisArgs],
+    ) -> Result<Vec<Value>, VoterError> {
+        let mut command = cmd("EVALSHA");
+        command.arg(&self.text_of(script).hash).arg(keys.len()).arg(keys).arg(arguments);
+        match self.evaluate(script, &command).await? {
+            Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
+            Value::Array(values) => Ok(values),
+            _ => Err(VoterError::new(VoterErrorKind::Malformed)),
+        }
+    }
+
+    /// A page of a hash, its fields and values in turn, and the cursor of the next page, `0` after the last one. Needs
+    /// the right to `HSCAN`.
+    pub(crate) async fn fields(&self, hash: &str, cursor: &str) -> Result<(String, Vec<String>), VoterError> {
+        paged(self.call(cmd("HSCAN").arg(hash).arg(cursor).arg("COUNT").arg(PAGE)).await?)
+    }
+
+    /// A page of the server's keys that match, and a cursor as with [`Self::fields`]. Needs the right to `SCAN`.
+    pub(crate) async fn keys(
+        &self,
+        pattern: &str,
+        cursor: &str,
+    ) -> Result<(String, Vec<String>), VoterError> {
+        paged(self.call(cmd("SCAN").arg(cursor).arg("MATCH").arg(pattern).arg("COUNT").arg(PAGE)).await?)
+    }
+
+    /// The given sections of the server's `INFO`, or the default ones.
+    pub(crate) async fn info(&self, sections: &[&str]) -> Result<String, VoterError> {
+        match self.call(cmd("INFO").arg(sections)).await? {
+            Value::VerbatimString { text, .. } => Ok(text),
+            value => lossy(value),
+        }
+    }
+
+    /// After how many seconds without a replica the server drops its replication backlog, 0 for never. `None` if it
+    /// does not say. Redis 6.2 is not asked: its statistics show a `CONFIG GET` like a `CONFIG RESETSTAT`.
+    pub(crate) async fn backlog_ttl(&self) -> Option<u64> {
+        let name = "repl-backlog-ttl";
+        if !self.has_flags {
+            return None;
+        }
+        let settings = self.call(cmd("CONFIG").arg("GET").arg(name)).await.ok()?;
+        super::fact(&settings, name)?.parse().ok()
+    }
+
+    /// How many connections are subscribed to the channel that has most. Only this needs the right `pubsub|numsub`.
+    pub(crate) async fn listeners(&self, channels: &[String]) -> Result<u64, VoterError> {
+        let counted = match self.call(cmd("PUBSUB").arg("NUMSUB").arg(channels)).await? {
+            Value::Array(pairs) => pairs,
+            Value::Map(pairs) => pairs.into_iter().map(|(_, count)| count).collect(),
+            _ => return Err(VoterError::new(VoterErrorKind::Malformed)),
+        };
+        let count = |value| if let Value::Int(count) = value { u64::try_from(count).ok() } else { None };
+        counted.into_iter().filter_map(count).max().ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
+    }
+}
+
+fn paged(response: Value) -> Result<(String, Vec<String>), VoterError> {
+    let parts = if let Value::Array(parts) = response { parts } else { Vec::new() };
+    match <[Value; 2]>::try_from(parts) {
+        Ok([cursor, Value::Array(page)]) => {
+            Ok((lossy(cursor)?, page.into_iter().map(lossy).collect::<Result<_, _>>()?))
+        }
+        _ => Err(VoterError::new(VoterErrorKind::Malformed)),
+    }
+}
+
+fn lossy(value: Value) -> Result<String, VoterError> {
+    match value {
+        Value::BulkString(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        _ => Err(VoterError::new(VoterErrorKind::Malformed)),
+    }
+}

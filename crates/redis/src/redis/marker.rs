@@ -1,0 +1,65 @@
+//! The marker: a script by which a server shows that Quorate has used it, whatever has happened to its data since
+//! (protocol.md §3). A server keeps its scripts until it ends, or until a command that its statistics show.
+
+use std::sync::LazyLock;
+
+use futures_util::future::join_all;
+use redis::{ServerErrorKind, Value, cmd};
+
+use super::{Script, ScriptText, VoterConnection};
+use crate::error::VoterError;
+use quorate_proto::{GrantTerm, Operation, RecordVersion};
+
+/// Never change this text: later versions look for it.
+const MARKER_TEXT: &str = "return 'Quorate has used this server'";
+static MARKER: LazyLock<Script> = LazyLock::new(|| Script {
+    with_flags: ScriptText::new(MARKER_TEXT),
+    plain: ScriptText::new(MARKER_TEXT),
+});
+
+/// The scripts with which the programs of commits 1723ee8 and 8712a15 poll, with and without flags. They load no marker.
+/// Called without keys, they fail before they write.
+const RELEASED_SCRIPTS: [&str; 4] = [
+    "18abb3e5d8b1c370ddfcc0865e92775ac4f500a0",
+    "8408cebff42a4436ddb30d0fea400454daa97bc6",
+    "4f3f131543ef36b96464c4fc81269046fc17c4cf",
+    "5201055f116ce2174ee8fd352352c8637cea6ad5",
+];
+
+impl VoterConnection {
+    /// Does what has to come before an operation. Loads the marker before one that lets the server grant. Before a poll
+    /// that asks whether the server is unused, looks for the marker: if it is there, or `may_be_unused` is false, takes the
+    /// question out of the poll and returns `true`.
+    pub(crate) async fn prepare(
+        &self,
+        operation: &mut Operation,
+        may_be_unused: bool,
+    ) -> Result<bool, VoterError> {
+        match operation {
+            Operation::Observe { options, .. } if options.asks_if_unused => {
+                options.asks_if_unused = may_be_unused && !self.knows_quorate().await?;
+                return Ok(!options.asks_if_unused);
+            }
+            Operation::Join { instance, floor: Some(_), .. }
+            | Operation::Grant { seen: RecordVersion { instance, .. }, term: GrantTerm::Adopt(_), .. } => {
+                let mut marked = self.marked.lock().await;
+                if *marked != Some(*instance) {
+                    self.load(&MARKER).await?;
+                    *marked = Some(*instance);
+                }
+            }
+            _ => {}
+        }
+        Ok(false)
+    }
+
+    /// By `EVALSHA`, because users may lack the right to `SCRIPT EXISTS`.
+    async fn knows_quorate(&self) -> Result<bool, VoterError> {
+        let hashes = RELEASED_SCRIPTS.into_iter().chain([MARKER.plain.hash.as_str()]);
+        let replies =
+            join_all(hashes.map(|hash| async move { self.send(cmd("EVALSHA").arg(hash).arg(0)).await }))
+                .await;
+        let is_unknown = |reply: &Value| matches!(reply, Value::ServerError(error) if error.kind() == Some(ServerErrorKind::NoScript));
+        replies.into_iter().try_fold(false, |is_known, reply| Ok(is_known || !is_unknown(&reply?)))
+    }
+}

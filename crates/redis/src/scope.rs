@@ -1,0 +1,122 @@
+//! The keys and names of an election at its voters.
+
+use std::sync::Arc;
+
+use super::naming;
+use quorate_proto::group_of;
+
+/// The generation of the list of voters; always 1, because voters cannot be changed online.
+const GENERATION: u32 = 1;
+
+/// One election at one voter: names and keys.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Scope {
+    pub(super) keys: Arc<Keys>,
+    pub(super) voter: Arc<str>,
+}
+
+/// What is the same at all voters of an election.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Keys {
+    pub(super) election: Arc<str>,
+    pub(super) electorate: String,
+    pub(super) memory: String,
+    /// The field of the memory for removed records of this election's group.
+    pub(super) group: String,
+    pub(super) record: String,
+    pub(super) lease: String,
+    pub(super) notification: String,
+}
+
+impl Scope {
+    /// The keys and names of an election at one of its voters.
+    ///
+    /// `voters` are the names of all voters of the election, in any order; `voter` is this one's.
+    #[must_use]
+    pub fn new<'a>(
+        key_prefix: &str,
+        election: &str,
+        voters: impl IntoIterator<Item = &'a str>,
+        voter: &str,
+    ) -> Self {
+        let mut names: Vec<_> = voters.into_iter().collect();
+        names.sort_unstable();
+        // The braces are a hash tag: all keys of an election belong together.
+        let tag = naming::in_key(election);
+        let key = |what| format!("{key_prefix}:{{{tag}}}:{what}");
+        let keys = Keys {
+            election: election.into(),
+            electorate: format!("{GENERATION} {}", names.join(",")),
+            memory: format!("{key_prefix}:memory"),
+            group: format!(":rest:{:03x}", group_of(election)),
+            record: key("record"),
+            lease: key("lease"),
+            notification: key("hint"),
+        };
+        Self { keys: Arc::new(keys), voter: voter.into() }
+    }
+
+    /// The same election at another of its voters.
+    #[must_use]
+    pub fn at(&self, voter: &str) -> Self {
+        Self { keys: Arc::clone(&self.keys), voter: voter.into() }
+    }
+
+    /// Whether one request may have both: they use the same memory with the same list of voters and voter name.
+    pub(super) fn goes_with(&self, other: &Self) -> bool {
+        let (ours, theirs) = (&self.keys, &other.keys);
+        (&ours.memory, &ours.electorate, &self.voter) == (&theirs.memory, &theirs.electorate, &other.voter)
+    }
+
+    /// The election's name.
+    #[must_use]
+    pub fn election(&self) -> &str {
+        &self.keys.election
+    }
+
+    /// The list of voters that the voter's data must name.
+    #[must_use]
+    pub fn electorate(&self) -> &str {
+        &self.keys.electorate
+    }
+
+    /// The key of the memory, which all elections of the key prefix share.
+    #[must_use]
+    pub fn memory_key(&self) -> &str {
+        &self.keys.memory
+    }
+
+    /// The key of the election's record in format 1.
+    #[must_use]
+    pub fn record_key(&self) -> &str {
+        &self.keys.record
+    }
+
+    /// The lease key, which any Redlock client respects.
+    #[must_use]
+    pub fn lease_key(&self) -> &str {
+        &self.keys.lease
+    }
+
+    /// The key prefix with the colon after it.
+    #[must_use]
+    pub fn prefix(&self) -> &str {
+        self.keys.memory.strip_suffix("memory").unwrap_or_default()
+    }
+
+    /// A key of an election, as [`Self::new`] makes it.
+    pub(super) fn key(&self, election: &str, what: &str) -> String {
+        format!("{}{{{}}}:{what}", self.prefix(), naming::in_key(election))
+    }
+
+    /// The prefix of all keys that belong to this election alone.
+    pub(super) fn keys_begin(&self) -> &str {
+        self.keys.lease.trim_end_matches(":lease")
+    }
+
+    /// The channel of the election's release notifications.
+    #[must_use]
+    pub fn hint_channel(&self) -> &str {
+        &self.keys.notification
+    }
+}

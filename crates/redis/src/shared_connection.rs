@@ -1,0 +1,270 @@
+//! The one connection to a voter's server, which all elections of the process share, and the attempts to open it.
+//!
+//! The address may lead to another server than when the connection was opened: after a failover the old primary keeps its
+//! connections. So every error on an open connection leads to a new one, at a limited rate. The old connection stays in
+//! use until the new one is ready, because the error may concern one election only. Requests under way end on the old one.
+//!
+//! A timeout breaks nothing. If the connection may be dead (`super::liveness`), requests wait for what comes first: a
+//! response on it, or a new connection.
+//!
+//! Each lane of timeouts has at most one attempt, and the first that succeeds ends all others. So a short timeout does not
+//! cut off the handshake of a long one, and a long one that hangs does not delay a short one.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::lanes::{Lane, PerLane};
+use super::redis::{Login, VoterConnection};
+use super::secret::Secret;
+use super::settings::{Passwords, VoterSettings};
+use super::{ConnectedVoter, Voter, lock, transport};
+use quorate_host::clock;
+use quorate_proto::Moment;
+
+/// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round trips
+/// that is too slow for one request is finished for the next one, and an attempt that began during an outage soon makes
+/// room for a new one.
+const ATTEMPT_PER_QUESTION: u32 = 2;
+/// The least time for a subscription to be confirmed, whichever user has opened the connection: that of the default ttl.
+const LEAST_PATIENCE: Duration = Duration::from_secs(1);
+
+/// The least time between an attempt to connect and the next, if the server refuses to vote. Not more than the shortest
+/// ttl, which a promoted replica has to wait anyway.
+const PAUSE_AFTER_SERVER_ERROR: Duration = Duration::from_secs(1);
+/// The same for errors that may last for good while other requests succeed. Each connection subscribes to all channels.
+const PAUSE_AFTER_REQUEST_ERROR: Duration = Duration::from_secs(10);
+
+/// How long after the last attempt to connect this error leads to another one.
+fn pause_after(kind: VoterErrorKind) -> Duration {
+    use VoterErrorKind::{Malformed, Mismatch, NoPerm, Other};
+    if matches!(kind, NoPerm | Mismatch | Malformed | Other) {
+        PAUSE_AFTER_REQUEST_ERROR
+    } else {
+        PAUSE_AFTER_SERVER_ERROR
+    }
+}
+
+type Opened = Result<Arc<VoterConnection>, VoterError>;
+/// `None` while the attempt goes on.
+type Attempt = watch::Receiver<Option<Opened>>;
+
+/// The one connection, and the attempts to open the next.
+#[derive(Default)]
+pub(super) struct ConnectionState {
+    link: Option<Arc<VoterConnection>>,
+    /// When the last connection was opened. A change ends all attempts.
+    opened: watch::Sender<Moment>,
+    lanes: PerLane<LaneState>,
+}
+
+#[derive(Default)]
+struct LaneState {
+    attempt: Option<Attempt>,
+    /// When the last attempt ended.
+    attempted: Moment,
+    /// For an attempt, by the longest timeout that has asked for one.
+    limit: Duration,
+}
+
+impl ConnectionState {
+    fn connected(&self) -> Option<Arc<VoterConnection>> {
+        self.link.as_ref().filter(|link| !link.is_broken()).cloned()
+    }
+
+    fn is_present(&self, link: &Arc<VoterConnection>) -> bool {
+        self.link.as_ref().is_some_and(|present| Arc::ptr_eq(present, link))
+    }
+}
+
+impl Voter {
+    /// Runs `act` on the connection, within a limit that includes connecting.
+    pub(super) async fn with_connection<T>(
+        &self,
+        timeout: Duration,
+        act: impl AsyncFnOnce(&VoterConnection) -> Result<T, VoterError>,
+    ) -> Result<T, VoterError> {
+        let mut used = None;
+        let acting = async {
+            let (link, _) = used.insert((self.shared.link(timeout).await?, clock::now().at));
+            act(link).await
+        };
+        let acted = tokio::time::timeout(timeout, acting).await;
+        let acted = acted.unwrap_or_else(|_| {
+            Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
+        });
+        if let (Some((link, sent)), Err(error)) = (&used, &acted) {
+            self.shared.note_error(link, error, *sent, timeout);
+        }
+        acted.map_err(|error| error.of_user(self.username()))
+    }
+}
+
+impl ConnectedVoter {
+    /// The open connection, or the result of an attempt to open one.
+    pub(super) async fn link(self: &Arc<Self>, timeout: Duration) -> Opened {
+        let (suspect, attempt) = {
+            let mut state = lock(&self.state);
+            match state.connected() {
+                Some(link) if link.liveness.suspect_for().is_none() => return Ok(link),
+                suspect => {
+                    state.link.clone_from(&suspect);
+                    (suspect, self.attempt(&mut state, timeout))
+                }
+            }
+        };
+        // In a `Box`, because this is rare and thousands of requests wait at a time.
+        Box::pin(next_connection(suspect, attempt, timeout)).await
+    }
+
+    /// Notes that a request with this timeout, which was sent at `sent`, has failed.
+    pub(super) fn note_error(
+        self: &Arc<Self>,
+        link: &Arc<VoterConnection>,
+        error: &VoterError,
+        sent: Moment,
+        timeout: Duration,
+    ) {
+        // A timeout is shown as one of the name service while a look-up hangs.
+        if matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Dns) {
+            link.note_timeout(sent);
+        } else {
+            self.replace(link, error.kind, timeout);
+        }
+    }
+
+    /// Begins to replace a connection because of an error, unless it is too early for that.
+    pub(super) fn replace(
+        self: &Arc<Self>,
+        link: &Arc<VoterConnection>,
+        kind: VoterErrorKind,
+        timeout: Duration,
+    ) {
+        let mut state = lock(&self.state);
+        let last = state.lanes.get(Lane::of(timeout)).attempted.latest(*state.opened.borrow());
+        let is_due = clock::now().at.leader_elapsed(last) >= pause_after(kind);
+        // The next request replaces a broken connection.
+        if is_due && state.is_present(link) && !link.is_broken() {
+            self.attempt(&mut state, timeout);
+        }
+    }
+
+    /// The attempt of this timeout's lane, which begins now if there is none.
+    fn attempt(self: &Arc<Self>, state: &mut ConnectionState, timeout: Duration) -> Attempt {
+        let lane = Lane::of(timeout);
+        let own = state.lanes.get_mut(lane);
+        own.limit = own.limit.max(timeout * ATTEMPT_PER_QUESTION);
+        // An attempt whose sender is gone has ended with its runtime.
+        if let Some(attempt) = own.attempt.as_ref().filter(|attempt| attempt.has_changed().is_ok()) {
+            return attempt.clone();
+        }
+        let ((tell, attempt), limit) = (watch::channel(None), own.limit);
+        own.attempt = Some(attempt.clone());
+        let patience = state.lanes.iter().map(|lane| lane.limit).fold(LEAST_PATIENCE, Duration::max);
+        let (shared, mut opened) = (Arc::clone(self), state.opened.subscribe());
+        tokio::spawn(async move {
+            let outcome = tokio::select! {
+                outcome = tokio::time::timeout(limit, shared.connect(patience)) => outcome.ok(),
+                _ = opened.changed() => None,
+            };
+            let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.route.mark_known()));
+            let outcome = outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Timeout)));
+            shared.end_attempt(lane, outcome.map_err(|error| shared.route.refine_error(error)), tell).await;
+        });
+        attempt
+    }
+
+    /// Passes on the outcome of an attempt, unless another attempt has won, and subscribes on a new connection.
+    async fn end_attempt(&self, lane: Lane, outcome: Opened, tell: watch::Sender<Option<Opened>>) {
+        let (new, _replaced) = {
+            let (mut state, now) = (lock(&self.state), clock::now().at);
+            let own = state.lanes.get_mut(lane);
+            let is_own = |attempt: &mut Attempt| attempt.same_channel(&tell.subscribe());
+            if own.attempt.take_if(is_own).is_none() {
+                let winner = state.link.clone().ok_or_else(|| VoterError::new(VoterErrorKind::Unreachable));
+                tell.send_replace(Some(winner));
+                return;
+            }
+            own.attempted = now;
+            tell.send_replace(Some(outcome.clone()));
+            let Ok(new) = outcome else { return };
+            state.lanes.iter_mut().for_each(|other| other.attempt = None);
+            state.opened.send_replace(now);
+            // It stays open, and receives notifications, until the new connection has subscribed.
+            (Arc::clone(&new), state.link.replace(new).filter(|old| !old.is_broken()))
+        };
+        drop(tell);
+        // Only after the state was set: a listener that is added from now on subscribes by itself.
+        let channels: Vec<_> = lock(&self.listeners).keys().cloned().collect();
+        self.subscribe(&new, &channels).await;
+        new.has_subscribed.store(true, Ordering::Relaxed);
+    }
+
+    async fn connect(self: &Arc<Self>, patience: Duration) -> Opened {
+        let VoterSettings { name: _, endpoint, credentials } = &self.settings;
+        let last = lock(&self.password).clone();
+        let Passwords { current, previous, unreadable } = credentials.passwords(last).await?;
+        lock(&self.password).clone_from(&current);
+        *lock(&self.unreadable) = unreadable;
+        let mut passwords = current.into_iter().chain(previous);
+        let mut password = passwords.next();
+        loop {
+            let stream = transport::dial(&endpoint.address, &self.route).await?;
+            let username = credentials.username.as_deref();
+            let login = Login { username, password: password.as_ref(), database: endpoint.database };
+            match VoterConnection::open(stream, login, patience, self.teller()).await {
+                Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
+                    Some(previous) => password = Some(previous),
+                    None if password.as_ref().is_some_and(Secret::has_blank_at_an_end) => {
+                        return Err(
+                            error.and("the password that was sent begins or ends with a blank or line end")
+                        );
+                    }
+                    None => return Err(error),
+                },
+                other => return other.map(Arc::new),
+            }
+        }
+    }
+
+    /// The open connection, if there is one.
+    pub(super) fn connected(&self) -> Option<Arc<VoterConnection>> {
+        lock(&self.state).connected()
+    }
+
+    /// Whether this is the present connection, even if it is broken.
+    pub(super) fn is_present(&self, link: &Arc<VoterConnection>) -> bool {
+        lock(&self.state).is_present(link)
+    }
+}
+
+/// The outcome of an attempt, or the suspect connection if that responds first.
+async fn next_connection(
+    suspect: Option<Arc<VoterConnection>>,
+    mut attempt: Attempt,
+    timeout: Duration,
+) -> Opened {
+    let attempted = async {
+        let outcome = attempt.wait_for(Option::is_some).await.ok().and_then(|outcome| outcome.clone());
+        outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Unreachable)))
+    };
+    let Some(suspect) = suspect else { return attempted.await };
+    let attempted = async {
+        let outcome = attempted.await;
+        if outcome.is_err()
+            && let Some(silence) = suspect.liveness.suspect_for()
+        {
+            // Only a silence as long as its own timeout makes this request give up the connection.
+            tokio::time::sleep(timeout.saturating_sub(silence)).await;
+        }
+        outcome
+    };
+    tokio::select! {
+        biased;
+        () = suspect.liveness.recovery() => Ok(Arc::clone(&suspect)),
+        outcome = attempted => outcome,
+    }
+}

@@ -1,0 +1,69 @@
+//! Logs a message about a voter once per process, however many elections notice the same.
+
+use std::collections::HashMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use quorate_proto::Moment;
+
+/// A message: what it is about, and what was said of it. The empty text says that all is well again.
+pub type Message = (&'static str, &'static str);
+
+/// Which election last logged each message about one voter, and when.
+#[derive(Debug, Default)]
+pub struct SharedLog(Mutex<HashMap<Message, (String, Moment)>>);
+
+impl SharedLog {
+    /// Whether this election should log the message: not if another one did so less than `interval` ago, and nobody has logged the
+    /// opposite since.
+    pub fn is_first(&self, election: &str, message: Message, now: Moment, interval: Duration) -> bool {
+        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let by_another = logged
+            .get(&message)
+            .is_some_and(|(by, at)| by != election && now.observer_elapsed(*at) < interval);
+        if !by_another {
+            let (topic, text) = message;
+            logged.retain(|(other, said), _| *other != topic || said.is_empty() == text.is_empty());
+            logged.insert(message, (election.to_owned(), now));
+        }
+        !by_another
+    }
+
+    /// Whether nobody has logged the message for `interval`. For locks, each of which is too short to know that.
+    pub fn is_new(&self, message: Message, now: Moment, interval: Duration) -> bool {
+        let mut logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_new = logged.get(&message).is_none_or(|(_, at)| now.observer_elapsed(*at) >= interval);
+        if is_new {
+            logged.insert(message, (String::new(), now));
+        }
+        is_new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_message_is_logged_by_the_first_election_that_notices() {
+        let (log, interval) = (SharedLog::default(), Duration::from_secs(10));
+        let at = |seconds| Moment::default().plus(Duration::from_secs(seconds));
+        let (refused, timeout) = (("error", "refused"), ("error", "timeout"));
+        assert!(log.is_first("a", refused, at(0), interval));
+        assert!(!log.is_first("b", refused, at(1), interval));
+        assert!(log.is_first("b", timeout, at(1), interval));
+        assert!(log.is_first("a", refused, at(2), interval), "an election decides itself how often it logs");
+        assert!(log.is_first("b", refused, at(12), interval));
+    }
+
+    #[test]
+    fn the_last_line_is_true() {
+        let (log, interval) = (SharedLog::default(), Duration::from_mins(1));
+        let at = |seconds| Moment::default().plus(Duration::from_secs(seconds));
+        for second in [0, 2] {
+            assert!(log.is_first("a", ("error", "refused"), at(second), interval));
+            assert!(log.is_first("b", ("error", ""), at(second + 1), interval));
+        }
+        assert!(log.is_first("c", ("error", "refused"), at(4), interval), "the voter fails for good");
+    }
+}

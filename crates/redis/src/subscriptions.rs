@@ -1,0 +1,161 @@
+//! Release notifications: the listeners of each election, and the subscriptions on the connection that they share.
+//!
+//! A channel that the server refuses does not affect other elections, and late responses on an old connection do not
+//! affect the one that replaced it.
+
+use std::slice;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::redis::VoterConnection;
+use super::{ConnectedVoter, Scope, Voter, lock};
+use quorate_proto::ReleasedRecord;
+
+/// The most channels in one command. Requests wait for its confirmations, which take up to 500 bytes each.
+const MOST_TOGETHER: usize = 500;
+
+/// A release notification. It wakes a candidate, which may then skip the poll; it decides nothing. Sent in a `Box`,
+/// because each election has room for many.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Notification {
+    /// The election's name.
+    pub election: Arc<str>,
+    /// The configured name of the voter that sent it.
+    pub voter: Arc<str>,
+    /// What was released; `None` if the message does not say.
+    pub released: Option<ReleasedRecord>,
+}
+
+impl Notification {
+    /// A notification without details: something may have been released.
+    #[must_use]
+    pub fn unknown(scope: &Scope) -> Self {
+        let (election, voter) = (Arc::clone(&scope.keys.election), Arc::clone(&scope.voter));
+        Self { election, voter, released: None }
+    }
+}
+
+/// A listener, and the notification that it gets. Several candidates of one election may share a voter.
+pub(super) type Listener = (Notification, mpsc::Sender<Box<Notification>>);
+
+impl Voter {
+    /// From now on sends `listener` a notification whenever this voter publishes a release of the scope's election, on
+    /// this connection and all later ones. A notification for a full listener is dropped; the next poll makes up for
+    /// it. Returns the task that subscribes, if there is a connection already.
+    #[expect(clippy::must_use_candidate, reason = "few need to wait for it")]
+    pub fn listen(&self, scope: &Scope, listener: mpsc::Sender<Box<Notification>>) -> Option<JoinHandle<()>> {
+        let notification = Notification::unknown(scope);
+        {
+            let mut listeners = lock(&self.shared.listeners);
+            let of_this_scope = listeners.entry(scope.keys.notification.clone()).or_default();
+            of_this_scope.reserve_exact(1);
+            of_this_scope.retain(|(_, listener)| !listener.is_closed());
+            of_this_scope.push((notification, listener));
+        }
+        let (link, runtime) = (self.shared.connected()?, tokio::runtime::Handle::try_current().ok()?);
+        let (shared, channel) = (Arc::clone(&self.shared), scope.keys.notification.clone());
+        Some(runtime.spawn(async move { shared.subscribe(&link, &[channel]).await }))
+    }
+
+    /// Removes a listener of this scope's releases. The last one to go ends the subscription.
+    pub fn stop_listening(&self, scope: &Scope, listener: &mpsc::Sender<Box<Notification>>) {
+        {
+            let mut listeners = lock(&self.shared.listeners);
+            let Some(of_this_scope) = listeners.get_mut(&scope.keys.notification) else { return };
+            of_this_scope.retain(|(_, other)| !other.same_channel(listener) && !other.is_closed());
+            if !of_this_scope.is_empty() {
+                return;
+            }
+            listeners.remove(&scope.keys.notification);
+            lock(&self.shared.failed_subscriptions).remove(&scope.keys.notification);
+        }
+        if let (Some(link), Ok(runtime)) = (self.shared.connected(), tokio::runtime::Handle::try_current()) {
+            let (shared, channel) = (Arc::clone(&self.shared), scope.keys.notification.clone());
+            runtime.spawn(async move { shared.unsubscribe(&link, channel).await });
+        }
+    }
+}
+
+impl ConnectedVoter {
+    /// Passes notifications to the listeners, by a weak reference: a connection does not keep its voter alive.
+    pub(super) fn teller(self: &Arc<Self>) -> impl Fn(&[u8], &[u8]) + Send + Sync + 'static {
+        let shared: Weak<Self> = Arc::downgrade(self);
+        move |channel, message| {
+            let Some(shared) = shared.upgrade() else { return };
+            let listeners = lock(&shared.listeners);
+            let of_it = std::str::from_utf8(channel).ok().and_then(|channel| listeners.get(channel));
+            for (notification, listener) in of_it.into_iter().flatten() {
+                // A full listener wakes up anyway, and a closed one belongs to an election that has ended.
+                let released: Option<ReleasedRecord> =
+                    std::str::from_utf8(message).ok().and_then(|message| message.parse().ok());
+                let _ = listener.try_send(Box::new(Notification { released, ..notification.clone() }));
+            }
+        }
+    }
+
+    /// Replaces the connection if a subscription has failed. Only a new connection tries it again.
+    pub(super) fn retry_subscriptions(self: &Arc<Self>, link: &Arc<VoterConnection>, timeout: Duration) {
+        let failure = lock(&self.failed_subscriptions).values().next().map(|error| error.kind);
+        // Until then the failure may be that of the connection before.
+        if let Some(kind) = failure.filter(|_| link.has_subscribed.load(Ordering::Relaxed)) {
+            self.replace(link, kind, timeout);
+        }
+    }
+
+    /// Subscribes on a connection, and notes which channels the server refused.
+    pub(super) async fn subscribe(&self, link: &Arc<VoterConnection>, channels: &[String]) {
+        for together in channels.chunks(MOST_TOGETHER) {
+            if self.is_present(link) {
+                self.subscribe_together(link, together).await;
+            }
+        }
+    }
+
+    async fn subscribe_together(&self, link: &Arc<VoterConnection>, channels: &[String]) {
+        let together = link.subscribe(channels).await;
+        let is_denied = |error: &VoterError| error.kind == VoterErrorKind::NoPerm;
+        let outcomes = if channels.len() > 1 && together.as_ref().is_err_and(is_denied) {
+            // If the right to one channel is missing, the server refuses the whole command.
+            join_all(channels.iter().map(|channel| link.subscribe(slice::from_ref(channel)))).await
+        } else {
+            vec![together; channels.len()]
+        };
+        if !self.is_present(link) {
+            return;
+        }
+        let mut given_up = Vec::new();
+        {
+            let listeners = lock(&self.listeners);
+            let mut unheard = lock(&self.failed_subscriptions);
+            for (channel, outcome) in channels.iter().zip(outcomes) {
+                unheard.remove(channel);
+                match outcome {
+                    _ if !listeners.contains_key(channel) => given_up.push(channel),
+                    Err(error) => {
+                        unheard.insert(channel.clone(), error.of_user(self.settings.username()));
+                    }
+                    Ok(()) => {}
+                }
+            }
+        }
+        // If the listeners left before this command was sent, nothing else ends the subscription.
+        for channel in given_up {
+            let _ = link.unsubscribe(channel).await;
+        }
+    }
+
+    /// Ends a subscription, unless there is a new listener: the server may get the two commands in either order.
+    pub(super) async fn unsubscribe(&self, link: &Arc<VoterConnection>, channel: String) {
+        // If it fails, messages arrive without a listener, which does no harm.
+        let _ = link.unsubscribe(&channel).await;
+        if lock(&self.listeners).contains_key(&channel) {
+            self.subscribe(link, slice::from_ref(&channel)).await;
+        }
+    }
+}

@@ -1,0 +1,184 @@
+//! TLS to a voter. Its files are read at every connection, the operating system's authorities at most once a minute.
+//!
+//! If a `caFile` is configured, only its certificates are trusted, and the operating system's store is not read. The
+//! provider of cryptography is named here, so nothing depends on one that another crate installed.
+
+mod pinned;
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use arc_swap::ArcSwapOption;
+use rustls::client::WebPkiServerVerifier;
+use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::{AlertDescription, CertificateError, ClientConfig, Error, RootCertStore};
+
+use self::pinned::Pinned;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::settings::TlsSettings;
+use quorate_host::clock;
+use quorate_host::files::{self, FileError};
+use quorate_proto::Moment;
+
+/// Reading the system's store takes longer than a request may, and an unreachable voter is dialled repeatedly.
+const SYSTEM_ROOTS_KEPT: Duration = Duration::from_mins(1);
+
+/// The operating system's authorities, and when they were read.
+struct Kept {
+    roots: Arc<RootCertStore>,
+    since: Moment,
+}
+
+/// Reads the files and builds the configuration of a handshake. An error names the file that cannot be read or used.
+pub(super) async fn client_config(settings: &TlsSettings) -> Result<Arc<ClientConfig>, VoterError> {
+    let (roots, trusted) = match &settings.ca_file {
+        Some(file) => roots_of(file).await?,
+        None => (system_roots().await?, Vec::new()),
+    };
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let webpki = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider)).build();
+    let webpki = webpki.map_err(|error| tls_error(error.to_string()))?;
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(|error| tls_error(error.to_string()))?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(Pinned { webpki, trusted }));
+    let config = match &settings.identity {
+        None => builder.with_no_client_auth(),
+        Some(identity) => {
+            let chain = read(&identity.cert_file, files::read_certificates).await?;
+            let key = read(&identity.key_file, files::read_private_key).await?;
+            builder.with_client_auth_cert(chain, key).map_err(|error| {
+                refused(&error).and(&format!(
+                    "{} and {}",
+                    identity.cert_file.display(),
+                    identity.key_file.display()
+                ))
+            })?
+        }
+    };
+    Ok(Arc::new(config))
+}
+
+/// The name that the server's certificate must have. An error if it is neither a DNS name nor an IP address.
+pub(super) fn server_name(settings: &TlsSettings, host: &str) -> Result<ServerName<'static>, VoterError> {
+    let name = settings.server_name.as_deref().unwrap_or(host);
+    ServerName::try_from(name.to_owned())
+        .map_err(|_| tls_error(format!("{name:?} is no name for a certificate")))
+}
+
+/// Why a handshake failed, and the remedy.
+pub(super) fn no_session(error: &std::io::Error) -> VoterError {
+    let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<Error>());
+    cause.map_or_else(|| tls_error(error.to_string()), refused)
+}
+
+/// Why one end refused the other, and the remedy.
+pub(super) fn refused(error: &Error) -> VoterError {
+    let remedy = match error {
+        _ if pinned::is_authority(error) => {
+            "the server shows the certificate of an authority (CA:TRUE) that tls.caFile does not have; add it there, or make one \
+             for the server with CA:FALSE: `openssl req -x509 … -addext basicConstraints=CA:FALSE`"
+        }
+        Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
+            "name the certificate of the authority that signed the server's in tls.caFile"
+        }
+        Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) => {
+            if presented.is_empty() {
+                "the server's certificate has no subjectAltName, and its common name does not count; make one with \
+                 `-addext subjectAltName=DNS:NAME`"
+            } else {
+                "use a name of the certificate in the voter's url, or give it as tls.serverName"
+            }
+        }
+        Error::InvalidCertificate(
+            CertificateError::Expired
+            | CertificateError::ExpiredContext { .. }
+            | CertificateError::NotValidYet
+            | CertificateError::NotValidYetContext { .. },
+        ) => "renew the server's certificate, or set the clock of this host right",
+        Error::AlertReceived(
+            AlertDescription::CertificateRequired
+            | AlertDescription::BadCertificate
+            | AlertDescription::UnknownCA,
+        ) => {
+            "the server wants a certificate of ours that it trusts; give tls.certFile and tls.keyFile, or set tls-auth-clients to \
+             no on the server"
+        }
+        Error::InconsistentKeys(_) => {
+            "tls.keyFile is not the key of the certificate in tls.certFile; give the two that belong together"
+        }
+        _ => return tls_error(error.to_string()),
+    };
+    tls_error(error.to_string()).but_do(remedy)
+}
+
+/// What a `caFile` makes trusted: certificates that its authorities have signed, and its own certificates.
+async fn roots_of(file: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer<'static>>), VoterError> {
+    let mut roots = RootCertStore::empty();
+    let certificates = read(file, files::read_certificates).await?;
+    for certificate in &certificates {
+        roots.add(certificate.clone()).map_err(|error| unusable(file, error))?;
+    }
+    Ok((Arc::new(roots), certificates))
+}
+
+async fn system_roots() -> Result<Arc<RootCertStore>, VoterError> {
+    // No mutex: if the program forked while a thread reads, the child would wait for that thread forever.
+    static KEPT: ArcSwapOption<Kept> = ArcSwapOption::const_empty();
+    let read = tokio::task::spawn_blocking(|| kept_or_read(&KEPT, SYSTEM_ROOTS_KEPT)).await;
+    read.map_err(|error| tls_error(error.to_string()))?
+}
+
+/// Blocks. If a caller runs out of time, the next one gets what was read.
+fn kept_or_read(kept: &ArcSwapOption<Kept>, longest: Duration) -> Result<Arc<RootCertStore>, VoterError> {
+    let now = clock::now().at;
+    if let Some(known) = kept.load().as_ref().filter(|known| now.leader_elapsed(known.since) < longest) {
+        return Ok(Arc::clone(&known.roots));
+    }
+    let mut roots = RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    if roots.is_empty() {
+        return Err(tls_error(
+            "this machine has no certificate authorities; configure tls.caFile".to_owned(),
+        ));
+    }
+    let roots = Arc::new(roots);
+    kept.store(Some(Arc::new(Kept { roots: Arc::clone(&roots), since: now })));
+    Ok(roots)
+}
+
+async fn read<T: Send + 'static>(
+    file: &Path,
+    how: fn(&Path) -> Result<T, FileError>,
+) -> Result<T, VoterError> {
+    super::reading::read(file, how).await.map_err(tls_error)
+}
+
+fn unusable(file: &Path, why: impl std::fmt::Display) -> VoterError {
+    tls_error(format!("{}: {why}", file.display()))
+}
+
+fn tls_error(detail: String) -> VoterError {
+    VoterError::with(VoterErrorKind::Tls, detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_authorities_of_the_system_are_not_read_at_every_connection() {
+        let kept = ArcSwapOption::const_empty();
+        let read = |longest| kept_or_read(&kept, longest);
+        let (Ok(first), Ok(second)) = (read(SYSTEM_ROOTS_KEPT), read(SYSTEM_ROOTS_KEPT)) else {
+            // Only a machine that has none cannot show it.
+            assert!(rustls_native_certs::load_native_certs().certs.is_empty());
+            return;
+        };
+        assert!(Arc::ptr_eq(&first, &second));
+        assert!(read(Duration::ZERO).is_ok_and(|later| !Arc::ptr_eq(&first, &later)), "but again in time");
+    }
+}

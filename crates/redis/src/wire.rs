@@ -1,0 +1,331 @@
+//! The script's arguments and responses as text. Knows the order of arguments, and nothing about connections.
+
+use std::fmt::{Display, Write as _};
+use std::str::FromStr;
+use std::time::Duration;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::{Details, Scope};
+use quorate_proto::{
+    GrantTerm, LONGEST_TTL, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
+    SHORTEST_TTL, ServerUse, TERM_LIMIT, VoterRequest, VoterResponse,
+};
+
+/// Passes the arguments of one request to `push`, in order.
+pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: impl FnMut(&str)) {
+    let mut args = Arguments { push, scratch: String::with_capacity(160) };
+    args.text(name(request.operation));
+    args.text(&scope.keys.election);
+    args.text(&scope.keys.group);
+    args.optional(request.high_water.map(|mark| mark.instance));
+    args.optional(request.high_water.map(|mark| mark.version));
+    args.optional(request.sent);
+    match request.operation {
+        Operation::Observe { proposal, options } => {
+            match proposal {
+                Some(bits) => args.show(format_args!("{bits:032x}")),
+                None => args.text(""),
+            }
+            let letter = |is_set, letter| if is_set { letter } else { "" };
+            let (marks, unused) = (letter(options.asks_marks, "m"), letter(options.asks_if_unused, "u"));
+            match options.unchanged {
+                Some(unchanged) => args.show(format_args!("{marks}{unused}{}", unchanged.as_millis())),
+                None => args.show(format_args!("{marks}{unused}")),
+            }
+        }
+        Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
+            args.show(ballot);
+            args.ms(ttl);
+            let (mode, term) = match term {
+                GrantTerm::Proposed(term) if seen.released => ("released", term),
+                GrantTerm::Proposed(term) => ("watched", term),
+                GrantTerm::Free(term) => ("free", term),
+                GrantTerm::Adopt(term) => ("adopt", term),
+            };
+            args.text(mode);
+            args.show(term);
+            args.show(seen.instance);
+            args.show(seen.version);
+            args.flag(key_stood_still);
+            args.text(who);
+        }
+        Operation::Confirm { ballot, term, ttl } => {
+            args.show(ballot);
+            args.show(term);
+            args.ms(ttl);
+        }
+        Operation::Release { ballot } => {
+            args.show(ballot);
+            args.text(&scope.keys.notification);
+        }
+        Operation::Join { instance, floor, add, waited, ttl, unused_for } => {
+            args.show(instance);
+            args.optional(floor);
+            args.ms(add);
+            args.ms(waited);
+            args.ms(ttl);
+            args.ms(unused_for);
+        }
+    }
+}
+
+/// Collects arguments without an allocation for each.
+struct Arguments<F> {
+    push: F,
+    scratch: String,
+}
+
+impl<F: FnMut(&str)> Arguments<F> {
+    fn text(&mut self, text: &str) {
+        (self.push)(text);
+    }
+
+    fn show(&mut self, value: impl Display) {
+        self.scratch.clear();
+        // Writing to a string cannot fail.
+        let _ = write!(self.scratch, "{value}");
+        (self.push)(&self.scratch);
+    }
+
+    fn optional(&mut self, value: Option<impl Display>) {
+        match value {
+            Some(value) => self.show(value),
+            None => self.text(""),
+        }
+    }
+
+    fn flag(&mut self, value: bool) {
+        self.text(if value { "1" } else { "0" });
+    }
+
+    fn ms(&mut self, duration: Duration) {
+        self.show(duration.as_millis());
+    }
+}
+
+/// A response, its details for people, and the error that explains a *replica* or *mismatch*.
+pub(super) struct Understood {
+    pub(super) response: VoterResponse,
+    pub(super) details: Option<Details>,
+    pub(super) error: Option<VoterError>,
+}
+
+impl From<VoterResponse> for Understood {
+    fn from(response: VoterResponse) -> Self {
+        Self { response, details: None, error: None }
+    }
+}
+
+/// Parses the script's response to one request. The error is [`VoterErrorKind::Malformed`] if this operation has no
+/// such response, else the one that the server reported.
+pub(super) fn understand(
+    scope: &Scope,
+    operation: Operation,
+    response: &str,
+) -> Result<Understood, VoterError> {
+    let malformed = || VoterError::with(VoterErrorKind::Malformed, format!("to {}", name(operation)));
+    let (kind, rest) = response.split_once('\t').unwrap_or((response, ""));
+    let fields: Vec<_> = if rest.is_empty() { Vec::new() } else { rest.splitn(MOST_FIELDS, '\t').collect() };
+    let response = match (kind, fields.as_slice(), operation) {
+        ("error", _, _) => {
+            let (code, message) = rest.split_once(' ').unwrap_or((rest, ""));
+            return Err(VoterError::of_server(code, message));
+        }
+        ("replica", [], _) => {
+            let failure = Some(VoterError::new(VoterErrorKind::Replica));
+            return Ok(Understood { response: VoterResponse::Replica, details: None, error: failure });
+        }
+        ("mismatch", [has_holder, ours, format, electorate, voter], _) => {
+            return Ok(mismatch(scope, *has_holder == "1", ours, [format, electorate, voter]));
+        }
+        ("amnesia", [], _) => VoterResponse::Amnesia,
+        ("observed", rest, Operation::Observe { .. }) => {
+            return observed(rest).ok_or_else(|| match rest.get(TTL_FIELD) {
+                Some(ttl) if !ttl.is_empty() && stored_ttl(ttl).is_none() => VoterError::with(
+                    VoterErrorKind::Malformed,
+                    format!("the ttl of its record is {ttl:?} ms"),
+                ),
+                _ => malformed(),
+            });
+        }
+        ("granted", [term, version], Operation::Grant { .. }) => VoterResponse::Granted {
+            term: number(term).ok_or_else(malformed)?,
+            version: number(version).ok_or_else(malformed)?,
+        },
+        ("refused", [why], Operation::Grant { .. } | Operation::Join { .. }) => {
+            VoterResponse::Refused(refusal(why).ok_or_else(malformed)?)
+        }
+        ("confirmed", [term], Operation::Confirm { .. }) => {
+            VoterResponse::Confirmed { term: number(term).ok_or_else(malformed)? }
+        }
+        ("lost", [], Operation::Confirm { .. }) => VoterResponse::Lost,
+        ("released", [], Operation::Release { .. }) => VoterResponse::Released,
+        ("joined", [], Operation::Join { .. }) => VoterResponse::Joined,
+        _ => return Err(malformed()),
+    };
+    Ok(response.into())
+}
+
+/// The number of fields of an observation, which has most. The last one is free text and may contain tabs.
+const MOST_FIELDS: usize = 25;
+/// How many of them are about the memory, before those about the server and the record.
+const MEMORY_FIELDS: usize = 9;
+
+/// The index of the holder's ttl in an observation.
+const TTL_FIELD: usize = 17;
+
+fn memory(fields: &[&str]) -> Option<Memory> {
+    let &[instance, has_floor, highest, waited, age, unused_for, longest_ttl, lost_ttl, removals] = fields
+    else {
+        return None;
+    };
+    // A hint, of which at most twice the candidate's ttl counts: a damaged one must not exclude the voter.
+    let hint = |ttl| ms(ttl).map_or(LONGEST_TTL, |ttl| ttl.min(LONGEST_TTL));
+    let proven = |time| number(time).map(Duration::from_millis).unwrap_or_default();
+    let waited = number(waited).map(Duration::from_millis)?;
+    Some(Memory {
+        instance: instance.parse().ok()?,
+        has_floor: has_floor == "1",
+        highest: number(highest)?,
+        waited,
+        age: waited.max(proven(age)),
+        unused_for: proven(unused_for),
+        longest_ttl: hint(longest_ttl),
+        lost_ttl: hint(lost_ttl),
+        removals: number(removals)?,
+    })
+}
+
+fn observed(fields: &[&str]) -> Option<Understood> {
+    let (of_memory, others) = fields.split_at_checked(MEMORY_FIELDS)?;
+    let (&[time_us, run, electorate, place, holder, version, released, term, ttl], others) =
+        others.split_first_chunk()?;
+    let &[key, left, unchanged, renewed_us, server_use, eviction_policy, who] = others else { return None };
+    let left = match left {
+        "-1" | "-2" => None,
+        digits => Some(ms(digits)?),
+    };
+    let place = match place {
+        "nowhere" => RecordLocation::Nowhere,
+        "memory" => RecordLocation::Memory,
+        _ => return None,
+    };
+    let memory = memory(of_memory)?;
+    let observation = Observation {
+        standing: memory.standing(place),
+        memory,
+        location: place,
+        seen: RecordVersion {
+            instance: memory.instance,
+            holder: optional(holder)?,
+            version: number(version)?,
+            released: released == "1",
+        },
+        term: number(term)?,
+        ttl: if ttl.is_empty() { None } else { Some(stored_ttl(ttl)?) },
+        key: match key {
+            "free" => LeaseKey::Free,
+            "holder" => LeaseKey::Holders { left: left? },
+            "foreign" => LeaseKey::Foreign { left },
+            _ => return None,
+        },
+        time_us: time_us.parse().ok()?,
+        run: run.parse().ok()?,
+        unchanged: optional(unchanged)?.map(Duration::from_millis),
+        renewed_us: optional(renewed_us)?,
+        server_use: match server_use {
+            "" => None,
+            "used" => Some(ServerUse::Used),
+            uptime => Some(ServerUse::Unused(ms(uptime)?)),
+        },
+    };
+    let details = Details {
+        who: who.to_owned(),
+        electorate: Some(electorate.to_owned()).filter(|text| !text.is_empty()),
+        foreign_format: None,
+        eviction_policy: eviction_policy.to_owned(),
+        server_version: String::new(),
+    };
+    Some(Understood { response: VoterResponse::Observed(observation), details: Some(details), error: None })
+}
+
+/// A field that is absent has not been written yet, and counts as no difference.
+fn mismatch(
+    scope: &Scope,
+    has_holder: bool,
+    ours: &str,
+    [format, electorate, voter]: [&str; 3],
+) -> Understood {
+    let shown = |text: &str| text.chars().take(200).filter(|c| !c.is_control()).collect::<String>();
+    let differs = |theirs: &str, ours: &str| !theirs.is_empty() && theirs != ours;
+    let is_foreign = differs(format, ours);
+    // In another format, these fields may mean something else.
+    let told = if is_foreign {
+        format!("format there: {}, here: {ours}", shown(format))
+    } else if electorate == scope.keys.electorate {
+        let (theirs, ours) = (shown(voter), &scope.voter);
+        format!(
+            "it was written for the voter {theirs}, not {ours}: are their URLs swapped, or both the same server?"
+        )
+    } else {
+        format!(
+            "there: electorate {}, voter {}; configured: electorate {}, voter {}",
+            shown(electorate),
+            shown(voter),
+            scope.keys.electorate,
+            scope.voter
+        )
+    };
+    let theirs = Some(shown(electorate)).filter(|electorate| !electorate.is_empty());
+    let foreign_format = is_foreign.then(|| shown(format));
+    let details = Details { electorate: theirs, foreign_format, ..Details::default() };
+    Understood {
+        response: VoterResponse::Mismatch {
+            electorate_differs: is_foreign || differs(electorate, &scope.keys.electorate),
+            has_holder,
+        },
+        details: Some(details),
+        error: Some(VoterError::with(VoterErrorKind::Mismatch, told)),
+    }
+}
+
+fn refusal(why: &str) -> Option<Refusal> {
+    Some(match why {
+        "joining" => Refusal::Joining,
+        "released" => Refusal::Released,
+        "changed" => Refusal::Changed,
+        "foreign" => Refusal::Foreign,
+        "held" => Refusal::Held,
+        _ => return None,
+    })
+}
+
+const fn name(operation: Operation) -> &'static str {
+    match operation {
+        Operation::Observe { .. } => "observe",
+        Operation::Grant { .. } => "grant",
+        Operation::Confirm { .. } => "confirm",
+        Operation::Release { .. } => "release",
+        Operation::Join { .. } => "join",
+    }
+}
+
+/// Outer `None`: unreadable; inner `None`: an empty field.
+#[expect(clippy::option_option, reason = "unreadable and absent are two things")]
+fn optional<T: FromStr>(text: &str) -> Option<Option<T>> {
+    if text.is_empty() { Some(None) } else { text.parse().ok().map(Some) }
+}
+
+fn ms(text: &str) -> Option<Duration> {
+    text.parse().ok().map(Duration::from_millis)
+}
+
+/// A ttl as voters store it, `None` if it is out of range: no candidate writes such a ttl, and none should wait for it.
+pub(super) fn stored_ttl(text: &str) -> Option<Duration> {
+    ms(text).filter(|ttl| (SHORTEST_TTL..=LONGEST_TTL).contains(ttl))
+}
+
+/// A term or a version: whole and below 2^53.
+fn number(text: &str) -> Option<u64> {
+    text.parse().ok().filter(|&number| number < TERM_LIMIT)
+}

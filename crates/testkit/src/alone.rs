@@ -1,0 +1,43 @@
+//! Tests share one cluster, except those that break a node or the control plane, and so the pods of all tests.
+
+use std::cell::Cell;
+use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+
+static NODES: RwLock<()> = RwLock::new(());
+
+thread_local! {
+    /// Whether the test of this thread has the nodes alone.
+    static IS_ALONE: Cell<bool> = const { Cell::new(false) };
+}
+
+/// No other test runs on the nodes until this is dropped. Create it before the test's namespaces, to outlive them.
+pub struct Alone {
+    _nodes: RwLockWriteGuard<'static, ()>,
+}
+
+impl Alone {
+    pub fn new() -> Self {
+        // A test that failed has released them, too.
+        let nodes = NODES.write().unwrap_or_else(PoisonError::into_inner);
+        IS_ALONE.set(true);
+        Self { _nodes: nodes }
+    }
+}
+
+impl Drop for Alone {
+    fn drop(&mut self) {
+        IS_ALONE.set(false);
+    }
+}
+
+/// No test breaks a node until this is dropped.
+pub struct Share {
+    _nodes: Option<RwLockReadGuard<'static, ()>>,
+}
+
+impl Share {
+    pub fn new() -> Self {
+        let is_shared = !IS_ALONE.get();
+        Self { _nodes: is_shared.then(|| NODES.read().unwrap_or_else(PoisonError::into_inner)) }
+    }
+}

@@ -1,0 +1,81 @@
+//! Processes that a test starts.
+
+use std::fmt::Display;
+use std::io::{BufRead, BufReader};
+use std::ops::{Deref, DerefMut};
+use std::process::{Child, Command, Output, Stdio};
+use std::sync::mpsc::{Receiver, channel};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+/// A command line of `quorate` with these voters, without the environment of the tests.
+pub fn quorate<N: Display, U: Display>(
+    arguments: &[&str],
+    voters: impl IntoIterator<Item = (N, U)>,
+) -> Command {
+    let mut command = Command::new(crate::program());
+    command.env_clear().stdin(Stdio::null()).args(arguments);
+    command.args(voters.into_iter().map(|(name, url)| format!("--voter={name}={url}")));
+    command
+}
+
+/// What a command printed; if it failed, also its errors.
+pub fn outcome(output: Output) -> Result<String, String> {
+    let text = |bytes| String::from_utf8(bytes).unwrap();
+    if output.status.success() {
+        Ok(text(output.stdout))
+    } else {
+        Err(text([output.stdout, output.stderr].concat()))
+    }
+}
+
+/// What a command prints, which has to succeed.
+pub fn said(command: &mut Command) -> String {
+    outcome(command.output().unwrap()).unwrap_or_else(|told| panic!("{command:?}: {told}"))
+}
+
+/// A process that is killed and reaped with its value.
+pub struct Process(pub Child);
+
+impl Process {
+    /// The lines of its standard output, which must be piped.
+    pub fn lines(&mut self) -> Receiver<String> {
+        let (sender, lines) = channel();
+        let output = BufReader::new(self.stdout.take().unwrap());
+        std::thread::spawn(move || {
+            output.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        lines
+    }
+
+    pub fn pid(&self) -> Pid {
+        Pid::from_raw(i32::try_from(self.id()).unwrap())
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        kill(self.pid(), signal).unwrap();
+    }
+}
+
+impl Deref for Process {
+    type Target = Child;
+
+    fn deref(&self) -> &Child {
+        &self.0
+    }
+}
+
+impl DerefMut for Process {
+    fn deref_mut(&mut self) -> &mut Child {
+        &mut self.0
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // It may have ended already.
+        let _ = self.kill();
+        let _ = self.wait();
+    }
+}

@@ -1,0 +1,64 @@
+//! A wall clock that a test can step, for a server or a candidate in a process of its own.
+//!
+//! A preloaded library (`wall_clock.c`) makes the step inside the process, because a machine has one wall clock, and a
+//! time namespace moves all clocks but that one.
+
+use std::fs::{self, File};
+use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::OnceLock;
+
+pub struct WallClock {
+    directory: tempfile::TempDir,
+    offset: File,
+    offset_us: i64,
+}
+
+impl WallClock {
+    pub fn new() -> Self {
+        let directory = tempfile::tempdir().unwrap();
+        let offset = File::create(directory.path().join("offset")).unwrap();
+        offset.write_all_at(&0_i64.to_ne_bytes(), 0).unwrap();
+        Self { directory, offset, offset_us: 0 }
+    }
+
+    /// A program that runs the given one with this wall clock.
+    pub fn program(&self, program: &Path) -> PathBuf {
+        let stepped = self.directory.path().join("program");
+        let offset = self.directory.path().join("offset");
+        let [library, offset, program] = [library(), &offset, program].map(|path| path.to_str().unwrap());
+        let script =
+            format!("#!/bin/sh\nTEST_WALL_CLOCK='{offset}' LD_PRELOAD='{library}' exec '{program}' \"$@\"\n");
+        write_program(&stepped, &script);
+        stepped
+    }
+
+    /// Steps the clock at once.
+    pub fn step(&mut self, by_us: i64) {
+        self.offset_us += by_us;
+        self.offset.write_all_at(&self.offset_us.to_ne_bytes(), 0).unwrap();
+    }
+}
+
+/// Writes an executable script.
+pub fn write_program(path: &Path, script: &str) {
+    fs::write(path, script).unwrap();
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+/// Compiled once per process.
+fn library() -> &'static Path {
+    static LIBRARY: OnceLock<PathBuf> = OnceLock::new();
+    LIBRARY.get_or_init(|| compiled("wall_clock"))
+}
+
+/// A library for `LD_PRELOAD`, compiled from a source next to this file.
+pub fn compiled(name: &str) -> PathBuf {
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("src/{name}.c"));
+    let library = crate::scratch_directory().join(format!("{name}-{}.so", std::process::id()));
+    let options = ["-shared", "-fPIC", "-O2", "-Wall", "-Werror", "-o"];
+    let status = Command::new("cc").args(options).arg(&library).arg(source).status().unwrap();
+    assert!(status.success());
+    library
+}
