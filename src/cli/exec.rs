@@ -22,7 +22,9 @@ use super::flags::ConfigFlags;
 use super::{Exit, Supervision, fences, interpreter, output};
 use crate::config::{Config, Loaded, Watchdog, duration};
 use crate::gate::health::{Check, HealthTarget, Probe};
-use crate::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, HANDED_ON, Obstacle, OnExit, OnLost};
+use crate::gate::runner::{
+    self, Acquire, Backoffs, CommandPlan, ExecOutcome, HANDED_ON, Obstacle, OnExit, OnLost,
+};
 use crate::guardian::{Isolation, ParentLease, Task};
 use crate::processes;
 
@@ -305,7 +307,7 @@ fn plan(
         watchdog: watchdog(config),
         hold_at_least: arguments.hold_at_least,
         health: health.check(),
-        health_pause: health.backoff,
+        backoffs: Backoffs::new(health.backoff),
     }
 }
 

@@ -33,7 +33,7 @@ words! {
 
 words! {
     /// How the work of a term ended.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
     pub enum WorkEnd {
         /// It exited by itself, and nothing that it left behind had to be killed.
         Exited = "exited",
@@ -46,7 +46,7 @@ words! {
 
 words! {
     /// How a command ended that `exec` does not start again.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
     pub enum JobEnd {
         /// It exited by itself with 0.
         Completed = "completed",

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 /// A pause that doubles each time in a row, up to a limit.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Backoff {
     shortest: Duration,
     longest: Duration,
@@ -13,6 +15,11 @@ pub(crate) struct Backoff {
 impl Backoff {
     pub(crate) fn new(shortest: Duration, longest: Duration) -> Self {
         Self { shortest, longest, next: shortest }
+    }
+
+    /// The first pause.
+    pub(crate) fn shortest(&self) -> Duration {
+        self.shortest
     }
 
     /// The pause after work that took this long. Work that outlasts the longest pause resets it to the shortest.

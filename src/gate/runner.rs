@@ -12,7 +12,9 @@ mod cleanup;
 mod keeping;
 mod leading;
 mod lease;
+mod policy;
 mod promotable;
+mod report;
 mod roles;
 mod stopping;
 mod work;
@@ -32,24 +34,18 @@ use super::children::Children;
 use super::fence::{Fence, Watchdog};
 use super::health::Check;
 use super::signal_forwarding::{Forwards, stops_standby};
-use super::{Backoff, Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
-use crate::clock;
-use crate::core::{Cooldown, EndReason, Moment, Term, whole_ms};
+use super::{Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
+use crate::core::{Moment, Term};
 use crate::election::{Alarm, CandidateControl, ElectionHandle, MetricsSink, Resigner};
 use crate::guardian::{DeadlineSender, Isolation, Task, work_command};
 use crate::processes::ProcessExit;
-use leading::CommandExit;
 use work::ProcessTree;
 
 pub use super::signal_forwarding::HANDED_ON;
 pub use acquire::{Acquire, Obstacle};
+pub use policy::Backoffs;
+pub use report::Report;
 pub use roles::Roles;
-
-/// Shortest and longest pause between two runs of a command that ends by itself. With a pause of a second, a command
-/// that fails at once neither spins nor keeps other candidates from trying.
-const PAUSES_AFTER_EXIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
-/// The pause after unhealthy work grows up to this many times the configured one.
-const LONGEST_HEALTH_PAUSE: u32 = 16;
 
 /// What happens after the command has ended by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,8 +95,8 @@ pub struct CommandPlan {
     pub hold_at_least: Duration,
     /// The health check.
     pub health: Option<Check>,
-    /// The first pause after unhealthy work.
-    pub health_pause: Duration,
+    /// The pauses after the command has ended or was unhealthy.
+    pub backoffs: Backoffs,
 }
 
 impl CommandPlan {
@@ -122,6 +118,27 @@ pub struct RunnerContext {
     pub metrics_sink: Arc<dyn MetricsSink>,
     /// Cancelled when the process must end. The runner cancels it, too.
     pub shutdown: CancellationToken,
+}
+
+impl RunnerContext {
+    /// Notes that the election runs this command. To be called before the election begins.
+    pub fn expect_command(&self, plan: &CommandPlan) {
+        self.leadership.expect_work();
+        if plan.roles.is_some() {
+            // Here, because the election may begin before the runner has started the first demotion.
+            self.apply(Report::Preparing(true));
+        }
+    }
+}
+
+/// All that a runner knows of its election.
+pub struct ElectionLink {
+    /// The lease to follow.
+    pub leadership: ElectionHandle,
+    /// Cancelled when the process must end. The runner cancels it, too.
+    pub shutdown: CancellationToken,
+    /// Passes a report to the election. Must not block.
+    pub reporter: Box<dyn Fn(Report) + Send>,
 }
 
 /// Why `exec` ends.
@@ -147,14 +164,25 @@ pub fn start(
     context: RunnerContext,
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
-    context.leadership.expect_work();
-    if plan.roles.is_some() {
-        // Here, because the election may begin before the thread has started the first demotion.
-        cleanup::set_preparing(&context.leadership, context.control.as_ref(), true);
-    }
+    context.expect_command(&plan);
+    let (leadership, shutdown) = (context.leadership.clone(), context.shutdown.clone());
+    let link = ElectionLink { leadership, shutdown, reporter: Box::new(move |report| context.apply(report)) };
+    start_linked(plan, link, deadline_sender)
+}
+
+/// Like [`start`], for an election that may run in another process.
+///
+/// # Errors
+///
+/// The same as those of [`start`].
+pub fn start_linked(
+    plan: CommandPlan,
+    link: ElectionLink,
+    deadline_sender: DeadlineSender,
+) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
     let (decided, outcome) = oneshot::channel();
-    let begin = move || Runner::new(plan, context, deadline_sender, receiver, decided);
+    let begin = move || Runner::new(plan, link, deadline_sender, receiver, decided);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;
     Ok((threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None), outcome))
 }
@@ -171,17 +199,15 @@ fn set_environment(command: &mut Command, environment: &Environment) {
 struct Runner {
     plan: CommandPlan,
     leadership: ElectionHandle,
-    resigner: Resigner,
-    control: Option<CandidateControl>,
-    metrics_sink: Arc<dyn MetricsSink>,
+    reporter: Box<dyn Fn(Report) + Send>,
     shutdown: CancellationToken,
     orders: mpsc::Receiver<GateCommand>,
     forwards: Forwards,
     children: Children,
     fence: Fence,
     alarm: Alarm,
-    pause_after_exit: Backoff,
-    pause_after_illness: Backoff,
+    /// When the pause after the last failure ends.
+    failed_until: Moment,
     /// Whether the command has been started for any term.
     has_started: bool,
     /// Set once the process is to end.
@@ -193,28 +219,24 @@ struct Runner {
 impl Runner {
     fn new(
         plan: CommandPlan,
-        context: RunnerContext,
+        link: ElectionLink,
         deadline_sender: DeadlineSender,
         orders: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
-        let RunnerContext { leadership, resigner, control, metrics_sink: report, shutdown } = context;
-        let (shortest, longest) = PAUSES_AFTER_EXIT;
+        let ElectionLink { leadership, shutdown, reporter } = link;
         Ok(Self {
             children: Children::new()?,
             fence: Fence::new(plan.watchdog, deadline_sender)?,
             alarm: Alarm::new()?,
             forwards: Forwards::new()?,
-            pause_after_exit: Backoff::new(shortest, longest),
-            pause_after_illness: Backoff::new(plan.health_pause, plan.health_pause * LONGEST_HEALTH_PAUSE),
+            failed_until: Moment::default(),
             has_started: false,
             outcome: None,
             decided: Some(decided),
             plan,
             leadership,
-            resigner,
-            control,
-            metrics_sink: report,
+            reporter,
             shutdown,
             orders,
         })
@@ -230,7 +252,7 @@ impl Runner {
             }
         }
         self.end(ExecOutcome::ShutDown);
-        self.tell_outcome();
+        self.send_outcome();
     }
 
     /// Waits until this candidate leads; no command runs meanwhile. `None`: the election has ended.
@@ -277,48 +299,14 @@ impl Runner {
         environment
     }
 
-    /// Decides what follows the work of a term.
-    fn decide(&mut self, ending: &CommandExit) {
-        let election = &self.leadership.candidate_info().election;
-        match ending.reason {
-            // A signal that asked the command to stop is meant for this process, too.
-            None if ending.was_signalled => self.end(ExecOutcome::Command(ending.ended)),
-            None => match self.plan.on_exit {
-                OnExit::Release => {
-                    let pause = self.pause_after_exit.after(ending.lasted);
-                    tracing::info!(%election, pause_ms = whole_ms(pause), "handing over: the command has ended");
-                    if ending.ended.code == 0 {
-                        self.resigner.resign(Cooldown::For(pause));
-                    } else {
-                        self.hand_over_failed(pause);
-                    }
-                }
-                OnExit::Exit => self.end(ExecOutcome::Command(ending.ended)),
-                OnExit::Hold => {}
-            },
-            Some(EndReason::Resigned) if self.shutdown.is_cancelled() => {
-                self.end(ExecOutcome::Command(ending.ended));
-            }
-            Some(_) if self.plan.on_lost == OnLost::ExitJob => self.end(ExecOutcome::Lost),
-            Some(EndReason::Resigned) => {}
-            Some(_) if self.plan.on_lost == OnLost::Exit => self.end(ExecOutcome::Lost),
-            Some(_) if self.plan.watchdog == Watchdog::Exit && ending.was_killed => {
-                self.end(ExecOutcome::Lost);
-            }
-            Some(_) => {}
-        }
-    }
-
-    /// Hands over after a failure. Until the pause is over, this candidate is not ready.
-    fn hand_over_failed(&self, pause: Duration) {
-        self.leadership.work_failed(clock::now().at.plus(pause));
-        self.resigner.resign(Cooldown::For(pause));
+    fn report(&self, report: Report) {
+        (self.reporter)(report);
     }
 
     /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.
-    fn resign_if_stuck(&self, work: &mut ProcessTree, now: Moment) {
+    fn resign_if_stuck(&mut self, work: &mut ProcessTree, now: Moment) {
         if work.becomes_stuck(now) {
-            self.resigner.resign(Cooldown::For(Duration::ZERO));
+            self.hand_over(Duration::ZERO, false);
         }
     }
 
@@ -331,12 +319,12 @@ impl Runner {
         self.outcome.get_or_insert(outcome);
         // A command that runs on every candidate still has to be stopped.
         if self.plan.roles.is_none() {
-            self.tell_outcome();
+            self.send_outcome();
         }
         self.shutdown.cancel();
     }
 
-    fn tell_outcome(&mut self) {
+    fn send_outcome(&mut self) {
         if let (Some(decided), Some(outcome)) = (self.decided.take(), self.outcome) {
             // The receiver may be gone.
             let _ = decided.send(outcome);

@@ -13,7 +13,6 @@ use super::roles::Roles;
 use super::{GateCommand, Runner};
 use crate::clock;
 use crate::core::{Moment, Term};
-use crate::election::{CandidateControl, ElectionHandle};
 use crate::gate::children::Child;
 
 /// `QUORATE_TERM` of the demotion at the start: smaller than every real term.
@@ -21,20 +20,6 @@ pub(super) const NO_TERM: Term = 0;
 
 /// The exit codes of `sh` for a program that it may not execute, and for one that it does not find.
 const NOT_RUN: [u8; 2] = [126, 127];
-
-/// Stops campaigning for the time of a demotion, or campaigns again.
-pub(super) fn set_preparing(
-    leadership: &ElectionHandle,
-    control: Option<&CandidateControl>,
-    is_preparing: bool,
-) {
-    leadership.set_preparing(is_preparing);
-    match control {
-        Some(control) if is_preparing => control.stop_campaigning(),
-        Some(control) => control.campaign(),
-        None => {}
-    }
-}
 
 /// A demotion that runs without the command.
 pub(super) struct Cleanup {
@@ -63,10 +48,6 @@ impl Cleanup {
 }
 
 impl Runner {
-    pub(super) fn set_preparing(&self, is_preparing: bool) {
-        set_preparing(&self.leadership, self.control.as_ref(), is_preparing);
-    }
-
     /// Starts the demotion. `last` is the end of the drain timeout, if that has begun already.
     pub(super) fn begin_cleanup(&self, roles: &Roles, term: Term, last: Option<Moment>) -> Option<Cleanup> {
         let (election, task) = (&self.leadership.candidate_info().election, &self.plan.task);

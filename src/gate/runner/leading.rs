@@ -7,10 +7,10 @@ use std::time::Duration;
 use super::lease::Lease;
 use super::stopping::Limit;
 use super::work::{ProcessTree, SWEEP_PAUSE};
-use super::{GateCommand, OnExit, Runner, set_environment};
+use super::{GateCommand, OnExit, Report, Runner, set_environment};
 use crate::clock;
 use crate::core::{EndReason, Moment, Term, whole_ms};
-use crate::election::{Fact, JobEnd, WorkEnd, end_word};
+use crate::election::{JobEnd, WorkEnd, end_word};
 use crate::gate::closing::SETTLE_TIME;
 use crate::gate::health::Check;
 use crate::guardian::{Isolation, Task, work_command};
@@ -93,8 +93,8 @@ impl Runner {
     }
 
     fn begin(&mut self, term: Term) -> Option<Leading> {
-        let now = clock::now().at;
-        let lease = self.lease(term, now)?;
+        let now = clock::now();
+        let (lease, now) = (self.lease(term, now)?, now.at);
         let election = &self.leadership.candidate_info().election;
         let command = self.command(Some(term));
         let started =
@@ -103,8 +103,7 @@ impl Runner {
             Ok(child) => child,
             Err(error) => {
                 tracing::error!(%election, term, %error, "the command cannot be started: handing over");
-                let pause = self.pause_after_exit.after(Duration::ZERO);
-                self.hand_over_failed(pause);
+                self.back_off_from_start(Duration::ZERO);
                 return None;
             }
         };
@@ -156,10 +155,10 @@ impl Runner {
     }
 
     pub(super) fn resign_unhealthy(&mut self, work: &ProcessTree, why: &str) {
-        let pause = self.pause_after_illness.after(clock::now().at.observer_elapsed(work.begun));
+        let pause = self.plan.backoffs.health.after(clock::now().at.observer_elapsed(work.begun));
         tracing::warn!(election = %self.leadership.candidate_info().election, term = work.term, why,
             pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
-        self.hand_over_failed(pause);
+        self.hand_over(pause, true);
     }
 
     /// All processes have ended. Decides what follows before reporting "closed", because the election may end then.
@@ -170,7 +169,13 @@ impl Runner {
         if ending.reason.is_none() && closing.is_empty() && !ending.was_signalled {
             closing.extend(self.keep_lease(work.begun, &mut ending).await);
         }
-        self.decide(&ending);
+        if let Some(outcome) = self.outcome_of(&ending) {
+            self.end(outcome);
+        } else if ending.reason.is_none() && self.plan.on_exit == OnExit::Release {
+            let pause = self.back_off(&ending);
+            tracing::info!(election = %self.leadership.candidate_info().election, pause_ms = whole_ms(pause),
+                "handing over: the command has ended");
+        }
         for done in closing {
             // The election may have ended.
             let _ = done.send(());
@@ -193,22 +198,16 @@ impl Runner {
             (false, Some(_)) => WorkEnd::Stopped,
             (false, None) => WorkEnd::Exited,
         };
-        self.metrics_sink.note(Fact::WorkEnded(how));
         let (election, term) = (&self.leadership.candidate_info().election, lease.map(|lease| lease.term));
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
         tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
             "command ended, with all its processes");
         let was_signalled = work.left_to_stop(self.plan.task.drain_timeout + SETTLE_TIME).is_some();
-        if reason.is_none() && !was_signalled && ended.code != 0 {
-            self.metrics_sink.note(Fact::WorkFailed { code: ended.code });
+        let has_failed = reason.is_none() && !was_signalled && ended.code != 0;
+        if has_failed {
             tracing::warn!(%election, term, code = ended.code, "the command failed");
-            if let Some(term) = term {
-                self.leadership.term_failed(term);
-            }
         }
-        if ended.code == 0 {
-            self.leadership.work_succeeded();
-        }
+        self.report(Report::Ended { term, how, code: ended.code, has_failed });
         let lasted = now.observer_elapsed(work.begun);
         let ending = CommandExit { ended, reason, was_signalled, was_killed, lasted };
         if let Some(term) = term.filter(|_| self.plan.on_exit == OnExit::Exit) {
@@ -221,12 +220,12 @@ impl Runner {
     fn report_job(&self, term: Term, ending: &CommandExit) {
         let code = ending.ended.code;
         if ending.reason.is_none() && !ending.was_signalled {
-            self.leadership.job_ended(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed });
+            self.report(Report::JobEnded(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed }));
         } else if self.plan.is_job() {
             tracing::warn!(election = %self.leadership.candidate_info().election, term, code,
                 reason = ending.reason.map_or("signal", end_word),
                 "the job was stopped before its end, and may be incomplete");
-            self.leadership.job_ended(term, JobEnd::Interrupted);
+            self.report(Report::JobEnded(term, JobEnd::Interrupted));
         }
     }
 

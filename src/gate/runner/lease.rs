@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::stopping::Limit;
-use super::{GateCommand, Runner};
+use super::{GateCommand, Report, Runner};
 use crate::clock;
 use crate::core::{EndReason, Moment, Now, Term};
 use crate::election::{Claim, StopDecision};
@@ -31,8 +31,14 @@ impl Lease {
 
 impl Runner {
     /// The lease of this term, if work may still start under it.
-    pub(super) fn lease(&self, term: Term, now: Moment) -> Option<Lease> {
-        let is_current = |claim: &Arc<Claim>| claim.term == term && claim.leads_before_soft(now);
+    pub(super) fn lease(&self, term: Term, now: Now) -> Option<Lease> {
+        let is_current = |claim: &Arc<Claim>| claim.term == term && claim.leads_before_soft(now.at);
+        // A late renewal would leave a leader whose work never starts.
+        if self.leadership.claim()?.term == term
+            && self.leadership.seal_past_soft(now) == StopDecision::RanOut
+        {
+            self.report(Report::RanOut(term));
+        }
         let claim = *self.leadership.claim().filter(is_current)?;
         Some(Lease { term, claim, closing: Vec::new() })
     }
@@ -50,7 +56,7 @@ impl Runner {
     pub(super) fn check_soft_deadline(&mut self, lease: &mut Lease, now: Now) -> Option<(EndReason, Limit)> {
         match self.leadership.seal_past_soft(now) {
             StopDecision::Leads => return None,
-            StopDecision::RanOut => self.resigner.ran_out(lease.term),
+            StopDecision::RanOut => self.report(Report::RanOut(lease.term)),
             // The election has given up the lease. Its reason is queued, or will follow: no need to wait for it.
             StopDecision::GivenUp => {
                 if let Ok(order) = self.orders.try_recv() {

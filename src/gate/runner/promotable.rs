@@ -4,13 +4,11 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use super::cleanup::{Cleanup, NO_TERM};
-use super::leading::CommandExit;
 use super::roles::{PromotedTerm, Roles};
 use super::work::{ProcessTree, SWEEP_PAUSE};
-use super::{ExecOutcome, GateCommand, OnExit, OnLost, Runner, stops_standby};
+use super::{GateCommand, Report, Runner, stops_standby};
 use crate::clock;
-use crate::config::Watchdog;
-use crate::core::{Cooldown, EndReason, Moment, Now, Term, whole_ms};
+use crate::core::{EndReason, Moment, Now, Term, whole_ms};
 use crate::gate::health::Check;
 use crate::guardian::Task;
 
@@ -50,7 +48,7 @@ impl Runner {
             cleanup: self.begin_cleanup(roles, NO_TERM, None),
             has_election: true,
         };
-        self.set_preparing(node.cleanup.is_some());
+        self.report(Report::Preparing(node.cleanup.is_some()));
         loop {
             let any_left = self.children.reap();
             let now = clock::now();
@@ -112,13 +110,9 @@ impl Runner {
 
     /// Campaigns again. Promotes the command if this candidate was elected during the demotion.
     fn after_cleanup(&mut self, node: &mut PromotableProcess, roles: &Roles, elected: Option<Term>) {
-        self.set_preparing(false);
+        self.report(Report::Preparing(false));
         let Some(term) = elected.filter(|_| !self.shutdown.is_cancelled()) else { return };
         self.lead_promotable(node, roles, term);
-        if node.acting.is_none() {
-            // `soft` has passed meanwhile. A late renewal would leave a leader whose command is never promoted.
-            self.resigner.resign(Cooldown::For(Duration::ZERO));
-        }
     }
 
     fn lead_promotable(&mut self, node: &mut PromotableProcess, roles: &Roles, term: Term) {
@@ -130,10 +124,9 @@ impl Runner {
             node.acting = self.promote(roles, term);
             return;
         }
-        let pause = self.pause_after_exit.after(Duration::ZERO);
+        let pause = self.back_off_from_start(Duration::ZERO);
         tracing::warn!(election = %self.leadership.candidate_info().election, term, pause_ms = whole_ms(pause),
             "the command does not run: handing over");
-        self.hand_over_failed(pause);
     }
 
     /// A leader hands over. A standby does not campaign while it is unhealthy, and for a pause after that.
@@ -141,11 +134,11 @@ impl Runner {
         if let (Some(work), Some(_)) = (&node.work, &node.acting) {
             self.resign_unhealthy(work, why);
         } else {
-            if !self.leadership.has_failed_work(clock::now().at) {
+            if !clock::now().at.is_before(self.failed_until) {
                 tracing::warn!(election = %self.leadership.candidate_info().election, why,
                     "the work is unhealthy: not campaigning until it is healthy");
             }
-            self.hand_over_failed(self.plan.health_pause);
+            self.hand_over(self.plan.backoffs.health.shortest(), true);
         }
         // The start period of this process is over.
         let check = self.plan.health.clone().map(|check| Check { start_period: Duration::ZERO, ..check });
@@ -197,7 +190,7 @@ impl Runner {
 
     fn start_promotable(&mut self, node: &mut PromotableProcess) {
         let now = clock::now().at;
-        let election = &self.leadership.candidate_info().election;
+        let election = self.leadership.candidate_info().election.clone();
         match self.children.starter().start(self.command(None)) {
             Ok(child) => {
                 tracing::info!(%election, pid = child.pid.as_raw(), "command started");
@@ -205,10 +198,9 @@ impl Runner {
                 node.unhealthy = self.unhealthy(self.plan.health.clone(), None);
             }
             Err(error) => {
-                let pause = self.pause_after_exit.after(Duration::ZERO);
+                let pause = self.back_off_from_start(Duration::ZERO);
                 tracing::error!(%election, %error, pause_ms = whole_ms(pause), "the command cannot be started");
                 node.next_start = now.plus(pause);
-                self.hand_over_failed(pause);
             }
         }
     }
@@ -219,21 +211,17 @@ impl Runner {
         node.limit = None;
         node.unhealthy = Box::pin(std::future::pending());
         let acting = node.acting.take();
+        let is_ending = node.last.is_some() || self.shutdown.is_cancelled();
         let reason =
-            acting.as_ref().and_then(PromotedTerm::reason).or(node.last.map(|_| EndReason::Resigned));
+            acting.as_ref().and_then(PromotedTerm::reason).or(is_ending.then_some(EndReason::Resigned));
         let ending = self.ended(&work, reason, acting.as_ref().map(|acting| &acting.lease));
         if let Some(outcome) = self.outcome_of(&ending) {
             self.end(outcome);
         } else {
-            let pause = self.pause_after_exit.after(ending.lasted);
+            let pause = self.back_off(&ending);
             node.next_start = clock::now().at.plus(pause);
             tracing::info!(election = %self.leadership.candidate_info().election, pause_ms = whole_ms(pause),
                 "the command has ended: not campaigning until it is started again");
-            if ending.was_killed || ending.reason.is_none() && ending.ended.code != 0 {
-                self.hand_over_failed(pause);
-            } else {
-                self.resigner.resign(Cooldown::For(pause));
-            }
         }
         let Some(mut acting) = acting else { return };
         if !acting.was_demoted() {
@@ -243,23 +231,11 @@ impl Runner {
             // The next leader does not wait for a second attempt.
             Some(cleanup) if !acting.is_refused() => cleanup.closing = Some(acting.lease.closing),
             Some(_) => {
-                self.set_preparing(true);
-                acting.tell_closed();
+                self.report(Report::Preparing(true));
+                acting.report_closed();
             }
-            None => acting.tell_closed(),
+            None => acting.report_closed(),
         }
-    }
-
-    /// The outcome, if this candidate ends with the command.
-    fn outcome_of(&self, ending: &CommandExit) -> Option<ExecOutcome> {
-        let is_lost = ending.reason.is_some_and(|reason| reason != EndReason::Resigned);
-        let exits = self.plan.watchdog == Watchdog::Exit && ending.was_killed;
-        if is_lost && (exits || self.plan.on_lost == OnLost::Exit) {
-            return Some(ExecOutcome::Lost);
-        }
-        let is_final = ending.was_signalled || self.plan.on_exit == OnExit::Exit;
-        let ends = self.shutdown.is_cancelled() || ending.reason.is_none() && is_final;
-        ends.then_some(ExecOutcome::Command(ending.ended))
     }
 }
 

@@ -38,7 +38,7 @@ pub struct Roles {
 pub(super) struct PromotedTerm {
     pub(super) lease: Lease,
     /// The promotion or demotion that runs now.
-    errand: Option<RoleCommand>,
+    hook: Option<Hook>,
     /// Why the process must be demoted, and when it is killed if the demotion has not succeeded.
     end: Option<(EndReason, Limit)>,
     /// The demotion has failed, or has not ended in time.
@@ -47,7 +47,7 @@ pub(super) struct PromotedTerm {
     is_demoted: bool,
 }
 
-struct RoleCommand {
+struct Hook {
     child: Child,
     begun: Moment,
     promotes: bool,
@@ -56,17 +56,17 @@ struct RoleCommand {
 impl Runner {
     /// Starts to promote a running process.
     pub(super) fn promote(&mut self, roles: &Roles, term: Term) -> Option<PromotedTerm> {
-        let now = clock::now().at;
-        let lease = self.lease(term, now)?;
+        let now = clock::now();
+        let (lease, now) = (self.lease(term, now)?, now.at);
         let election = &self.leadership.candidate_info().election;
         tracing::info!(%election, term, "promoting the command");
         // The fence first: the process may act as soon as the promotion has started.
         let started =
-            self.fence.raise(&lease.claim, now).and_then(|()| self.errand(&roles.promote, term, true));
+            self.fence.raise(&lease.claim, now).and_then(|()| self.spawn_hook(&roles.promote, term, true));
         match started {
-            Ok(errand) => Some(PromotedTerm {
+            Ok(hook) => Some(PromotedTerm {
                 lease,
-                errand: Some(errand),
+                hook: Some(hook),
                 end: None,
                 is_refused: false,
                 is_demoted: false,
@@ -74,15 +74,14 @@ impl Runner {
             Err(error) => {
                 tracing::error!(%election, term, %error, "the promotion cannot be started: handing over");
                 self.lower_fence();
-                let pause = self.pause_after_exit.after(Duration::ZERO);
-                self.hand_over_failed(pause);
+                self.back_off_from_start(Duration::ZERO);
                 None
             }
         }
     }
 
-    fn errand(&self, line: &str, term: Term, promotes: bool) -> io::Result<RoleCommand> {
-        Ok(RoleCommand { child: self.start_line(line, term)?, begun: clock::now().at, promotes })
+    fn spawn_hook(&self, line: &str, term: Term, promotes: bool) -> io::Result<Hook> {
+        Ok(Hook { child: self.start_line(line, term)?, begun: clock::now().at, promotes })
     }
 
     /// Starts a promotion or demotion. It runs outside of the process's PID namespace, and dies with this program.
@@ -107,23 +106,22 @@ impl Runner {
             let end = self.check_soft_deadline(&mut acting.lease, now);
             acting.end_by(end);
         }
-        if let Some(errand) = &mut acting.errand {
-            let Ok(ended) = errand.child.ended.try_recv() else {
-                let is_late = !now.at.is_before(errand.begun.plus(roles.promote_timeout));
-                if errand.promotes && (is_late || has_ended || acting.end.is_some()) {
+        if let Some(hook) = &mut acting.hook {
+            let Ok(ended) = hook.child.ended.try_recv() else {
+                let is_late = !now.at.is_before(hook.begun.plus(roles.promote_timeout));
+                if hook.promotes && (is_late || has_ended || acting.end.is_some()) {
                     // Not reaped yet, so no other process has this number.
-                    let _ = killpg(errand.child.pid, Signal::SIGKILL);
+                    let _ = killpg(hook.child.pid, Signal::SIGKILL);
                 }
-                let is_over =
-                    !errand.promotes && acting.limit().is_some_and(|limit| !now.at.is_before(limit));
+                let is_over = !hook.promotes && acting.limit().is_some_and(|limit| !now.at.is_before(limit));
                 if is_over && !std::mem::replace(&mut acting.is_refused, true) {
                     tracing::error!(election = %self.leadership.candidate_info().election, term = acting.lease.term,
                         "the demotion has not ended in time: killing the command");
                 }
                 return false;
             };
-            let (promotes, took) = (errand.promotes, now.at.observer_elapsed(errand.begun));
-            acting.errand = None;
+            let (promotes, took) = (hook.promotes, now.at.observer_elapsed(hook.begun));
+            acting.hook = None;
             match (promotes, ended.code) {
                 // Processes that it has started may be left, and will be killed.
                 (promotes, code) if has_ended => acting.is_demoted = !promotes && code == 0,
@@ -145,8 +143,8 @@ impl Runner {
     fn demote(&self, acting: &mut PromotedTerm, roles: &Roles, reason: EndReason) {
         let (election, term) = (&self.leadership.candidate_info().election, acting.lease.term);
         tracing::info!(%election, term, reason = end_word(reason), "demoting the command");
-        match self.errand(&roles.demote, term, false) {
-            Ok(errand) => acting.errand = Some(errand),
+        match self.spawn_hook(&roles.demote, term, false) {
+            Ok(hook) => acting.hook = Some(hook),
             Err(error) => {
                 tracing::error!(%election, term, %error, "the demotion cannot be started: killing the command");
                 acting.is_refused = true;
@@ -155,17 +153,16 @@ impl Runner {
     }
 
     fn note_promotion(&mut self, acting: &PromotedTerm, ended: ProcessExit, took: Duration) {
-        let (election, term) = (&self.leadership.candidate_info().election, acting.lease.term);
+        let (election, term) = (self.leadership.candidate_info().election.clone(), acting.lease.term);
         let (code, took_ms) = (ended.code, whole_ms(took));
         if acting.end.is_some() {
             tracing::info!(%election, term, took_ms, "leadership ended during the promotion");
         } else if code == 0 {
             tracing::info!(%election, term, took_ms, "command promoted");
         } else {
-            let pause = self.pause_after_exit.after(took);
+            let pause = self.back_off_from_start(took);
             tracing::error!(%election, term, code, took_ms, pause_ms = whole_ms(pause),
                 "the promotion failed: handing over");
-            self.hand_over_failed(pause);
         }
     }
 
@@ -178,7 +175,7 @@ impl Runner {
         {
             self.end(ExecOutcome::Lost);
         }
-        acting.tell_closed();
+        acting.report_closed();
     }
 }
 
@@ -192,7 +189,7 @@ impl PromotedTerm {
     }
 
     pub(super) fn is_demoting(&self) -> bool {
-        self.errand.as_ref().is_some_and(|errand| !errand.promotes)
+        self.hook.as_ref().is_some_and(|hook| !hook.promotes)
     }
 
     /// Whether a demotion has failed, or has not ended in time.
@@ -202,8 +199,8 @@ impl PromotedTerm {
 
     /// Whether a demotion has succeeded, once no process is left.
     pub(super) fn was_demoted(&mut self) -> bool {
-        let demotion = self.errand.as_mut().filter(|errand| !errand.promotes);
-        let ended = demotion.and_then(|errand| errand.child.ended.try_recv().ok());
+        let demotion = self.hook.as_mut().filter(|hook| !hook.promotes);
+        let ended = demotion.and_then(|hook| hook.child.ended.try_recv().ok());
         self.is_demoted || ended.is_some_and(|ended| ended.code == 0)
     }
 
@@ -219,13 +216,13 @@ impl PromotedTerm {
 
     /// When to check the deadlines again, at the latest.
     pub(super) fn wake(&self, roles: &Roles) -> Moment {
-        let promotion = self.errand.as_ref().filter(|errand| errand.promotes);
-        let late = promotion.map(|errand| errand.begun.plus(roles.promote_timeout));
+        let promotion = self.hook.as_ref().filter(|hook| hook.promotes);
+        let late = promotion.map(|hook| hook.begun.plus(roles.promote_timeout));
         let next = self.limit().unwrap_or(self.lease.claim.soft);
         late.map_or(next, |late| late.earliest(next))
     }
 
-    pub(super) fn tell_closed(self) {
+    pub(super) fn report_closed(self) {
         for done in self.lease.closing {
             // The election may have ended.
             let _ = done.send(());

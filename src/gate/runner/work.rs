@@ -29,8 +29,8 @@ pub(super) struct ProcessTree {
     asked_leftovers: bool,
     killed: Option<Moment>,
     is_stuck: bool,
-    told_stubborn: bool,
-    told_refused: bool,
+    has_logged_survivors: bool,
+    has_logged_refusal: bool,
     /// The last forwarded signal that may have asked the command to stop, and when.
     forwarded: Option<(Signal, Moment)>,
 }
@@ -47,8 +47,8 @@ impl ProcessTree {
             asked_leftovers: false,
             killed: None,
             is_stuck: false,
-            told_stubborn: false,
-            told_refused: false,
+            has_logged_survivors: false,
+            has_logged_refusal: false,
             forwarded: None,
         }
     }
@@ -72,7 +72,7 @@ impl ProcessTree {
 
     pub(super) fn ask_to_stop(&mut self, stop_signal: Signal) {
         let is_refused = self.signal(stop_signal) == Err(Errno::EPERM);
-        self.tell_refused(usize::from(is_refused));
+        self.log_refused(usize::from(is_refused));
         // A stopped process does not handle signals.
         let _ = self.signal(Signal::SIGCONT);
     }
@@ -110,13 +110,13 @@ impl ProcessTree {
         for signal in [self.died_of_forwarded().unwrap_or(stop_signal), Signal::SIGCONT] {
             // If /proc cannot be read, no process is asked here. They are killed later.
             let asked = processes::signal_descendants(signal).unwrap_or_default();
-            self.tell_refused(asked.refused);
+            self.log_refused(asked.refused);
         }
     }
 
     /// Logs it once: killing these processes will be refused, too.
-    fn tell_refused(&mut self, processes: usize) {
-        if processes > 0 && !std::mem::replace(&mut self.told_refused, true) {
+    fn log_refused(&mut self, processes: usize) {
+        if processes > 0 && !std::mem::replace(&mut self.has_logged_refusal, true) {
             tracing::error!(
                 term = self.term,
                 processes,
@@ -135,10 +135,10 @@ impl ProcessTree {
         }
         // If /proc cannot be read, only the group is killed.
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
-        self.tell_refused(killed.refused);
+        self.log_refused(killed.refused);
         let since = *self.killed.get_or_insert(now);
-        if !self.told_stubborn && now.observer_elapsed(since) > patience {
-            self.told_stubborn = true;
+        if !self.has_logged_survivors && now.observer_elapsed(since) > patience {
+            self.has_logged_survivors = true;
             tracing::error!(
                 term = self.term,
                 processes = killed.found,
