@@ -25,8 +25,11 @@ use crate::clock;
 use crate::core::Moment;
 use crate::election::{Alarm, Directory, ElectionEntry, ElectionEvent};
 
-/// How many events may wait for a slow watcher. Beyond that it is cut off, because what it knows is outdated.
+/// How many events may wait for the connection. Further ones wait at their elections, each of which keeps a few.
 const EVENTS_WAITING: usize = 16;
+/// A watcher that takes no event for this long is cut off. The kernel accepts more only when a third of the socket's
+/// buffer is free, which takes a slow reader seconds.
+const STALL_LIMIT: Duration = Duration::from_secs(15);
 /// A comment at this interval lets both sides notice a broken connection.
 const KEEP_ALIVE: Duration = Duration::from_secs(15);
 
@@ -45,17 +48,17 @@ pub(super) async fn watch(
     let directory = endpoints.directory.clone();
     let is_set = directory.is_set();
     // The first events show the present state, one for each election.
-    let (events, first) = if endpoints.is_about_set(query.as_deref()) {
-        (directory.follow(move |entry| told(entry, is_set)).boxed(), directory.all().len())
+    let events = if endpoints.is_about_set(query.as_deref()) {
+        directory.follow(move |entry| events_of(entry, is_set)).boxed()
     } else {
         let entry = endpoints.one(query.as_deref())?;
-        (told(&entry, is_set), 1)
+        events_of(&entry, is_set)
     };
     let Ok(place) = endpoints.watchers.try_acquire_owned() else {
         let sentence = "too many are watching; try again later".to_owned();
         return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, sentence));
     };
-    let (sender, receiver) = mpsc::channel(first + EVENTS_WAITING);
+    let (sender, receiver) = mpsc::channel(EVENTS_WAITING);
     tokio::spawn(forward(events, sender, connection.end.clone(), endpoints.closing, place));
     let events = stream::unfold(receiver, async |mut receiver| {
         let event = receiver.recv().await?;
@@ -66,12 +69,12 @@ pub(super) async fn watch(
 }
 
 /// The present state of an election, then its changes.
-fn told(entry: &ElectionEntry, is_set: bool) -> BoxStream<'static, NamedEvent> {
+fn events_of(entry: &ElectionEntry, is_set: bool) -> BoxStream<'static, NamedEvent> {
     let name: Option<Arc<str>> = is_set.then(|| entry.leadership.candidate_info().election.as_str().into());
     let (current, events) = entry.leadership.watch(clock::now().at);
     let later = stream::unfold(events, |mut events| async move {
         match events.recv().await {
-            Ok(told) => Some((Some(told), events)),
+            Ok(event) => Some((Some(event), events)),
             Err(broadcast::error::RecvError::Lagged(_)) => Some((None, events)),
             Err(broadcast::error::RecvError::Closed) => None,
         }
@@ -89,15 +92,16 @@ async fn forward(
     _place: OwnedSemaphorePermit,
 ) {
     loop {
-        let told = tokio::select! {
+        let next = tokio::select! {
             biased;
-            told = events.next() => told,
+            next = events.next() => next,
             () = watcher.closed() => return,
             () = closing.cancelled() => return,
         };
-        let Some(told) = told else { return };
-        let sent = told.map(|(election, events)| watcher.try_send(event(election.as_deref(), &events)));
-        if matches!(sent, None | Some(Err(mpsc::error::TrySendError::Full(_)))) {
+        let Some(next) = next else { return };
+        let Some((election, next)) = next else { return cut_off.cancel() };
+        // Thousands of elections may have an event at the same instant, which says nothing about the watcher.
+        if watcher.send_timeout(event(election.as_deref(), &next), STALL_LIMIT).await.is_err() {
             return cut_off.cancel();
         }
     }
