@@ -42,7 +42,7 @@ use quorate_host::style;
 use tokio::runtime;
 
 use crate::config::masking::masked;
-use crate::config::{Config, Environment, Loaded, load};
+use crate::config::{Config, ElectionName, Environment, Loaded, load_with};
 use crate::files;
 use crate::guardian::{ParentLease, ProcessRole};
 use fences::Supervision;
@@ -240,28 +240,27 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         Command::Status(arguments) => {
             configured(&arguments.config, |loaded| status::execute(loaded, &arguments))
         }
-        Command::Check(arguments) => {
-            configured(&arguments.config, |loaded| check::execute(&loaded, &arguments))
-        }
+        Command::Check(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
+            check::execute(&loaded, &arguments)
+        }),
         Command::Resign(arguments) => resign::execute(&arguments),
         Command::Switchover(arguments) => {
             configured(&arguments.config, single(|loaded| switchover::execute(loaded, &arguments)))
         }
         Command::Pause(arguments) => {
             let pause = |loaded| pause::execute(loaded, &arguments);
-            configured(&arguments.common.config, one_or_all(arguments.common.all, pause))
+            one_or_all(&arguments.common.config, arguments.common.all, pause)
         }
         Command::Resume(arguments) => {
             let resume = |loaded| pause::resume(loaded, &arguments);
-            configured(&arguments.common.config, one_or_all(arguments.common.all, resume))
+            one_or_all(&arguments.common.config, arguments.common.all, resume)
         }
         Command::History(arguments) => {
-            let tell = |loaded| history::execute(loaded, &arguments);
-            configured(&arguments.config, one_or_all(arguments.all, tell))
+            one_or_all(&arguments.config, arguments.all, |loaded| history::execute(loaded, &arguments))
         }
-        Command::Reset(arguments) => {
-            configured(&arguments.config, |loaded| reset::execute(loaded, &arguments))
-        }
+        Command::Reset(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
+            reset::execute(loaded, &arguments)
+        }),
         #[cfg(feature = "demo")]
         Command::Demo(arguments) => demo::execute(&arguments),
         Command::Install(arguments) => install::execute(&arguments),
@@ -286,12 +285,17 @@ fn single(
     }
 }
 
-/// As [`single`], for commands that can also handle all elections of a key prefix.
+/// Loads the configuration for a command that is about one election, or about all of a key prefix.
 fn one_or_all(
+    flags: &ConfigFlags,
     is_about_all: bool,
     command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
-) -> impl FnOnce(Loaded) -> anyhow::Result<Exit> {
-    move |loaded: Loaded| if is_about_all { command(loaded) } else { single(command)(loaded) }
+) -> anyhow::Result<Exit> {
+    if is_about_all {
+        configured_with(flags, ElectionName::Optional, command)
+    } else {
+        configured(flags, single(command))
+    }
 }
 
 /// Loads the configuration for a command that may lead.
@@ -330,7 +334,16 @@ fn configured(
     flags: &ConfigFlags,
     command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
-    match load(&flags.0, &Environment::of_this_process()) {
+    configured_with(flags, ElectionName::Required, command)
+}
+
+/// As [`configured`], for a command that may not need the name of an election.
+fn configured_with(
+    flags: &ConfigFlags,
+    name: ElectionName,
+    command: impl FnOnce(Loaded) -> anyhow::Result<Exit>,
+) -> anyhow::Result<Exit> {
+    match load_with(&flags.0, &Environment::of_this_process(), name) {
         Ok(loaded) => command(loaded),
         Err(refused) => {
             output::print_error(&refused.to_string());

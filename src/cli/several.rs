@@ -147,7 +147,9 @@ impl Several {
                 Some(Ok(read)) = reading.join_next() => self.names.apply(read, &self.elections),
                 // On another thread: a file system that hangs must not stop this one, on which the work depends.
                 _ = look.tick(), if reading.is_empty() => if let Some(path) = self.names.path.clone() {
-                    reading.spawn_blocking(move || read_elections(&path).map_err(|error| error.to_string()));
+                    reading.spawn_blocking(move || {
+                        read_elections(&path).map(|read| read.names).map_err(|error| error.to_string())
+                    });
                 },
             }
         };

@@ -295,3 +295,75 @@ fn what_is_for_one_election_is_refused_for_several() {
     assert!(launch("--hard-fence", "exit").contains("leave it out, or use `exec`"));
     assert!(launch("--election", "shard-{3..0}").contains("must not go down"));
 }
+
+/// A candidate that reads its names from a file with this text.
+fn with_file(voters: &Voters, text: &str) -> (Agent, tempfile::NamedTempFile) {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(file.path(), text).unwrap();
+    let launch = Launch::new("one", voters.urls(), TTL).without("--election=orders");
+    (launch.flag("--election-file", file.path().to_str().unwrap()).start(), file)
+}
+
+#[test]
+fn a_file_of_comments_is_no_election_and_an_empty_file_keeps_the_names() {
+    let voters = Voters::experienced(3, TTL);
+    let (agent, file) = with_file(&voters, "# no tenant yet\n");
+    let status = || quorate("status", &voters, &["--election-file", file.path().to_str().unwrap()]);
+    let (code, text) = status();
+    assert!(code == Some(0) && text.contains("0, 0 without a leader"), "{text}");
+    std::fs::write(file.path(), "orders\n").unwrap();
+    eventually("it leads", || led(&agent) == ["orders"]);
+    std::fs::write(file.path(), "").unwrap();
+    eventually("it warns", || agent.log().contains("names a file that is empty"));
+    assert_eq!(led(&agent), ["orders"]);
+    std::fs::write(file.path(), "# orders\n").unwrap();
+    eventually("it has left", || agent.code("/leaderz?election=orders") == 404);
+    assert_eq!(agent.end().0, Some(0));
+    voters.stop(0..2);
+    assert_eq!(status().0, Some(69));
+}
+
+#[test]
+fn a_watcher_hears_of_hundreds_of_names_that_are_added_at_once() {
+    let voters = Voters::experienced(3, TTL);
+    let (agent, file) = with_file(&voters, "first\n");
+    let mut all = events(&agent, "/watch");
+    assert_eq!(all.next().unwrap().1, "first");
+    std::fs::write(file.path(), "first\nadded-{1..300}\n").unwrap();
+    let mut elected = std::collections::BTreeSet::new();
+    while elected.len() < 300 {
+        let Some((event, name)) = all.next() else { panic!("cut off after {} names", elected.len()) };
+        if event == "elected" && name != "first" {
+            elected.insert(name);
+        }
+    }
+}
+
+#[test]
+fn commands_about_all_elections_or_the_voters_need_no_name() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = Launch::new("one", voters.urls(), TTL).start();
+    eventually("it leads", || agent.holds(3));
+    let succeeds = |command: &str, more: &[&str]| {
+        let (code, text) = quorate(command, &voters, more);
+        assert_eq!(code, Some(0), "{command}: {text}");
+        text
+    };
+    eventually("the history has it", || succeeds("history", &["--all"]).contains("orders"));
+    assert!(succeeds("check", &[]).starts_with("voters"));
+    let check: Value = serde_json::from_str(&succeeds("check", &["-o", "json"])).unwrap();
+    assert_eq!((&check["election"], &check["votersAnswering"]), (&Value::Null, &3.into()));
+    assert_eq!(quorate("reset", &voters, &["--yes"]).0, Some(1), "a candidate runs");
+    succeeds("pause", &["--all", "--for=1h"]);
+    assert!(!agent.leads());
+    succeeds("resume", &["--all"]);
+    eventually("it leads again", || agent.leads());
+    for (command, more) in [("status", &[][..]), ("history", &[]), ("pause", &["--for=1h"]), ("resume", &[])]
+    {
+        let (code, text) = quorate(command, &voters, more);
+        assert!(code == Some(64) && text.contains("election must be given"), "{command}: {text}");
+    }
+    assert_eq!(agent.end().0, Some(0));
+    eventually("it is reset", || quorate("reset", &voters, &["--yes"]).0 == Some(0));
+    assert!(voters.servers.iter().all(|server| server.command(&["KEYS", "*"]).unwrap().is_empty()));
+}

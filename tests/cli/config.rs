@@ -2,6 +2,7 @@
 
 mod documented;
 mod harness;
+mod names;
 mod printed;
 mod refused;
 mod sources;

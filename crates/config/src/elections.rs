@@ -1,22 +1,35 @@
-//! The names of several elections: by a range in a name, a list, or a file.
+//! The names of elections: one name, a range in a name, a list, or a file.
+//!
+//! A legal name is never read in another way. If it looks like a mistake, there is a warning. Limits are checked before
+//! ranges are expanded, so that a small file cannot take much memory or time.
+
+mod pattern;
+mod slips;
+#[cfg(test)]
+mod tests;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use self::pattern::Pattern;
 use super::judge::Judge;
+use super::problem::shown;
 use super::values::LIST;
 use quorate_host::files;
 use quorate_redis::{InvalidText, check_election};
 
 /// More elections are a typing error in a range.
 const MOST_ELECTIONS: usize = 10_000;
-/// The most digits that a number in a range may have.
-const MOST_DIGITS: usize = 9;
+/// Ranges may overlap, and then stand for more names than there are elections. This limits the work of expanding them.
+const MOST_EXPANDED: usize = 10 * MOST_ELECTIONS;
+/// Room for the most names of the greatest length, in UTF-16 with `\r\n`.
+const FILE_LIMIT_BYTES: u64 = 4 * 1024 * 1024;
+const LARGEST_WEIGHT: u16 = 1000;
 
 /// Several elections.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ElectionSet {
-    /// Their names.
+    /// Their names; none if the file has only comments.
     pub names: BTreeSet<String>,
     /// The file that has the names, if one does. It is read again when it changes.
     pub file: Option<PathBuf>,
@@ -26,15 +39,36 @@ pub struct ElectionSet {
     pub weight: u16,
 }
 
-const LARGEST_WEIGHT: u16 = 1000;
+/// What a file of names says.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ElectionNames {
+    /// The names; none if the file has only comments.
+    pub names: BTreeSet<String>,
+    /// Sentences about lines that look like a mistake, with the path and the line's number.
+    pub warnings: Vec<String>,
+}
 
-/// The election; of several elections the first one, and all of them.
-pub(super) fn elections(judge: &mut Judge<'_>) -> Option<(String, Option<ElectionSet>)> {
+/// Whether a command needs the name of an election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ElectionName {
+    /// It is about the configured elections.
+    Required,
+    /// It is about all elections of the key prefix, or only about the voters.
+    Optional,
+}
+
+/// The election; of several elections the first one, and all of them. The name is empty if there is none.
+pub(super) fn elections(
+    judge: &mut Judge<'_>,
+    name: ElectionName,
+    warnings: &mut Vec<String>,
+) -> Option<(String, Option<ElectionSet>)> {
     let is_balanced = judge.one_of("balance", true, &[("share", true), ("none", false)]);
     let weight = judge.number("weight", 1, 1..=LARGEST_WEIGHT);
     let several = |names: BTreeSet<String>, file| {
         let (is_balanced, weight) = (is_balanced?, weight?);
-        Some((names.first()?.clone(), Some(ElectionSet { names, file, is_balanced, weight })))
+        let first = names.first().cloned().unwrap_or_default();
+        Some((first, Some(ElectionSet { names, file, is_balanced, weight })))
     };
     // The later source wins.
     let written = match (judge.text("election"), judge.text("electionFile")) {
@@ -45,6 +79,7 @@ pub(super) fn elections(judge: &mut Judge<'_>) -> Option<(String, Option<Electio
         written => written,
     };
     match written {
+        (None, None) if name == ElectionName::Optional => Some((String::new(), None)),
         (None, None) => {
             judge.refuse(
                 "election",
@@ -59,138 +94,96 @@ pub(super) fn elections(judge: &mut Judge<'_>) -> Option<(String, Option<Electio
         }
         (None, Some(file)) => {
             let path = PathBuf::from(&file.value);
-            let names = read(&path)
+            let read = read(&path)
                 .map_err(|InvalidText { rule, remedy }| judge.refuse("electionFile", rule, remedy))
                 .ok()?;
-            several(names, Some(path))
+            warnings.extend(read.warnings);
+            several(read.names, Some(path))
         }
         (Some(election), None) => {
             let refuse = |InvalidText { rule, remedy }| judge.refuse("election", rule, remedy);
-            if !election.value.contains(LIST) && range(&election.value).is_none() {
+            let texts = election.value.split(LIST);
+            warnings.extend(slips::warnings(texts.clone().map(|text| (&election.origin, text))));
+            if !election.value.contains(LIST) && !Pattern::parse(&election.value).has_range() {
                 return check_election(&election.value).map_err(refuse).ok().map(|name| (name, None));
             }
-            let names = names(election.value.split(LIST)).map_err(refuse).ok()?;
-            several(names, None)
+            several(names(texts).map_err(refuse).ok()?, None)
         }
     }
 }
 
-/// Reads names from a file: one a line, ranges too. Lines that begin with `#` are comments.
+/// Reads names from a file: one a line, ranges too. Lines that begin with `#` are comments. Blocks.
 ///
 /// # Errors
 ///
-/// The file cannot be read, or its names are invalid.
-pub fn read(path: &Path) -> Result<BTreeSet<String>, InvalidText> {
+/// The file cannot be read, or its names are invalid. Also if it has neither a name nor a comment: a file is empty while
+/// it is written, and after a failure of the program that writes it.
+pub fn read(path: &Path) -> Result<ElectionNames, InvalidText> {
     let unreadable = |why: String| InvalidText {
         rule: format!("names a file that {why}"),
         remedy: "give a file that this process may read, with one name a line",
     };
-    let bytes = files::read(path).map_err(|error| unreadable(format!("cannot be read, {error}")))?;
+    let bytes = files::read_at_most(path, FILE_LIMIT_BYTES)
+        .map_err(|error| unreadable(format!("cannot be read, {error}")))?;
     let text = files::text(bytes).ok_or_else(|| unreadable("is not text in UTF-8 or UTF-16".to_owned()))?;
-    names(text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#')))
+    parse_file(path, &text)
+}
+
+fn parse_file(path: &Path, text: &str) -> Result<ElectionNames, InvalidText> {
+    if text.trim().is_empty() {
+        return Err(InvalidText {
+            rule: "names a file that is empty".to_owned(),
+            remedy: "write one name a line, or only a comment (`# none`) to take part in no election",
+        });
+    }
+    // A carriage return alone ends a line, too: otherwise a first comment would hide all names.
+    let lines = text.lines().flat_map(|line| line.split('\r')).map(str::trim).zip(1_usize..);
+    let lines = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
+    let names = names(lines.clone().map(|(line, _)| line))?;
+    let located = lines.map(|(line, number)| (format!("{}:{number}", path.display()), line));
+    Ok(ElectionNames { names, warnings: slips::warnings(located) })
 }
 
 /// Expands ranges, and checks the names.
 ///
 /// # Errors
 ///
-/// A name is invalid, or there are none or too many.
+/// A name is invalid, or there are too many.
 pub fn names<'a>(written: impl Iterator<Item = &'a str>) -> Result<BTreeSet<String>, InvalidText> {
     let mut names = BTreeSet::new();
-    for text in written {
-        for name in expand(text)? {
+    for pattern in patterns(written)? {
+        for name in pattern.names() {
             let unfit = |InvalidText { rule, remedy }| InvalidText {
-                rule: format!("has the name \"{}\", which {rule}", name.escape_debug()),
+                rule: format!("has the name \"{}\", which {rule}", shown(&name)),
                 remedy,
             };
             names.insert(check_election(&name).map_err(unfit)?);
+            if names.len() > MOST_ELECTIONS {
+                return Err(too_many());
+            }
         }
     }
-    match names.len() {
-        0 => Err(InvalidText { rule: "has no name".to_owned(), remedy: "write one name a line" }),
-        1..=MOST_ELECTIONS => Ok(names),
-        _ => Err(too_many()),
+    Ok(names)
+}
+
+/// Parses each different text, and refuses those that stand for far too many names.
+fn patterns<'a>(written: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a>>, InvalidText> {
+    let (mut patterns, mut known, mut total) = (Vec::new(), BTreeSet::new(), 0_usize);
+    for text in written.filter(|text| known.insert(*text)) {
+        let pattern = Pattern::parse(text);
+        let count = pattern.count()?;
+        total = total.saturating_add(count);
+        if count > MOST_ELECTIONS || total > MOST_EXPANDED {
+            return Err(too_many());
+        }
+        patterns.push(pattern);
     }
+    Ok(patterns)
 }
 
 fn too_many() -> InvalidText {
     InvalidText {
         rule: format!("must be at most {MOST_ELECTIONS} elections"),
         remedy: "divide them between several sets of candidates",
-    }
-}
-
-/// `shard-{0..3}` is `shard-0` to `shard-3`, and `{00..15}` has two digits each. Other braces are part of the name.
-fn expand(text: &str) -> Result<Vec<String>, InvalidText> {
-    let Some((before, (first, last, digits), after)) = range(text) else { return Ok(vec![text.to_owned()]) };
-    if first > last {
-        return Err(InvalidText {
-            rule: format!("has the range {{{first}..{last}}}, which must not go down"),
-            remedy: "write the smaller number first",
-        });
-    }
-    let rest = expand(after)?;
-    if (last - first + 1).saturating_mul(rest.len()) > MOST_ELECTIONS {
-        return Err(too_many());
-    }
-    let one = |number: usize| rest.iter().map(move |rest| format!("{before}{number:0digits$}{rest}"));
-    Ok((first..=last).flat_map(one).collect())
-}
-
-type Range = (usize, usize, usize);
-
-/// The first range, and the text before and after it. Numbers are padded only if one of them begins with 0.
-fn range(text: &str) -> Option<(&str, Range, &str)> {
-    text.match_indices('{').find_map(|(start, _)| {
-        let (inside, after) = text[start + 1..].split_once('}')?;
-        let (first, last) = inside.split_once("..")?;
-        let number = |text: &str| {
-            let is_number =
-                (1..=MOST_DIGITS).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit());
-            is_number.then(|| text.parse().ok()).flatten()
-        };
-        let is_padded = [first, last].iter().any(|text| text.len() > 1 && text.starts_with('0'));
-        let digits = if is_padded { first.len().max(last.len()) } else { 0 };
-        Some((&text[..start], (number(first)?, number(last)?, digits), after))
-    })
-}
-
-#[cfg(test)]
-mod tests {
-    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
-    use super::*;
-
-    #[test]
-    fn a_range_stands_for_its_numbers_and_other_braces_for_themselves() {
-        for (text, names) in [
-            ("orders", vec!["orders"]),
-            ("shard-{0..2}", vec!["shard-0", "shard-1", "shard-2"]),
-            ("{08..10}", vec!["08", "09", "10"]),
-            ("{7..7}x", vec!["7x"]),
-            ("{a}-{1..2}-{0..1}", vec!["{a}-1-0", "{a}-1-1", "{a}-2-0", "{a}-2-1"]),
-            ("{tenant}", vec!["{tenant}"]),
-            ("{1..}{..2}{a..c}{-1..2}", vec!["{1..}{..2}{a..c}{-1..2}"]),
-        ] {
-            assert_eq!(expand(text).unwrap(), names, "{text}");
-        }
-    }
-
-    #[test]
-    fn ranges_that_cannot_be_meant_are_refused() {
-        for (text, told) in [
-            ("{3..1}", "must not go down"),
-            ("{0..10000}", "at most 10000 elections"),
-            ("{0..999}{0..999}", "at most 10000 elections"),
-            ("{0..999999999}{0..999999999}{0..999999999}", "at most 10000"),
-        ] {
-            let refused = names([text].into_iter()).unwrap_err().to_string();
-            assert!(refused.contains(told), "{refused}");
-        }
-        assert!(
-            names(["a", "b\u{7}"].into_iter())
-                .unwrap_err()
-                .rule
-                .starts_with("has the name \"b\\u{7}\", which must")
-        );
     }
 }

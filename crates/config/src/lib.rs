@@ -37,7 +37,9 @@ use quorate_redis::{PasswordSource, VoterSettings};
 pub use values::LIST;
 use values::Values;
 
-pub use elections::{ElectionSet, names as election_names, read as read_elections};
+pub use elections::{
+    ElectionName, ElectionNames, ElectionSet, names as election_names, read as read_elections,
+};
 pub use environment::Environment;
 pub use gates::{GateSettings, PodInfo};
 pub use log::{Log, LogFormat, LogLevel};
@@ -50,7 +52,8 @@ pub const DEFAULT_FILE: &str = "/etc/quorate/quorate.yaml";
 /// A valid configuration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// The name of the election: a line of printable text of at most 200 bytes, in NFC.
+    /// The name of the election: a line of printable text of at most 200 bytes, in NFC. Empty if there is none: in
+    /// a set without names, and with [`ElectionName::Optional`].
     pub election: String,
     /// All elections, if there are several. `election` is then the first one.
     pub election_set: Option<ElectionSet>,
@@ -189,12 +192,25 @@ pub struct Loaded {
 ///
 /// Everything that is wrong, without secrets.
 pub fn load(flags: &Flags, environment: &Environment) -> Result<Loaded, ConfigError> {
+    load_with(flags, environment, ElectionName::Required)
+}
+
+/// Like [`load`], for a command that may not need the name of an election.
+///
+/// # Errors
+///
+/// As [`load`].
+pub fn load_with(
+    flags: &Flags,
+    environment: &Environment,
+    name: ElectionName,
+) -> Result<Loaded, ConfigError> {
     let mut values = Values::default();
     let mut problems = Problems::default();
     let file = read_file(flags, environment, &mut values, &mut problems)?;
     let mut warnings = environment::read(environment, &mut values, &mut problems);
     read_flags(flags, &mut values);
-    let config = judge(&values, environment, &mut problems, &mut warnings);
+    let config = judge(&values, environment, name, &mut problems, &mut warnings);
     problems.into_result()?;
     match config {
         Some(config) => {
@@ -218,14 +234,14 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
     let mut problems = Problems::default();
     read_file(flags, environment, &mut values, &mut problems)?;
     // The agent itself has logged these warnings.
-    let _ignored = environment::read(environment, &mut values, &mut problems);
+    let mut ignored = environment::read(environment, &mut values, &mut problems);
     read_flags(flags, &mut values);
     let mut judge = Judge::new(&values, &mut problems);
     let http = fields::http(&mut judge);
-    let is_given = judge.text("election").or(judge.text("electionFile")).is_some();
-    let elections = is_given.then(|| elections::elections(&mut judge)).flatten();
+    let elections = elections::elections(&mut judge, ElectionName::Optional, &mut ignored);
     let names = |(name, several): (String, Option<ElectionSet>)| match several {
         Some(several) => several.names,
+        None if name.is_empty() => BTreeSet::new(),
         None => BTreeSet::from([name]),
     };
     let elections = elections.map(names).unwrap_or_default();
@@ -287,11 +303,12 @@ fn read_flags(flags: &Flags, values: &mut Values) {
 fn judge(
     values: &Values,
     environment: &Environment,
+    name: ElectionName,
     problems: &mut Problems,
     warnings: &mut Vec<String>,
 ) -> Option<Config> {
     let mut judge = Judge::new(values, problems);
-    let (election, several) = elections::elections(&mut judge).unzip();
+    let (election, several) = elections::elections(&mut judge, name, warnings).unzip();
     let (priority, failback) = (preference::priority(&mut judge), preference::failback(&mut judge));
     let key_prefix = fields::key_prefix(&mut judge);
     let default_identity = environment.text("POD_NAME").or(environment.host_name());
@@ -363,6 +380,14 @@ fn reset_policy(policy: ResetPolicy) -> &'static str {
 fn default_advertise(environment: &Environment) -> Advertise {
     let host = environment.text("POD_IP").or(environment.host_name()).unwrap_or("localhost");
     Advertise::Host(host.to_owned())
+}
+
+impl Config {
+    /// The name of the election, or of the first of several, if there is one.
+    #[must_use]
+    pub fn named_election(&self) -> Option<&str> {
+        Some(self.election.as_str()).filter(|name| !name.is_empty())
+    }
 }
 
 impl Advertise {

@@ -102,7 +102,7 @@ impl Problem {
 }
 
 /// A value fit for one line: passwords masked, control characters escaped, long ones cut.
-fn shown(value: &str) -> String {
+pub(super) fn shown(value: &str) -> String {
     let value = masked(value);
     let mut short: String = value.chars().take(SHOWN_VALUE_LIMIT).flat_map(char::escape_debug).collect();
     if value.chars().nth(SHOWN_VALUE_LIMIT).is_some() {

@@ -54,10 +54,19 @@ pub enum FileError {
 ///
 /// The system's error, or that the file is too long or no regular file.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
+    read_at_most(path, FILE_LIMIT_BYTES)
+}
+
+/// Like [`read`], with another limit.
+///
+/// # Errors
+///
+/// As [`read`].
+pub fn read_at_most(path: &Path, limit_bytes: u64) -> io::Result<Vec<u8>> {
     if !std::fs::metadata(path)?.is_file() {
         return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
     }
-    read_to_end(path)
+    read_to_end(path, limit_bytes)
 }
 
 /// Like [`read`], for a file that is read once and may be a pipe (`/dev/stdin`, `<(…)` in a shell). Waits for its end.
@@ -66,7 +75,7 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 ///
 /// As [`read`].
 pub fn read_once(path: &Path) -> io::Result<Vec<u8>> {
-    if is_pipe(path) { read_to_end(path) } else { read(path) }
+    if is_pipe(path) { read_to_end(path, FILE_LIMIT_BYTES) } else { read(path) }
 }
 
 /// Puts a text back into the pipe that it was read from, for a child that opens the same path.
@@ -86,11 +95,11 @@ pub fn is_pipe(path: &Path) -> bool {
     std::fs::metadata(path).is_ok_and(|metadata| metadata.file_type().is_fifo())
 }
 
-fn read_to_end(path: &Path) -> io::Result<Vec<u8>> {
+fn read_to_end(path: &Path, limit_bytes: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    File::open(path)?.take(FILE_LIMIT_BYTES + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > FILE_LIMIT_BYTES {
-        let message = format!("it is longer than {} KiB", FILE_LIMIT_BYTES / 1024);
+    File::open(path)?.take(limit_bytes + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > limit_bytes {
+        let message = format!("it is longer than {} KiB", limit_bytes / 1024);
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, message));
     }
     Ok(bytes)

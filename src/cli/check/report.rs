@@ -45,7 +45,8 @@ pub(super) struct RecordedHolder {
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct CheckReport {
-    pub(super) election: String,
+    /// Null if none is configured.
+    pub(super) election: Option<String>,
     pub(super) quorum: usize,
     pub(super) voters: usize,
     pub(super) voters_answering: usize,
@@ -69,11 +70,11 @@ impl CheckReport {
         let report = Report::new(&config.election, &sights);
         let mut findings = Vec::new();
         for warning in warnings {
-            let why = "an ignored setting may be a mistake";
+            let why = "the setting may not do what is meant";
             let found = &mut Findings::info(None, &mut findings);
             found.warning(Topic::Configuration, warning, why, "correct or remove it");
         }
-        if let Some(several) = &config.election_set {
+        if let Some(several) = config.election_set.as_ref().filter(|several| !several.names.is_empty()) {
             let found = &mut Findings::info(None, &mut findings);
             let what = format!(
                 "{} elections are configured, and the voters were asked about {}",
@@ -95,7 +96,7 @@ impl CheckReport {
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
         let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
         Self {
-            election: config.election.clone(),
+            election: config.named_election().map(str::to_owned),
             quorum: report.quorum,
             voters: report.voters,
             voters_answering: report.voters_answering,

@@ -21,11 +21,15 @@ pub(super) fn table(told: &CheckReport, paint: Paint) -> String {
         let _ = writeln!(text, "{name:<10}{}", paint.on(value, mark));
     };
     let CheckReport { voters, voters_answering: answering, quorum, .. } = told;
-    fact("election", &told.election, Mark::Bold);
+    if let Some(election) = &told.election {
+        fact("election", election, Mark::Bold);
+    }
     let mark = if answering < quorum { Mark::Bad } else { Mark::None };
     fact("voters", &format!("{answering} of {voters} answer, quorum {quorum}"), mark);
     let term = told.leader.as_ref().map_or_else(String::new, |told| format!(", term {}", told.leader.term));
-    fact("leader", &(verdict(&told.report) + &term), Mark::None);
+    if told.election.is_some() {
+        fact("leader", &(verdict(&told.report) + &term), Mark::None);
+    }
     if !told.seen.is_empty() {
         fact("seen", &told.seen.iter().map(seen).collect::<Vec<_>>().join("; "), Mark::None);
     }

@@ -76,7 +76,9 @@ pub(super) fn plan(
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<14}{value}");
     };
-    fact("election", &config.election);
+    if let Some(election) = config.named_election() {
+        fact("election", election);
+    }
     fact("configured", &format!("voters {}", configured.join(", ")));
     for (electorate, at) in &plan.remembered {
         let is_other = electorate.iter().map(String::as_str).ne(configured.iter().copied());

@@ -19,8 +19,9 @@ const RESIGN_LIMIT: Duration = Duration::from_secs(70);
 const CONNECT_LIMIT: Duration = Duration::from_secs(8);
 /// An agent responds at once.
 const STATUS_LIMIT: Duration = Duration::from_secs(2);
-/// A status has a few kilobytes, and half of one for each of several elections. Another server may send more.
-const BODY_LIMIT: usize = 8 * 1024 * 1024;
+/// A status has up to 2 KiB for each of 10,000 elections, if all names in it are as long as they may be. Another server
+/// may send more.
+const BODY_LIMIT: usize = 32 * 1024 * 1024;
 
 /// An agent's response to a request to resign.
 pub(super) struct Answer {

@@ -40,6 +40,9 @@ pub(in crate::cli) struct SetReport {
     leaders: Vec<Share>,
     pub(in crate::cli) without_leader: Vec<String>,
     pub(in crate::cli) elections: Vec<Report>,
+    /// Whether a quorum of voters responded to every poll.
+    #[serde(skip)]
+    has_quorum: bool,
 }
 
 /// The elections that one candidate leads.
@@ -58,7 +61,7 @@ impl ElectionPoller {
     pub(in crate::cli) fn new(config: &Config) -> Self {
         let first = VoterClients::new(config);
         let names = config.election_set.iter().flat_map(|several| &several.names);
-        // The first name is that of `config.election`.
+        // The first name is that of `config.election`. A set without names polls the empty name, to learn about the voters.
         let others = names.skip(1).map(|name| (name.clone(), first.of(config, name))).collect::<Vec<_>>();
         let first = (config.election.clone(), first);
         Self { all: std::iter::once(first).chain(others).collect(), is_set: config.election_set.is_some() }
@@ -98,7 +101,7 @@ impl StatusReport {
     pub(in crate::cli) fn has_quorum(&self) -> bool {
         match self {
             Self::One(report) => report.has_quorum(),
-            Self::Several(set) => set.elections.iter().all(Report::has_quorum),
+            Self::Several(set) => set.has_quorum,
         }
     }
 
@@ -130,7 +133,9 @@ impl StatusReport {
 }
 
 impl SetReport {
-    fn new(elections: Vec<Report>) -> Self {
+    fn new(mut elections: Vec<Report>) -> Self {
+        let has_quorum = elections.iter().all(Report::has_quorum);
+        elections.retain(|report| !report.election.is_empty());
         let mut shares: BTreeMap<String, Share> = BTreeMap::new();
         for (leader, election) in
             elections.iter().filter_map(|report| Some((report.leader.as_ref()?, &report.election)))
@@ -142,7 +147,7 @@ impl SetReport {
         }
         let without = elections.iter().filter(|report| report.leader.is_none());
         let without_leader = without.map(|report| report.election.clone()).collect();
-        Self { leaders: shares.into_values().collect(), without_leader, elections }
+        Self { leaders: shares.into_values().collect(), without_leader, elections, has_quorum }
     }
 
     fn table(&self, paint: Paint) -> String {
@@ -153,7 +158,7 @@ impl SetReport {
         };
         let (all, without) = (self.elections.len(), self.without_leader.len());
         let mark = if without == 0 { Mark::Good } else { Mark::Bad };
-        let state = if self.elections.iter().all(Report::has_quorum) {
+        let state = if self.has_quorum {
             format!("{all}, {without} without a leader")
         } else {
             format!("{all}; too few voters answer to say who leads {without} of them")
@@ -197,8 +202,7 @@ impl SetReport {
         let without = if without.is_empty() {
             String::new()
         } else {
-            let state =
-                if self.elections.iter().all(Report::has_quorum) { "without a leader" } else { "unknown" };
+            let state = if self.has_quorum { "without a leader" } else { "unknown" };
             format!("; {} {state}: {}", without.len(), some_of(&without))
         };
         format!("{} elections: {}{without}", self.elections.len(), shares.collect::<Vec<_>>().join(", "))
