@@ -155,7 +155,7 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
     }
     let pause = Pause::new(myself(), reason.clone(), now.wall_us, *lasts);
     let led = leader(&before).filter(|_| !all);
-    let awaited = if *dry_run { None } else { waiting::awaited(config, &client, *all).await };
+    let awaited = if *dry_run { None } else { waiting::awaited(&client, *all).await };
     let note = wishes.to_pause(now, election, &pause, *lasts);
     if !*dry_run
         && let Err(exit) = client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await
@@ -171,7 +171,7 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
     if let Some(awaited) = awaited {
         let patience = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
         let is_over = async || is_over(&client, *all).await;
-        match waiting::nobody_leads(awaited, now.at, patience.min(*lasts), is_over).await {
+        match waiting::nobody_leads(config, &client, awaited, now.at, patience.min(*lasts), is_over).await {
             Ok(took) => took_ms = Some(whole_ms(took)),
             Err(led) => {
                 let is_time_up = clock::now().at.observer_elapsed(now.at) >= *lasts;

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::status::report::PollResult;
+use super::status::report::{PollResult, Report};
+use super::status::seen::AT_ONCE;
 use crate::clock;
 use crate::config::Config;
 use crate::core::{
@@ -113,11 +114,40 @@ impl VoterClients {
         if is_fresh {
             self.look_up().await;
         }
-        join_all(self.all.iter().map(async |ScopedVoter { voter, scope }| {
-            let sight = poll(voter, scope, self.timeout, is_fresh).await;
-            PollResult { response: as_a_candidate_sees(sight.response, self.ttl), ..sight }
-        }))
-        .await
+        join_all(self.all.iter().map(async |one| self.poll_one(one, is_fresh).await)).await
+    }
+
+    /// Polls all voters about each of these elections, and reports in the same order.
+    pub(super) async fn reports(&self, config: &Config, elections: &[&str]) -> Vec<Report> {
+        let polling = self.all.iter().map(async |one| self.poll_each(config, &one.voter, elections).await);
+        let mut by_voter: Vec<_> = join_all(polling).await.into_iter().map(Vec::into_iter).collect();
+        let report = |election: &&str| {
+            Report::new(election, &by_voter.iter_mut().filter_map(Iterator::next).collect::<Vec<_>>())
+        };
+        elections.iter().map(report).collect()
+    }
+
+    /// A voter that is silent about a whole batch counts as silent about the rest. Otherwise a stopped server would cost
+    /// a timeout for each batch.
+    async fn poll_each(&self, config: &Config, voter: &Voter, elections: &[&str]) -> Vec<PollResult> {
+        let poll =
+            async |election: &&str| self.poll_one(&scope(config, election, voter.clone()), false).await;
+        let mut results = Vec::with_capacity(elections.len());
+        for batch in elections.chunks(AT_ONCE) {
+            let batch = join_all(batch.iter().map(poll)).await;
+            let is_silent = batch.iter().all(|result| result.response == VoterResponse::Silent);
+            results.extend(batch);
+            if let Some(silence) = results.last().filter(|_| is_silent).cloned() {
+                results.resize(elections.len(), silence);
+                break;
+            }
+        }
+        results
+    }
+
+    async fn poll_one(&self, ScopedVoter { voter, scope }: &ScopedVoter, is_fresh: bool) -> PollResult {
+        let result = poll(voter, scope, self.timeout, is_fresh).await;
+        PollResult { response: as_a_candidate_sees(result.response, self.ttl), ..result }
     }
 }
 

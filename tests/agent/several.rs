@@ -367,3 +367,38 @@ fn commands_about_all_elections_or_the_voters_need_no_name() {
     eventually("it is reset", || quorate("reset", &voters, &["--yes"]).0 == Some(0));
     assert!(voters.servers.iter().all(|server| server.command(&["KEYS", "*"]).unwrap().is_empty()));
 }
+
+/// The most elections, with the longest names.
+fn largest_set() -> String {
+    format!("--election={}{{0000..9999}}", "я".repeat(98))
+}
+
+#[test]
+fn status_of_the_largest_set_does_not_wait_for_a_stopped_voter_again_and_again() {
+    let voters = Voters::experienced(3, TTL);
+    voters.stop(0..1);
+    let begun = boot();
+    let mut status = process::quorate(&["status", "--ttl=30s", &largest_set()], voters.urls());
+    let output = status.env("QUORATE_TIMING_VOTER_TIMEOUT", "3s").output().unwrap();
+    let text = String::from_utf8(output.stdout).unwrap();
+    assert!(output.status.success() && text.contains("10000, 10000 without a leader"), "{text}");
+    assert!(since(begun) < Duration::from_secs(90), "a timeout for each of 50 batches takes 150 s");
+}
+
+#[test]
+fn reset_removes_the_records_of_the_largest_set() {
+    let voters = Voters::experienced(3, TTL);
+    let agent = Launch::new(&"i".repeat(253), voters.urls(), TTL).start();
+    eventually("it leads", || agent.holds(3));
+    let copy = "local record = redis.call('HGET', KEYS[1], '=orders') \
+                for n = 0, 9999 do redis.call('HSET', KEYS[1], string.format('=%s%04d', ARGV[1], n), record) end \
+                return 1";
+    for server in &voters.servers {
+        server.command(&["EVAL", copy, "1", "quorate:memory", &"я".repeat(98)]).unwrap();
+    }
+    agent.crash();
+    eventually("it is reset", || quorate("reset", &voters, &["--yes", &largest_set()]).0 == Some(0));
+    assert!(
+        voters.servers.iter().all(|server| server.command(&["EXISTS", "quorate:memory"]).unwrap() == "0")
+    );
+}

@@ -3,15 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use futures_util::stream::{self, StreamExt};
-
 use super::named;
 use crate::cli::admin_client::{AdminClient, LOOK_INTERVAL, leader, may_be_led};
 use crate::cli::output;
 use crate::cli::status::report::Report;
-use crate::cli::status::seen::AT_ONCE;
 use crate::cli::style::some_of;
-use crate::cli::voters::VoterClients;
 use crate::clock;
 use crate::config::Config;
 use crate::core::Moment;
@@ -23,21 +19,20 @@ const SILENCE: Duration = Duration::from_secs(2);
 /// An election that has to be free.
 pub(super) struct Awaited {
     election: String,
-    voters: VoterClients,
     /// Nobody led it when last polled.
     was_free: bool,
 }
 
 impl Awaited {
-    fn new(config: &Config, client: &AdminClient, election: &str) -> Self {
-        Self { election: election.to_owned(), voters: client.voters.of(config, election), was_free: false }
+    fn new(election: &str) -> Self {
+        Self { election: election.to_owned(), was_free: false }
     }
 }
 
 /// The configured election, or all of the key prefix that somebody holds; `None` if the voters do not list these.
-pub(super) async fn awaited(config: &Config, client: &AdminClient, all: bool) -> Option<Vec<Awaited>> {
+pub(super) async fn awaited(client: &AdminClient, all: bool) -> Option<Vec<Awaited>> {
     if !all {
-        return Some(vec![Awaited::new(config, client, &client.election)]);
+        return Some(vec![Awaited::new(&client.election)]);
     }
     let (timeout, none) = (client.voters.timeout, BTreeSet::new());
     // The memory lists elections with a record of format 1, too.
@@ -49,12 +44,13 @@ pub(super) async fn awaited(config: &Config, client: &AdminClient, all: bool) ->
     let records = surveys.iter().flat_map(|survey| survey.records());
     let held: BTreeSet<&str> =
         records.filter(|(_, record)| !record.is_released).map(|(election, _)| election).collect();
-    (surveys.len() >= client.note_store.quorum())
-        .then(|| held.into_iter().map(|election| Awaited::new(config, client, election)).collect())
+    (surveys.len() >= client.note_store.quorum()).then(|| held.into_iter().map(Awaited::new).collect())
 }
 
 /// Returns how long it took until nobody led any; or who still leads, if it takes too long or the pause ends.
 pub(super) async fn nobody_leads(
+    config: &Config,
+    client: &AdminClient,
     mut awaited: Vec<Awaited>,
     begun: Moment,
     patience: Duration,
@@ -63,9 +59,8 @@ pub(super) async fn nobody_leads(
     let mut is_told = false;
     loop {
         let polled = clock::now().at;
-        let polling = awaited.iter().map(async |one| Report::new(&one.election, &one.voters.poll().await));
-        let polling = stream::iter(polling).buffered(AT_ONCE).collect::<Vec<Report>>();
-        let (reports, is_over) = tokio::join!(polling, is_over());
+        let elections: Vec<&str> = awaited.iter().map(|one| one.election.as_str()).collect();
+        let (reports, is_over) = tokio::join!(client.voters.reports(config, &elections), is_over());
         // A candidate that does not know of the pause yet may take over from one that does, so one poll is not enough.
         let still = awaited.into_iter().zip(&reports).filter_map(|(one, report)| {
             let was_free = !may_be_led(report);

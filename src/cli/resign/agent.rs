@@ -17,8 +17,8 @@ use crate::election::printable;
 const RESIGN_LIMIT: Duration = Duration::from_secs(70);
 /// Enough for three attempts of TCP, and the look-up of the name.
 const CONNECT_LIMIT: Duration = Duration::from_secs(8);
-/// An agent responds at once.
-const STATUS_LIMIT: Duration = Duration::from_secs(2);
+/// An agent responds at once, but a busy one takes seconds to write the status of 10,000 elections.
+const STATUS_LIMIT: Duration = Duration::from_secs(5);
 /// A status has up to 2 KiB for each of 10,000 elections, if all names in it are as long as they may be. Another server
 /// may send more.
 const BODY_LIMIT: usize = 32 * 1024 * 1024;

@@ -1,6 +1,6 @@
 //! `quorate resign` for an agent that takes part in several elections: it hands over the named ones, or all.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
@@ -65,11 +65,7 @@ pub(super) async fn resign(
         }
     }
     let stopped = async {
-        while agent
-            .status()
-            .await
-            .is_ok_and(|status| self::led(&status, named).iter().any(|one| led.contains(one)))
-        {
+        while agent.status().await.is_ok_and(|status| !self::led(&status, named).is_disjoint(&led)) {
             sleep(LOOK_INTERVAL).await;
         }
     };
@@ -88,7 +84,8 @@ pub(super) async fn resign(
 }
 
 /// Which of these elections, or of all, an agent leads, and in which terms.
-fn led(status: &Value, named: &[String]) -> Vec<(String, u64)> {
+fn led(status: &Value, named: &[String]) -> BTreeSet<(String, u64)> {
+    let named: BTreeSet<&String> = named.iter().collect();
     let led =
         status["elections"].as_array().into_iter().flatten().filter_map(|election| {
             Some((election["election"].as_str()?.to_owned(), election["term"].as_u64()?))
@@ -97,7 +94,7 @@ fn led(status: &Value, named: &[String]) -> Vec<(String, u64)> {
 }
 
 /// The next leader of each, as far as the agent sees it within the limit.
-async fn next_leaders(agent: &Agent, led: &[(String, u64)], limit: Duration) -> Vec<Handover> {
+async fn next_leaders(agent: &Agent, led: &BTreeSet<(String, u64)>, limit: Duration) -> Vec<Handover> {
     let begun = clock::now().at;
     loop {
         let status = agent.status().await.unwrap_or_default();

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use futures_util::stream::{self, StreamExt};
 use serde::Serialize;
 
 use super::report::{CandidateReport, Report};
@@ -21,9 +20,9 @@ pub(in crate::cli) const AT_ONCE: usize = 200;
 const LISTED: usize = 20;
 
 /// The elections of a configuration, at its voters.
-pub(in crate::cli) struct ElectionPoller {
-    all: Vec<(String, VoterClients)>,
-    is_set: bool,
+pub(in crate::cli) struct ElectionPoller<'a> {
+    config: &'a Config,
+    voters: VoterClients,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -57,43 +56,35 @@ struct Share {
     elections: Vec<String>,
 }
 
-impl ElectionPoller {
-    pub(in crate::cli) fn new(config: &Config) -> Self {
-        let first = VoterClients::new(config);
-        let names = config.election_set.iter().flat_map(|several| &several.names);
-        // The first name is that of `config.election`. A set without names polls the empty name, to learn about the voters.
-        let others = names.skip(1).map(|name| (name.clone(), first.of(config, name))).collect::<Vec<_>>();
-        let first = (config.election.clone(), first);
-        Self { all: std::iter::once(first).chain(others).collect(), is_set: config.election_set.is_some() }
+impl<'a> ElectionPoller<'a> {
+    pub(in crate::cli) fn new(config: &'a Config) -> Self {
+        Self { config, voters: VoterClients::new(config) }
     }
 
     /// Polls all of them.
     pub(in crate::cli) async fn poll(&self) -> StatusReport {
-        let report = async |(name, voters): &(String, VoterClients)| Report::new(name, &voters.poll().await);
-        let Some((first, others)) = self.all.split_first() else {
-            return StatusReport::Several(SetReport::new(vec![]));
-        };
-        // The first poll looks up the voters for the others, too. Pauses have one place for all elections.
-        let (voters, mut wishes) = (&first.1, OperatorRequests::default());
-        let mut first = report(first).await;
-        let notes = voters.note_store();
-        if self.is_set {
-            notes.read(&mut wishes).await;
-        } else {
-            let candidates = tokio::join!(notes.candidates(), notes.read(&mut wishes)).0;
+        let Self { config, voters } = self;
+        // The first poll connects to the voters. It also shows whether they respond if a set has no names.
+        let mut first = Report::new(&config.election, &voters.poll().await);
+        let (notes, mut requests) = (voters.note_store(), OperatorRequests::default());
+        let Some(set) = &config.election_set else {
+            let candidates = tokio::join!(notes.candidates(), notes.read(&mut requests)).0;
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
-        }
-        let now = clock::now().at;
-        let paused = |mut report: Report| {
-            report.pause = wishes.pause(&report.election, now).map(|(pause, _)| pause);
-            report
+            return StatusReport::One(Box::new(with_pause(first, &requests)));
         };
-        if !self.is_set {
-            return StatusReport::One(Box::new(paused(first)));
-        }
-        let others = stream::iter(others).map(report).buffered(AT_ONCE).collect::<Vec<_>>().await;
-        StatusReport::Several(SetReport::new(std::iter::once(first).chain(others).map(paused).collect()))
+        let has_quorum = first.has_quorum();
+        let others: Vec<&str> = set.names.iter().skip(1).map(String::as_str).collect();
+        let others = tokio::join!(voters.reports(config, &others), notes.read(&mut requests)).0;
+        let all = config.named_election().map(|_| first).into_iter().chain(others);
+        let all: Vec<Report> = all.map(|report| with_pause(report, &requests)).collect();
+        let has_quorum = has_quorum && all.iter().all(Report::has_quorum);
+        StatusReport::Several(SetReport::new(all, has_quorum))
     }
+}
+
+fn with_pause(mut report: Report, requests: &OperatorRequests) -> Report {
+    report.pause = requests.pause(&report.election, clock::now().at).map(|(pause, _)| pause);
+    report
 }
 
 impl StatusReport {
@@ -109,9 +100,10 @@ impl StatusReport {
     pub(super) fn at_rest(&self) -> Self {
         match self {
             Self::One(report) => Self::One(Box::new(report.at_rest())),
-            Self::Several(set) => {
-                Self::Several(SetReport::new(set.elections.iter().map(Report::at_rest).collect()))
-            }
+            Self::Several(set) => Self::Several(SetReport::new(
+                set.elections.iter().map(Report::at_rest).collect(),
+                set.has_quorum,
+            )),
         }
     }
 
@@ -133,9 +125,7 @@ impl StatusReport {
 }
 
 impl SetReport {
-    fn new(mut elections: Vec<Report>) -> Self {
-        let has_quorum = elections.iter().all(Report::has_quorum);
-        elections.retain(|report| !report.election.is_empty());
+    fn new(elections: Vec<Report>, has_quorum: bool) -> Self {
         let mut shares: BTreeMap<String, Share> = BTreeMap::new();
         for (leader, election) in
             elections.iter().filter_map(|report| Some((report.leader.as_ref()?, &report.election)))
