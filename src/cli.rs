@@ -5,7 +5,6 @@
 
 mod admin_client;
 mod agent;
-mod answering;
 mod check;
 mod completion;
 #[cfg(feature = "demo")]
@@ -14,16 +13,17 @@ mod exec;
 mod fences;
 mod flags;
 mod history;
+mod http_server;
 mod install;
 mod interpreter;
 mod man;
 mod moved;
+mod name_file;
 mod output;
 mod pause;
 mod reset;
 mod resign;
 mod run;
-mod several;
 mod status;
 mod switchover;
 mod version;

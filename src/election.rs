@@ -17,6 +17,7 @@ mod group;
 mod in_flight;
 mod leadership;
 mod metrics_sink;
+mod node;
 mod observed;
 mod port;
 mod predecessor;
@@ -42,7 +43,7 @@ pub use candidate_info::CandidateInfo;
 pub(crate) use claim::StopDecision;
 pub use claim::{Claim, Margins};
 pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
-pub use directory::{Directory, ElectionEntries, ElectionEntry, Extent};
+pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{GateErrorKind, GateName};
 pub use group::SetStatus;
@@ -51,6 +52,7 @@ pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, Fact, JobEnd, MetricsSink, OperationKind, WorkEnd, end_word,
     reset_word,
 };
+pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node, ReleaseListener};
 #[cfg(all(test, feature = "cli"))]
 pub(crate) use observed::VoterState;
 pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
@@ -58,7 +60,7 @@ pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
 pub(crate) use resigning::ResignRequests;
 pub use resigning::Resigner;
 pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
-pub use steering::{Pause, Tenure};
+pub use steering::{Pause, Preference, Tenure};
 pub use verify::Verifier;
 pub(crate) use waiting::seconds;
 
@@ -113,6 +115,9 @@ pub enum ElectionError {
     /// The operating system gives no random bits.
     #[error("the operating system gives no random bits for ballots")]
     Randomness(#[from] getrandom::Error),
+    /// The task that follows pauses, switchovers and balance has ended.
+    #[error("the task that follows pauses and switchovers has failed, which is a bug: please report it")]
+    Steering,
 }
 
 /// Where a lock of the library logs its few warnings. Its task runs under a subscriber that discards all other lines.

@@ -12,7 +12,6 @@ mod holding;
 mod leadership;
 mod lock;
 mod onlooker;
-mod releases;
 mod voters;
 
 pub use self::builder::ElectionBuilder;

@@ -68,14 +68,14 @@ impl AdminClient {
     ///
     /// The exit code, if too few voters store the note. Then `undo` is written: candidates spread what one voter has.
     pub(super) async fn write_to_quorum(&self, note: &Note, undo: Option<&Note>) -> Result<(), Exit> {
-        let missing = self.note_store.wish(note).await;
+        let missing = self.note_store.publish(note).await;
         let tell = |(name, error): &(String, VoterError)| output::print_error(&format!("{name}: {error}"));
         missing.iter().for_each(tell);
         if self.note_store.voters() - missing.len() >= self.note_store.quorum() {
             return Ok(());
         }
         let rest = if let Some(undo) = undo {
-            self.note_store.wish(undo).await;
+            self.note_store.publish(undo).await;
             "it was taken back"
         } else {
             "some candidates may not hear of it; try again"

@@ -1,27 +1,29 @@
-//! What `quorate run` and `quorate exec` have in common: bind the port, connect, campaign, serve HTTP; then hand over
-//! and end.
+//! What `quorate run` and `quorate exec` have in common, for one election or a set: bind the port, connect, campaign,
+//! serve HTTP; then hand over and end.
 //!
-//! The election and its voters run here, HTTP and each gate on threads with a runtime of their own. So a thousand HTTP
-//! requests do not queue before a renewal: the host's scheduler shares the processor. If a part ends unexpectedly, the
-//! process releases the lease and exits with that part's error.
+//! The elections and their voters run on one thread, HTTP and each gate on threads with a runtime of their own. So a
+//! thousand HTTP requests do not queue before a renewal: the host's scheduler shares the processor. If a part ends
+//! unexpectedly, the process releases its leases and exits with that part's error.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use tokio::runtime;
-use tokio::sync::{mpsc, oneshot};
+use tokio::runtime::{self, Handle};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::answering::{DEFAULT_PORT, HttpServer, Port, TakenPort};
-use crate::cli::{Exit, output, voters};
+use super::http_server::{DEFAULT_PORT, HttpServer, Port, RunningHttpServer, TakenPort};
+use super::name_file::NameFile;
+use crate::cli::{Exit, output};
 use crate::config::{Advertise, Config, Loaded, Log};
-use crate::election::steering::{self, NoteStore, Preference, Switcher};
 use crate::election::{
-    CandidateInfo, Dependencies, Directory, ElectionHandle, ElectionSettings, ElectionTask, Extent, Margins,
-    MetricsSink, NOTIFICATIONS_WAITING, ScopedVoter,
+    CandidateInfo, Directory, ElectionError, ElectionHandle, ElectionSet, ElectionSettings, JoinedElection,
+    Margins, MetricsSink, Mode, Node, Preference,
 };
 use crate::gate::runner::RunnerContext;
 use crate::gate::status_file::StatusFile;
@@ -29,7 +31,8 @@ use crate::gate::{Gate, Gates};
 use crate::guardian::Stops;
 #[cfg(feature = "kubernetes")]
 use crate::kubernetes;
-use crate::telemetry;
+use crate::voter::Voter;
+use crate::{processes, telemetry};
 
 /// How long to wait for the removal of the status file.
 const FILE_PATIENCE: Duration = Duration::from_secs(1);
@@ -59,147 +62,236 @@ pub(super) fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     Ok((config, written_at_the_end))
 }
 
-/// What a command needs to create its gates.
+/// What a command needs to extend the agent.
 pub(super) struct AgentContext {
-    /// The handles of the election, for the runner of a command.
-    pub(super) context: RunnerContext,
     /// The address on which HTTP listens.
     pub(super) address: SocketAddr,
+    /// The elections of this process. A single election is there already.
+    pub(super) directory: Directory,
+    /// Cancelled to end the process; the command may do so, too.
+    pub(super) shutdown: CancellationToken,
 }
 
-/// Runs on the election's thread. The process ends with it: after a handover if it returns `Ok`, else at once.
-pub(super) type Beside = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
+/// Runs on the main thread. The process ends with it: after a handover if it returns `Ok`, else at once.
+pub(super) type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
+
+/// Makes the gates of an election, on the main thread. They have to close before its lease is released.
+pub(super) type GateMaker<'a> = Box<dyn FnMut(RunnerContext) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
 
 /// What a command adds to the agent.
-pub(super) struct AgentExtension {
-    /// What has to close before the lease is released.
-    pub(super) gates: Vec<Box<dyn Gate>>,
-    pub(super) beside: Beside,
-    /// Whether `beside` ends by itself after the election, and then decides the exit code.
+pub(super) struct AgentExtension<'a> {
+    pub(super) gates: GateMaker<'a>,
+    pub(super) companion: CompanionTask,
+    /// Whether `companion` ends by itself after the elections, and then decides the exit code.
     pub(super) outlasts: bool,
 }
 
-/// Campaigns until the process ends. `follow` is called once, within the runtime. `is_lock`: see
+/// Campaigns until the process ends. `extend` is called once, within the runtime. `is_lock`: see
 /// [`ElectionSettings::is_lock`].
-pub(super) fn campaign(
+pub(super) fn campaign<'a>(
     config: &Config,
     taken_port: TakenPort,
     stops: Stops,
     is_lock: bool,
-    follow: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension>,
+    extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
     let port = Port::bind(config, taken_port)?;
     let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
-    let exit = main.block_on(run(config, port, stops, is_lock, follow));
+    // The main thread of a set starts commands, so its elections get a thread of their own, with a higher priority.
+    let separate = config.election_set.as_ref().map(|_| {
+        runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .thread_name("quorate-renew")
+            .on_thread_start(|| {
+                // The previous nice value is needed only to start commands.
+                let _ = processes::raise_priority();
+            })
+            .enable_all()
+            .build()
+    });
+    let separate = separate.transpose().context("no runtime")?;
+    let elections = separate.as_ref().unwrap_or(&main).handle().clone();
+    let exit = main.block_on(async {
+        let shutdown = CancellationToken::new();
+        end_on_signals(shutdown.clone(), stops, config.log)?;
+        run(config, port, elections, shutdown, is_lock, extend).await
+    });
     // A look-up of a host name that hangs must not delay the exit.
-    main.shutdown_background();
+    separate.into_iter().chain([main]).for_each(runtime::Runtime::shutdown_background);
     exit
 }
 
-async fn run(
+async fn run<'a>(
     config: &Config,
     port: Port,
-    stops: Stops,
+    runtime: Handle,
+    shutdown: CancellationToken,
     is_lock: bool,
-    follow: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension>,
+    extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
-    let (shutdown, address) = (CancellationToken::new(), port.address);
-    end_on_signals(shutdown.clone(), stops, config.log)?;
-    let election = ElectionTask::new(ElectionSettings { is_lock, ..settings(config, address) });
-    let leadership = election.leadership.clone();
-    let closing = CancellationToken::new();
-    let voters = voters::scoped(config);
-    let (switcher, steered) = steered(config, &voters, &election, closing.clone());
-    let server = HttpServer::new(config, leadership.candidate_info().clone(), Extent::One)?;
-    let _entry = server.directory.enter(&election, Some(switcher));
-    let directory = server.directory.clone();
-    let mut answering = server.begin(config, port)?;
-
-    let report = directory.metrics_sink();
-    let cluster = cluster(config, &leadership, Arc::clone(&report))?;
-    let report = cluster.as_ref().map_or(report, |cluster| Arc::clone(&cluster.report));
-    let (resigner, control) = (election.resigner.clone(), Some(election.control.clone()));
-    let context = RunnerContext {
-        leadership,
-        resigner,
-        control,
-        metrics_sink: Arc::clone(&report),
-        shutdown: shutdown.clone(),
-    };
-    let AgentExtension { mut gates, mut beside, outlasts } = follow(AgentContext { context, address })?;
-    let Ok(file) = ShownFile::start(config, &directory) else { return Ok(Exit::Configuration) };
-    gates.extend(file.gate(&config.election));
-    let file_removed = file.leave();
-    let cluster_left = cluster.map(|Cluster { gate, ended, .. }| {
-        gates.push(gate);
-        ended
-    });
-    let gates = Gates {
-        all: gates,
-        leadership: election.leadership.clone(),
-        drain_timeout: config.timing.drain_timeout,
-    };
-    let dependencies = dependencies(voters, gates, report, shutdown.clone());
-    let steered = tokio::spawn(steered);
-    // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.
-    let mut campaigning = tokio::spawn(election.run(dependencies));
-    let exit = tokio::select! {
-        biased;
-        ended = &mut beside => {
-            let exit = ended?;
-            shutdown.cancel();
-            campaigning.await.context("the election's task failed")??;
-            exit
-        }
-        ended = &mut campaigning => {
-            ended.context("the election's task failed")??;
-            if outlasts { beside.await? } else { Exit::Success }
-        }
-        broken = answering.broken() => {
-            tracing::error!("the HTTP server has ended: handing over");
-            shutdown.cancel();
-            campaigning.await.context("the election's task failed")??;
-            return Err(broken);
-        }
-    };
-    closing.cancel();
-    // It has a limit of its own, and the process does not fail if the last notes cannot be written.
-    let _ = steered.await;
-    answering.end().await?;
-    file_removed.await;
-    if let Some(left) = cluster_left {
-        // A slow API server must not delay the exit.
-        let _ = tokio::time::timeout(CLUSTER_PATIENCE, left).await;
+    let (address, several) = (port.address, config.election_set.as_ref());
+    let mut settings = ElectionSettings { is_lock, ..settings(config, address) };
+    let names = several.map_or_else(|| BTreeSet::from([config.election.clone()]), |set| set.names.clone());
+    let mode = several.map_or(Mode::One, |set| Mode::Set { weight: set.is_balanced.then_some(set.weight) });
+    if several.is_some() {
+        settings.candidate_info.election.clone_from(&config.metrics.set_name);
     }
-    tracing::info!("ended");
-    Ok(exit)
+    let server = HttpServer::new(config, settings.candidate_info.clone(), mode)?;
+    let directory = server.directory.clone();
+    let mut set = {
+        let _inside = runtime.enter();
+        let node = Node::new(config.voters.iter().cloned().map(Voter::new).collect(), &config.key_prefix);
+        let preference = Preference { priority: config.priority, failback: config.failback };
+        node.join_set(names.clone(), settings, preference, directory.clone())?
+    };
+    // Requests about a single election find it from the first one on.
+    let only = if several.is_none() { Some(set.next().await) } else { None };
+    let http = server.begin(config, port)?;
+    let cluster = match &only {
+        Some((only, _)) => cluster(config, &only.task.leadership, directory.metrics_sink())?,
+        None => None,
+    };
+    let context = AgentContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
+    let AgentExtension { gates, companion, outlasts } = extend(context)?;
+    let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
+    let (drain_timeout, running) = (config.timing.drain_timeout, JoinSet::new());
+    let mut agent = Agent { runtime, shutdown, gates, file, cluster, drain_timeout, running, http };
+    match only {
+        Some((joined, removed)) => agent.start(joined, removed)?,
+        None => tracing::info!(elections = names.len(), "taking part in several elections"),
+    }
+    let name_file = NameFile::new(several.and_then(|set| set.file.clone()), names);
+    agent.run(set, name_file, companion, outlasts).await
+}
+
+struct Agent<'a> {
+    /// Where the elections run.
+    runtime: Handle,
+    shutdown: CancellationToken,
+    gates: GateMaker<'a>,
+    file: StatusFileHandle,
+    cluster: Option<Cluster>,
+    drain_timeout: Duration,
+    running: JoinSet<Result<(), ElectionError>>,
+    http: RunningHttpServer,
+}
+
+impl Agent<'_> {
+    /// Runs an election with its gates until `removed` is cancelled.
+    fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
+        if let Some(cluster) = &self.cluster {
+            joined.metrics_sink = Arc::clone(&cluster.report);
+        }
+        let leadership = joined.task.leadership.clone();
+        let mut all = (self.gates)(RunnerContext {
+            leadership: leadership.clone(),
+            resigner: joined.task.resigner.clone(),
+            control: Some(joined.task.control.clone()),
+            metrics_sink: Arc::clone(&joined.metrics_sink),
+            shutdown: self.shutdown.clone(),
+        })?;
+        all.extend(self.file.gate(&leadership.candidate_info().election));
+        all.extend(self.cluster.as_mut().and_then(|cluster| cluster.gate.take()));
+        let gates = Gates { all, leadership, drain_timeout: self.drain_timeout };
+        // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.
+        self.running.spawn_on(async move { joined.run(gates, removed).await }, &self.runtime);
+        Ok(())
+    }
+
+    /// Starts and ends elections as the names change, until the process has to end. Then hands all of them over.
+    async fn run(
+        mut self,
+        mut set: ElectionSet,
+        mut name_file: NameFile,
+        mut companion: CompanionTask,
+        outlasts: bool,
+    ) -> anyhow::Result<Exit> {
+        let (mut exit, mut failure) = (None, None);
+        while exit.is_none() && failure.is_none() {
+            tokio::select! {
+                biased;
+                ended = &mut companion => exit = Some(ended?),
+                () = self.shutdown.cancelled() => break,
+                broken = self.http.broken() => {
+                    tracing::error!("the HTTP server has ended: handing over");
+                    failure = Some(broken);
+                }
+                Some(ended) = self.running.join_next() => failure = election_failure(ended),
+                names = name_file.changed() => set.set_names(names),
+                (joined, removed) = set.next() => {
+                    failure = self.start(joined, removed).err();
+                    // Thousands start in a row, and the commands of the first ones need this thread.
+                    tokio::task::consume_budget().await;
+                }
+            }
+        }
+        let Self { shutdown, gates, file, cluster, mut running, http, .. } = self;
+        shutdown.cancel();
+        let (has_left, file_removed) = (set.end(), file.leave());
+        drop(gates);
+        while !running.is_empty() {
+            tokio::select! {
+                biased;
+                ended = &mut companion, if exit.is_none() => exit = Some(ended?),
+                Some(ended) = running.join_next() => failure = failure.or(election_failure(ended)),
+            }
+        }
+        if let Some(failure) = failure {
+            return Err(failure);
+        }
+        if outlasts && exit.is_none() {
+            exit = Some(companion.await?);
+        }
+        // It has a limit of its own, and the process does not fail if the last notes cannot be written.
+        has_left.await;
+        http.end().await?;
+        file_removed.await;
+        if let Some(Cluster { ended, .. }) = cluster {
+            // A slow API server must not delay the exit.
+            let _ = tokio::time::timeout(CLUSTER_PATIENCE, ended).await;
+        }
+        tracing::info!("ended");
+        Ok(exit.unwrap_or(Exit::Success))
+    }
+}
+
+fn election_failure(
+    ended: Result<Result<(), ElectionError>, tokio::task::JoinError>,
+) -> Option<anyhow::Error> {
+    ended.context("the election's task failed").and_then(|ended| Ok(ended?)).err()
+}
+
+/// What is impossible for several elections, as a sentence.
+pub(super) fn refusal(config: &Config) -> Option<&'static str> {
+    (config.election_set.is_some() && config.gates.is_any())
+        .then_some("gates: they are for one election, and several are given; remove them")
 }
 
 /// The status file, if one is configured.
-pub(super) struct ShownFile(Option<(StatusFile, oneshot::Receiver<()>)>);
+struct StatusFileHandle(Option<(StatusFile, oneshot::Receiver<()>)>);
 
 /// The error has already been printed.
-pub(super) struct Complained;
+struct AlreadyReported;
 
-impl ShownFile {
-    pub(super) fn start(config: &Config, directory: &Directory) -> Result<Self, Complained> {
+impl StatusFileHandle {
+    fn start(config: &Config, directory: &Directory) -> Result<Self, AlreadyReported> {
         let Some(path) = &config.status_file else { return Ok(Self(None)) };
         StatusFile::start(path.clone(), directory.clone()).map(|started| Self(Some(started))).map_err(|error| {
             let path = path.display();
             output::print_error(&format!(
                 "statusFile: {path} cannot be written, {error}: give a path in a directory that this process may write to"
             ));
-            Complained
+            AlreadyReported
         })
     }
 
     /// The gate that writes the leadership of an election to the file.
-    pub(super) fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
+    fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
         self.0.as_ref().map(|(file, _)| file.gate(election))
     }
 
     /// Waits until the file is removed, which happens with its last gate. No gate can be added any more.
-    pub(super) fn leave(self) -> impl Future<Output = ()> {
+    fn leave(self) -> impl Future<Output = ()> {
         let removed = self.0.map(|(_, removed)| removed);
         async move {
             if let Some(removed) = removed {
@@ -212,7 +304,8 @@ impl ShownFile {
 
 /// The gate that shows the leader in the cluster.
 struct Cluster {
-    gate: Box<dyn Gate>,
+    /// Until the election has it.
+    gate: Option<Box<dyn Gate>>,
     report: Arc<dyn MetricsSink>,
     ended: oneshot::Receiver<()>,
 }
@@ -229,7 +322,7 @@ fn cluster(
     let started = kubernetes::start(pod.clone(), gates.clone(), leadership.clone(), report);
     let kubernetes::Started { gate, metrics_sink: report, ended } =
         started.context("cannot start the thread for Kubernetes")?;
-    Ok(Some(Cluster { gate, report, ended }))
+    Ok(Some(Cluster { gate: Some(gate), report, ended }))
 }
 
 /// The configuration refuses gates that this build does not have.
@@ -237,34 +330,6 @@ fn cluster(
 #[expect(clippy::unnecessary_wraps, reason = "as where there are gates")]
 fn cluster(_: &Config, _: &ElectionHandle, _: Arc<dyn MetricsSink>) -> anyhow::Result<Option<Cluster>> {
     Ok(None)
-}
-
-/// Follows the requests of operators for the election, such as pauses and switchovers, until `closing`.
-fn steered(
-    config: &Config,
-    voters: &[ScopedVoter],
-    election: &ElectionTask,
-    closing: CancellationToken,
-) -> (Switcher, impl Future<Output = ()> + Send + use<>) {
-    let (switcher, orders) = steering::switchover_channel();
-    let note_store = NoteStore::new(voters.to_vec(), config.timing.core.voter_timeout);
-    let preference = Preference { priority: config.priority, failback: config.failback };
-    let (leadership, control) = (&election.leadership, &election.control);
-    (switcher, steering::run_steering(note_store, leadership, control, preference, orders, closing))
-}
-
-fn dependencies(
-    voters: Vec<ScopedVoter>,
-    work: Gates,
-    report: Arc<dyn MetricsSink>,
-    shutdown: CancellationToken,
-) -> Dependencies<ScopedVoter, Gates> {
-    let (hints_sender, notifications) = mpsc::channel(NOTIFICATIONS_WAITING);
-    for ScopedVoter { voter, scope } in &voters {
-        voter.listen(scope, hints_sender.clone());
-    }
-    let voters = voters.into_iter().map(Arc::new);
-    Dependencies { voters: voters.collect(), notifications, work, metrics_sink: report, shutdown }
 }
 
 /// The settings of an election, from the configuration and the address of the HTTP server.
@@ -299,7 +364,7 @@ fn advertised(advertise: &Advertise, port: u16, is_listen_given: bool) -> String
 }
 
 /// The first signal asks for a clean end. The second ends the process at once, with 128 + its number.
-pub(super) fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
+fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
     let mut stops = stops.listen().context("cannot listen for signals")?;
     tokio::spawn(async move {
         let first = stops.next().await;

@@ -17,8 +17,8 @@ use clap::{Args, ValueEnum};
 use nix::sys::signal::Signal;
 
 use super::agent::{self, AgentContext, AgentExtension};
-use super::answering::TakenPort;
 use super::flags::ConfigFlags;
+use super::http_server::TakenPort;
 use super::{Exit, Supervision, fences, interpreter, output};
 use crate::config::{Config, Loaded, Watchdog, duration};
 use crate::gate::health::{Check, HealthTarget, Probe};
@@ -179,12 +179,10 @@ pub(super) fn execute(
     arguments: &ExecArguments,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
-    let several = loaded.config.election_set.take();
+    let is_set = loaded.config.election_set.is_some();
     if let Some(led) = &arguments.led {
         loaded.config.election.clone_from(&led.election);
-    } else if several.is_some()
-        && let Some(sentence) = commands::refusal(&loaded.config, arguments)
-    {
+    } else if is_set && let Some(sentence) = commands::refusal(&loaded.config, arguments) {
         output::print_error(sentence);
         return Ok(Exit::Configuration);
     }
@@ -209,8 +207,8 @@ pub(super) fn execute(
     if let Some(led) = &arguments.led {
         return follow::execute(loaded, arguments, led, supervision);
     }
-    if let Some(several) = several {
-        return commands::execute(loaded, several, arguments, supervision);
+    if is_set {
+        return commands::execute(loaded, arguments, supervision);
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &HANDED_ON)?;
     // The command must not inherit an ignored stop signal.
@@ -220,17 +218,26 @@ pub(super) fn execute(
     fences::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
     let ExecArguments { on_exit, conflict_exit_code, .. } = *arguments;
     let is_lock = arguments.acquire_timeout.is_some();
-    agent::campaign(&config, TakenPort::Replace, stops, is_lock, |handles: AgentContext| {
+    agent::campaign(&config, TakenPort::Replace, stops, is_lock, |AgentContext { address, .. }| {
         // For the election's thread, and for the command's thread, which it starts. The other threads already run.
         let nice = processes::raise_priority();
-        let plan = plan(&config, arguments, isolation, nice, Some(handles.address));
-        let (gate, outcome) =
-            runner::start(plan, handles.context, deadline_sender).context("no thread for the command")?;
-        let beside = Box::pin(async move {
-            let Ok(outcome) = outcome.await else { bail!("the thread of the command broke") };
+        let (started, is_started) = tokio::sync::oneshot::channel();
+        let mut unstarted =
+            Some((plan(&config, arguments, isolation, nice, Some(address)), deadline_sender, started));
+        let gates = Box::new(move |context| {
+            let (plan, deadline_sender, started) =
+                unstarted.take().context("a single election has begun twice")?;
+            let (gate, outcome) =
+                runner::start(plan, context, deadline_sender).context("no thread for the command")?;
+            // The receiver is dropped only when the process ends.
+            let _ = started.send(outcome);
+            Ok(vec![gate])
+        });
+        let companion = Box::pin(async move {
+            let Ok(outcome) = is_started.await?.await else { bail!("the thread of the command broke") };
             Ok(exit(outcome, on_exit, conflict_exit_code))
         });
-        Ok(AgentExtension { gates: vec![gate], beside, outlasts: true })
+        Ok(AgentExtension { gates, companion, outlasts: true })
     })
 }
 

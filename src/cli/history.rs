@@ -43,8 +43,8 @@ Examples:
   # who led last, for a script
   quorate history -o json | jq -r .[-1].identity
 
-Voters keep the last hundred leaderships of a key prefix, as `quorate run` and `quorate exec` of one election write them down; \
-the oldest comes first. Times are those of the leaders' clocks. `expired` is the end of a leader that said nothing any more: it \
+Voters keep the last hundred leaderships of the single elections of a key prefix, and up to ten of each election of a set; \
+locks have none. The oldest comes first. Times are those of the leaders' clocks. `expired` is the end of a leader that said nothing any more: it \
 crashed or was cut off, and its lease ran out. If no other candidate ran then, it may have ended long before the next one \
 led: TO says `or earlier`.
 
@@ -59,17 +59,14 @@ pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::R
 
 async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
     let client = AdminClient::new(config);
-    let Some(mut history) = read_settled_history(&client.note_store).await else {
+    let election = (!arguments.all).then_some(client.election.as_str());
+    let Some(history) = read_settled_history(&client.note_store, election).await else {
         return Ok(client.report_no_quorum().await);
     };
-    history.retain(|tenure| arguments.all || tenure.election == client.election);
     output::print(&match arguments.output {
         OutputFormat::Json => serde_json::to_string_pretty(&history)? + "\n",
         OutputFormat::Text if history.is_empty() => {
-            format!(
-                "no leadership is among the last {MOST_NOTES} of this key prefix\n\
-                 (processes with several elections, and programs that use the library, write no history)\n"
-            )
+            format!("no leadership is among the last {MOST_NOTES} of this key prefix\n")
         }
         OutputFormat::Text => table(&history, &leading(config, &client, &history).await, Paint::of_stdout()),
     })?;

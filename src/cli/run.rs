@@ -5,13 +5,11 @@ use clap::Args;
 use nix::sys::signal::Signal;
 
 use super::agent::{self, AgentContext, AgentExtension};
-use super::answering::TakenPort;
 use super::flags::ConfigFlags;
-use super::several::{self, Work};
+use super::http_server::TakenPort;
 use super::{Exit, Supervision, fences, output};
-use crate::config::{ElectionSet, Loaded, Watchdog};
+use crate::config::{Loaded, Watchdog};
 use crate::gate::fence;
-use crate::library::Leadership;
 use crate::processes;
 
 /// Campaign for leadership, and answer over HTTP who leads
@@ -52,7 +50,7 @@ SIGTERM, SIGINT and SIGHUP stop leading, release the lease, and end with 0; a se
 Under nohup, SIGHUP does nothing.";
 
 pub(super) fn execute(
-    mut loaded: Loaded,
+    loaded: Loaded,
     arguments: &RunArguments,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
@@ -64,48 +62,29 @@ pub(super) fn execute(
         return Ok(Exit::Success);
     }
     let kind = loaded.config.watchdog.unwrap_or(Watchdog::None);
-    if let Some(names) = loaded.config.election_set.take() {
-        return take_part(loaded, names, kind, supervision);
+    let is_set = loaded.config.election_set.is_some();
+    let watchdog = "watchdog: it would end this process, and with it all its elections, because one lease has run out; \
+                    leave it out, or use `exec`, which has one for each command";
+    let refused = (is_set && kind != Watchdog::None).then_some(watchdog);
+    if let Some(sentence) = refused.or_else(|| agent::refusal(&loaded.config)) {
+        output::print_error(sentence);
+        return Ok(Exit::Configuration);
     }
     if kind == Watchdog::Kill && supervision.is_alone() {
         return fences::guard(&loaded.config, &stops(), None);
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;
-    agent::campaign(&config, TakenPort::Refuse, stops, false, |handles: AgentContext| {
-        let surround = fence::surround(handles.context.leadership, kind, deadline_sender);
-        let beside = Box::pin(async {
-            surround.await.context("the kernel refuses a timer")?;
+    agent::campaign(&config, TakenPort::Refuse, stops, false, |AgentContext { directory, .. }| {
+        let only = directory.all().pop().filter(|_| !is_set);
+        let companion = Box::pin(async move {
+            let Some(only) = only else { return std::future::pending().await };
+            let watching = fence::surround(only.leadership.clone(), kind, deadline_sender);
+            watching.await.context("the kernel refuses a timer")?;
             Ok(Exit::NotElected)
         });
-        Ok(AgentExtension { gates: Vec::new(), beside, outlasts: false })
-    })
-}
-
-/// Takes part in several elections.
-fn take_part(
-    loaded: Loaded,
-    names: ElectionSet,
-    kind: Watchdog,
-    supervision: Supervision,
-) -> anyhow::Result<Exit> {
-    let watchdog =
-        "watchdog: `run` has it for one election, and several are given; leave it out, or use `exec`";
-    let refused = (kind != Watchdog::None).then_some(watchdog).or_else(|| several::refusal(&loaded.config));
-    if let Some(sentence) = refused {
-        output::print_error(sentence);
-        return Ok(Exit::Configuration);
-    }
-    let (_, stops) = supervision.begin(&stops(), &[])?;
-    let (config, _written_at_the_end) = agent::begin(loaded)?;
-    several::campaign(&config, names, TakenPort::Refuse, stops, |_| {
-        // Programs that ask before each action have stopped by then.
-        Ok(|leadership: Leadership| -> Work {
-            Box::pin(async move {
-                leadership.wait().await;
-                true
-            })
-        })
+        // Programs that ask before each action have stopped when a leadership ends.
+        Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
     })
 }
 

@@ -189,7 +189,7 @@ async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration)
 async fn history_with_gap(client: &AdminClient, next: &Leader) -> Vec<Tenure> {
     let begun = clock::now().at;
     loop {
-        let history = read_history(&client.note_store).await.unwrap_or_default();
+        let history = read_history(&client.note_store, Some(&client.election)).await.unwrap_or_default();
         let is_told = gap_before(&history, &client.election, next.term).is_some();
         if is_told || clock::now().at.observer_elapsed(begun) >= GAP_PATIENCE {
             return history;

@@ -67,6 +67,7 @@ impl CandidateInfo {
             term,
             renewed_ago: None,
             retry_in: None,
+            member: None,
         }
     }
 }

@@ -100,6 +100,11 @@ impl CandidateControl {
         self.wish.send_if_modified(|wish| std::mem::replace(&mut wish.defer, by) != by);
     }
 
+    /// Whether the owner wants it to lead.
+    pub(super) fn is_campaigning(&self) -> bool {
+        self.wish.borrow().campaign
+    }
+
     /// Notifies about progress. An error means that the election's task has ended.
     #[must_use]
     pub fn progress(&self) -> watch::Receiver<ElectionProgress> {

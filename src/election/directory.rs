@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
@@ -36,8 +36,8 @@ pub struct ElectionEntry {
     pub verifier: Verifier,
     /// Requests a handover.
     pub resigner: Resigner,
-    /// Requests a handover to a certain candidate; `None` for an election of a set.
-    pub switcher: Option<Switcher>,
+    /// Requests a handover to a certain candidate.
+    pub switcher: Switcher,
     /// How far a handover is.
     pub progress: watch::Receiver<ElectionProgress>,
 }
@@ -47,13 +47,13 @@ pub type ElectionEntries = BTreeMap<String, Arc<ElectionEntry>>;
 
 /// How many elections a process takes part in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Extent {
+pub enum Mode {
     /// One, which is there from the start to the end.
     One,
     /// A set, which may be empty for a while.
-    Several {
-        /// Whether the elections are spread over the candidates.
-        is_balanced: bool,
+    Set {
+        /// The capacity of this candidate compared to the others, if the elections are spread over them.
+        weight: Option<u16>,
     },
 }
 
@@ -65,45 +65,33 @@ pub struct Directory {
 
 struct DirectoryState {
     candidate_info: CandidateInfo,
-    extent: Extent,
+    mode: Mode,
     metrics_sink: Arc<dyn MetricsSink>,
     entries: watch::Sender<ElectionEntries>,
     /// Until when this candidate wants no share of the set: `CLOCK_BOOTTIME` in nanoseconds.
     away_until_boot_ns: AtomicU64,
-    /// Whether each election runs a command while it leads.
-    has_work: AtomicBool,
 }
 
 impl Directory {
     /// An empty directory. `info` is what all elections have in common, with the name of the election or of the set.
     /// `report` receives the events of elections that a set starts.
     #[must_use]
-    pub fn new(info: CandidateInfo, extent: Extent, report: Arc<dyn MetricsSink>) -> Self {
+    pub fn new(info: CandidateInfo, mode: Mode, report: Arc<dyn MetricsSink>) -> Self {
         let (entries, away_until_boot_ns) = (watch::Sender::new(ElectionEntries::new()), AtomicU64::new(0));
         Self {
             shared: Arc::new(DirectoryState {
                 candidate_info: info,
-                extent,
+                mode,
                 metrics_sink: report,
                 entries,
                 away_until_boot_ns,
-                has_work: AtomicBool::new(false),
             }),
         }
     }
 
-    /// Notes that the elections that enter from now on run a command while they lead.
-    #[cfg(feature = "cli")]
-    pub(crate) fn expect_work(&self) {
-        self.shared.has_work.store(true, Ordering::Relaxed);
-    }
-
     /// Adds an election. [`leave`](Self::leave) removes it.
     #[must_use]
-    pub fn enter(&self, election: &ElectionTask, switcher: Option<Switcher>) -> Arc<ElectionEntry> {
-        if self.shared.has_work.load(Ordering::Relaxed) {
-            election.leadership.expect_work();
-        }
+    pub fn enter(&self, election: &ElectionTask, switcher: Switcher) -> Arc<ElectionEntry> {
         let entry = Arc::new(ElectionEntry {
             leadership: election.leadership.clone(),
             verifier: election.verifier.clone(),
@@ -116,8 +104,11 @@ impl Directory {
         entry
     }
 
-    /// Removes an election that has ended. A newer one of the same name stays.
+    /// Removes an election of a set that has ended. A newer one of the same name stays.
     pub fn leave(&self, entry: &Arc<ElectionEntry>) {
+        if !self.is_set() {
+            return;
+        }
         let name = &entry.leadership.candidate_info().election;
         self.shared.entries.send_if_modified(|entries| {
             let is_it = entries.get(name).is_some_and(|present| Arc::ptr_eq(present, entry));
@@ -137,10 +128,14 @@ impl Directory {
         Arc::clone(&self.shared.metrics_sink)
     }
 
+    pub(super) fn mode(&self) -> Mode {
+        self.shared.mode
+    }
+
     /// Whether the process takes part in a set, even if that has a single election.
     #[must_use]
     pub fn is_set(&self) -> bool {
-        self.shared.extent != Extent::One
+        self.shared.mode != Mode::One
     }
 
     /// All elections that there are now, by name.
@@ -175,7 +170,7 @@ impl Directory {
     /// the others would hand over elections to it that it does not take.
     #[must_use]
     pub fn resign(&self, entries: &[Arc<ElectionEntry>], all: bool, wanted: Duration) -> Duration {
-        let is_balanced = self.shared.extent == Extent::Several { is_balanced: true };
+        let is_balanced = matches!(self.shared.mode, Mode::Set { weight: Some(_) });
         let away = if is_balanced && !all {
             wanted.min(self.shared.candidate_info.ttl / AWAY_PART_OF_TTL)
         } else {

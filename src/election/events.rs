@@ -32,12 +32,26 @@ pub struct Leader {
     /// renewed or released before.
     #[serde(skip)]
     pub retry_in: Option<Duration>,
+    /// Which member of a set it is, if it takes part in one.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub member: Option<u64>,
 }
 
 /// The same leadership is equal to itself whenever it was seen, so the two durations are not compared.
 impl PartialEq for Leader {
     fn eq(&self, other: &Self) -> bool {
-        let Self { identity, cluster, namespace, node, address, term, renewed_ago: _, retry_in: _ } = self;
+        let Self {
+            identity,
+            cluster,
+            namespace,
+            node,
+            address,
+            term,
+            renewed_ago: _,
+            retry_in: _,
+            member: _,
+        } = self;
         (identity, cluster, namespace) == (&other.identity, &other.cluster, &other.namespace)
             && (node, address, term) == (&other.node, &other.address, &other.term)
     }
@@ -92,8 +106,18 @@ impl HolderInfo {
     /// The same, as a leader with a term.
     #[must_use]
     pub fn leading(self, term: Term) -> Leader {
-        let Self { identity, cluster, namespace, node, address, since: _, member: _ } = self;
-        Leader { identity, cluster, namespace, node, address, term, renewed_ago: None, retry_in: None }
+        let Self { identity, cluster, namespace, node, address, since: _, member } = self;
+        Leader {
+            identity,
+            cluster,
+            namespace,
+            node,
+            address,
+            term,
+            renewed_ago: None,
+            retry_in: None,
+            member,
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{broadcast, mpsc, watch};
 
 pub(super) use self::changes::LeaderChange;
 pub(super) use self::steered::Steered;
@@ -54,6 +54,8 @@ struct HandleState {
     observed: Mutex<Observations>,
     /// Made for the first watcher: its queue is larger than all else that is kept for an election.
     events: OnceLock<broadcast::Sender<ElectionEvent>>,
+    /// Gets every event, for the candidacy of this election.
+    steering: OnceLock<mpsc::UnboundedSender<(ElectionHandle, ElectionEvent)>>,
     /// Notified whenever `soft` or `hard` has moved; made for the first subscriber.
     moved: OnceLock<watch::Sender<()>>,
 }
@@ -135,6 +137,13 @@ impl ElectionHandle {
         Some(rfc3339(now.wall_us.saturating_add(u64::try_from(left.as_micros()).unwrap_or(u64::MAX))))
     }
 
+    /// The round trip within which a quorum of voters has last responded; `None` if fewer are in reach.
+    pub(super) fn quorum_round_trip(&self) -> Option<Duration> {
+        let mut round_trips: Vec<_> = self.observations().round_trips().collect();
+        round_trips.sort_unstable();
+        round_trips.get(self.shared.candidate_info.quorum() - 1).copied()
+    }
+
     /// What this standby waits for, if the voters show that.
     pub(crate) fn wait(&self) -> Option<Wait> {
         self.observations().wait.as_deref().cloned()
@@ -194,9 +203,15 @@ impl ElectionHandle {
             failed_term: AtomicU64::new(0),
             is_work_untried: AtomicBool::new(false),
             events: OnceLock::new(),
+            steering: OnceLock::new(),
             moved: OnceLock::new(),
         };
         Self { shared: Arc::new(shared) }
+    }
+
+    /// Whether both are handles of one candidate.
+    pub(super) fn is(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.shared, &other.shared)
     }
 
     pub(super) fn observations(&self) -> MutexGuard<'_, Observations> {

@@ -158,7 +158,7 @@ impl Observations {
     pub(super) fn phase(&self, claim: Option<&Claim>, now: Moment) -> Phase {
         let is_paused = self.steered.pause.is_some();
         match (self.activity, self.activity.phase(claim, now)) {
-            // Of several elections a process campaigns for its share, and has resigned the others for good.
+            // A program that has stopped campaigning is shown the pause, too.
             (_, Phase::Observing) | (CandidateActivity::Resigned(None), Phase::Resigned) if is_paused => {
                 Phase::Paused
             }
@@ -183,6 +183,11 @@ impl Observations {
             self.transitions.pop_front();
         }
         self.transitions.push_back(Transition { at: rfc3339(now.wall_us), event, term, reason });
+    }
+
+    /// The last round trip of each voter that counts.
+    pub(super) fn round_trips(&self) -> impl Iterator<Item = Duration> {
+        self.voters.iter().filter(|voter| voter.counts()).filter_map(|voter| voter.round_trip)
     }
 
     pub(super) fn transitions(&self) -> Vec<Transition> {

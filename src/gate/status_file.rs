@@ -291,7 +291,7 @@ mod tests {
 
     use super::*;
     use crate::core::EndReason;
-    use crate::election::{CandidateInfo, ElectionReason, ElectionSettings, ElectionTask, Extent};
+    use crate::election::{CandidateInfo, ElectionReason, ElectionSettings, ElectionTask, Mode};
 
     fn election(name: &str) -> ElectionTask {
         let ttl = Duration::from_secs(10);
@@ -306,8 +306,8 @@ mod tests {
         fs::create_dir(&place).unwrap();
         let election = election("orders");
         let leadership = &election.leadership;
-        let directory = Directory::new(leadership.candidate_info().clone(), Extent::One, Arc::new(()));
-        let _entry = directory.enter(&election, None);
+        let directory = Directory::new(leadership.candidate_info().clone(), Mode::One, Arc::new(()));
+        let _entry = directory.enter(&election, crate::election::steering::switchover_channel().0);
         let mut file = Writer::new(place.join("status.json"), directory);
         file.open.insert("orders".to_owned(), None);
         file.write().unwrap();

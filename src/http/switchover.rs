@@ -1,4 +1,4 @@
-//! `POST /switchover?to=NAME`, at any candidate: hands over to NAME. Allowed to the same clients as `POST /resign`.
+//! `POST /switchover?to=NAME`, at any candidate: hands over to NAME. `&election=` names one of a set. Allowed to the same clients as `POST /resign`.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use super::resign::refusal;
 use super::server::Connection;
 use crate::clock;
 use crate::election::ElectionEntry;
-use crate::election::steering::{Succession, Switcher, SwitchoverError, SwitchoverRequest, gap_before};
+use crate::election::steering::{Succession, SwitchoverError, SwitchoverRequest, gap_before};
 
 /// How long a request waits for the next leader, before the response says that the work still has to stop.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -35,25 +35,22 @@ pub(super) async fn switchover(
     if let Some(refused) = refusal(&endpoints, &connection, &headers, "switch over").await {
         return Ok(refused);
     }
-    // In a set there is no switchover, even if the request names an election.
-    let entry = if endpoints.directory.is_set() { None } else { Some(endpoints.one(query.as_deref())?) };
-    let Some((entry, switcher)) = entry.as_ref().and_then(|entry| Some((entry, entry.switcher.as_ref()?)))
-    else {
-        let sentence = "this process takes part in several elections, which know no switchover: `quorate resign --election NAME` \
-                        on the leader's host lets another candidate lead";
-        return Ok(text_response(StatusCode::CONFLICT, sentence));
-    };
-    Ok(switch(entry, switcher, connection.peer, &query.unwrap_or_default()).await)
+    let entry = endpoints.one(query.as_deref())?;
+    Ok(switch(&entry, connection.peer, &query.unwrap_or_default()).await)
 }
 
-async fn switch(entry: &ElectionEntry, switcher: &Switcher, peer: SocketAddr, query: &str) -> Response {
+async fn switch(entry: &ElectionEntry, peer: SocketAddr, query: &str) -> Response {
     let Some((to, is_rehearsal)) = asked(query) else {
         let sentence = "name the next leader: /switchover?to=IDENTITY, and &dryRun=true to change nothing";
         return text_response(StatusCode::BAD_REQUEST, sentence);
     };
     tracing::info!(%peer, to, is_rehearsal, "asked to switch over");
     let by = format!("{} over HTTP", peer.ip().to_canonical());
-    let plan = match switcher.switch(SwitchoverRequest { to, by, is_dry_run: is_rehearsal }).await {
+    let plan = match entry
+        .switcher
+        .switch(&entry.leadership, SwitchoverRequest { to, by, is_dry_run: is_rehearsal })
+        .await
+    {
         Ok(plan) => plan,
         Err(told @ SwitchoverError::LeadsAlready(_)) => {
             return text_response(StatusCode::OK, told.to_string());

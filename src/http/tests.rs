@@ -14,8 +14,7 @@ use super::*;
 use crate::clock;
 use crate::core::{EndReason, Now, VoterView};
 use crate::election::{
-    CandidateInfo, ElectionHandle, ElectionReason, ElectionSettings, ElectionTask, Extent, Margins,
-    VoterState,
+    CandidateInfo, ElectionHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, Mode, VoterState,
 };
 
 const TTL: Duration = Duration::from_secs(10);
@@ -53,8 +52,8 @@ impl Agent {
         let closing = CancellationToken::new();
         let leadership = election.leadership.clone();
         let scrape: Scrape = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
-        let directory = Directory::new(leadership.candidate_info().clone(), Extent::One, Arc::new(()));
-        let _entry = directory.enter(&election, None);
+        let directory = Directory::new(leadership.candidate_info().clone(), Mode::One, Arc::new(()));
+        let _entry = directory.enter(&election, crate::election::steering::switchover_channel().0);
         let endpoints = Endpoints::new(directory, scrape, readiness, None, closing.clone());
         let serving = tokio::spawn(serve(listener, endpoints));
         Self {

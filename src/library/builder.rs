@@ -1,30 +1,30 @@
 //! How a candidate is described and started.
 
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::collections::BTreeSet;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
-use tokio_util::sync::CancellationToken;
 use tracing::Dispatch;
 use tracing::instrument::WithSubscriber;
 use tracing::subscriber::NoSubscriber;
 
-use super::election::{Election, SharedElection};
+use super::election::Election;
 use super::error::Error;
-use super::holding::LeadershipSlot;
-use super::releases::ReleaseListener;
 use super::voters::Voters;
 use crate::core::{LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, required_ttl};
-use crate::election::steering::follow_pauses;
-use crate::election::{self as driver, CandidateInfo, Dependencies, LockLog, Margins};
+use crate::election::{
+    self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, Mode, Preference,
+};
 use crate::voter::{check_election, check_key_prefix, check_text_for_people};
 
 const DEFAULT_TTL: Duration = Duration::from_secs(10);
 const DEFAULT_KEY_PREFIX: &str = "quorate";
 /// Shorter timeouts do not cover a round trip over a wide-area network.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(10);
-/// The requests that a single try waits for: connect, poll, grant and confirm.
-pub(super) const QUESTIONS_OF_ONE_TRY: u32 = 4;
+const HIGHEST_PRIORITY: u16 = 1000;
+/// What a set is called in logs and metrics.
+const SET_NAME: &str = "set";
 
 /// The log subscriber of locks, which discards everything. Not `Dispatch::none()`: tracing does not register that one,
 /// so a log statement that first runs under it would stay disabled for the rest of the program.
@@ -43,14 +43,7 @@ pub struct ElectionBuilder {
     voter_timeout: Option<Duration>,
     stop_grace: Option<Duration>,
     on_epoch_reset: ResetPolicy,
-    /// The number of this candidate in its group.
-    member: Option<u64>,
-    /// In how many elections this program takes part.
-    elections: usize,
-    /// All settings, if they come from a configuration.
-    configured: Option<driver::ElectionSettings>,
-    /// Lists this election for HTTP, metrics and the status file.
-    directory: Option<driver::Directory>,
+    preference: Preference,
 }
 
 impl ElectionBuilder {
@@ -65,47 +58,8 @@ impl ElectionBuilder {
             voter_timeout: None,
             stop_grace: None,
             on_epoch_reset: ResetPolicy::Continue,
-            member: None,
-            elections: 1,
-            configured: None,
-            directory: None,
+            preference: Preference::default(),
         }
-    }
-
-    /// Takes everything but the name from a configuration, and lists the election in this directory.
-    #[cfg(feature = "cli")]
-    pub(crate) fn configured(
-        self,
-        settings: driver::ElectionSettings,
-        key_prefix: &str,
-        directory: driver::Directory,
-    ) -> Self {
-        Self {
-            key_prefix: key_prefix.to_owned(),
-            ttl: settings.timing.ttl,
-            voter_timeout: Some(settings.timing.voter_timeout),
-            configured: Some(settings),
-            directory: Some(directory),
-            ..self
-        }
-    }
-
-    /// The same settings for another election.
-    pub(super) fn named(self, election: &str) -> Self {
-        Self { election: election.to_owned(), ..self }
-    }
-
-    /// The same settings for one of this many elections.
-    pub(super) fn of_many(self, elections: usize) -> Self {
-        Self { elections, ..self }
-    }
-
-    pub(super) fn of_member(self, member: u64) -> Self {
-        Self { member: Some(member), ..self }
-    }
-
-    pub(super) fn directory(&self) -> Option<&driver::Directory> {
-        self.directory.as_ref()
     }
 
     /// How long a lease lasts without renewal: 1 s to 10 min in whole milliseconds, 10 s by default. If the leader
@@ -161,6 +115,20 @@ impl ElectionBuilder {
         self
     }
 
+    /// A candidate with a higher priority leads if it is able to: 0 to 1000, 0 by default. Others leave a free election
+    /// to it for a fifth of the ttl. In a set, the programs of the highest priority share the elections.
+    pub fn priority(mut self, priority: u16) -> Self {
+        self.preference.priority = priority;
+        self
+    }
+
+    /// Takes the leadership back from a lower priority, once this candidate has been able to lead for so long. By
+    /// default it waits until that leadership ends.
+    pub fn failback_after(mut self, after: Duration) -> Self {
+        self.preference.failback = Some(after);
+        self
+    }
+
     /// Starts to watch the voters, in a task on the current tokio runtime. Several elections may share the voters and
     /// their connections.
     ///
@@ -168,8 +136,10 @@ impl ElectionBuilder {
     ///
     /// [`Error::Setting`] for the first invalid setting, [`Error::NoRuntime`].
     pub fn start(self, voters: &Voters) -> Result<Election, Error> {
-        let (election, run) = self.prepare(voters, None)?;
-        election.hear_of_releases();
+        let settings = self.settings(voters, &self.election, false)?;
+        let voter_timeout = settings.timing.voter_timeout;
+        let joined = voters.node(&self.key_prefix).join(settings, self.preference, Arc::new(()))?;
+        let (election, run) = Election::new(joined, voter_timeout);
         tokio::spawn(run);
         Ok(election)
     }
@@ -178,83 +148,43 @@ impl ElectionBuilder {
     /// and settings that do not fit, because there may be thousands of locks a second, and the caller gets every error.
     pub(super) fn start_lock(self, voters: &Voters, is_one_try: bool) -> Result<Election, Error> {
         let dispatch = tracing::dispatcher::get_default(Dispatch::clone);
-        let (election, run) = self.prepare(voters, Some(LockLog { dispatch, is_one_try }))?;
+        let settings = self.settings(voters, &self.election, true)?;
+        let voter_timeout = settings.timing.voter_timeout;
+        let joined = voters.node(&self.key_prefix).lock(settings, LockLog { dispatch, is_one_try });
+        let (election, run) = Election::new(joined, voter_timeout);
         tokio::spawn(run.with_subscriber(SILENCE.clone()));
         Ok(election)
     }
 
-    /// The election, and the future that runs it.
-    fn prepare(
+    /// The same for a set of elections. Also returns its directory and its settings.
+    pub(super) fn start_set(
         self,
         voters: &Voters,
-        lock_log: Option<LockLog>,
-    ) -> Result<(Election, impl Future<Output = ()> + use<>), Error> {
-        let is_lock = lock_log.is_some();
-        let settings = self.settings(voters, is_lock)?;
-        let longest_question = settings.timing.voter_timeout;
-        Handle::try_current().map_err(|_| Error::NoRuntime)?;
-        let election = driver::ElectionTask::new(settings).as_member(self.member).with_lock_log(lock_log);
-        let (handle, verifier, control) =
-            (election.leadership.clone(), election.verifier.clone(), election.control.clone());
-        control.stop_campaigning();
-        let entered = self.directory.map(|directory| (directory.enter(&election, None), directory));
-        let report = entered.as_ref().map(|(_, directory)| directory.metrics_sink());
-        let (releases, notifications) =
-            ReleaseListener::new(&self.key_prefix, &handle.candidate_info().election, voters);
-        let (holding, shutdown) = (LeadershipSlot::new(), CancellationToken::new());
-        let dependencies = Dependencies {
-            voters: releases.voters(),
-            notifications,
-            work: holding.clone(),
-            metrics_sink: report.unwrap_or_else(|| Arc::new(())),
-            shutdown: shutdown.clone(),
-        };
-        let ended = Arc::new(OnceLock::new());
-        let (cause, heard) = (Arc::clone(&ended), releases.clone());
-        // Locks ignore pauses: they are held for a moment, and a pause is no reason to interrupt what they protect.
-        let pauses = (!is_lock).then(|| {
-            Box::pin(follow_pauses(releases.note_store(longest_question), &election.leadership, &control))
-        });
-        let running = Box::pin(election.run(dependencies));
-        let run = async move {
-            let ended = match pauses {
-                Some(pauses) => tokio::select! {
-                    ended = running => ended,
-                    () = pauses => Ok(()),
-                },
-                None => running.await,
-            };
-            if let Err(failure) = ended {
-                // Cannot fail: nothing else sets it.
-                let _ = cause.set(failure.to_string());
-            }
-            heard.stop();
-            if let Some((entry, directory)) = entered {
-                directory.leave(&entry);
-            }
-        };
-        let longest_try = longest_question * QUESTIONS_OF_ONE_TRY;
-        let inner = SharedElection {
-            handle,
-            verifier,
-            control,
-            slot: holding,
-            releases,
-            ended,
-            shutdown,
-            longest_try,
-        };
-        Ok((Election::new(inner), run))
+        names: BTreeSet<String>,
+        weight: Option<u16>,
+    ) -> Result<(ElectionSet, Directory, Timing), Error> {
+        let settings = self.settings(voters, SET_NAME, false)?;
+        let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, Arc::new(()));
+        let (node, timing) = (voters.node(&self.key_prefix), settings.timing);
+        Ok((node.join_set(names, settings, self.preference, directory.clone())?, directory, timing))
     }
 
-    fn settings(&self, voters: &Voters, is_lock: bool) -> Result<driver::ElectionSettings, Error> {
-        let election = check_election(&self.election).map_err(|unfit| {
-            Error::unfit(if is_lock { "lock" } else { "election" }, &self.election, unfit)
-        })?;
-        if let Some(configured) = &self.configured {
-            let info = CandidateInfo { election, ..configured.candidate_info.clone() };
-            let timing = configured.timing.of_many(self.elections);
-            return Ok(driver::ElectionSettings { candidate_info: info, timing, ..configured.clone() });
+    /// The checked settings, if there is a runtime for them.
+    fn settings(
+        &self,
+        voters: &Voters,
+        name: &str,
+        is_lock: bool,
+    ) -> Result<driver::ElectionSettings, Error> {
+        let election = check_election(name)
+            .map_err(|unfit| Error::unfit(if is_lock { "lock" } else { "election" }, name, unfit))?;
+        if self.preference.priority > HIGHEST_PRIORITY {
+            let error = Error::setting(
+                "priority",
+                format!("must be 0 to {HIGHEST_PRIORITY}"),
+                "give the preferred candidates 100",
+            );
+            return Err(error.with_value(&self.preference.priority.to_string()));
         }
         check_key_prefix(&self.key_prefix)
             .map_err(|unfit| Error::unfit("key_prefix", &self.key_prefix, unfit))?;
@@ -276,6 +206,7 @@ impl ElectionBuilder {
             ttl: self.ttl,
             margins,
         };
+        Handle::try_current().map_err(|_| Error::NoRuntime)?;
         // The task shuts down after the last `Leadership` is dropped, when no work is left to drain.
         let drain_timeout = Duration::ZERO;
         Ok(driver::ElectionSettings {
@@ -285,31 +216,6 @@ impl ElectionBuilder {
             drain_timeout,
             is_lock,
         })
-    }
-
-    /// Checks the settings without starting.
-    pub(super) fn check(&self, voters: &Voters) -> Result<(), Error> {
-        self.settings(voters, false).map(drop)
-    }
-
-    pub(super) fn prefix(&self) -> &str {
-        &self.key_prefix
-    }
-
-    pub(super) fn ttl_of_lease(&self) -> Duration {
-        self.ttl
-    }
-
-    /// The interval between two polls of a voter.
-    pub(super) fn between_polls(&self) -> Duration {
-        let timing =
-            self.configured.as_ref().map_or_else(|| Timing::of_ttl(self.ttl), |settings| settings.timing);
-        timing.observe_interval
-    }
-
-    /// How long one request to a voter may take.
-    pub(super) fn longest_question(&self) -> Duration {
-        self.voter_timeout.unwrap_or_else(|| Timing::of_ttl(self.ttl).voter_timeout)
     }
 
     fn timing(&self) -> Result<(Timing, Margins), Error> {
@@ -322,7 +228,7 @@ impl ElectionBuilder {
             return refuse("ttl", ttl, rule, "10 s is right for most");
         }
         let derived = Timing::of_ttl(ttl);
-        let timing = Timing { voter_timeout: self.longest_question(), ..derived }.of_many(self.elections);
+        let timing = Timing { voter_timeout: self.voter_timeout.unwrap_or(derived.voter_timeout), ..derived };
         if !(SHORTEST_TIMEOUT..=ttl / 4).contains(&timing.voter_timeout) {
             let rule = format!("must be {SHORTEST_TIMEOUT:?} to {:?}, a quarter of the ttl", ttl / 4);
             return refuse(

@@ -8,20 +8,22 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use super::builder::{ElectionBuilder, QUESTIONS_OF_ONE_TRY};
+use super::builder::ElectionBuilder;
 use super::error::{Error, NotAcquired};
 use super::holding::{LeadershipSlot, SlotState};
 use super::leadership::Leadership;
 use super::onlooker::Onlooker;
-use super::releases::ReleaseListener;
 use crate::clock;
 use crate::election::{
-    self as driver, CandidateControl, ElectionProgress, ForeignRecord, Leader, Snapshot, StandingWord,
-    Verifier, VoterStatus,
+    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader,
+    ReleaseListener, Snapshot, StandingWord, Verifier, VoterStatus,
 };
 
 /// How long a lock is waited for before the log says that voters are missing.
 const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The requests that a single try waits for: connect, poll, grant and confirm.
+const REQUESTS_OF_ONE_TRY: u32 = 4;
 
 /// What ends a campaign before its limit, besides a list of voters that is wrong.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,11 +55,37 @@ pub(super) struct SharedElection {
     pub(super) shutdown: CancellationToken,
     /// How long a single try may take.
     pub(super) longest_try: Duration,
+    /// Cancelled when the election has ended and its last notes are written, if it has a candidacy of its own.
+    has_left: Option<CancellationToken>,
 }
 
 impl Election {
-    pub(super) fn new(inner: SharedElection) -> Self {
-        Self { inner: Arc::new(inner) }
+    /// The election, which does not campaign yet, and the future that runs it.
+    pub(super) fn new(
+        joined: JoinedElection,
+        voter_timeout: Duration,
+    ) -> (Self, impl Future<Output = ()> + use<>) {
+        joined.task.control.stop_campaigning();
+        let inner = SharedElection {
+            handle: joined.task.leadership.clone(),
+            verifier: joined.task.verifier.clone(),
+            control: joined.task.control.clone(),
+            slot: LeadershipSlot::new(),
+            releases: joined.releases.clone(),
+            ended: Arc::default(),
+            shutdown: CancellationToken::new(),
+            longest_try: voter_timeout * REQUESTS_OF_ONE_TRY,
+            has_left: joined.candidacy_ended(),
+        };
+        let (running, cause) =
+            (joined.run(inner.slot.clone(), inner.shutdown.clone()), Arc::clone(&inner.ended));
+        let run = async move {
+            if let Err(failure) = running.await {
+                // Cannot fail: nothing else sets it.
+                let _ = cause.set(failure.to_string());
+            }
+        };
+        (Self { inner: Arc::new(inner) }, run)
     }
 
     /// Describes a candidate. All candidates use the same name `election`: one line of printable text of 1 to 200
@@ -166,7 +194,7 @@ impl Election {
                 return Ok(None);
             }
             if is_taken {
-                inner.releases.hear_late();
+                inner.releases.subscribe_late();
             }
             tokio::select! {
                 // Cannot fail: `inner` has the sender.
@@ -197,8 +225,17 @@ impl Election {
         let _ = self.inner.control.progress().wait_for(|progress| progress.foreign.is_none()).await;
     }
 
-    pub(super) fn hear_of_releases(&self) {
-        self.inner.releases.hear();
+    /// Ends this candidate, as dropping it does, and returns when the voters know that: its last leadership is in the
+    /// history, and nobody waits for it at a pause. Call it before the program exits, after the last [`Leadership`] is
+    /// resigned or dropped.
+    pub async fn end(self) {
+        let (mut progress, has_left) = (self.inner.control.progress(), self.inner.has_left.clone());
+        drop(self);
+        // The error says that the election's task has ended.
+        let _ = progress.wait_for(|_| false).await;
+        if let Some(has_left) = has_left {
+            has_left.cancelled().await;
+        }
     }
 
     /// Everything that this candidate knows, for people and for JSON.
@@ -255,7 +292,7 @@ impl SharedElection {
         if let Some(pause) = self.handle.pause() {
             return Error::Paused { election: lock, details: pause.details() }.into();
         }
-        let error = if has_no_news && waited < self.longest_try / QUESTIONS_OF_ONE_TRY {
+        let error = if has_no_news && waited < self.longest_try / REQUESTS_OF_ONE_TRY {
             // The limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if answering.len() < quorum {

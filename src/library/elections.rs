@@ -1,27 +1,30 @@
 //! Many elections at once, spread over the programs that take part in them.
 //!
-//! Each election has a task (`seat`). One more task (`spread`) announces this program at the voters, reads which others
-//! there are, and tells the seats what to do (`crate::balance`). Safety does not depend on it: a seat campaigns like
-//! any other candidate.
+//! The node decides when each election is asked for, and what is handed over (`crate::election::steering`). Here each
+//! has a task that campaigns and passes its leaderships to the program.
 
-mod presence;
-mod seat;
-mod spread;
+mod worker;
 
 use std::collections::BTreeSet;
 use std::fmt;
 
 use tokio::sync::{mpsc, watch};
-use tokio::task::JoinHandle;
+use tokio::task::{JoinHandle, JoinSet};
 
+use self::worker::{AssignmentSender, ElectionWorker};
 use super::builder::ElectionBuilder;
+use super::election::Election;
 use super::error::Error;
 use super::leadership::Leadership;
+use super::onlooker::Onlooker;
 use super::voters::Voters;
-use crate::core::{EndReason, Term};
+use crate::core::{EndReason, Term, Timing};
+use crate::election::{Directory, ElectionSet};
 
 /// The largest weight: programs whose capacities differ by more than a factor of a thousand do not share a set.
 const LARGEST_WEIGHT: u16 = 1000;
+/// For this part of the ttl a program does not campaign for an election that it has resigned by itself.
+const PAUSE_PART_OF_TTL: u32 = 4;
 
 /// What the program has to do about one of its elections.
 #[derive(Debug)]
@@ -54,13 +57,14 @@ pub enum Balance {
 
 /// A set of elections, shared with all programs that name the same set.
 ///
-/// Each election has at most one leader, by the same rules as a single [`Election`](crate::Election). The even spread
+/// Each election has at most one leader, by the same rules as a single [`Election`]. The even spread
 /// is not guaranteed: for a while after a program has joined, left or crashed, one may lead more than its share.
 ///
 /// Dropping it hands all elections over, as [`end`](Self::end) does, without waiting for it.
 pub struct Elections {
     names: watch::Sender<BTreeSet<String>>,
     assignments: mpsc::UnboundedReceiver<Result<Assignment, Error>>,
+    directory: Directory,
     task: JoinHandle<()>,
 }
 
@@ -98,6 +102,13 @@ impl Elections {
         let names = checked(names.into_iter().map(Into::into))?;
         self.names.send_if_modified(|before| std::mem::replace(before, names) != *before);
         Ok(())
+    }
+
+    /// Reads what this program sees of one of its elections: who leads, a pause, the history. `None` if it takes no part
+    /// in that election, or has not begun to yet.
+    #[must_use]
+    pub fn onlooker(&self, election: &str) -> Option<Onlooker> {
+        self.directory.find(election).map(|entry| Onlooker::new(entry.leadership.clone()))
     }
 
     /// Hands all elections over to the other programs, which take a share each. [`Leadership::wait`] returns
@@ -175,17 +186,40 @@ impl ElectionsBuilder {
             return Err(Error::setting("weight", rule, "leave it out for 1").with_value(&weight.to_string()));
         }
         let names = checked(names.into_iter())?;
-        each.clone().named("any").check(voters)?;
-        let member = getrandom::u64().map_err(|error| Error::Ended { cause: format!("because {error}") })?;
-        let (tell, assignments) = mpsc::unbounded_channel();
+        let (set, directory, timing) =
+            each.start_set(voters, names.clone(), (balance == Balance::Share).then_some(weight))?;
+        let (sender, assignments) = mpsc::unbounded_channel();
         let (names, changes) = watch::channel(names);
-        let each = each.of_member(member);
-        let presence = presence::Presence::new(&each, voters, member, weight);
-        let spread = spread::Spread::new(each, voters.clone(), balance, presence, tell);
-        let runtime = tokio::runtime::Handle::try_current().map_err(|_| Error::NoRuntime)?;
-        let task = runtime.spawn(spread.run(changes));
-        Ok(Elections { names, assignments, task })
+        let task = tokio::spawn(take_part(set, timing, changes, sender));
+        Ok(Elections { names, assignments, directory, task })
     }
+}
+
+/// Runs until [`Elections`] is dropped or ended, and everything is released.
+async fn take_part(
+    mut set: ElectionSet,
+    timing: Timing,
+    mut names: watch::Receiver<BTreeSet<String>>,
+    assignments: AssignmentSender,
+) {
+    let mut workers = JoinSet::new();
+    loop {
+        tokio::select! {
+            biased;
+            () = assignments.closed() => break,
+            Ok(()) = names.changed() => set.set_names(names.borrow_and_update().clone()),
+            Some(ended) = workers.join_next() => if let Err(error) = ended {
+                let _ = assignments.send(Err(Error::Ended { cause: format!("because {error}") }));
+            },
+            (joined, removed) = set.next() => {
+                let (election, run) = Election::new(joined, timing.voter_timeout);
+                workers.spawn(run);
+                let (assignments, pause) = (assignments.clone(), timing.ttl / PAUSE_PART_OF_TTL);
+                workers.spawn(ElectionWorker { election, removed, assignments, pause }.run());
+            }
+        }
+    }
+    tokio::join!(set.end(), async { while workers.join_next().await.is_some() {} });
 }
 
 /// The normalized names without duplicates.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use crate::election::{Leader, seconds};
+use crate::election::{ElectionError, Leader, seconds};
 use crate::voter::InvalidText;
 
 /// Why there is no [`Voters`](crate::Voters), [`Election`](crate::Election), [`Leadership`](crate::Leadership) or
@@ -141,6 +141,12 @@ impl std::error::Error for NotAcquired {}
 impl From<Error> for NotAcquired {
     fn from(error: Error) -> Self {
         Self { error, retry_in: None }
+    }
+}
+
+impl From<ElectionError> for Error {
+    fn from(error: ElectionError) -> Self {
+        Self::Ended { cause: format!("because {error}") }
     }
 }
 

@@ -120,36 +120,6 @@ impl Leadership {
         self.give_back(|progress| progress.released.max(progress.settled)).await;
     }
 
-    /// When it ends unless it is renewed.
-    #[cfg(feature = "cli")]
-    pub(crate) fn until(&self) -> Option<Moment> {
-        self.guard.claim().map(|claim| claim.until)
-    }
-
-    /// The state of its election.
-    #[cfg(feature = "cli")]
-    pub(crate) fn handle(&self) -> crate::election::ElectionHandle {
-        self.guard.inner.handle.clone()
-    }
-
-    /// Lets [`wait`](Self::wait) return, without saying that the work has stopped.
-    #[cfg(feature = "cli")]
-    pub(crate) fn begin_handover(&self) {
-        self.guard.inner.give_up(self.guard.term);
-    }
-
-    /// Notes that the command of `exec` has ended with 0.
-    #[cfg(feature = "cli")]
-    pub(crate) fn work_succeeded(&self) {
-        self.guard.inner.handle.work_succeeded();
-    }
-
-    /// Notifies when [`until`](Self::until) may have moved.
-    #[cfg(feature = "cli")]
-    pub(crate) fn deadline_changes(&self) -> tokio::sync::watch::Receiver<()> {
-        self.guard.inner.handle.deadline_changes()
-    }
-
     /// The state of the election, which outlives all clones.
     pub(super) fn inner(&self) -> Arc<SharedElection> {
         Arc::clone(&self.guard.inner)

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::error::Error;
 use crate::core::MOST_VOTERS;
+use crate::election::Node;
 use crate::files::{self, FileError};
 use crate::voter::{
     Address, Credentials, Endpoint, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterSettings,
@@ -22,6 +23,8 @@ pub struct Voters {
     all: Arc<[Voter]>,
     /// The same for each of thousands of elections.
     names: Arc<[Arc<str>]>,
+    /// By key prefix.
+    nodes: Arc<Mutex<BTreeMap<String, Node>>>,
 }
 
 impl Voters {
@@ -40,9 +43,9 @@ impl Voters {
         voters.into_iter().fold(Self::builder(), |builder, (name, url)| builder.voter(name, url)).build()
     }
 
-    pub(crate) fn of(voters: impl Iterator<Item = Voter>) -> Self {
+    fn of(voters: impl Iterator<Item = Voter>) -> Self {
         let all: Arc<[_]> = voters.collect();
-        Self { names: all.iter().map(|voter| voter.name().into()).collect(), all }
+        Self { names: all.iter().map(|voter| voter.name().into()).collect(), all, nodes: Arc::default() }
     }
 
     /// Voters with more settings: credentials, certificates, or a single voter.
@@ -59,8 +62,13 @@ impl Voters {
         Arc::clone(&self.names)
     }
 
-    pub(super) fn all(&self) -> &[Voter] {
-        &self.all
+    /// This program at these voters and this key prefix.
+    pub(super) fn node(&self, key_prefix: &str) -> Node {
+        let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
+        nodes
+            .entry(key_prefix.to_owned())
+            .or_insert_with(|| Node::new(Arc::clone(&self.all), key_prefix))
+            .clone()
     }
 }
 

@@ -34,6 +34,10 @@ elseif step == 'open' then
 end
 -- Who led, and what people wanted. Other notes end soon by themselves.
 redis.call('DEL', MEMORY .. ':notes:history')
+-- The history of sets is on 64 shelves.
+for shelf = 0, 63 do
+  redis.call('DEL', MEMORY .. ':notes:history:' .. shelf)
+end
 redis.call('DEL', MEMORY .. ':notes:wishes')
 -- In the background, if the user may.
 if type(redis.pcall('UNLINK', MEMORY)) == 'table' then

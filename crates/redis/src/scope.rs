@@ -62,6 +62,13 @@ impl Scope {
         Self { keys: Arc::clone(&self.keys), voter: voter.into() }
     }
 
+    /// Another election at the same voter.
+    #[must_use]
+    pub fn of_election(&self, election: &str) -> Self {
+        let voters = self.keys.electorate.split_once(' ').map_or("", |(_, names)| names).split(',');
+        Self::new(self.prefix().strip_suffix(':').unwrap_or_default(), election, voters, &self.voter)
+    }
+
     /// Whether one request may have both: they use the same memory with the same list of voters and voter name.
     pub(super) fn goes_with(&self, other: &Self) -> bool {
         let (ours, theirs) = (&self.keys, &other.keys);

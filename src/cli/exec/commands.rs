@@ -12,21 +12,23 @@ use std::time::Duration;
 use anyhow::Context;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::lease::{LeaseSender, LeaseUpdate};
 use super::{ExecArguments, WhenExited, WhenLost, choose_isolation, reachable, stops, watchdog};
-use crate::cli::answering::TakenPort;
-use crate::cli::several::{self, Work, WorkContext};
+use crate::cli::agent::{AgentContext, AgentExtension};
+use crate::cli::http_server::TakenPort;
 use crate::cli::{Exit, Supervision, agent, fences};
 use crate::clock;
-use crate::config::{Config, ElectionSet as Names, Loaded};
-use crate::core::{EndReason, Moment};
-use crate::election::{Fact, MetricsSink, WorkEnd};
-use crate::gate::runner::HANDED_ON;
-use crate::gate::{Forwards, may_stop_command, stops_standby};
+use crate::config::{Config, Loaded};
+use crate::core::{Cooldown, EndReason, Moment, Term};
+use crate::election::{ElectionHandle, Fact, MetricsSink, Resigner, WorkEnd};
+use crate::gate::runner::{HANDED_ON, RunnerContext};
+use crate::gate::{
+    Forwards, GateCommand, GateKind, ORDERS_WAITING, may_stop_command, stops_standby, threaded,
+};
 use crate::guardian::led_command;
-use crate::library::Leadership;
 
 /// What is impossible for several elections, as a sentence.
 pub(super) fn refusal(config: &Config, arguments: &ExecArguments) -> Option<&'static str> {
@@ -62,12 +64,11 @@ pub(super) fn refusal(config: &Config, arguments: &ExecArguments) -> Option<&'st
         ),
     ];
     let refused = is_given.into_iter().find_map(|(is_given, sentence)| is_given.then_some(sentence));
-    refused.or_else(|| several::refusal(config))
+    refused.or_else(|| agent::refusal(config))
 }
 
 pub(super) fn execute(
     loaded: Loaded,
-    names: Names,
     arguments: &ExecArguments,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
@@ -75,21 +76,31 @@ pub(super) fn execute(
     let isolation = choose_isolation(arguments.pid_namespace)?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;
     fences::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
-    several::campaign(&config, names, TakenPort::Replace, stops, |handles| {
-        let WorkContext { address, directory, shutdown } = handles;
-        directory.expect_work();
-        let commands = Arc::new(Commands {
-            running: Mutex::default(),
-            asked: Mutex::default(),
-            drain_timeout: config.timing.drain_timeout,
-            address: reachable(address),
-            metrics_sink: directory.metrics_sink(),
-            shutdown,
-        });
-        let forwards = Forwards::new().context("signals cannot be heard")?;
-        tokio::spawn(Arc::clone(&commands).forward(forwards));
-        Ok(move |leadership| -> Work { Box::pin(Arc::clone(&commands).work(leadership)) })
-    })
+    agent::campaign(
+        &config,
+        TakenPort::Replace,
+        stops,
+        false,
+        |AgentContext { address, directory, shutdown }| {
+            let commands = Arc::new(Commands {
+                running: Mutex::default(),
+                asked: Mutex::default(),
+                drain_timeout: config.timing.drain_timeout,
+                address: reachable(address),
+                metrics_sink: directory.metrics_sink(),
+                shutdown,
+            });
+            let forwards = Forwards::new().context("signals cannot be heard")?;
+            tokio::spawn(Arc::clone(&commands).forward(forwards));
+            let gates = Box::new(move |context: RunnerContext| {
+                context.leadership.expect_work();
+                let (sender, orders) = mpsc::channel(ORDERS_WAITING);
+                tokio::spawn(Arc::clone(&commands).follow(context, orders));
+                Ok(vec![threaded(GateKind::Command, move |order| drop(sender.try_send(order)), None)])
+            });
+            Ok(AgentExtension { gates, companion: Box::pin(std::future::pending()), outlasts: false })
+        },
+    )
 }
 
 struct Commands {
@@ -123,11 +134,45 @@ impl Commands {
         }
     }
 
+    /// Runs the command of one election while it is led.
+    async fn follow(self: Arc<Self>, context: RunnerContext, mut orders: mpsc::Receiver<GateCommand>) {
+        let mut has_stopped = true;
+        while let Some(order) = orders.recv().await {
+            let mut closing = None;
+            match order {
+                GateCommand::Open(term) => {
+                    has_stopped = self.work(&context, term, &mut orders, &mut closing).await
+                }
+                GateCommand::Close(reason, done) => closing = Some((reason, done)),
+            }
+            if let Some((_, done)) = closing {
+                while !has_stopped && context.leadership.holds(clock::now().at) {
+                    context.leadership.set_stuck(true);
+                    tokio::time::sleep(Duration::from_millis(50)).await;
+                }
+                let _ = done.send(());
+            }
+        }
+    }
+
     /// Runs the command for a leadership until all its processes have ended.
-    async fn work(self: Arc<Self>, leadership: Leadership) -> bool {
-        let (election, term) = (leadership.election().to_owned(), leadership.term());
-        let mut reason = None;
-        let ended = self.run(&leadership, &mut reason).await;
+    async fn work(
+        &self,
+        RunnerContext { leadership, resigner, .. }: &RunnerContext,
+        term: Term,
+        orders: &mut mpsc::Receiver<GateCommand>,
+        reason: &mut Option<(EndReason, oneshot::Sender<()>)>,
+    ) -> bool {
+        let election = &leadership.candidate_info().election;
+        let ended = self.run(leadership, resigner, term, orders, reason).await;
+        let reason = reason.as_ref().map(|(reason, _)| *reason);
+        if reason.is_none() {
+            let pause = leadership.candidate_info().ttl / 4;
+            if !ended.as_ref().is_ok_and(ExitStatus::success) {
+                leadership.work_failed(clock::now().at.plus(pause));
+            }
+            resigner.resign(Cooldown::For(pause));
+        }
         let how = match (ended.as_ref().ok().and_then(ExitStatus::code), reason) {
             (Some(KILLED), _) => WorkEnd::Killed,
             (_, Some(_)) => WorkEnd::Stopped,
@@ -172,34 +217,40 @@ impl Commands {
         })
     }
 
-    async fn run(&self, leadership: &Leadership, reason: &mut Option<EndReason>) -> io::Result<ExitStatus> {
+    async fn run(
+        &self,
+        leadership: &ElectionHandle,
+        resigner: &Resigner,
+        term: Term,
+        orders: &mut mpsc::Receiver<GateCommand>,
+        reason: &mut Option<(EndReason, oneshot::Sender<()>)>,
+    ) -> io::Result<ExitStatus> {
         let mut moves = leadership.deadline_changes();
         let (inherited, pipe) = io::pipe()?;
         let teller = LeaseSender::new(pipe)?;
         let Some(until) = leadership.until() else {
             return Err(io::Error::other("the leadership has ended already"));
         };
-        teller.tell(LeaseUpdate::Lead(leadership.term(), until));
-        let mut command = tokio::process::Command::from(led_command(leadership.election(), &inherited)?);
+        teller.tell(LeaseUpdate::Lead(term, until));
+        let mut command =
+            tokio::process::Command::from(led_command(&leadership.candidate_info().election, &inherited)?);
         command.env(ADDRESS, self.address.to_string());
         // Several commands cannot share an input.
         let mut guardian = command.stdin(Stdio::null()).process_group(0).spawn()?;
         drop(inherited);
         let number = guardian.id().and_then(|id| i32::try_from(id).ok()).unwrap_or_default();
         lock(&self.running).insert(number);
-        let mut has_ended = false;
         let ended = loop {
             tokio::select! {
                 biased;
                 ended = guardian.wait() => break ended,
-                why = leadership.wait(), if reason.is_none() && !has_ended => {
-                    *reason = Some(why);
+                Some(GateCommand::Close(why, done)) = orders.recv(), if reason.is_none() => {
+                    *reason = Some((why, done));
                     teller.tell(LeaseUpdate::Stop(why));
                 }
                 _ = moves.changed() => if leadership.until().is_some_and(|until| !teller.tell(LeaseUpdate::Until(until))) {
                     // From now on the drain timeout limits the wait for the guardian.
-                    has_ended = true;
-                    leadership.begin_handover();
+                    resigner.resign(Cooldown::For(Duration::ZERO));
                 },
             }
         };

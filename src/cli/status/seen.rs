@@ -68,6 +68,7 @@ impl<'a> ElectionPoller<'a> {
         let mut first = Report::new(&config.election, &voters.poll().await);
         let (notes, mut requests) = (voters.note_store(), OperatorRequests::default());
         let Some(set) = &config.election_set else {
+            let notes = notes.of_leader(first.leader.as_ref().map(|shown| &shown.leader)).await;
             let candidates = tokio::join!(notes.candidates(), notes.read(&mut requests)).0;
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
             return StatusReport::One(Box::new(with_pause(first, &requests)));

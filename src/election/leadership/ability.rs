@@ -58,6 +58,11 @@ impl ElectionHandle {
             || self.term(now) == Some(self.shared.failed_term.load(Ordering::Relaxed))
     }
 
+    /// Whether its work has failed, and was not to be tried again here at some time since then.
+    pub(in crate::election) fn has_failed_since(&self, since: Moment) -> bool {
+        since.boot_ns() < self.shared.failed_until_boot_ns.load(Ordering::Relaxed)
+    }
+
     /// Notes that the command of this term has failed.
     #[cfg(feature = "cli")]
     pub(crate) fn term_failed(&self, term: crate::core::Term) {
@@ -102,7 +107,7 @@ impl ElectionHandle {
         let is_tried = steady >= STEADY_AFTER
             || observations.steered.pause.is_some()
             || observations.inert_reason.is_some();
-        self.shared.is_work_untried.store(!is_tried, Ordering::Relaxed);
+        self.shared.is_work_untried.fetch_and(!is_tried, Ordering::Relaxed);
         !is_tried
     }
 }

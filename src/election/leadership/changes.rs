@@ -103,9 +103,9 @@ impl ElectionHandle {
 
     /// Removes the claim, then tells the watchers. Returns the old claim.
     pub(crate) fn withdraw(&self, now: Now, reason: EndReason) -> Option<Arc<Claim>> {
+        self.note_end(now, reason);
         let mut observations = self.observations();
         let claim = self.shared.claim.swap(None)?;
-        observations.steered.note_end(&claim, now);
         observations.begin_role(now);
         let kind =
             if reason == EndReason::Resigned { ElectionEventKind::Released } else { ElectionEventKind::Lost };

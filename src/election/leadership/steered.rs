@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::ElectionHandle;
-use crate::core::{Now, Term};
+use crate::core::{EndReason, Now, Term};
 use crate::election::JobEnd;
-use crate::election::claim::Claim;
+use crate::election::metrics_sink::end_word;
 use crate::election::steering::{HandoverReason, Pause, Tenure};
 
 /// The part of the status that `steering` reads and writes.
@@ -15,21 +15,24 @@ pub(in crate::election) struct Steered {
     pub(in crate::election) history: Vec<Tenure>,
     /// How long nobody had led before this term.
     gap: Option<(Term, Duration)>,
-    /// When the lease of this term ended, by the wall clock in microseconds: earlier than a process that was suspended
-    /// notices it.
-    ended: Option<(Term, u64)>,
+    /// The last leadership that has ended.
+    ended: Option<EndedTerm>,
     /// Why this leadership is handed over, and who requested it.
     cause: Option<(Term, HandoverReason, Option<String>)>,
     /// How the job of this term ended.
     job: Option<(Term, JobEnd)>,
 }
 
-impl Steered {
-    /// To be called before the event about the end of this leadership.
-    pub(super) fn note_end(&mut self, claim: &Claim, now: Now) {
-        let late = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);
-        self.ended = Some((claim.term, now.wall_us.saturating_sub(late)));
-    }
+/// A leadership that has ended, with times by the wall clock in microseconds.
+#[derive(Clone)]
+pub(in crate::election) struct EndedTerm {
+    term: Term,
+    from_us: u64,
+    /// When its lease ended: earlier than a process that was suspended notices it.
+    pub(in crate::election) to_us: u64,
+    pub(in crate::election) why: &'static str,
+    /// Who requested it.
+    pub(in crate::election) by: Option<String>,
 }
 
 impl ElectionHandle {
@@ -39,18 +42,23 @@ impl ElectionHandle {
         self.observations().steered.pause.clone()
     }
 
-    pub(in crate::election) fn set_pause(&self, pause: Option<Pause>) {
-        let mut observations = self.observations();
-        if observations.steered.pause == pause {
-            return;
+    pub(in crate::election) fn is_paused(&self) -> bool {
+        self.observations().steered.pause.is_some()
+    }
+
+    /// Returns whether that is a change.
+    pub(in crate::election) fn set_pause(&self, pause: Option<&Pause>) -> bool {
+        let shown = &mut self.observations().steered.pause;
+        let is_change = shown.as_ref() != pause;
+        if is_change {
+            *shown = pause.cloned();
         }
-        let election = &self.candidate_info().election;
-        if let Some(Pause { by, reason, until, .. }) = &pause {
-            tracing::warn!(%election, by, reason, until, "paused: nobody leads until then, or until `quorate resume`");
-        } else {
-            tracing::info!(%election, "the pause is over");
-        }
-        observations.steered.pause = pause;
+        is_change
+    }
+
+    /// Whether this leadership ends for a pause, a switchover, a priority or the balance of a set.
+    pub(crate) fn is_handed_over(&self, term: Term) -> bool {
+        self.observations().steered.cause.as_ref().is_some_and(|(of, ..)| *of == term)
     }
 
     pub(in crate::election) fn set_history(&self, history: Vec<Tenure>) {
@@ -67,9 +75,25 @@ impl ElectionHandle {
         self.observations().steered.gap.filter(|(of, _)| *of == term).map(|(_, gap)| gap)
     }
 
-    /// When this leadership ended: at the latest when nobody had renewed it any more.
-    pub(in crate::election) fn end_of(&self, term: Term) -> Option<u64> {
-        self.observations().steered.ended.filter(|(of, _)| *of == term).map(|(_, wall_us)| wall_us)
+    /// When this leadership began, by the wall clock in microseconds.
+    pub(in crate::election) fn start_of(&self, term: Term) -> Option<u64> {
+        let present = self.claim().filter(|claim| claim.term == term).map(|claim| claim.since_wall_us);
+        present.or_else(|| Some(self.end_of(term)?.from_us))
+    }
+
+    /// How this leadership ended, unless a later one has ended, too.
+    pub(in crate::election) fn end_of(&self, term: Term) -> Option<EndedTerm> {
+        self.observations().steered.ended.clone().filter(|ended| ended.term == term)
+    }
+
+    /// To be called before the event about the end of the present leadership.
+    pub(super) fn note_end(&self, now: Now, reason: EndReason) {
+        // A lock has no history.
+        let Some(claim) = self.shared.steering.get().and_then(|_| self.claim()) else { return };
+        let late_us = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);
+        let (term, from_us, to_us) = (claim.term, claim.since_wall_us, now.wall_us.saturating_sub(late_us));
+        let (why, by) = self.cause_of_end(term, end_word(reason));
+        self.observations().steered.ended = Some(EndedTerm { term, from_us, to_us, why, by });
     }
 
     pub(in crate::election) fn set_cause(&self, term: Term, cause: HandoverReason, by: Option<String>) {
@@ -86,18 +110,13 @@ impl ElectionHandle {
     }
 
     /// Why this leadership ended, and who requested it. More exact than `reason`, which the election's task gives.
-    pub(in crate::election) fn cause_of_end(
-        &self,
-        term: Term,
-        reason: Option<&'static str>,
-    ) -> (&'static str, Option<String>) {
+    fn cause_of_end(&self, term: Term, reason: &'static str) -> (&'static str, Option<String>) {
         const RESIGNED: &str = "resigned";
         let job = self.observations().steered.job.filter(|(of, _)| *of == term).map(|(_, end)| end);
         // What happens to the lease after the end of a job does not change its result.
         if let Some(end @ (JobEnd::Completed | JobEnd::Failed)) = job {
             return (end.word(), None);
         }
-        let reason = reason.unwrap_or(RESIGNED);
         if reason != RESIGNED {
             return (reason, None);
         }

@@ -1,6 +1,6 @@
 //! Tells watchers what changes: events, and the instants `soft` and `hard`.
 
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{broadcast, mpsc, watch};
 
 use super::ElectionHandle;
 use crate::core::{Moment, Now, Term, whole_ms};
@@ -34,6 +34,14 @@ impl ElectionHandle {
             leader,
         };
         (current, receiver)
+    }
+
+    /// Sends all events from now on to the task of a candidacy, which takes them at once.
+    pub(in crate::election) fn report_events_to(
+        &self,
+        steering: mpsc::UnboundedSender<(Self, ElectionEvent)>,
+    ) {
+        self.shared.steering.get_or_init(|| steering);
     }
 
     /// When to call [`report_jeopardy`](Self::report_jeopardy): at `soft`, unless the jeopardy has been reported.
@@ -83,12 +91,16 @@ impl ElectionHandle {
     ) {
         observations.remember(now, kind.word(), term, reason);
         observations.event_id += 1;
-        let Some(watchers) = self.shared.events.get() else { return };
+        let (watchers, steering) = (self.shared.events.get(), self.shared.steering.get());
+        if watchers.is_none() && steering.is_none() {
+            return;
+        }
         let leader = self.leader_by(observations, now.at);
         let validity_remaining_ms = whole_ms(self.remaining(now.at));
         let events =
             ElectionEvent { id: observations.event_id, kind, term, validity_remaining_ms, reason, leader };
-        // An error means that there are no watchers.
-        let _ = watchers.send(events);
+        // An error means that nobody listens any more.
+        let _ = steering.map(|steering| steering.send((self.clone(), events.clone())));
+        let _ = watchers.map(|watchers| watchers.send(events));
     }
 }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::core::Term;
 use crate::election::events::{printable, rfc3339};
-use crate::voter::{LONGEST_LAST, LONGEST_NOTE, MOST_NOTES, Note};
+use crate::voter::{LONGEST_LAST, LONGEST_NOTE, Note};
 
 /// For a leader that wrote no end, although another one followed.
 const EXPIRED: &str = "expired";
@@ -40,9 +40,9 @@ pub struct Tenure {
     /// If it crashed and no other candidate saw its last sign of life: when the next leadership began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<String>,
-    /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`; `lapsed`, `lost`,
-    /// `clock_diverged`, `clock_stood` as in the metrics; `expired`: no reason was given, as after a crash. For a job of
-    /// `quorate exec` also `completed` and `interrupted`.
+    /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`, `balance`;
+    /// `lapsed`, `lost`, `clock_diverged`, `clock_stood` as in the metrics; `expired`: no reason was given, as after a
+    /// crash. For a job of `quorate exec` also `completed` and `interrupted`.
     pub ended: Option<String>,
     /// Who requested the end, if a person did.
     pub by: Option<String>,
@@ -118,7 +118,7 @@ impl Tenure {
     }
 }
 
-/// The latest leaderships at these voters, oldest first; at most a hundred for all elections of the key prefix.
+/// The leaderships at these voters, oldest first.
 #[must_use]
 pub(super) fn merged<'a>(responses: impl IntoIterator<Item = &'a Vec<Note>>) -> Vec<Tenure> {
     concluded(gathered(responses))
@@ -160,7 +160,7 @@ pub(super) fn concluded(mut all: Vec<Tenure>) -> Vec<Tenure> {
         }
     }
     all.sort_by(|a, b| (&a.from, a.term).cmp(&(&b.from, b.term)));
-    all.split_off(all.len().saturating_sub(MOST_NOTES))
+    all
 }
 
 #[cfg(test)]

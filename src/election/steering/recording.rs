@@ -1,13 +1,15 @@
-//! Records the leaderships of this candidate, and reads those of others.
+//! Records the leaderships of a candidacy, and reads those of others.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tokio::sync::broadcast::error::TryRecvError;
+use futures_util::stream::{self, StreamExt};
+use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::LAST_NOTES;
 use super::history::{Tenure, concluded, gathered, has_end, merged};
-use super::note_store::NoteStore;
+use super::note_store::{NoteStore, Shelf};
 use crate::clock;
 use crate::core::Moment;
 use crate::election::events::{ElectionEvent, ElectionEventKind, rfc3339};
@@ -28,154 +30,273 @@ const REVIEW: Duration = Duration::from_mins(1);
 /// The same for every candidate in a pause, when voters may be restarted one soon after the other.
 const REVIEW_IN_PAUSE: Duration = Duration::from_secs(15);
 
-/// The latest leaderships of a key prefix, oldest first; at most a hundred. `None` if no quorum of voters responds.
-pub async fn read(note_store: &NoteStore) -> Option<Vec<Tenure>> {
-    let responses = note_store.history(&[]).await;
-    (responses.len() >= note_store.quorum()).then(|| merged(responses.iter().map(|(_, notes)| notes)))
+/// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
+const MOST_OF_ONE: usize = 10;
+/// How many shelves are read or written at a time.
+const SHELVES_AT_ONCE: usize = 8;
+
+/// The latest leaderships of an election, or of all of the key prefix, oldest first. `None` if no quorum of voters
+/// responds.
+pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
+    let shelves: Vec<_> =
+        election.map_or_else(|| Shelf::all().collect(), |one| vec![Shelf::Singles, Shelf::of_set(one)]);
+    let mut reading =
+        stream::iter(shelves).map(|shelf| note_store.history(shelf, &[])).buffered(SHELVES_AT_ONCE);
+    let mut all = Vec::new();
+    while let Some(responses) = reading.next().await {
+        if responses.len() < note_store.quorum() {
+            return None;
+        }
+        all.extend(responses.into_iter().map(|(_, notes)| notes));
+    }
+    let mut history = merged(&all);
+    history.retain(|tenure| election.is_none_or(|one| one == tenure.election));
+    Some(history)
 }
 
 /// The same, once a leader that has just ended has had the time to write down why.
-pub async fn read_settled(note_store: &NoteStore) -> Option<Vec<Tenure>> {
-    let history = read(note_store).await?;
+pub async fn read_settled(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
+    let history = read(note_store, election).await?;
     let wall_us = clock::now().wall_us;
     if !history.iter().any(|tenure| tenure.is_unsettled(wall_us)) {
         return Some(history);
     }
     tokio::time::sleep(READ_DELAY).await;
-    read(note_store).await
+    read(note_store, election).await
 }
 
-/// Records leaderships until `closing` is cancelled.
-pub(super) async fn keep(note_store: NoteStore, leadership: ElectionHandle, closing: CancellationToken) {
-    let (_, mut events) = leadership.watch(clock::now().at);
-    let mut record = HistoryRecorder::new(leadership);
-    let mut due = Some(clock::now().at.plus(READ_DELAY));
+/// What the recorder learns about the elections of a candidacy.
+pub(super) enum Recorded {
+    Joined {
+        handle: ElectionHandle,
+        /// It is a single election.
+        is_alone: bool,
+    },
+    Event(ElectionHandle, ElectionEvent),
+    /// An election of this name has ended.
+    Left(String),
+}
+
+/// Records leaderships until the sender is dropped. From `closing` on it only collects what is left to write.
+pub(super) async fn keep(
+    note_store: NoteStore,
+    mut queue: mpsc::UnboundedReceiver<Recorded>,
+    closing: &CancellationToken,
+) {
+    let mut shelves = Shelves::default();
     loop {
         let now = clock::now().at;
-        let left = due.map(|due: Moment| due.observer_elapsed(now));
+        let left =
+            shelves.all.values().filter_map(|shelf| shelf.due).map(|due| due.observer_elapsed(now)).min();
         tokio::select! {
             biased;
-            () = closing.cancelled() => break,
-            // Events that are missed because the queue was full do no harm: the next leader shows the end.
-            told = events.recv() => {
-                if let Ok(events) = &told {
-                    record.on_event(events);
+            recorded = queue.recv() => match recorded {
+                Some(recorded) => shelves.take_in(recorded),
+                None => break,
+            },
+            () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() && !closing.is_cancelled() => {
+                let now = clock::now().at;
+                let is_due = |shelf: &ShelfRecorder| shelf.due.is_some_and(|due| due.is_at_or_before(now));
+                closing.run_until_cancelled(shelves.write(&note_store, is_due)).await;
+            }
+        }
+    }
+    let _ = tokio::time::timeout(LAST_NOTES, shelves.write(&note_store, |shelf| !shelf.unwritten.is_empty()))
+        .await;
+}
+
+#[derive(Default)]
+struct Shelves {
+    all: BTreeMap<Shelf, ShelfRecorder>,
+    is_alone: bool,
+}
+
+impl Shelves {
+    fn take_in(&mut self, recorded: Recorded) {
+        match recorded {
+            Recorded::Joined { handle, is_alone } => {
+                self.is_alone = is_alone;
+                let election = handle.candidate_info().election.clone();
+                let shelf = self.of(&election);
+                shelf.elections.entry(election).or_default().push(handle);
+                shelf.changed();
+            }
+            Recorded::Event(handle, event) => {
+                self.of(&handle.candidate_info().election).on_event(&handle, &event)
+            }
+            Recorded::Left(election) => {
+                let elections = &mut self.of(&election).elections;
+                let handles = elections.entry(election.clone()).or_default();
+                handles.retain(|handle| !handle.is_ending());
+                if handles.is_empty() {
+                    elections.remove(&election);
                 }
-                let delay = if record.unwritten.is_empty() { READ_DELAY } else { WRITE_DELAY };
-                due = Some(clock::now().at.plus(delay));
-            }
-            next = async {
-                tokio::time::sleep(left.unwrap_or_default()).await;
-                record.write(&note_store).await
-            }, if due.is_some() => {
-                due = next.map(|wait| clock::now().at.plus(wait));
             }
         }
     }
-    loop {
-        match events.try_recv() {
-            Ok(events) => record.on_event(&events),
-            Err(TryRecvError::Lagged(_)) => {}
-            Err(TryRecvError::Empty | TryRecvError::Closed) => break,
-        }
+
+    fn of(&mut self, election: &str) -> &mut ShelfRecorder {
+        let shelf = if self.is_alone { Shelf::Singles } else { Shelf::of_set(election) };
+        self.all.entry(shelf).or_default()
     }
-    if !record.unwritten.is_empty() {
-        let _ = tokio::time::timeout(LAST_NOTES, record.write(&note_store)).await;
+
+    async fn write(&mut self, note_store: &NoteStore, is_meant: impl Fn(&ShelfRecorder) -> bool) {
+        let meant = self.all.iter_mut().filter(|(_, recorder)| is_meant(recorder));
+        let writes: Vec<_> = meant.map(|(shelf, recorder)| recorder.write(note_store, *shelf)).collect();
+        stream::iter(writes).buffer_unordered(SHELVES_AT_ONCE).count().await;
     }
 }
 
-struct HistoryRecorder {
-    leadership: ElectionHandle,
-    /// The present leadership of this candidate.
-    leads: Option<Tenure>,
+/// The elections of a candidacy whose history is on one shelf.
+#[derive(Default)]
+struct ShelfRecorder {
+    /// By name. A process may have several candidates for one.
+    elections: BTreeMap<String, Vec<ElectionHandle>>,
+    /// The present leaderships of this process, by election.
+    leads: BTreeMap<String, Tenure>,
     unwritten: Vec<Tenure>,
-    /// The notes that voters have had about this election, even if they have lost them.
+    /// The notes that voters have had about these elections, even if they have lost them.
     known: Vec<Note>,
     /// Reads since the last change.
     reads: u32,
+    due: Option<Moment>,
 }
 
-impl HistoryRecorder {
-    fn new(leadership: ElectionHandle) -> Self {
-        Self { leadership, leads: None, unwritten: Vec::new(), known: Vec::new(), reads: 0 }
-    }
-
-    fn on_event(&mut self, event: &ElectionEvent) {
-        let wall_us = clock::now().wall_us;
-        self.reads = 0;
+impl ShelfRecorder {
+    fn on_event(&mut self, handle: &ElectionHandle, event: &ElectionEvent) {
+        let (wall_us, info) = (clock::now().wall_us, handle.candidate_info());
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, Some(term)) => {
-                let info = self.leadership.candidate_info();
-                let claim = self.leadership.claim().filter(|claim| claim.term == term);
-                let began_us = claim.map_or(wall_us, |claim| claim.since_wall_us);
-                let gap = self.leadership.gap_before(term);
-                self.tell(Tenure {
+                let tenure = Tenure {
                     election: info.election.clone(),
                     identity: info.identity.clone(),
                     cluster: info.cluster.clone(),
                     term,
-                    from: rfc3339(began_us),
-                    nobody_led_ms: gap.map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0),
+                    from: rfc3339(handle.start_of(term).unwrap_or(wall_us)),
+                    nobody_led_ms: handle
+                        .gap_before(term)
+                        .map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0),
                     ..Tenure::default()
-                });
+                };
+                self.leads.insert(info.election.clone(), tenure.clone());
+                self.queue(tenure);
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
-                let Some(led) = self.leads.take_if(|led| led.term == term) else { return };
-                let (ended, by) = self.leadership.cause_of_end(term, event.reason);
-                let ended_us = self.leadership.end_of(term).unwrap_or(wall_us);
-                self.tell(Tenure { to: Some(rfc3339(ended_us)), ended: Some(ended.to_owned()), by, ..led });
-                self.leads = None;
+                let led = self
+                    .leads
+                    .extract_if(info.election.clone()..=info.election.clone(), |_, led| led.term == term);
+                let Some((_, led)) = led.last() else { return };
+                let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by));
+                let (to_us, why, by) = end.unwrap_or((wall_us, event.reason, None));
+                self.queue(Tenure { to: Some(rfc3339(to_us)), ended: why.map(str::to_owned), by, ..led });
             }
             _ => {}
         }
+        self.changed();
     }
 
-    fn tell(&mut self, tenure: Tenure) {
-        self.unwritten.retain(|before| before.term != tenure.term);
+    /// Changes of other elections do not put off what is about to be written.
+    fn changed(&mut self) {
+        let now = clock::now().at;
+        let due = now.plus(if self.unwritten.is_empty() { READ_DELAY } else { WRITE_DELAY });
+        self.due =
+            Some(self.due.filter(|_| self.elections.len() > 1).map_or(due, |before| before.earliest(due)));
+        self.reads = 0;
+    }
+
+    fn queue(&mut self, tenure: Tenure) {
+        self.unwritten.retain(|before| (before.term, &before.election) != (tenure.term, &tenure.election));
         // Voters may refuse notes for ever. They keep no more than this anyway.
         if self.unwritten.len() == MOST_NOTES {
             self.unwritten.remove(0);
         }
-        self.unwritten.push(tenure.clone());
-        self.leads = Some(tenure);
+        self.unwritten.push(tenure);
     }
 
-    /// Writes new notes, and reads those of others. Returns how long to wait before doing so again, if at all.
-    async fn write(&mut self, note_store: &NoteStore) -> Option<Duration> {
+    /// Writes new notes, reads those of others, and notes when to do so again, if at all.
+    async fn write(&mut self, note_store: &NoteStore, shelf: Shelf) {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
-        let responses = note_store.history(&notes).await;
+        let responses = note_store.history(shelf, &notes).await;
         if responses.len() < note_store.quorum() {
-            return Some(RETRY);
+            self.due = Some(clock::now().at.plus(RETRY));
+            return;
         }
-        let was_elected = std::mem::take(&mut self.unwritten).iter().any(|tenure| tenure.to.is_none());
+        let mut elected = std::mem::take(&mut self.unwritten);
+        elected.retain(|tenure| tenure.to.is_none());
         let mut history = gathered(responses.iter().map(|(_, notes)| notes).chain([&self.known]));
-        history.retain(|tenure| tenure.election == self.leadership.candidate_info().election);
-        history.drain(..history.len().saturating_sub(MOST_NOTES));
+        history.retain(|tenure| self.elections.contains_key(&tenure.election));
+        let surplus =
+            take_surplus(&mut history, if shelf == Shelf::Singles { MOST_NOTES } else { MOST_OF_ONE });
         self.known = history.iter().map(Tenure::note).collect();
-        // The leader gives voters back what they have lost; in a pause, everybody does.
-        let is_keeper = self.leads.is_some() || self.leadership.pause().is_some();
-        // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
-        if is_keeper && !was_elected {
-            note_store.spread_history(&responses, |notes| lacking(&self.known, notes)).await;
-        }
-        let mut history = concluded(history);
-        // The leader before may not have written down yet why it ended.
-        if was_elected && let [.., before, _] = &mut history[..] {
-            before.reopen();
-        }
+        // Leaderships that a full shelf has dropped never appear.
+        let has_room = shelf == Shelf::Singles || responses.iter().all(|(_, notes)| notes.len() < MOST_NOTES);
         self.reads += 1;
-        let is_late = self.reads <= MOST_REREADS && self.is_behind(&history);
-        self.leadership.set_history(history);
-        let review = is_keeper.then_some(if self.leads.is_some() { REVIEW } else { REVIEW_IN_PAUSE });
-        if was_elected || is_late { Some(READ_DELAY) } else { review }
+        let is_late = self.show(history, &elected) && has_room && self.reads <= MOST_REREADS;
+        // The leader gives voters back what they have lost; in a pause, everybody does.
+        let is_keeper =
+            !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);
+        let review = is_keeper.then_some(if self.leads.is_empty() { REVIEW_IN_PAUSE } else { REVIEW });
+        let wait = if is_late || !elected.is_empty() { Some(READ_DELAY) } else { review };
+        // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
+        if is_keeper && elected.is_empty() {
+            let changes = |notes: &[Note]| [removals(&surplus, notes), lacking(&self.known, notes)].concat();
+            note_store.spread_history(shelf, &responses, changes).await;
+        } else if shelf != Shelf::Singles {
+            note_store.spread_history(shelf, &responses, |notes| removals(&surplus, notes)).await;
+        }
+        self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
 
-    /// Whether a leader has yet to write down its beginning, or why it ended.
-    fn is_behind(&self, history: &[Tenure]) -> bool {
-        let leader = self.leadership.leader(clock::now().at).map(|leader| leader.term);
-        let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
-        open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)
+    /// Gives each election its history. Returns whether a leader has yet to write.
+    fn show(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
+        let mut by_election: BTreeMap<String, Vec<Tenure>> = BTreeMap::new();
+        for tenure in concluded(history) {
+            by_election.entry(tenure.election.clone()).or_default().push(tenure);
+        }
+        let mut is_late = false;
+        for (election, handles) in &self.elections {
+            let mut history = by_election.remove(election).unwrap_or_default();
+            // The leader before may not have written down yet why it ended.
+            if let [.., before, _] = &mut history[..]
+                && elected.iter().any(|tenure| tenure.election == *election)
+            {
+                before.reopen();
+            }
+            for handle in handles {
+                is_late |= is_behind(handle, &history);
+                handle.set_history(history.clone());
+            }
+        }
+        is_late
     }
+}
+
+/// Whether a leader has yet to write down its beginning, or why it ended.
+fn is_behind(handle: &ElectionHandle, history: &[Tenure]) -> bool {
+    let leader = handle.leader(clock::now().at).map(|leader| leader.term);
+    let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
+    open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)
+}
+
+/// Keeps the latest `most` leaderships of each election, and as many as a shelf holds. Returns those beyond `most`.
+/// `history` is sorted by election and term.
+fn take_surplus(history: &mut Vec<Tenure>, most: usize) -> Vec<Note> {
+    let by_election = history.chunk_by(|one, other| one.election == other.election);
+    let surplus: Vec<_> =
+        by_election.flat_map(|all| &all[..all.len().saturating_sub(most)]).cloned().collect();
+    history.retain(|tenure| !surplus.contains(tenure));
+    let mut begins: Vec<_> = history.iter().map(|tenure| tenure.from.clone()).collect();
+    begins.sort_unstable();
+    if let Some(oldest) = begins.len().checked_sub(MOST_NOTES + 1).map(|dropped| &begins[dropped + 1]) {
+        history.retain(|tenure| tenure.from >= *oldest);
+    }
+    surplus.iter().map(Tenure::note).collect()
+}
+
+/// The notes that remove the surplus from a voter with these notes.
+fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
+    let present = surplus.iter().filter(|note| notes.iter().any(|present| present.name == note.name));
+    present.map(|note| Note { text: String::new(), ..note.clone() }).collect()
 }
 
 /// The known notes that a voter with these notes lacks, or has without their end. None if it has no room: it may have
@@ -199,12 +320,10 @@ mod tests {
 
     #[test]
     fn while_voters_refuse_notes_no_more_leaderships_are_kept_than_they_would_keep() {
-        let info = CandidateInfo::example("orders", RETRY);
-        let leadership = ElectionHandle::new(info, clock::now());
-        let mut record = HistoryRecorder::new(leadership);
+        let mut record = ShelfRecorder::default();
         for term in 1..=150 {
-            record.tell(Tenure { term, ..Tenure::default() });
-            record.tell(Tenure { term, to: Some(String::new()), ..Tenure::default() });
+            record.queue(Tenure { term, ..Tenure::default() });
+            record.queue(Tenure { term, to: Some(String::new()), ..Tenure::default() });
         }
         assert_eq!((record.unwritten.len(), record.unwritten[0].term), (MOST_NOTES, 51));
     }
@@ -214,7 +333,6 @@ mod tests {
         let begun = clock::now();
         let leadership = ElectionHandle::new(CandidateInfo::example("orders", RETRY), begun);
         leadership.elected(begun, 7, begun.at.plus(REVIEW), ElectionReason::Vacant);
-        let record = HistoryRecorder::new(leadership);
         let tenure = |term, ended: Option<&str>| Tenure {
             term,
             to: ended.map(|_| String::new()),
@@ -222,9 +340,9 @@ mod tests {
             ..Tenure::default()
         };
         let (resigned, expired) = (tenure(5, Some("resigned")), tenure(5, Some("expired")));
-        assert!(record.is_behind(&[]) && record.is_behind(std::slice::from_ref(&resigned)));
-        assert!(record.is_behind(&[expired, tenure(7, None)]));
-        assert!(!record.is_behind(&[resigned, tenure(7, None)]));
+        assert!(is_behind(&leadership, &[]) && is_behind(&leadership, std::slice::from_ref(&resigned)));
+        assert!(is_behind(&leadership, &[expired, tenure(7, None)]));
+        assert!(!is_behind(&leadership, &[resigned, tenure(7, None)]));
     }
 
     #[test]
@@ -236,6 +354,18 @@ mod tests {
         assert_eq!(lacking(&known, &notes(59..60)), notes(0..59));
         assert!(lacking(&known, &known).is_empty());
         assert!(lacking(&known, &notes(30..130)).is_empty(), "it has dropped them");
+    }
+
+    #[test]
+    fn an_election_that_churns_does_not_push_out_the_others() {
+        let tenure =
+            |election: &str, term| Tenure { election: election.to_owned(), term, ..Tenure::default() };
+        let mut history: Vec<_> = (1..=12).map(|term| tenure("a", term)).chain([tenure("b", 1)]).collect();
+        let at_voter: Vec<_> = history[1..].iter().map(Tenure::note).collect();
+        let surplus = take_surplus(&mut history, MOST_OF_ONE);
+        assert_eq!((history.len(), history[0].term), (11, 3));
+        let removed = removals(&surplus, &at_voter);
+        assert_eq!((removed.len(), removed[0].name.as_str(), removed[0].text.as_str()), (1, "2 a", ""));
     }
 
     #[test]

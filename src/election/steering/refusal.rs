@@ -31,7 +31,7 @@ pub enum SwitchoverError {
     LeadsAlready(String),
     /// The leader does not read switchovers.
     #[error(
-        "the leader {0} knows no switchover: it runs an earlier version, or uses the library; ask it to resign, by `quorate resign` on its host"
+        "the leader {0} knows no switchover: it runs an earlier version, names another set of elections, or is a lock; ask it to resign, by `quorate resign` on its host"
     )]
     DeafLeader(String),
     /// No candidate has this name.

@@ -1,9 +1,12 @@
 //! The candidates of an election, as each describes itself.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::local_candidate::member;
+use crate::balance::MemberId;
 use crate::core::Moment;
 use crate::election::events::printable;
 use crate::voter::{LONGEST_NOTE, Note};
@@ -101,6 +104,11 @@ impl Roster {
     /// How many notes a candidate had written, if it is known.
     pub(super) fn heartbeat(&self, of: &CandidateStatus) -> Option<u64> {
         self.0.iter().find(|(candidate, _)| candidate.id == of.id).map(|(candidate, _)| candidate.heartbeat)
+    }
+
+    /// The priority of each candidate that is present.
+    pub(super) fn priorities(&self, now: Moment) -> BTreeMap<MemberId, u16> {
+        self.present(now).filter_map(|one| Some((member(&one.id)?, one.priority))).collect()
     }
 
     /// The candidates whose notes have not expired.

@@ -1,11 +1,12 @@
-//! Decides when a candidate may ask for the lease, and whether a leader hands over. One pure rule for pauses,
-//! switchovers, priorities and failback.
+//! Who should lead: when a candidate may ask for the lease, and whether a leader hands over. One pure rule, in which a
+//! pause goes before a switchover, a switchover before priorities, and priorities before the share of a set.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::operator_requests::Switchover;
 use super::roster::CandidateStatus;
-use super::wishes::Switchover;
+use crate::balance::Order;
 use crate::core::Term;
 
 /// The part of the ttl for which a free election is left to each higher priority: two polls, in case the release
@@ -26,54 +27,92 @@ words! {
         Switchover = "switchover",
         /// A candidate with a higher priority is back.
         Failback = "failback",
+        /// Another member of the set has less than its share.
+        Balance = "balance",
     }
 }
 
+/// The other candidates that are able to lead, which is the same for all elections of a set.
+#[derive(Debug)]
+pub(super) struct Rivals<'a> {
+    me: &'a CandidateStatus,
+    able: Vec<&'a CandidateStatus>,
+    /// Those of them with a higher priority.
+    preferred: Vec<&'a CandidateStatus>,
+    /// How many different higher priorities are waited for.
+    levels: u32,
+}
+
+/// All that decides about one election.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Situation<'a> {
+pub(super) struct View<'a> {
     pub(super) ttl: Duration,
     pub(super) is_paused: bool,
     /// The requested switchover, if there is one.
     pub(super) switchover: Option<&'a Switchover>,
-    pub(super) me: &'a CandidateStatus,
-    pub(super) others: &'a [&'a CandidateStatus],
+    pub(super) rivals: &'a Rivals<'a>,
+    /// What the balance among the members of this priority wants. Without one: to campaign.
+    pub(super) order: Order,
     /// The term that this candidate leads.
     pub(super) leads: Option<Term>,
-    /// Whether it may hand over to a higher priority.
+    /// Whether an operator has chosen it for that term.
+    pub(super) is_chosen: bool,
+    /// Whether the last handover to a higher priority is long enough ago.
     pub(super) may_fail_back: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct SteeringDecision {
-    /// How long it leaves a free election to others before it asks for the lease.
+pub(super) struct Placement {
+    /// How long it leaves a free election to others before it asks for the lease; [`Duration::MAX`]: for ever.
     pub(super) defer: Duration,
     pub(super) hand_over: Option<HandoverReason>,
 }
 
-pub(super) fn decide(situation: &Situation<'_>) -> SteeringDecision {
-    let Situation { ttl, is_paused, switchover, me, others, leads, may_fail_back } = *situation;
-    if is_paused {
-        return SteeringDecision { defer: Duration::MAX, hand_over: leads.map(|_| HandoverReason::Pause) };
+impl<'a> Rivals<'a> {
+    pub(super) fn new(me: &'a CandidateStatus, all: impl Iterator<Item = &'a CandidateStatus>) -> Self {
+        let able: Vec<_> = all.filter(|one| one.id != me.id && one.unable.is_none()).collect();
+        let preferred: Vec<_> = able.iter().copied().filter(|one| one.priority > me.priority).collect();
+        let levels: BTreeSet<u16> = preferred.iter().map(|one| one.priority).collect();
+        let levels = u32::try_from(levels.len()).unwrap_or(MOST_LEVELS).min(MOST_LEVELS);
+        Self { me, able, preferred, levels }
     }
-    let is_able = |candidate: &&&CandidateStatus| candidate.unable.is_none();
+
+    pub(super) fn has_preferred(&self) -> bool {
+        !self.preferred.is_empty()
+    }
+
+    /// Those with a higher priority that want the lease back.
+    pub(super) fn wanting_back(&self) -> impl Iterator<Item = &'a CandidateStatus> {
+        self.preferred.iter().copied().filter(|one| one.wants_back)
+    }
+}
+
+pub(super) fn place(view: &View<'_>) -> Placement {
+    let View { ttl, is_paused, switchover, rivals, order, leads, is_chosen, may_fail_back } = *view;
+    if is_paused {
+        return Placement { defer: Duration::MAX, hand_over: leads.map(|_| HandoverReason::Pause) };
+    }
+    let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer };
     if let Some(Switchover { to, term, .. }) = switchover {
-        if *to == me.id {
-            return SteeringDecision { defer: Duration::ZERO, hand_over: None };
+        if *to == rivals.me.id {
+            return Placement { defer: Duration::ZERO, hand_over: None };
         }
-        if others.iter().filter(is_able).any(|other| other.id == *to) {
+        if rivals.able.iter().any(|other| other.id == *to) {
             let is_meant = leads.is_some_and(|led| led <= *term);
             let hand_over = is_meant.then_some(HandoverReason::Switchover);
-            return SteeringDecision { defer: ttl / SWITCHOVER_WAITS_OF_TTL, hand_over };
+            return Placement { defer: within_share(ttl / SWITCHOVER_WAITS_OF_TTL), hand_over };
         }
     }
-    let higher = || others.iter().filter(is_able).filter(move |other| other.priority > me.priority);
-    let levels: BTreeSet<u16> = higher().map(|other| other.priority).collect();
-    let levels = u32::try_from(levels.len()).unwrap_or(MOST_LEVELS).min(MOST_LEVELS);
-    let is_back = leads.is_some() && may_fail_back && higher().any(|other| other.wants_back);
-    SteeringDecision {
-        defer: ttl / PRIORITY_WAITS_OF_TTL * levels,
-        hand_over: is_back.then_some(HandoverReason::Failback),
-    }
+    let hand_over = if leads.is_none() || is_chosen {
+        None
+    } else if may_fail_back && rivals.wanting_back().next().is_some() {
+        Some(HandoverReason::Failback)
+    } else {
+        (order == Order::HandOver).then_some(HandoverReason::Balance)
+    };
+    let defer = ttl / PRIORITY_WAITS_OF_TTL * rivals.levels;
+    // What is handed over for the balance must not be taken again.
+    Placement { defer: if order == Order::Campaign { defer } else { Duration::MAX }, hand_over }
 }
 
 #[cfg(test)]
@@ -86,23 +125,64 @@ mod tests {
         CandidateStatus { id: id.to_owned(), identity: id.to_owned(), priority, ..CandidateStatus::default() }
     }
 
-    fn situation<'a>(me: &'a CandidateStatus, others: &'a [&'a CandidateStatus]) -> Situation<'a> {
-        Situation {
+    fn placed(
+        me: &CandidateStatus,
+        others: &[&CandidateStatus],
+        change: impl for<'a> FnOnce(View<'a>) -> View<'a>,
+        switchover: Option<&Switchover>,
+    ) -> Placement {
+        let rivals = Rivals::new(me, others.iter().copied());
+        let (is_paused, is_chosen, may_fail_back, order) = (false, false, true, Order::Campaign);
+        let view = View {
             ttl: TTL,
-            is_paused: false,
-            switchover: None,
-            me,
-            others,
+            is_paused,
+            switchover,
+            rivals: &rivals,
+            order,
             leads: None,
-            may_fail_back: true,
-        }
+            is_chosen,
+            may_fail_back,
+        };
+        place(&change(view))
+    }
+
+    #[test]
+    fn the_share_counts_last_and_does_not_undo_a_switchover() {
+        let (me, other) = (candidate("a", 0), candidate("b", 0));
+        let to = |to: &str| Switchover {
+            to: to.to_owned(),
+            identity: to.to_owned(),
+            term: 7,
+            by: "ann".to_owned(),
+        };
+        let watching = |switchover| {
+            placed(&me, &[&other], |view| View { order: Order::Watch, ..view }, switchover).defer
+        };
+        let (to_me, to_other) = (to("a"), to("b"));
+        assert_eq!(
+            [None, Some(&to_me), Some(&to_other)].map(watching),
+            [Duration::MAX, Duration::ZERO, Duration::MAX]
+        );
+        let surplus = |is_chosen| {
+            placed(
+                &me,
+                &[&other],
+                |view| View { order: Order::HandOver, leads: Some(8), is_chosen, ..view },
+                None,
+            )
+        };
+        assert_eq!(
+            surplus(false),
+            Placement { defer: Duration::MAX, hand_over: Some(HandoverReason::Balance) }
+        );
+        assert_eq!(surplus(true).hand_over, None);
     }
 
     #[test]
     fn a_lower_priority_waits_for_each_higher_one_that_is_able() {
         let (high, middle, low) = (candidate("a", 100), candidate("b", 50), candidate("c", 0));
         let ill = CandidateStatus { unable: Some("its work failed".to_owned()), ..high.clone() };
-        let defers = |me, others: &[&CandidateStatus]| decide(&situation(me, others)).defer;
+        let defers = |me, others: &[&CandidateStatus]| placed(me, others, |view| view, None).defer;
         assert_eq!(defers(&high, &[&middle, &low]), Duration::ZERO);
         assert_eq!(defers(&middle, &[&high, &low]), TTL / 5);
         assert_eq!(defers(&low, &[&high, &middle, &high]), TTL / 5 * 2);
@@ -116,8 +196,7 @@ mod tests {
         let (high, low) = (candidate("a", 100), candidate("b", 0));
         let back = CandidateStatus { wants_back: true, ..high.clone() };
         let hands_over = |me, other, may_fail_back| {
-            let others = [other];
-            decide(&Situation { leads: Some(7), may_fail_back, ..situation(me, &others) }).hand_over
+            placed(me, &[other], |view| View { leads: Some(7), may_fail_back, ..view }, None).hand_over
         };
         assert_eq!(hands_over(&low, &high, true), None);
         assert_eq!(hands_over(&low, &back, true), Some(HandoverReason::Failback));
@@ -131,15 +210,12 @@ mod tests {
         let switchover =
             Switchover { to: "a".to_owned(), identity: "a".to_owned(), term: 7, by: "ann".to_owned() };
         let take = |me, others: &[&CandidateStatus], leads| {
-            decide(&Situation { switchover: Some(&switchover), leads, ..situation(me, others) })
+            placed(me, others, |view| View { leads, ..view }, Some(&switchover))
         };
-        let now = SteeringDecision { defer: Duration::ZERO, hand_over: None };
+        let now = Placement { defer: Duration::ZERO, hand_over: None };
         assert_eq!(take(&target, &[&leader, &other], None), now);
-        assert_eq!(
-            take(&other, &[&leader, &target], None),
-            SteeringDecision { defer: TTL / 2, hand_over: None }
-        );
-        let hands_over = SteeringDecision { defer: TTL / 2, hand_over: Some(HandoverReason::Switchover) };
+        assert_eq!(take(&other, &[&leader, &target], None), Placement { defer: TTL / 2, hand_over: None });
+        let hands_over = Placement { defer: TTL / 2, hand_over: Some(HandoverReason::Switchover) };
         assert_eq!(take(&leader, &[&other, &target], Some(7)), hands_over);
         assert_eq!(take(&leader, &[&other, &target], Some(8)).hand_over, None, "a later leadership");
         assert_eq!(take(&leader, &[&other], Some(7)).hand_over, None, "its target is gone");
@@ -149,8 +225,8 @@ mod tests {
     fn in_a_pause_nobody_leads_whatever_else_is_wanted() {
         let (me, other) = (candidate("a", 100), candidate("b", 0));
         let others = [&other];
-        let paused = |leads| decide(&Situation { is_paused: true, leads, ..situation(&me, &others) });
-        assert_eq!(paused(None), SteeringDecision { defer: Duration::MAX, hand_over: None });
+        let paused = |leads| placed(&me, &others, |view| View { is_paused: true, leads, ..view }, None);
+        assert_eq!(paused(None), Placement { defer: Duration::MAX, hand_over: None });
         assert_eq!(paused(Some(7)).hand_over, Some(HandoverReason::Pause));
     }
 }

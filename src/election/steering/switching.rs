@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use tokio::sync::mpsc::error::TrySendError;
-use tokio::sync::{mpsc, oneshot};
-use tokio_util::sync::CancellationToken;
+use tokio::sync::{mpsc, oneshot, watch};
 
-use super::all_have_looked_after;
+use super::all_have_read_after;
 use super::history::{Tenure, gap_text};
 use super::note_store::NoteStore;
+use super::operator_requests::{OperatorRequests, REMEMBERED, Switchover};
 use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
-use super::wishes::{OperatorRequests, REMEMBERED, Switchover};
 use crate::clock;
 use crate::core::Term;
 use crate::election::events::Leader;
@@ -109,16 +108,15 @@ impl Succession<'_> {
     }
 }
 
-/// Requests a switchover from the candidate of this process.
+/// A request for an election of this process, and where the response goes.
+type Queued = (ElectionHandle, SwitchoverRequest, oneshot::Sender<Result<SwitchoverPlan, SwitchoverError>>);
+
+/// Requests a switchover from a candidacy of this process.
 #[derive(Clone)]
-pub struct Switcher(
-    mpsc::Sender<(SwitchoverRequest, oneshot::Sender<Result<SwitchoverPlan, SwitchoverError>>)>,
-);
+pub struct Switcher(mpsc::Sender<Queued>);
 
 /// The requests of a [`Switcher`].
-pub struct SwitchoverRequests(
-    mpsc::Receiver<(SwitchoverRequest, oneshot::Sender<Result<SwitchoverPlan, SwitchoverError>>)>,
-);
+pub struct SwitchoverRequests(mpsc::Receiver<Queued>);
 
 /// The two ends of a queue of requests.
 #[must_use]
@@ -128,14 +126,18 @@ pub fn switchover_channel() -> (Switcher, SwitchoverRequests) {
 }
 
 impl Switcher {
-    /// Begins a switchover, if it is possible.
+    /// Begins a switchover of this election, if it is possible.
     ///
     /// # Errors
     ///
     /// Why it is not possible.
-    pub async fn switch(&self, order: SwitchoverRequest) -> Result<SwitchoverPlan, SwitchoverError> {
+    pub async fn switch(
+        &self,
+        election: &ElectionHandle,
+        order: SwitchoverRequest,
+    ) -> Result<SwitchoverPlan, SwitchoverError> {
         let (response, answered) = oneshot::channel();
-        self.0.try_send((order, response)).map_err(|error| match error {
+        self.0.try_send((election.clone(), order, response)).map_err(|error| match error {
             TrySendError::Full(_) => SwitchoverError::Busy,
             TrySendError::Closed(_) => SwitchoverError::Ending,
         })?;
@@ -143,31 +145,23 @@ impl Switcher {
     }
 }
 
-/// Handles the requests one after the other, until `closing` is cancelled.
-pub(super) async fn follow(
-    note_store: NoteStore,
-    leadership: ElectionHandle,
-    mut orders: SwitchoverRequests,
-    closing: CancellationToken,
-) {
-    let info = leadership.candidate_info();
-    let following = async {
-        while let Some((order, mut response)) = orders.0.recv().await {
-            let leader = leadership.leader(clock::now().at);
-            let prepared = tokio::select! {
-                biased;
-                // The client is gone, and may assume that the request failed.
-                () = response.closed() => continue,
-                prepared = prepare(&note_store, &info.election, info.ttl, leader, &order) => prepared,
-            };
-            let begun = match prepared {
-                Ok((plan, wishes)) => tell(&note_store, &info.election, plan, &wishes, &order).await,
-                Err(refusal) => Err(refusal),
-            };
-            let _ = response.send(begun);
-        }
-    };
-    let _ = closing.run_until_cancelled(following).await;
+/// Handles the requests one after the other, each with the notes of the present names.
+pub(super) async fn follow(note_stores: watch::Receiver<NoteStore>, mut orders: SwitchoverRequests) {
+    while let Some((handle, order, mut response)) = orders.0.recv().await {
+        let (note_store, info) = (note_stores.borrow().clone(), handle.candidate_info());
+        let leader = handle.leader(clock::now().at);
+        let prepared = tokio::select! {
+            biased;
+            // The client is gone, and may assume that the request failed.
+            () = response.closed() => continue,
+            prepared = prepare(&note_store, &info.election, info.ttl, leader, &order) => prepared,
+        };
+        let begun = match prepared {
+            Ok((plan, requests)) => publish(&note_store, &info.election, plan, &requests, &order).await,
+            Err(refusal) => Err(refusal),
+        };
+        let _ = response.send(begun);
+    }
 }
 
 /// Checks that the candidate is able to lead. Unless it is a dry run, tells the leader to hand over, and the others to
@@ -183,8 +177,9 @@ pub async fn begin(
     leader: Option<Leader>,
     order: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
-    let (plan, wishes) = prepare(note_store, election, ttl, leader, order).await?;
-    tell(note_store, election, plan, &wishes, order).await
+    let note_store = &note_store.of_leader(leader.as_ref()).await;
+    let (plan, requests) = prepare(note_store, election, ttl, leader, order).await?;
+    publish(note_store, election, plan, &requests, order).await
 }
 
 /// Checks that the candidate is able to lead, and reads the operator requests. Writes none.
@@ -195,45 +190,45 @@ async fn prepare(
     leader: Option<Leader>,
     order: &SwitchoverRequest,
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
-    let (mut wishes, mut roster) = (OperatorRequests::default(), Roster::default());
-    let mut looking = note_store.look(&[], false);
-    let looked = looking.until(note_store.voters()).await;
-    if looked.wishes.len() < note_store.quorum() {
+    let (mut requests, mut roster) = (OperatorRequests::default(), Roster::default());
+    let mut reading = note_store.read_all(&[], false);
+    let read = reading.until(note_store.voters()).await;
+    if read.requests.len() < note_store.quorum() {
         return Err(SwitchoverError::NoQuorum);
     }
     let now = clock::now().at;
-    for (_, notes) in &looked.wishes {
-        wishes.learn(now, notes);
+    for (_, notes) in &read.requests {
+        requests.learn(now, notes);
     }
-    roster.learn(now, &looked.candidates);
-    if let Some((pause, _)) = wishes.pause(election, now) {
+    roster.learn(now, &read.candidates);
+    if let Some((pause, _)) = requests.pause(election, now) {
         return Err(SwitchoverError::Paused(pause.sentence()));
     }
-    if wishes.is_full(now) {
+    if requests.is_full(now) {
         return Err(SwitchoverError::TooMany);
     }
     let candidates: Vec<_> = roster.present(now).collect();
     let mut plan = plan(&candidates, leader, &order.to)?;
-    plan.to = able(response(note_store, &plan.to, all_have_looked_after(ttl, note_store)).await)?;
-    Ok((plan, wishes))
+    plan.to = able(response(note_store, &plan.to, all_have_read_after(ttl, note_store)).await)?;
+    Ok((plan, requests))
 }
 
 /// Writes the request to the voters, unless it is a dry run.
-async fn tell(
+async fn publish(
     note_store: &NoteStore,
     election: &str,
     plan: SwitchoverPlan,
-    wishes: &OperatorRequests,
+    requests: &OperatorRequests,
     order: &SwitchoverRequest,
 ) -> Result<SwitchoverPlan, SwitchoverError> {
     if !order.is_dry_run {
         let SwitchoverPlan { from, to } = &plan;
         let (to, identity, by) = (to.id.clone(), to.identity.clone(), order.by.clone());
         let switchover = Switchover { to, identity, term: from.term, by };
-        let wish = wishes.to_switch(clock::now(), election, &switchover, LASTS);
-        let unwritten = note_store.wish(&wish).await;
+        let request = requests.to_switch(clock::now(), election, &switchover, LASTS);
+        let unwritten = note_store.publish(&request).await;
         if note_store.voters() - unwritten.len() < note_store.quorum() {
-            note_store.wish(&OperatorRequests::to_undo(&wish)).await;
+            note_store.publish(&OperatorRequests::to_undo(&request)).await;
             let why = unwritten.first().map(|(name, error)| format!("{name}: {error}"));
             return Err(SwitchoverError::TakenBack(why.unwrap_or_default()));
         }
@@ -246,8 +241,8 @@ async fn response(note_store: &NoteStore, before: &CandidateStatus, patience: Du
     let (called, mut calls) = (clock::now().at, true);
     while clock::now().at.observer_elapsed(called) < patience {
         let mut roster = Roster::default();
-        let mut looking = note_store.look(&[], std::mem::take(&mut calls));
-        roster.learn(called, &looking.until(note_store.quorum()).await.candidates);
+        let mut reading = note_store.read_all(&[], std::mem::take(&mut calls));
+        roster.learn(called, &reading.until(note_store.quorum()).await.candidates);
         let later = |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
         if let Some(candidate) = roster.present(called).find(later) {
             return candidate.clone();
@@ -279,7 +274,7 @@ fn plan(
             let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
             names.sort_unstable();
             let known = if names.is_empty() {
-                "none is known. Processes with several elections, and programs that use the library, cannot be chosen".to_owned()
+                "none is known. Sets and libraries of an earlier version cannot be chosen".to_owned()
             } else {
                 format!("there are {}", names.join(", "))
             };
@@ -327,7 +322,9 @@ mod tests {
     fn a_request_behind_too_many_others_is_told_so() {
         let (switcher, waiting) = switchover_channel();
         let order = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
-        let ask = || switcher.switch(order.clone()).now_or_never().map(Result::unwrap_err);
+        let info = crate::election::CandidateInfo::example("orders", LASTS);
+        let election = ElectionHandle::new(info, clock::now());
+        let ask = || switcher.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
         assert!((0..ORDERS_WAITING).all(|_| ask().is_none()));
         assert_eq!(ask(), Some(SwitchoverError::Busy));
         drop(waiting);

@@ -1,38 +1,41 @@
-//! When a leader may hand over to a higher priority again. Work that fails there must not keep stopping the work here.
+//! When work may move again to a candidate at which it has not lasted: back to a higher priority, or to a member of a
+//! set whose work only fails. Work that fails there must not keep stopping sound work elsewhere.
 
 use std::time::Duration;
 
 use crate::core::Moment;
 
-/// How many ttls to wait after a handover to a higher priority before the next one. The wait doubles each time …
+/// How many ttls to wait after one try before the next. The wait doubles each time …
 const TTLS_BETWEEN: u32 = 6;
 /// … but no more often than this.
 const MOST_DOUBLINGS: u32 = 6;
 
 #[derive(Debug, Default)]
-pub(super) struct Failbacks {
-    /// Handovers since another candidate last led for longer than the wait at that time.
+pub(super) struct Retries {
+    /// Tries since the work there last ran for longer than the wait at that time.
     in_a_row: u32,
     wait: Duration,
     next: Moment,
-    /// Since when another candidate leads, if one does.
-    other_since: Option<Moment>,
+    /// Since when the work runs there, if it does.
+    running_since: Option<Moment>,
 }
 
-impl Failbacks {
+impl Retries {
     pub(super) fn may_begin(&self, now: Moment) -> bool {
         self.next.is_at_or_before(now)
     }
 
-    pub(super) fn begin(&mut self, now: Moment, ttl: Duration) {
+    /// Notes a try. Returns the wait before the next one.
+    pub(super) fn begin(&mut self, now: Moment, ttl: Duration) -> Duration {
         self.wait = ttl * TTLS_BETWEEN * (1 << self.in_a_row.min(MOST_DOUBLINGS));
         self.next = now.plus(self.wait);
         self.in_a_row += 1;
+        self.wait
     }
 
-    /// Notes whether another candidate leads from now on.
-    pub(super) fn note_other(&mut self, now: Moment, leads: bool) {
-        let since = std::mem::replace(&mut self.other_since, leads.then_some(now));
+    /// Notes whether the work runs there from now on.
+    pub(super) fn note_success(&mut self, now: Moment, runs: bool) {
+        let since = std::mem::replace(&mut self.running_since, runs.then_some(now));
         if since.is_some_and(|since| now.observer_elapsed(since) > self.wait) {
             self.in_a_row = 0;
         }
@@ -47,15 +50,15 @@ mod tests {
 
     #[test]
     fn work_that_fails_in_the_preferred_site_gets_the_lease_less_and_less_often() {
-        let (mut failbacks, mut now) = (Failbacks::default(), Moment::default().plus(TTL));
+        let (mut failbacks, mut now) = (Retries::default(), Moment::default().plus(TTL));
         // For how many ttls this candidate does not hand over, if the other one leads for `led_for` ttls.
         let mut waits_after = |led_for: u32| {
             assert!(failbacks.may_begin(now));
             failbacks.begin(now, TTL);
             let begun = now;
-            failbacks.note_other(now, true);
+            failbacks.note_success(now, true);
             now = now.plus(TTL * led_for);
-            failbacks.note_other(now, false);
+            failbacks.note_success(now, false);
             while !failbacks.may_begin(now) {
                 now = now.plus(TTL);
             }

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::cli::moved;
 use crate::config::Config;
-use crate::election::{CandidateInfo, Directory, Extent};
+use crate::election::{CandidateInfo, Directory, Mode};
 use crate::http::{self, Endpoints};
 use crate::metrics::Metrics;
 
@@ -63,10 +63,10 @@ pub(super) struct HttpServer {
 
 impl HttpServer {
     /// `info` is what all elections have in common.
-    pub(super) fn new(config: &Config, info: CandidateInfo, extent: Extent) -> anyhow::Result<Self> {
-        let most_named = if extent == Extent::One { 1 } else { config.metrics.own_series };
+    pub(super) fn new(config: &Config, info: CandidateInfo, mode: Mode) -> anyhow::Result<Self> {
+        let most_named = if mode == Mode::One { 1 } else { config.metrics.own_series };
         let metrics = Metrics::new(&info, most_named)?;
-        Ok(Self { directory: Directory::new(info, extent, metrics.metrics_sink()), metrics })
+        Ok(Self { directory: Directory::new(info, mode, metrics.metrics_sink()), metrics })
     }
 
     /// Starts the server.

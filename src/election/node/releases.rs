@@ -2,49 +2,36 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use super::voters::Voters;
-use crate::election::steering::NoteStore;
 use crate::election::{NOTIFICATIONS_WAITING, ScopedVoter};
-use crate::voter::{Notification, Scope, Voter};
+use crate::voter::Notification;
 
 /// Clones share the subscriptions.
 #[derive(Clone)]
-pub(super) struct ReleaseListener {
+pub struct ReleaseListener {
     voters: Arc<[ScopedVoter]>,
     notification: mpsc::Sender<Box<Notification>>,
-    is_heard: Arc<AtomicBool>,
+    is_subscribed: Arc<AtomicBool>,
 }
 
 impl ReleaseListener {
     /// Does not subscribe yet.
     pub(super) fn new(
-        key_prefix: &str,
-        election: &str,
-        voters: &Voters,
+        voters: impl Iterator<Item = ScopedVoter>,
     ) -> (Self, mpsc::Receiver<Box<Notification>>) {
         let (notification, notifications) = mpsc::channel(NOTIFICATIONS_WAITING);
-        let scope = Scope::new(key_prefix, election, voters.names(), "");
-        let scoped = |voter: &Voter| ScopedVoter { voter: voter.clone(), scope: scope.at(voter.name()) };
-        let voters = voters.all().iter().map(scoped).collect();
-        (Self { voters, notification, is_heard: Arc::default() }, notifications)
+        (Self { voters: voters.collect(), notification, is_subscribed: Arc::default() }, notifications)
     }
 
     pub(super) fn voters(&self) -> Vec<Arc<ScopedVoter>> {
         self.voters.iter().cloned().map(Arc::new).collect()
     }
 
-    /// The notes about this election.
-    pub(super) fn note_store(&self, voter_timeout: Duration) -> NoteStore {
-        NoteStore::new(self.voters.to_vec(), voter_timeout)
-    }
-
     /// Subscribes to release notifications.
-    pub(super) fn hear(&self) {
-        self.is_heard.store(true, Ordering::Relaxed);
+    pub(super) fn subscribe(&self) {
+        self.is_subscribed.store(true, Ordering::Relaxed);
         for ScopedVoter { voter, scope } in self.voters.iter() {
             voter.listen(scope, self.notification.clone());
         }
@@ -52,8 +39,8 @@ impl ReleaseListener {
 
     /// The same for a candidate that has seen the lease held, unless it has subscribed already. Once subscribed it
     /// polls the voters, because the release may have come before.
-    pub(super) fn hear_late(&self) {
-        if self.is_heard.swap(true, Ordering::Relaxed) {
+    pub fn subscribe_late(&self) {
+        if self.is_subscribed.swap(true, Ordering::Relaxed) {
             return;
         }
         for ScopedVoter { voter, scope } in self.voters.iter() {
@@ -69,7 +56,7 @@ impl ReleaseListener {
     }
 
     /// Ends the subscriptions.
-    pub(super) fn stop(&self) {
+    pub(super) fn unsubscribe(&self) {
         for ScopedVoter { voter, scope } in self.voters.iter() {
             voter.stop_listening(scope, &self.notification);
         }

@@ -3,10 +3,10 @@
 //! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws it. A note
 //! lasts at least as long as the one that it replaces, or a voter that was away could bring that back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use crate::core::{Moment, Now, Term, whole_ms};
@@ -81,7 +81,7 @@ pub struct Switchover {
 
 /// What a note says.
 #[derive(Serialize, Deserialize)]
-struct WishDocument<T> {
+struct RequestDocument<T> {
     number: u64,
     /// `None`: the request before is over.
     wish: Option<T>,
@@ -115,7 +115,7 @@ impl OperatorRequests {
     pub(super) fn learn(&mut self, now: Moment, notes: &[Note]) {
         self.0.retain(|_, known| now.observer_elapsed(known.ends) < REMEMBERED);
         for Note { name, text, left } in notes {
-            let Ok(WishDocument::<serde_json::Value> { number, .. }) = serde_json::from_str(text) else {
+            let Ok(RequestDocument::<serde_json::Value> { number, .. }) = serde_json::from_str(text) else {
                 continue;
             };
             let is_newer = |known: &Written| (number, text) > (known.number, &known.text);
@@ -174,6 +174,12 @@ impl OperatorRequests {
         names.filter(|name| self.pause_of_one(name, now).is_some()).map(printable).collect()
     }
 
+    /// The elections for which there may be a request of their own.
+    pub(super) fn named_elections(&self, now: Moment) -> BTreeSet<&str> {
+        let present = self.0.keys().filter(|name| self.present::<IgnoredAny>(name, now).is_some());
+        present.filter_map(|name| Some(name.split_once(' ')?.1)).collect()
+    }
+
     /// The pause of all elections of the key prefix, and when it ends.
     #[must_use]
     pub fn pause_of_all(&self, now: Moment) -> Option<(Pause, Moment)> {
@@ -192,7 +198,7 @@ impl OperatorRequests {
 
     fn present<T: DeserializeOwned>(&self, name: &str, now: Moment) -> Option<(T, Moment)> {
         let known = self.0.get(name).filter(|known| now.is_before(known.ends))?;
-        let WishDocument { wish, outlives_ms, .. } = serde_json::from_str(&known.text).ok()?;
+        let RequestDocument { wish, outlives_ms, .. } = serde_json::from_str(&known.text).ok()?;
         let ends = known.ends.minus(Duration::from_millis(outlives_ms));
         Some((wish?, ends)).filter(|_| now.is_before(ends))
     }
@@ -231,9 +237,9 @@ impl OperatorRequests {
     /// The note that withdraws this one.
     #[must_use]
     pub fn to_undo(wish: &Note) -> Note {
-        let mut wishes = Self::default();
-        wishes.learn(Moment::default(), std::slice::from_ref(wish));
-        wishes.to_end(Now::default(), wish.name.clone())
+        let mut requests = Self::default();
+        requests.learn(Moment::default(), std::slice::from_ref(wish));
+        requests.to_end(Now::default(), wish.name.clone())
     }
 
     fn note<T: Serialize>(&self, now: Now, name: String, wish: Option<&T>, lasts: Duration) -> Note {
@@ -242,7 +248,7 @@ impl OperatorRequests {
         let number = before.map_or(0, |known| known.number.saturating_add(1)).max(now.wall_us);
         let left = before.map_or(lasts, |known| known.ends.observer_elapsed(now.at).max(lasts));
         let outlives_ms = whole_ms(left.saturating_sub(lasts));
-        let text = serde_json::to_string(&WishDocument { number, wish, outlives_ms }).unwrap_or_default();
+        let text = serde_json::to_string(&RequestDocument { number, wish, outlives_ms }).unwrap_or_default();
         Note { name, text, left }
     }
 }
@@ -282,109 +288,109 @@ mod tests {
 
     #[test]
     fn the_newest_wish_counts_whichever_voter_has_it() {
-        let (mut wishes, now) = (OperatorRequests::default(), at(0));
-        let paused = wishes.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
-        wishes.learn(now, std::slice::from_ref(&paused));
-        assert_eq!(wishes.pause("orders", now).unwrap().0.by, "ann");
-        assert!(wishes.pause("reports", now).is_none());
-        let resumed = wishes.to_resume(clocks(0), Some("orders"));
+        let (mut requests, now) = (OperatorRequests::default(), at(0));
+        let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+        requests.learn(now, std::slice::from_ref(&paused));
+        assert_eq!(requests.pause("orders", now).unwrap().0.by, "ann");
+        assert!(requests.pause("reports", now).is_none());
+        let resumed = requests.to_resume(clocks(0), Some("orders"));
         assert!(resumed.left > paused.left, "a voter that was away must not bring the pause back");
         // One voter has heard of the end, and another one has not.
         for notes in [[&resumed, &paused], [&paused, &resumed]] {
-            let mut wishes = OperatorRequests::default();
+            let mut requests = OperatorRequests::default();
             for note in notes {
-                wishes.learn(now, std::slice::from_ref(note));
+                requests.learn(now, std::slice::from_ref(note));
             }
-            assert!(wishes.pause("orders", now).is_none());
-            assert_eq!(wishes.lacking(now, std::slice::from_ref(&paused)), std::slice::from_ref(&resumed));
+            assert!(requests.pause("orders", now).is_none());
+            assert_eq!(requests.lacking(now, std::slice::from_ref(&paused)), std::slice::from_ref(&resumed));
         }
     }
 
     #[test]
     fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
-        let mut wishes = OperatorRequests::default();
-        let paused = wishes.to_pause(clocks(0), None, &pause("ann"), HOUR);
-        wishes.learn(at(0), std::slice::from_ref(&paused));
-        assert!(wishes.lacking(at(0), std::slice::from_ref(&paused)).is_empty());
-        let lacking = wishes.lacking(at(600), &[]);
+        let mut requests = OperatorRequests::default();
+        let paused = requests.to_pause(clocks(0), None, &pause("ann"), HOUR);
+        requests.learn(at(0), std::slice::from_ref(&paused));
+        assert!(requests.lacking(at(0), std::slice::from_ref(&paused)).is_empty());
+        let lacking = requests.lacking(at(600), &[]);
         assert_eq!((lacking.len(), lacking[0].left), (1, Duration::from_mins(50)));
-        assert_eq!(wishes.pause("any", at(600)).unwrap().1, at(3600));
+        assert_eq!(requests.pause("any", at(600)).unwrap().1, at(3600));
     }
 
     #[test]
     fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
-        let mut wishes = OperatorRequests::default();
-        let paused = wishes.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
-        wishes.learn(at(0), std::slice::from_ref(&paused));
+        let mut requests = OperatorRequests::default();
+        let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+        requests.learn(at(0), std::slice::from_ref(&paused));
         // The voter's clock stands still.
-        wishes.learn(at(3601), std::slice::from_ref(&paused));
-        assert!(wishes.pause("orders", at(3601)).is_none());
-        assert!(wishes.lacking(at(3601), &[]).is_empty());
+        requests.learn(at(3601), std::slice::from_ref(&paused));
+        assert!(requests.pause("orders", at(3601)).is_none());
+        assert!(requests.lacking(at(3601), &[]).is_empty());
     }
 
     /// The voters have dropped the first pause, so the second one is written without knowing its number.
     #[test]
     fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
-        let mut wishes = OperatorRequests::default();
+        let mut requests = OperatorRequests::default();
         // Of notes with the same number the one whose text comes later in the alphabet would count.
         for (begins, by) in [(0, "bob"), (3601, "ann")] {
             let paused =
                 OperatorRequests::default().to_pause(clocks(begins), Some("orders"), &pause(by), HOUR);
-            wishes.learn(at(begins), std::slice::from_ref(&paused));
-            assert_eq!(wishes.pause("orders", at(begins)).unwrap().0.by, by);
+            requests.learn(at(begins), std::slice::from_ref(&paused));
+            assert_eq!(requests.pause("orders", at(begins)).unwrap().0.by, by);
         }
     }
 
     #[test]
     fn a_voter_that_was_away_while_a_shorter_pause_replaced_a_longer_one_does_not_bring_that_back() {
         let long = OperatorRequests::default().to_pause(clocks(0), None, &pause("ann"), HOUR);
-        let mut wishes = OperatorRequests::default();
-        wishes.learn(at(0), std::slice::from_ref(&long));
-        let short = wishes.to_pause(clocks(60), None, &pause("bob"), Duration::from_mins(1));
-        wishes.learn(at(60), std::slice::from_ref(&short));
-        assert_eq!(wishes.pause("any", at(60)).unwrap(), (pause("bob"), at(120)));
+        let mut requests = OperatorRequests::default();
+        requests.learn(at(0), std::slice::from_ref(&long));
+        let short = requests.to_pause(clocks(60), None, &pause("bob"), Duration::from_mins(1));
+        requests.learn(at(60), std::slice::from_ref(&short));
+        assert_eq!(requests.pause("any", at(60)).unwrap(), (pause("bob"), at(120)));
         // For a candidate that has just started.
         let later =
             |note: Note, passed| Note { left: note.left.saturating_sub(Duration::from_secs(passed)), ..note };
-        let mut wishes = OperatorRequests::default();
-        wishes.learn(at(122), &[later(short, 62), later(long, 122)]);
-        assert!(wishes.pause("any", at(122)).is_none());
+        let mut requests = OperatorRequests::default();
+        requests.learn(at(122), &[later(short, 62), later(long, 122)]);
+        assert!(requests.pause("any", at(122)).is_none());
     }
 
     #[test]
     fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
         let (to, identity, by) = ("1".to_owned(), "a".to_owned(), "ann".to_owned());
         let switchover = Switchover { to, identity, term: 7, by };
-        let mut wishes = OperatorRequests::default();
+        let mut requests = OperatorRequests::default();
         for second in 0..100 {
             let election = format!("shard-{second}");
-            let wanted = wishes.to_switch(clocks(second), &election, &switchover, HOUR);
-            wishes.learn(at(second), std::slice::from_ref(&wanted));
-            assert!(wishes.switchover(&election, at(second)).is_some() && !wishes.is_full(at(second)));
-            let over = wishes.to_end_switchover(clocks(second), &election);
-            wishes.learn(at(second), &[over]);
+            let wanted = requests.to_switch(clocks(second), &election, &switchover, HOUR);
+            requests.learn(at(second), std::slice::from_ref(&wanted));
+            assert!(requests.switchover(&election, at(second)).is_some() && !requests.is_full(at(second)));
+            let over = requests.to_end_switchover(clocks(second), &election);
+            requests.learn(at(second), &[over]);
             // A voter was away.
-            wishes.learn(at(second + 600), &[wanted]);
-            assert!(wishes.switchover(&election, at(second + 600)).is_none());
+            requests.learn(at(second + 600), &[wanted]);
+            assert!(requests.switchover(&election, at(second + 600)).is_none());
         }
         for number in 0..100 {
-            let wanted = wishes.to_switch(clocks(600), &format!("shard-{number}"), &switchover, HOUR);
-            wishes.learn(at(600), &[wanted]);
+            let wanted = requests.to_switch(clocks(600), &format!("shard-{number}"), &switchover, HOUR);
+            requests.learn(at(600), &[wanted]);
         }
-        assert!(wishes.is_full(at(600)), "these are not over");
+        assert!(requests.is_full(at(600)), "these are not over");
     }
 
     #[test]
     fn of_two_pauses_the_longer_one_counts() {
-        let mut wishes = OperatorRequests::default();
+        let mut requests = OperatorRequests::default();
         let notes = [
-            wishes.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR),
-            wishes.to_pause(clocks(0), None, &pause("bob"), 2 * HOUR),
+            requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR),
+            requests.to_pause(clocks(0), None, &pause("bob"), 2 * HOUR),
             Note { name: "pause x".to_owned(), text: "of another version".to_owned(), left: HOUR },
         ];
-        wishes.learn(at(0), &notes);
-        let by = |election| wishes.pause(election, at(0)).unwrap().0.by;
+        requests.learn(at(0), &notes);
+        let by = |election| requests.pause(election, at(0)).unwrap().0.by;
         assert_eq!((by("orders"), by("x")), ("bob".to_owned(), "bob".to_owned()));
-        assert!(wishes.pause("orders", at(2 * 3600)).is_none());
+        assert!(requests.pause("orders", at(2 * 3600)).is_none());
     }
 }
