@@ -44,7 +44,7 @@ use tokio::runtime;
 use crate::config::masking::masked;
 use crate::config::{Config, ElectionName, Environment, Loaded, load_with};
 use crate::files;
-use crate::guardian::{ParentLease, ProcessRole};
+use crate::guardian::ProcessRole;
 use fences::Supervision;
 use flags::ConfigFlags;
 
@@ -153,20 +153,19 @@ enum Command {
 /// Parses the command line of this process and runs the command. Must be called before there is a second thread.
 #[must_use]
 pub fn main() -> Exit {
-    let (supervision, mut line) = match ProcessRole::of(std::env::args_os()) {
+    let (supervision, line) = match ProcessRole::of(std::env::args_os()) {
         ProcessRole::CommandLine(line) => (Supervision::Alone, line),
         ProcessRole::Elector(guarded, line) => (Supervision::Guarded(guarded), line),
         ProcessRole::Launcher(stage) => return Exit::Command(stage.play()),
     };
-    let led = ParentLease::take(&mut line);
-    let mut arguments = match Arguments::try_parse_from(&line) {
-        Ok(arguments) => arguments,
-        Err(error) => return told_by_clap(error, &line),
+    let ended = match exec::ChildArguments::parse(&line) {
+        Some(child) => child.execute(supervision),
+        None => match Arguments::try_parse_from(&line) {
+            Ok(arguments) => execute(arguments.command, supervision),
+            Err(error) => return told_by_clap(error, &line),
+        },
     };
-    if let Command::Exec(arguments) = &mut arguments.command {
-        arguments.led = led;
-    }
-    match execute(arguments.command, supervision) {
+    match ended {
         Ok(exit) => exit,
         Err(error) => {
             output::print_error(&format!("{error:#}"));

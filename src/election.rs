@@ -56,8 +56,6 @@ pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node, ReleaseListene
 #[cfg(all(test, feature = "cli"))]
 pub(crate) use observed::VoterState;
 pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
-#[cfg(feature = "cli")]
-pub(crate) use resigning::ResignRequests;
 pub use resigning::Resigner;
 pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
 pub use steering::{Pause, Preference, Tenure};

@@ -14,20 +14,19 @@
 
 mod deadline;
 mod launcher;
-mod led;
-mod numbers;
+mod pid_offset;
 mod role;
 mod stops;
 mod supervise;
 
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsRawFd, RawFd};
+use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::os::unix::process::CommandExt;
 
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal};
-use nix::unistd::{Pid, close, getppid};
+use nix::unistd::{Pid, close, dup2_stdin, getppid};
 use rustix::io::{FdFlags, fcntl_setfd};
 
 use self::deadline::Deadline;
@@ -37,8 +36,7 @@ use crate::processes::{self, ProcessExit};
 
 pub use deadline::DeadlineSender;
 pub use launcher::can_thread_make_namespaces;
-pub use led::{ParentLease, led_command};
-pub use role::{Guarded, Isolation, ProcessRole, Task, work_command};
+pub use role::{Guarded, Isolation, ProcessRole, Task, this_program, work_command};
 pub use stops::{StopListener, Stops};
 
 /// Exit codes of a wrapper that failed, as env(1), nohup(1) and container engines use them.
@@ -51,17 +49,26 @@ pub mod code {
     pub const NOT_FOUND: u8 = 127;
 }
 
+/// What a guardian does with its standard input, once its elector has inherited it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Input {
+    /// It leaves it open.
+    Kept,
+    /// It closes it, so that the other side sees the end of the elector, even while killed processes have not exited.
+    Released,
+}
+
 /// Starts the elector with the same command line, and guards it. Returns how the elector ended, once all processes that
-/// it had started have ended. `stops` are the signals that end the elector in an orderly way. `led` is left to the
-/// elector. Must be called before there is a second thread.
+/// it had started have ended. `stops` are the signals that end the elector in an orderly way.
+/// Must be called before there is a second thread.
 ///
 /// # Errors
 ///
 /// The system refuses a process or a descriptor.
-pub fn guard(stops: &[Signal], led: Option<&ParentLease>) -> io::Result<ProcessExit> {
+pub fn guard(stops: &[Signal], input: Input) -> io::Result<ProcessExit> {
     name_this(c"quorate-guard");
-    if numbers::have_just_begun() {
-        numbers::begin_anywhere();
+    if pid_offset::have_just_begun() {
+        pid_offset::begin_anywhere();
     }
     processes::adopt_orphans()?;
     // An ignored SIGCHLD would hide how children end. An ignored SIGTERM would end neither this nor the command.
@@ -76,8 +83,9 @@ pub fn guard(stops: &[Signal], led: Option<&ParentLease>) -> io::Result<ProcessE
     // Not in the terminal's group: Ctrl-C reaches only the guardian, which forwards it once.
     let elector = elector.process_group(0).spawn()?;
     drop((pipe, stops_pipe));
-    if let Some(led) = led {
-        led.close();
+    if input == Input::Released {
+        // If this fails, the other side sees the end of the guardian instead.
+        let _ = take_input();
     }
     // Not before the start: the elector raises the priority itself, and only of the threads that need it.
     let _ = processes::raise_priority();
@@ -112,6 +120,17 @@ pub fn begin_elector(
     let mut stops = Stops::begin(stops)?;
     stops.inherit(guarded.stops);
     Ok((DeadlineSender::inherit(guarded.pipe), stops))
+}
+
+/// Takes over standard input, so that no child inherits it, and leaves an empty one in its place.
+///
+/// # Errors
+///
+/// The system has no descriptor left, or there is no `/dev/null`.
+pub fn take_input() -> io::Result<OwnedFd> {
+    let input = io::stdin().as_fd().try_clone_to_owned()?;
+    dup2_stdin(File::open("/dev/null")?)?;
+    Ok(input)
 }
 
 /// Takes over the writing end of an inherited pipe, so that no child inherits it. Needs `/proc`.

@@ -186,7 +186,7 @@ impl Agent<'_> {
         let mut all = (self.gates)(RunnerContext {
             leadership: leadership.clone(),
             resigner: joined.task.resigner.clone(),
-            control: Some(joined.task.control.clone()),
+            control: joined.task.control.clone(),
             metrics_sink: Arc::clone(&joined.metrics_sink),
             shutdown: self.shutdown.clone(),
         })?;

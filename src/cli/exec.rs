@@ -1,8 +1,9 @@
 //! `quorate exec`: run a command while leading.
 
+mod child;
 mod commands;
 mod follow;
-mod lease;
+mod link;
 mod program;
 mod roles;
 
@@ -25,8 +26,10 @@ use crate::gate::health::{Check, HealthTarget, Probe};
 use crate::gate::runner::{
     self, Acquire, Backoffs, CommandPlan, ExecOutcome, HANDED_ON, Obstacle, OnExit, OnLost,
 };
-use crate::guardian::{Isolation, ParentLease, Task};
+use crate::guardian::{DeadlineSender, Isolation, Task};
 use crate::processes;
+
+pub(super) use follow::ChildArguments;
 
 /// Run a command while leading, never longer, and nowhere else at the same time
 #[derive(Debug, Args)]
@@ -72,9 +75,6 @@ pub(super) struct ExecArguments {
     health: HealthFlags,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
-    /// Which of several elections this is for, whose lease the parent of this process has.
-    #[arg(skip)]
-    pub(super) led: Option<ParentLease>,
     /// The command with its arguments, after --
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
@@ -84,7 +84,8 @@ pub(super) struct ExecArguments {
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Health checks of the command (too many failures in a row: hand over)")]
 struct HealthFlags {
-    /// Check this URL; a status from 200 to 399 is healthy
+    /// Check this URL; a status from 200 to 399 is healthy. With several elections, {election} in its path or query
+    /// is the name
     #[arg(long = "health-http", group = "probe", value_name = "URL", value_parser = HealthTarget::from_str)]
     http: Option<HealthTarget>,
     /// Run this with sh -c, in the environment of the command but outside of its PID namespace; code 0 is healthy
@@ -164,9 +165,6 @@ ends with the command's code (125: Quorate's launcher failed, 126: cannot be run
 ends with 75 if it was not elected in time or leadership was lost, and with 69 if no quorum of voters answered in \
 that time.";
 
-/// The placeholder for the election's name in the command, if there are several elections.
-const ELECTION: &str = "{election}";
-
 /// The signals that ask for a clean end. SIGHUP is forwarded to the command. SIGINT stays ignored if it was ignored
 /// before, as in the background jobs of scripts.
 fn stops() -> Vec<Signal> {
@@ -175,18 +173,13 @@ fn stops() -> Vec<Signal> {
 }
 
 pub(super) fn execute(
-    mut loaded: Loaded,
+    loaded: Loaded,
     arguments: &ExecArguments,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     let is_set = loaded.config.election_set.is_some();
-    if let Some(led) = &arguments.led {
-        loaded.config.election.clone_from(&led.election);
-    } else if is_set && let Some(sentence) = commands::refusal(&loaded.config, arguments) {
-        output::print_error(sentence);
-        return Ok(Exit::Configuration);
-    }
-    if let Some(sentence) = roles::refusal(arguments) {
+    let refusal = commands::refusal(arguments).filter(|_| is_set).or_else(|| agent::refusal(&loaded.config));
+    if let Some(sentence) = refusal.or_else(|| roles::refusal(arguments)) {
         output::print_error(sentence);
         return Ok(Exit::Configuration);
     }
@@ -198,17 +191,7 @@ pub(super) fn execute(
             output::print_error(&sentence);
             return Ok(Exit::Command(code));
         }
-        if arguments.led.is_some() {
-            // The parent process writes it.
-            loaded.config.status_file = None;
-        }
-        return fences::guard(&loaded.config, &stops(), arguments.led.as_ref());
-    }
-    if let Some(led) = &arguments.led {
-        return follow::execute(loaded, arguments, led, supervision);
-    }
-    if is_set {
-        return commands::execute(loaded, arguments, supervision);
+        return fences::guard(&loaded.config, &stops());
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &HANDED_ON)?;
     // The command must not inherit an ignored stop signal.
@@ -216,29 +199,48 @@ pub(super) fn execute(
     let isolation = choose_isolation(arguments.pid_namespace)?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;
     fences::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
-    let ExecArguments { on_exit, conflict_exit_code, .. } = *arguments;
     let is_lock = arguments.acquire_timeout.is_some();
-    agent::campaign(&config, TakenPort::Replace, stops, is_lock, |AgentContext { address, .. }| {
-        // For the election's thread, and for the command's thread, which it starts. The other threads already run.
-        let nice = processes::raise_priority();
-        let (started, is_started) = tokio::sync::oneshot::channel();
-        let mut unstarted =
-            Some((plan(&config, arguments, isolation, nice, Some(address)), deadline_sender, started));
-        let gates = Box::new(move |context| {
-            let (plan, deadline_sender, started) =
-                unstarted.take().context("a single election has begun twice")?;
-            let (gate, outcome) =
-                runner::start(plan, context, deadline_sender).context("no thread for the command")?;
-            // The receiver is dropped only when the process ends.
-            let _ = started.send(outcome);
-            Ok(vec![gate])
-        });
-        let companion = Box::pin(async move {
-            let Ok(outcome) = is_started.await?.await else { bail!("the thread of the command broke") };
-            Ok(exit(outcome, on_exit, conflict_exit_code))
-        });
-        Ok(AgentExtension { gates, companion, outlasts: true })
-    })
+    agent::campaign(
+        &config,
+        TakenPort::Replace,
+        stops,
+        is_lock,
+        |AgentContext { address, shutdown, .. }| {
+            let plan = plan(&config, arguments, isolation, address);
+            if is_set {
+                commands::extension(plan, config.log, shutdown)
+            } else {
+                Ok(single_extension(plan, arguments, deadline_sender))
+            }
+        },
+    )
+}
+
+/// The runner of a single election is a thread of this process.
+fn single_extension(
+    mut plan: CommandPlan,
+    arguments: &ExecArguments,
+    deadline_sender: DeadlineSender,
+) -> AgentExtension<'static> {
+    let ExecArguments { on_exit, conflict_exit_code, .. } = *arguments;
+    // For the election's thread, and for the command's thread, which it starts. The other threads already run.
+    plan.task.nice = processes::raise_priority();
+    let (started, is_started) = tokio::sync::oneshot::channel();
+    let mut unstarted = Some((plan, deadline_sender, started));
+    let gates = Box::new(move |context| {
+        let (plan, deadline_sender, started) =
+            unstarted.take().context("a single election has begun twice")?;
+        let (gate, outcome) =
+            runner::start(plan, context, deadline_sender).context("no thread for the command")?;
+        // The receiver is dropped only when the process ends.
+        let _ = started.send(outcome);
+        Ok(vec![gate])
+    });
+    let companion = Box::pin(async move {
+        let Ok(outcome) = is_started.await?.await else { bail!("the thread of the command broke") };
+        Ok(exit(outcome, on_exit, conflict_exit_code))
+    });
+    AgentExtension { gates, companion, outlasts: true }
 }
 
 fn exit(outcome: ExecOutcome, on_exit: WhenExited, conflict_code: Option<u8>) -> Exit {
@@ -277,25 +279,24 @@ fn plan(
     config: &Config,
     arguments: &ExecArguments,
     isolation: Isolation,
-    nice: i32,
-    address: Option<SocketAddr>,
+    address: SocketAddr,
 ) -> CommandPlan {
     let ExecArguments { stop_signal, on_exit, on_lost, acquire_timeout, health, .. } = arguments;
     let is_job = acquire_timeout.is_some() && *on_exit == WhenExited::Exit;
     let environment = vec![
-        ("QUORATE_ELECTION", Some(config.election.clone().into())),
-        ("QUORATE_IDENTITY", Some(config.identity.clone().into())),
-        ("QUORATE_ADDRESS", address.map(|address| reachable(address).to_string().into())),
+        ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
+        ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
         // Removes the variable of an outer `quorate exec` if this one writes no file.
-        ("QUORATE_STATUS_FILE", config.status_file.clone().map(PathBuf::into_os_string)),
+        ("QUORATE_STATUS_FILE".to_owned(), config.status_file.clone().map(PathBuf::into_os_string)),
     ];
     CommandPlan {
         task: Task {
             stop_signal: *stop_signal,
             drain_timeout: config.timing.drain_timeout,
             stop_grace: config.timing.stop_grace,
-            nice,
-            command: arguments.command_of(&config.election),
+            // Set by the process that raises its priority, and starts the command.
+            nice: 0,
+            command: arguments.command.clone(),
         },
         environment,
         on_exit: match on_exit {
@@ -318,22 +319,7 @@ fn plan(
     }
 }
 
-impl ExecArguments {
-    /// The command, with the name in place of [`ELECTION`] if it is one of several.
-    fn command_of(&self, election: &str) -> Vec<OsString> {
-        let named = |word: &OsString| match word.to_str() {
-            Some(text) if self.led.is_some() => text.replace(ELECTION, election).into(),
-            _ => word.clone(),
-        };
-        self.command.iter().map(named).collect()
-    }
-}
-
 impl HealthFlags {
-    fn is_given(&self) -> bool {
-        self.http.is_some() || self.cmd.is_some()
-    }
-
     fn check(&self) -> Option<Check> {
         let http = self.http.clone().map(Probe::Http);
         let probe = http.or_else(|| self.cmd.clone().map(Probe::Command))?;

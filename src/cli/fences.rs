@@ -10,8 +10,8 @@ use nix::sys::signal::Signal;
 use serde_json::Value;
 
 use super::Exit;
-use crate::config::{Config, Watchdog};
-use crate::guardian::{self, DeadlineSender, Guarded, Isolation, Stops, Task, work_command};
+use crate::config::{Config, Log, Watchdog};
+use crate::guardian::{self, DeadlineSender, Guarded, Input, Isolation, Stops, Task, work_command};
 use crate::{files, processes, telemetry};
 
 /// The role in which this process runs its command line.
@@ -46,25 +46,32 @@ impl Supervision {
 
 /// Runs the same command line in a child, which these signals end cleanly. Returns its exit code, when nothing of it is
 /// left.
-pub(super) fn guard(
-    config: &Config,
+pub(super) fn guard(config: &Config, stops: &[Signal]) -> anyhow::Result<Exit> {
+    let ended = guard_elector(config.log, &config.election, stops, Input::Kept)?;
+    if let (None, Some(path)) = (ended, &config.status_file) {
+        take_back(path, config);
+    }
+    Ok(ended.unwrap_or(Exit::NotElected))
+}
+
+/// Like [`guard`], without a configuration. `None`: the elector was killed.
+pub(super) fn guard_elector(
+    log: Log,
+    election: &str,
     stops: &[Signal],
-    led: Option<&guardian::ParentLease>,
-) -> anyhow::Result<Exit> {
-    telemetry::begin_without_threads(config.log)?;
-    let ended = guardian::guard(stops, led).context("cannot start the elector process")?;
+    input: Input,
+) -> anyhow::Result<Option<Exit>> {
+    telemetry::begin_without_threads(log)?;
+    let ended = guardian::guard(stops, input).context("cannot start the elector process")?;
     if ended.signal != Some(Signal::SIGKILL) {
-        return Ok(Exit::Command(ended.code));
+        return Ok(Some(Exit::Command(ended.code)));
     }
     tracing::error!(
-        election = config.election,
+        election,
         "the elector was killed, by its timer at the end of the lease or by somebody else: everything that it \
         had started was killed, and its lease has to expire"
     );
-    if let Some(path) = &config.status_file {
-        take_back(path, config);
-    }
-    Ok(Exit::NotElected)
+    Ok(None)
 }
 
 /// Removes the file of a killed elector, which would say "leader" for ever. The file of another process stays.

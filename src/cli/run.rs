@@ -71,7 +71,7 @@ pub(super) fn execute(
         return Ok(Exit::Configuration);
     }
     if kind == Watchdog::Kill && supervision.is_alone() {
-        return fences::guard(&loaded.config, &stops(), None);
+        return fences::guard(&loaded.config, &stops());
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;

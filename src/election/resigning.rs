@@ -2,8 +2,6 @@
 
 use tokio::sync::mpsc;
 
-#[cfg(feature = "cli")]
-use crate::core::EndReason;
 use crate::core::{Cooldown, Term};
 
 /// How many requests may wait. If the queue is full, a further one is not needed: those that wait hand over as well.
@@ -24,30 +22,7 @@ pub struct Resigner {
     pub(super) requests: mpsc::Sender<Resignation>,
 }
 
-/// The requests of a [`Resigner`], if another process runs the election.
-#[cfg(feature = "cli")]
-pub(crate) struct ResignRequests(mpsc::Receiver<Resignation>);
-
-#[cfg(feature = "cli")]
-impl ResignRequests {
-    /// Waits for a request, and returns why the work has to stop. Dropping the future loses nothing.
-    pub(crate) async fn next(&mut self) -> EndReason {
-        match self.0.recv().await {
-            Some(Resignation::Asked(_)) => EndReason::Resigned,
-            Some(Resignation::RanOut(_)) => EndReason::Lapsed,
-            None => std::future::pending().await,
-        }
-    }
-}
-
 impl Resigner {
-    /// Without an election in this process.
-    #[cfg(feature = "cli")]
-    pub(crate) fn alone() -> (Self, ResignRequests) {
-        let (requests, asked) = mpsc::channel(REQUESTS_WAITING);
-        (Self { requests }, ResignRequests(asked))
-    }
-
     /// Hands over if this candidate leads. In any case it does not campaign for a while.
     pub fn resign(&self, stand_back: Cooldown) {
         // If the queue is full, a handover is requested already. If it is closed, the election is over.

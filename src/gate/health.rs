@@ -17,6 +17,7 @@ use hyper::{Request, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use nix::sys::signal::{Signal, killpg};
 use rustix::fs::{MemfdFlags, memfd_create};
+use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
 use tokio::sync::oneshot::error::TryRecvError;
 
@@ -27,7 +28,7 @@ use crate::clock;
 const LONGEST_LINE: u64 = 300;
 
 /// How the work is checked.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Probe {
     /// A GET request; a status from 200 to 399 means healthy.
     Http(HealthTarget),
@@ -36,7 +37,7 @@ pub enum Probe {
 }
 
 /// A health check, and when its failures count.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Check {
     /// How the work is checked.
     pub probe: Probe,
@@ -51,9 +52,12 @@ pub struct Check {
 }
 
 /// An `http://` address to check.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealthTarget {
-    uri: Uri,
+    /// Host and port, as written.
+    authority: String,
+    /// With the query.
+    path: String,
     host: String,
     port: u16,
 }
@@ -77,14 +81,17 @@ impl FromStr for HealthTarget {
             return Err(BadTarget);
         }
         let (host, port) = (bare.to_owned(), uri.port_u16().unwrap_or(80));
-        Ok(Self { uri, host, port })
+        let authority = uri.authority().ok_or(BadTarget)?.to_string();
+        let path =
+            uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
+        Ok(Self { authority, path, host, port })
     }
 }
 
 impl fmt::Display for Probe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Http(target) => write!(f, "{}", target.uri),
+            Self::Http(target) => write!(f, "http://{}{}", target.authority, target.path),
             Self::Command(line) => write!(f, "`{line}`"),
         }
     }
@@ -92,7 +99,12 @@ impl fmt::Display for Probe {
 
 impl Check {
     /// Returns the reason once too many checks in a row have failed. `shell` makes the process for a line of `sh -c`.
-    pub(super) async fn until_unhealthy(&self, starter: &Starter, shell: impl Fn(&str) -> Command) -> String {
+    pub(super) async fn until_unhealthy(
+        &self,
+        election: &str,
+        starter: &Starter,
+        shell: impl Fn(&str) -> Command,
+    ) -> String {
         let mut is_starting = true;
         let mut failed = 0;
         let begun = clock::now().at;
@@ -110,7 +122,7 @@ impl Check {
                 Err(_) => format!("no answer within {:?}", self.timeout),
             };
             failed += u32::from(!is_starting);
-            tracing::info!(probe = %self.probe, why, failed, of = self.failures, "health check failed");
+            tracing::info!(election, probe = %self.probe, why, failed, of = self.failures, "health check failed");
             if failed >= self.failures {
                 return format!("{}: {why}", self.probe);
             }
@@ -130,13 +142,21 @@ impl Check {
 }
 
 impl HealthTarget {
+    /// Replaces a placeholder in the path and the query by a value, which is percent-encoded.
+    pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
+        let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
+        // A plus stands for a space only in a query.
+        self.path = self.path.replace(placeholder, &encoded.replace('+', "%20"));
+    }
+
     async fn get(&self) -> io::Result<StatusCode> {
         let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-        let path = self.uri.path_and_query().map_or("/", |path| path.as_str());
-        let host = self.uri.authority().map_or(self.host.as_str(), |authority| authority.as_str());
-        let request = Request::get(path).header(HOST, host).body(String::new()).map_err(io::Error::other)?;
+        let request = Request::get(&self.path)
+            .header(HOST, &self.authority)
+            .body(String::new())
+            .map_err(io::Error::other)?;
         let mut asking = pin!(sender.send_request(request));
         let response = tokio::select! {
             biased;

@@ -27,12 +27,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::children::Children;
 use super::fence::{Fence, Watchdog};
-use super::health::Check;
+use super::health::{Check, Probe};
 use super::signal_forwarding::{Forwards, stops_standby};
 use super::{Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
 use crate::core::{Moment, Term};
@@ -47,8 +48,11 @@ pub use policy::Backoffs;
 pub use report::Report;
 pub use roles::Roles;
 
+/// The placeholder for the election's name in the command and the health URL of a set.
+const ELECTION: &str = "{election}";
+
 /// What happens after the command has ended by itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OnExit {
     /// Hand over, campaign again, run it again.
     Release,
@@ -59,7 +63,7 @@ pub enum OnExit {
 }
 
 /// What happens after leadership was lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum OnLost {
     /// Campaign again.
     Restandby,
@@ -70,14 +74,14 @@ pub enum OnLost {
 }
 
 /// Variables by name; `None` removes the variable.
-pub type Environment = Vec<(&'static str, Option<OsString>)>;
+pub type Environment = Vec<(String, Option<OsString>)>;
 
 /// The command, and how to run it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CommandPlan {
     /// The command.
     pub task: Task,
-    /// Variables that the command gets besides the term, and those that it must not inherit.
+    /// Variables that the command gets besides the election and the term, and those that it must not inherit.
     pub environment: Environment,
     /// What happens after the command has ended by itself.
     pub on_exit: OnExit,
@@ -100,6 +104,22 @@ pub struct CommandPlan {
 }
 
 impl CommandPlan {
+    /// The plan for one election of a set, with its name in place of `{election}`. Lines for `sh -c` stay as they are,
+    /// because a name may contain what a shell would run.
+    #[must_use]
+    pub fn for_election(&self, election: &str) -> Self {
+        let mut plan = self.clone();
+        for word in &mut plan.task.command {
+            if let Some(text) = word.to_str() {
+                *word = text.replace(ELECTION, election).into();
+            }
+        }
+        if let Some(Check { probe: Probe::Http(target), .. }) = &mut plan.health {
+            target.fill_in(ELECTION, election);
+        }
+        plan
+    }
+
     /// Whether the command is a job: it runs once, and only if this candidate is elected in time.
     fn is_job(&self) -> bool {
         self.acquire != Acquire::Forever && self.on_exit == OnExit::Exit
@@ -112,8 +132,8 @@ pub struct RunnerContext {
     pub leadership: ElectionHandle,
     /// Hands leadership over.
     pub resigner: Resigner,
-    /// Says whether to campaign; `None` if another process runs the election.
-    pub control: Option<CandidateControl>,
+    /// Says whether to campaign.
+    pub control: CandidateControl,
     /// Counts events.
     pub metrics_sink: Arc<dyn MetricsSink>,
     /// Cancelled when the process must end. The runner cancels it, too.
@@ -295,7 +315,9 @@ impl Runner {
     /// Variables that the command gets, and those that it must not inherit.
     fn environment(&self, term: Option<Term>) -> Environment {
         let mut environment = self.plan.environment.clone();
-        environment.push(("QUORATE_TERM", term.map(|term| term.to_string().into())));
+        let election = &self.leadership.candidate_info().election;
+        environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
+        environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
         environment
     }
 

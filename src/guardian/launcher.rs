@@ -15,7 +15,7 @@ use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::{Pid, getppid};
 use rustix::io::{FdFlags, fcntl_setfd, ioctl_fionbio};
 
-use super::numbers;
+use super::pid_offset;
 use super::role::{Isolation, Task, init_command, work_command};
 use super::supervise::Supervisor;
 use super::{code, inherit_writer, name_this, pid_of};
@@ -126,7 +126,7 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     die_with(keeper, || processes::parent_in_proc().map(Pid::from_raw))?;
     let exit_code = inherit_writer(pipe);
     mount_proc()?;
-    numbers::begin_anywhere();
+    pid_offset::begin_anywhere();
     let relay = Supervisor::begin()?;
     // By another launcher, because the command must not inherit the signal mask, and this process must keep it.
     let command = pid_of(&work_command(Isolation::Group, task).process_group(0).spawn()?);

@@ -10,10 +10,11 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use serde::{Deserialize, Serialize};
 
 use super::launcher::LauncherRole;
 
-pub(super) const ELECTOR: &str = "__elector";
+const ELECTOR: &str = "__elector";
 const WORK: &str = "__work";
 const INIT: &str = "__init";
 const NAMESPACE: &str = "namespace";
@@ -41,7 +42,7 @@ pub struct Guarded {
 }
 
 /// What keeps the descendants of the work together.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Isolation {
     /// A process group; processes that leave it are found by descent.
     Group,
@@ -88,9 +89,10 @@ impl ProcessRole {
 }
 
 /// The command, and how it is asked to stop.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
     /// The signal that asks the command to stop, and the processes that it leaves behind.
+    #[serde(with = "signal_number")]
     pub stop_signal: Signal,
     /// How long the command, with all that it has started, may take to stop while leadership goes on.
     pub drain_timeout: Duration,
@@ -120,8 +122,24 @@ impl Task {
     }
 }
 
+mod signal_number {
+    use nix::sys::signal::Signal;
+    use serde::de::Error;
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
+    pub(super) fn serialize<S: Serializer>(signal: &Signal, to: S) -> Result<S::Ok, S::Error> {
+        to.serialize_i32(*signal as i32)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(from: D) -> Result<Signal, D::Error> {
+        Signal::try_from(i32::deserialize(from)?).map_err(Error::custom)
+    }
+}
+
 /// This program again, even if its file has been replaced.
-pub(super) fn this_program() -> Command {
+#[must_use]
+pub fn this_program() -> Command {
     let own = Path::new("/proc/self/exe");
     let name = env::args_os().next().unwrap_or_else(|| "quorate".into());
     let mut command = if own.exists() { Command::new(own) } else { Command::new(&name) };

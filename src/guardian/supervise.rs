@@ -44,7 +44,7 @@ pub(super) struct Supervisor {
     signals: SignalFd,
     parent: Pid,
     sweeps: Cell<u32>,
-    told_refused: Cell<bool>,
+    has_logged_refusal: Cell<bool>,
 }
 
 impl Supervisor {
@@ -61,7 +61,7 @@ impl Supervisor {
         heard.thread_set_mask()?;
         // The work must not inherit the descriptor.
         let signals = SignalFd::with_flags(&heard, SfdFlags::SFD_CLOEXEC)?;
-        Ok(Self { signals, parent: getppid(), sweeps: Cell::default(), told_refused: Cell::default() })
+        Ok(Self { signals, parent: getppid(), sweeps: Cell::default(), has_logged_refusal: Cell::default() })
     }
 
     /// Forwards signals to the only child until it has ended, or has sent its exit code. The pipe must not block.
@@ -136,7 +136,7 @@ impl Supervisor {
     /// Kills every descendant that can be found, and waits for a moment.
     fn sweep(&self) {
         match processes::signal_descendants(Signal::SIGKILL) {
-            Ok(signalled) if signalled.refused > 0 && !self.told_refused.replace(true) => {
+            Ok(signalled) if signalled.refused > 0 && !self.has_logged_refusal.replace(true) => {
                 tracing::error!(
                     processes = signalled.refused,
                     "no permission to kill processes of the command that run as another user: waiting until \

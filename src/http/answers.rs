@@ -120,6 +120,11 @@ pub(super) fn ready(
     let leaderships = || entries.iter().map(|entry| &entry.leadership);
     let now = clock::now().at;
     let is_able = leaderships().any(ElectionHandle::is_able);
+    let is_untried =
+        || waits_for_work && is_able && leaderships().all(|leadership| leadership.has_untried_work(now));
+    // One broken shard must not stop the rollouts of all.
+    let has_failed =
+        || !entries.is_empty() && leaderships().all(|leadership| leadership.has_failed_work(now));
     let (is_ready, role) = match (parameter(query, "role"), endpoints.readiness) {
         (Some("leader"), _) | (None, Readiness::Leader) => {
             (leaderships().any(|leadership| leadership.leads_before_soft(now)), LEADING)
@@ -129,16 +134,12 @@ pub(super) fn ready(
         }
         // Only until the command is tried again: a rollout that brings the fix must be able to continue.
         (Some("any"), _) | (None, Readiness::Candidate)
-            if leaderships().any(|leadership| leadership.has_failed_work(now)) =>
+            if has_failed() && !(entries.len() > 1 && is_untried()) =>
         {
             let sentence = "the command failed here: waiting before it is tried again".to_owned();
             return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
         }
-        (Some("any"), _) | (None, Readiness::Candidate)
-            if waits_for_work
-                && is_able
-                && leaderships().all(|leadership| leadership.has_untried_work(now)) =>
-        {
+        (Some("any"), _) | (None, Readiness::Candidate) if is_untried() => {
             let sentence =
                 "the command may still crash at start: no leader has been there for a few seconds yet"
                     .to_owned();

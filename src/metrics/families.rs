@@ -71,6 +71,7 @@ families! {
     voter_amnesia: IntCounterVec = counter("voter_amnesia_total", "Times that the voter was seen to have lost its data", &["voter"]);
     voter_joining: GaugeVec = gauge("voter_joining", "1 while the voter has lost its data and may not vote yet, else 0", &["voter"]);
     voter_foreign_key: GaugeVec = gauge("voter_foreign_key", "1 while the voter's lease key belongs to a client that is not Quorate and has no ttl, else 0", &["voter"]);
+    worker_failures: IntCounterVec = counter("worker_failures_total", "Times that the command of exec ended by itself with an error", &[]);
     worker_stops: IntCounterVec = counter("worker_stops_total", "Times that the command of exec ended, by how", &["how"]);
     epoch_resets: IntCounterVec = counter("epoch_resets_total", "Epochs that this candidate began or began with others, by kind", &["kind"]);
     clock_trips: IntCounterVec = counter("clock_trips_total", "Leaderships given up because the clocks could not be trusted, by kind", &["kind"]);

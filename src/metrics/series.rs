@@ -37,6 +37,7 @@ pub(super) struct Series {
     overruns: IntCounter,
     failover: Each<ElectionReason, Histogram>,
     voters: Vec<VoterSeries>,
+    worker_failures: IntCounter,
     worker_stops: Each<WorkEnd, IntCounter>,
     epoch_resets: Each<ResetKind, IntCounter>,
     clock_diverged: IntCounter,
@@ -101,6 +102,7 @@ impl Series {
                 .iter()
                 .map(|voter| VoterSeries::new(families, election, voter))
                 .collect::<MetricResult<_>>()?,
+            worker_failures: counter(&families.worker_failures)?,
             worker_stops: each(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
             epoch_resets: each(&RESETS, |kind| by(&families.epoch_resets, reset_word(kind)))?,
             clock_diverged: by(&families.clock_trips, "diverged")?,
@@ -209,7 +211,8 @@ impl MetricsSink for Series {
             Fact::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
             Fact::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             // `voter_up` shows this at each scrape, and failed work is counted when it ends.
-            Fact::Quorum(_) | Fact::WorkFailed { .. } => {}
+            Fact::WorkFailed { .. } => self.worker_failures.inc(),
+            Fact::Quorum(_) => {}
             Fact::GateWrote(gate) => of(&self.gates, gate, |series| series.writes.inc()),
             Fact::GateFailed { gate, kind } => {
                 of(&self.gates, gate, |series| of(&series.failures, kind, IntCounter::inc));

@@ -67,8 +67,8 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["elections={a,b}", "readiness=leader"], &["readiness=leader is for one", "set readiness=candidate"]),
     (&["elections={a,b}", "watchdog=kill"], &["watchdog=kill would end", "leave it empty"]),
     (
-        &["elections={a,b}", WORK, "work.options[0]=--on-exit=exit"],
-        &["work.options has --on-exit=exit", "remove it"],
+        &["elections={a,b}", WORK, "work.options[0]=--acquire-timeout=0"],
+        &["work.options has --acquire-timeout=0", "remove it"],
     ),
     (&["mode=sidecar"], &["mode"]),
     (&["mode=exec"], &["mode=exec", "work.image.repository"]),

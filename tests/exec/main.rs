@@ -14,6 +14,7 @@ mod harness;
 mod health;
 mod jobs;
 mod roles;
+mod set_options;
 mod several;
 mod signalled;
 mod stops;

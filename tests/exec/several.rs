@@ -214,8 +214,7 @@ fn names_in_a_file_are_read_again() {
 fn what_is_for_one_election_is_refused_for_several() {
     let stage = Stage::new();
     for (options, told) in [
-        (&["--on-exit", "exit"][..], "--on-exit: for several elections only release is possible"),
-        (&["--acquire-timeout", "0"], "--acquire-timeout: it is for one election"),
+        (&["--acquire-timeout", "0"][..], "not being elected is no reason to give up"),
         (
             &["--election-file", "/nowhere"],
             "electionFile = \"/nowhere\" (--election-file) cannot be given next to",

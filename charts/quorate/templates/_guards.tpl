@@ -59,7 +59,7 @@
 {{- fail (printf "quorate: watchdog=%s would end a candidate and with it all of its elections: leave it empty, or set mode=exec" (include "quorate.watchdog" .)) -}}
 {{- end -}}
 {{- range .Values.work.options -}}
-{{- if regexMatch `^--(on-exit|on-lost|acquire-timeout|hold-at-least|health-)` . -}}
+{{- if regexMatch `^--acquire-timeout` . -}}
 {{- fail (printf "quorate: work.options has %s, which is for one election, and elections has several: remove it" .) -}}
 {{- end -}}
 {{- end -}}

@@ -151,7 +151,7 @@ words! {
 
 words! {
     /// What happens if work has not stopped near the end of the lease.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
     pub enum Watchdog {
         /// Nothing more.
         None = "none",

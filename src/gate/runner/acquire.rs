@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::clock;
 use crate::core::{Now, Term, whole_ms};
 use crate::election::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus};
@@ -28,7 +30,7 @@ pub enum Obstacle {
 }
 
 /// How long to wait to be elected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Acquire {
     /// As long as it takes.
     Forever,

@@ -79,7 +79,8 @@ impl Runner {
     ) -> Pin<Box<dyn Future<Output = String>>> {
         let Some(check) = check else { return Box::pin(std::future::pending()) };
         let (starter, task) = (self.children.starter(), self.plan.task.clone());
-        let environment = self.environment(term);
+        let (election, environment) =
+            (self.leadership.candidate_info().election.clone(), self.environment(term));
         Box::pin(async move {
             let run = |line: &str| {
                 let command = ["sh", "-c", line].map(OsString::from).to_vec();
@@ -88,7 +89,7 @@ impl Runner {
                 set_environment(&mut command, &environment);
                 command
             };
-            check.until_unhealthy(&starter, run).await
+            check.until_unhealthy(&election, &starter, run).await
         })
     }
 

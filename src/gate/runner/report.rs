@@ -51,11 +51,7 @@ impl RunnerContext {
         match report {
             Report::Preparing(is_preparing) => {
                 leadership.set_preparing(is_preparing);
-                match control {
-                    Some(control) if is_preparing => control.stop_campaigning(),
-                    Some(control) => control.campaign(),
-                    None => {}
-                }
+                if is_preparing { control.stop_campaigning() } else { control.campaign() }
             }
             Report::HandOver { pause, has_failed, backoffs: _ } => {
                 if has_failed {

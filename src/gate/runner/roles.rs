@@ -12,6 +12,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
+use serde::{Deserialize, Serialize};
 
 use super::lease::Lease;
 use super::stopping::Limit;
@@ -24,7 +25,7 @@ use crate::guardian::{Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 
 /// Lines for `sh -c` that promote and demote the process. Exit code 0 means success.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roles {
     /// Makes the process act for the term in `QUORATE_TERM`.
     pub promote: String,
