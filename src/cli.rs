@@ -19,6 +19,8 @@ mod interpreter;
 mod man;
 mod moved;
 mod name_file;
+#[cfg(not(feature = "kubernetes"))]
+mod no_cluster;
 mod output;
 mod pause;
 mod reset;

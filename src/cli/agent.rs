@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::OptionFuture;
 use tokio::runtime::{self, Handle};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
@@ -19,25 +20,25 @@ use tokio_util::sync::CancellationToken;
 
 use super::http_server::{DEFAULT_PORT, HttpServer, Port, RunningHttpServer, TakenPort};
 use super::name_file::NameFile;
+#[cfg(not(feature = "kubernetes"))]
+use super::no_cluster::Cluster;
 use crate::cli::{Exit, output};
 use crate::config::{Advertise, Config, Loaded, Log};
 use crate::election::{
-    CandidateInfo, Directory, ElectionError, ElectionHandle, ElectionSet, ElectionSettings, JoinedElection,
-    Margins, MetricsSink, Mode, Node, Preference,
+    CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
+    Node, Preference,
 };
 use crate::gate::runner::RunnerContext;
 use crate::gate::status_file::StatusFile;
 use crate::gate::{Gate, Gates};
 use crate::guardian::Stops;
 #[cfg(feature = "kubernetes")]
-use crate::kubernetes;
+use crate::kubernetes::Cluster;
 use crate::voter::Voter;
 use crate::{processes, telemetry};
 
 /// How long to wait for the removal of the status file.
 const FILE_PATIENCE: Duration = Duration::from_secs(1);
-/// How long to wait for the last writes to the cluster. Their own limit is shorter.
-const CLUSTER_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Starts the log of a process that campaigns. The process may have several threads from here on.
 pub(super) fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
@@ -147,10 +148,7 @@ async fn run<'a>(
     // Requests about a single election find it from the first one on.
     let only = if several.is_none() { Some(set.next().await) } else { None };
     let http = server.begin(config, port)?;
-    let cluster = match &only {
-        Some((only, _)) => cluster(config, &only.task.leadership, directory.metrics_sink())?,
-        None => None,
-    };
+    let cluster = Cluster::start(config, &directory).context("cannot start the thread for Kubernetes")?;
     let context = AgentContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
     let AgentExtension { gates, companion, outlasts } = extend(context)?;
     let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
@@ -179,10 +177,10 @@ struct Agent<'a> {
 impl Agent<'_> {
     /// Runs an election with its gates until `removed` is cancelled.
     fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
-        if let Some(cluster) = &self.cluster {
-            joined.metrics_sink = Arc::clone(&cluster.report);
-        }
         let leadership = joined.task.leadership.clone();
+        if let Some(cluster) = &self.cluster {
+            joined.metrics_sink = cluster.metrics_sink(leadership.clone(), Arc::clone(&joined.metrics_sink));
+        }
         let mut all = (self.gates)(RunnerContext {
             leadership: leadership.clone(),
             resigner: joined.task.resigner.clone(),
@@ -191,7 +189,7 @@ impl Agent<'_> {
             shutdown: self.shutdown.clone(),
         })?;
         all.extend(self.file.gate(&leadership.candidate_info().election));
-        all.extend(self.cluster.as_mut().and_then(|cluster| cluster.gate.take()));
+        all.extend(self.cluster.as_mut().and_then(Cluster::take_gate));
         let gates = Gates { all, leadership, drain_timeout: self.drain_timeout };
         // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.
         self.running.spawn_on(async move { joined.run(gates, removed).await }, &self.runtime);
@@ -215,6 +213,10 @@ impl Agent<'_> {
                 broken = self.http.broken() => {
                     tracing::error!("the HTTP server has ended: handing over");
                     failure = Some(broken);
+                }
+                Some(()) = OptionFuture::from(self.cluster.as_mut().map(Cluster::broken)) => {
+                    tracing::error!("the thread for Kubernetes has ended: handing over");
+                    failure = Some(anyhow::anyhow!("the thread for Kubernetes failed"));
                 }
                 Some(ended) = self.running.join_next() => failure = election_failure(ended),
                 names = name_file.changed() => set.set_names(names),
@@ -246,9 +248,8 @@ impl Agent<'_> {
         has_left.await;
         http.end().await?;
         file_removed.await;
-        if let Some(Cluster { ended, .. }) = cluster {
-            // A slow API server must not delay the exit.
-            let _ = tokio::time::timeout(CLUSTER_PATIENCE, ended).await;
+        if let Some(cluster) = cluster {
+            cluster.end().await;
         }
         tracing::info!("ended");
         Ok(exit.unwrap_or(Exit::Success))
@@ -259,12 +260,6 @@ fn election_failure(
     ended: Result<Result<(), ElectionError>, tokio::task::JoinError>,
 ) -> Option<anyhow::Error> {
     ended.context("the election's task failed").and_then(|ended| Ok(ended?)).err()
-}
-
-/// What is impossible for several elections, as a sentence.
-pub(super) fn refusal(config: &Config) -> Option<&'static str> {
-    (config.election_set.is_some() && config.gates.is_any())
-        .then_some("gates: they are for one election, and several are given; remove them")
 }
 
 /// The status file, if one is configured.
@@ -300,36 +295,6 @@ impl StatusFileHandle {
             }
         }
     }
-}
-
-/// The gate that shows the leader in the cluster.
-struct Cluster {
-    /// Until the election has it.
-    gate: Option<Box<dyn Gate>>,
-    report: Arc<dyn MetricsSink>,
-    ended: oneshot::Receiver<()>,
-}
-
-/// Creates neither client nor thread if no gate is configured.
-#[cfg(feature = "kubernetes")]
-fn cluster(
-    config: &Config,
-    leadership: &ElectionHandle,
-    report: Arc<dyn MetricsSink>,
-) -> anyhow::Result<Option<Cluster>> {
-    let gates = &config.gates;
-    let Some(pod) = config.pod.as_ref().filter(|_| gates.is_any()) else { return Ok(None) };
-    let started = kubernetes::start(pod.clone(), gates.clone(), leadership.clone(), report);
-    let kubernetes::Started { gate, metrics_sink: report, ended } =
-        started.context("cannot start the thread for Kubernetes")?;
-    Ok(Some(Cluster { gate: Some(gate), report, ended }))
-}
-
-/// The configuration refuses gates that this build does not have.
-#[cfg(not(feature = "kubernetes"))]
-#[expect(clippy::unnecessary_wraps, reason = "as where there are gates")]
-fn cluster(_: &Config, _: &ElectionHandle, _: Arc<dyn MetricsSink>) -> anyhow::Result<Option<Cluster>> {
-    Ok(None)
 }
 
 /// The settings of an election, from the configuration and the address of the HTTP server.

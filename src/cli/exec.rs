@@ -178,7 +178,7 @@ pub(super) fn execute(
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     let is_set = loaded.config.election_set.is_some();
-    let refusal = commands::refusal(arguments).filter(|_| is_set).or_else(|| agent::refusal(&loaded.config));
+    let refusal = commands::refusal(arguments).filter(|_| is_set);
     if let Some(sentence) = refusal.or_else(|| roles::refusal(arguments)) {
         output::print_error(sentence);
         return Ok(Exit::Configuration);

@@ -65,9 +65,8 @@ pub(super) fn execute(
     let is_set = loaded.config.election_set.is_some();
     let watchdog = "watchdog: it would end this process, and with it all its elections, because one lease has run out; \
                     leave it out, or use `exec`, which has one for each command";
-    let refused = (is_set && kind != Watchdog::None).then_some(watchdog);
-    if let Some(sentence) = refused.or_else(|| agent::refusal(&loaded.config)) {
-        output::print_error(sentence);
+    if is_set && kind != Watchdog::None {
+        output::print_error(watchdog);
         return Ok(Exit::Configuration);
     }
     if kind == Watchdog::Kill && supervision.is_alone() {

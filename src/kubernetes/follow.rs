@@ -54,13 +54,13 @@ pub(super) trait Publisher {
 
 /// Runs until the sender of `wanted` is dropped.
 pub(super) async fn follow<M: Publisher>(
-    mut mark: M,
+    mut publisher: M,
     election: String,
-    report: Arc<dyn MetricsSink>,
+    metrics_sink: Arc<dyn MetricsSink>,
     mut wanted: watch::Receiver<DesiredObject>,
     tries: watch::Sender<Option<Tried>>,
 ) {
-    let mut health = Health { gate: mark.gate(), election, metrics_sink: report, told: None };
+    let mut health = Health::new(publisher.gate(), election, metrics_sink);
     let mut pace = Pace::default();
     let mut has_turned = false;
     loop {
@@ -72,12 +72,12 @@ pub(super) async fn follow<M: Publisher>(
         let made = tokio::select! {
             biased;
             changed = wanted.changed() => Err(changed),
-            made = mark.reconcile(goal) => Ok(made),
+            made = publisher.reconcile(goal) => Ok(made),
         };
         let rest = match made {
             Err(Err(_)) => return,
             Err(Ok(())) => {
-                mark.forget();
+                publisher.forget();
                 has_turned = true;
                 continue;
             }
@@ -86,14 +86,14 @@ pub(super) async fn follow<M: Publisher>(
                 pace = Pace::default();
                 tries.send_replace(Some(Tried { goal, is_settled: true }));
                 match goal {
-                    DesiredObject::Leader(_) => Some(mark.resync_interval()),
+                    DesiredObject::Leader(_) => Some(publisher.resync_interval()),
                     DesiredObject::NotLeader(_) if std::mem::take(&mut has_turned) => Some(LATE_LIMIT),
                     DesiredObject::NotLeader(_) => None,
                 }
             }
             Ok(Err(error)) => {
                 health.failed(&error);
-                mark.forget();
+                publisher.forget();
                 tries.send_replace(Some(Tried { goal, is_settled: false }));
                 Some(pace.next(error.wait))
             }
@@ -102,7 +102,7 @@ pub(super) async fn follow<M: Publisher>(
             biased;
             changed = wanted.changed() => changed.map(|()| has_turned = true),
             () = until(rest) => {
-                mark.begin_resync();
+                publisher.begin_resync();
                 Ok(())
             }
         };
@@ -160,15 +160,20 @@ async fn until(rest: Option<Duration>) {
 
 /// Counts every failure, and logs each change once.
 pub(super) struct Health {
-    pub(super) gate: GateName,
-    pub(super) election: String,
-    pub(super) metrics_sink: Arc<dyn MetricsSink>,
-    pub(super) told: Option<GateErrorKind>,
+    gate: GateName,
+    election: String,
+    metrics_sink: Arc<dyn MetricsSink>,
+    /// The kind of the failure that was logged last, until a request succeeds.
+    logged: Option<GateErrorKind>,
 }
 
 impl Health {
+    pub(super) fn new(gate: GateName, election: String, metrics_sink: Arc<dyn MetricsSink>) -> Self {
+        Self { gate, election, metrics_sink, logged: None }
+    }
+
     pub(super) fn succeeded(&mut self) {
-        if self.told.take().is_none() {
+        if self.logged.take().is_none() {
             return;
         }
         self.metrics_sink.note(Fact::GateFailing { gate: self.gate, is_failing: false });
@@ -178,7 +183,7 @@ impl Health {
 
     pub(super) fn failed(&mut self, error: &RequestError) {
         self.metrics_sink.note(Fact::GateFailed { gate: self.gate, kind: error.kind });
-        if self.told.replace(error.kind) == Some(error.kind) {
+        if self.logged.replace(error.kind) == Some(error.kind) {
             return;
         }
         self.metrics_sink.note(Fact::GateFailing { gate: self.gate, is_failing: true });
@@ -223,14 +228,14 @@ mod tests {
 
     #[tokio::test]
     async fn the_second_rank_waits_to_show_and_never_to_take_away() {
-        let (tell, tries) = watch::channel(None);
+        let (sender, tries) = watch::channel(None);
         let (want, wanted) = watch::channel(DesiredObject::NotLeader(None));
         let (later, mut passed_on) = watch::channel(DesiredObject::NotLeader(None));
         let test = async {
             want.send_replace(DesiredObject::Leader(5));
             tokio::task::yield_now().await;
             assert_eq!(*passed_on.borrow(), DesiredObject::NotLeader(None), "nobody has tried");
-            tell.send_replace(Some(Tried { goal: DesiredObject::Leader(5), is_settled: false }));
+            sender.send_replace(Some(Tried { goal: DesiredObject::Leader(5), is_settled: false }));
             passed_on.wait_for(|it| *it == DesiredObject::Leader(5)).await.unwrap();
             want.send_replace(DesiredObject::NotLeader(Some(5)));
             passed_on.wait_for(|it| *it == DesiredObject::NotLeader(Some(5))).await.unwrap();
@@ -246,7 +251,7 @@ mod tests {
     #[tokio::test]
     async fn what_was_settled_is_not_any_more_once_something_else_is_sent() {
         let (want, wanted) = watch::channel(DesiredObject::NotLeader(Some(5)));
-        let (tell, mut tries) = watch::channel(None);
+        let (sender, mut tries) = watch::channel(None);
         let test = async {
             until_settled(&mut tries, DesiredObject::NotLeader(Some(5))).await;
             want.send_replace(DesiredObject::Leader(5));
@@ -255,7 +260,7 @@ mod tests {
             until_settled(&mut tries, DesiredObject::NotLeader(Some(5))).await;
         };
         tokio::select! {
-            () = follow(Unanswered, "orders".to_owned(), Arc::new(Deaf), wanted, tell) => {}
+            () = follow(Unanswered, "orders".to_owned(), Arc::new(Deaf), wanted, sender) => {}
             () = test => return,
         }
         panic!("it ends only with whoever wants something");

@@ -22,7 +22,7 @@ use crate::core::Term;
 use crate::election::{GateErrorKind, GateName};
 
 /// Annotations with the election and the term of an object, and its holder, for people.
-const ELECTION: &str = "quorate.dev/election";
+pub(super) const ELECTION: &str = "quorate.dev/election";
 pub(super) const TERM: &str = "quorate.dev/term";
 const HOLDER: &str = "quorate.dev/holder";
 

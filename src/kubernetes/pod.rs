@@ -92,7 +92,7 @@ impl PodPublisher {
     /// Removes the label from every other pod that has it for this election with an older term.
     async fn repair(&self, term: Term) -> Result<(), RequestError> {
         let PodField::Label { key, term_key, election_key } = &self.kind else { return Ok(()) };
-        let GateContext { server, pod, election, telling, .. } = &*self.context;
+        let GateContext { server, pod, election, recorder, .. } = &*self.context;
         let selector = ListParams::default().labels(&format!("{key}={LEADER}"));
         let list =
             async |client| Api::<Pod>::namespaced(client, &pod.namespace).list_metadata(&selector).await;
@@ -111,7 +111,7 @@ impl PodPublisher {
             match self.write(&name, &meta, change).await {
                 Ok(_) => {
                     tracing::info!(%election, term, pod = name, "removed an outdated leader label from another pod");
-                    telling.tell(PodEvent::StaleLabelRepaired { pod: name });
+                    recorder.record(election, PodEvent::StaleLabelRepaired { pod: name });
                 }
                 // The pod is gone.
                 Err(error) if error.kind == GateErrorKind::Missing => {}

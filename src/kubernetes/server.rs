@@ -131,8 +131,8 @@ impl ApiClient {
         let attempt = making.get_or_insert_with(|| spawn_blocking(move || runtime.block_on(connect())));
         let made = attempt.await;
         *making = None;
-        let made =
-            made.unwrap_or_else(|error| Err(RequestError::new(GateErrorKind::Credentials, told(&error))));
+        let made = made
+            .unwrap_or_else(|error| Err(RequestError::new(GateErrorKind::Credentials, error_chain(&error))));
         // Some remove the token once the process has read it.
         let former = self.client.take().map(|(client, made)| (client, made.is_some()));
         let (client, reads_token) = made.or_else(|error| former.ok_or(error))?;
@@ -149,7 +149,7 @@ async fn connect() -> Connected {
         } else {
             "is the ServiceAccount's token mounted?"
         };
-        RequestError::new(GateErrorKind::Credentials, format!("{}: {remedy}", told(error)))
+        RequestError::new(GateErrorKind::Credentials, format!("{}: {remedy}", error_chain(error)))
     };
     let mut config = if has_kubeconfig {
         Config::from_kubeconfig(&KubeConfigOptions::default()).await.map_err(|error| unreadable(&error))?
@@ -211,11 +211,11 @@ fn failure(error: &kube::Error) -> RequestError {
             let wait = asked.or((kind == GateErrorKind::Throttled).then_some(THROTTLED_PAUSE));
             RequestError { kind, text: printable(&status.message) + remedy, wait }
         }
-        E::SerdeError(_) | E::FromUtf8(_) => RequestError::new(GateErrorKind::Garbage, told(error)),
-        E::Auth(_) => RequestError::new(GateErrorKind::Credentials, told(error)),
-        _ if is_no_http(error) => RequestError::new(GateErrorKind::Garbage, told(error)),
+        E::SerdeError(_) | E::FromUtf8(_) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
+        E::Auth(_) => RequestError::new(GateErrorKind::Credentials, error_chain(error)),
+        _ if is_no_http(error) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
         _ => {
-            let text = told(error);
+            let text = error_chain(error);
             // webpki says this if a server presents the certificate of an authority.
             let remedy = if text.contains("CaUsedAsEndEntity") {
                 "; the server shows the certificate of an authority (CA:TRUE): make one for it with CA:FALSE"
@@ -240,7 +240,7 @@ fn is_no_http(error: &kube::Error) -> bool {
 }
 
 /// An error with its causes, on one line.
-fn told(error: &dyn Error) -> String {
+fn error_chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut next = error.source();
     while let Some(cause) = next {
@@ -260,20 +260,20 @@ mod tests {
 
     #[test]
     fn a_proxy_of_the_environment_is_ignored_if_no_proxy_covers_the_server_and_named_otherwise() {
-        let told = |variable: &str, no_proxy: &str| {
+        let refusal = |variable: &str, no_proxy: &str| {
             let mut config = Config::new(hyper::Uri::from_static("https://api.example.com:6443"));
             config.proxy_url = Some(hyper::Uri::from_static("http://proxy.example.com:3128"));
             let variables = [("HTTPS_PROXY", "http://proxy.example.com:3128"), (variable, no_proxy)];
             let read = |name: &str| {
                 variables.iter().find(|(it, _)| *it == name).map(|(_, value)| (*value).to_owned())
             };
-            let told = check_proxy(&mut config, read).err().map(|error| error.text);
-            assert_eq!(config.proxy_url.is_none(), told.is_none());
-            told.unwrap_or_default()
+            let text = check_proxy(&mut config, read).err().map(|error| error.text);
+            assert_eq!(config.proxy_url.is_none(), text.is_none());
+            text.unwrap_or_default()
         };
         for variable in ["NO_PROXY", "no_proxy"] {
-            assert_eq!(told(variable, "localhost,.example.com"), "");
-            assert!(told(variable, "example.org").contains("add api.example.com to NO_PROXY"));
+            assert_eq!(refusal(variable, "localhost,.example.com"), "");
+            assert!(refusal(variable, "example.org").contains("add api.example.com to NO_PROXY"));
         }
     }
 }

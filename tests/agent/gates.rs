@@ -8,4 +8,5 @@ mod api_errors;
 mod authority;
 mod compared;
 mod named;
+mod sets;
 mod stand_in;

@@ -62,8 +62,16 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
         &["global.imageRegistry=https://mirror:5000"],
         &["global.imageRegistry=https://mirror:5000 is a URL", "write mirror:5000"],
     ),
-    (&["elections={a,b}", "priority=100"], &["priority is for one election", "remove it"]),
-    (&["elections={a,b}", "gates.events.enabled=true"], &["gates show one leader", "disable the gates"]),
+    (
+        &["elections={a,b}", "gates.podLabel.enabled=true"],
+        &["gates.podLabel is for the one Pod", "disable it"],
+    ),
+    (&["elections={a,b}", "gates.endpointSlice.enabled=true"], &["gates.endpointSlice is for the one Pod"]),
+    (
+        &["elections={a,b}", "gates.podDeletionCost.enabled=true"],
+        &["gates.podDeletionCost is for the one Pod"],
+    ),
+    (&["elections={a,b}", "gates.leaseMirror.enabled=true"], &["would flood the API server", "disable it"]),
     (&["elections={a,b}", "readiness=leader"], &["readiness=leader is for one", "set readiness=candidate"]),
     (&["elections={a,b}", "watchdog=kill"], &["watchdog=kill would end", "leave it empty"]),
     (

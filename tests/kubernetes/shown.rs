@@ -70,6 +70,20 @@ fn every_gate_shows_the_leader_and_nobody_once_it_has_ended() {
     assert!(!log.contains("cannot update the Kubernetes object"), "{log}");
 }
 
+#[test]
+fn a_set_writes_events_that_the_api_server_accepts() {
+    let (voters, space) = (Voters::experienced(3, TTL), Space::new("set"));
+    let (account, pod) = (space.account("events"), space.pod("a"));
+    let launch = space.launch(&voters, &pod, &account, &[("QUORATE_GATES_EVENTS_ENABLED", "true")]);
+    let candidate = launch.election(&format!("{}{{00..39}}", "я".repeat(99))).start();
+    let count = |reason: &str| space.events("a").iter().filter(|found| *found == reason).count();
+    eventually("the rest is counted", || count("EventsSuppressed") > 0);
+    assert_eq!(count("LeaderElected"), 30);
+    let (code, log) = candidate.end();
+    assert!(code == Some(0) && !log.contains("cannot update the Kubernetes object"), "{log}");
+    assert!(count("LeaderReleased") > 0);
+}
+
 /// How long to wait for another event: after the last one that is expected, only to see that none comes.
 fn patience(is_last: bool) -> Duration {
     if is_last { Duration::from_millis(500) } else { PATIENT }

@@ -284,9 +284,6 @@ can name all of them. */}}
 {{- define "quorate-sidecar.guardElections" -}}
 {{- $key := index . 1 -}}
 {{- with (index . 0).Values.elections -}}
-{{- if (index $ 0).Values.priority -}}
-{{- fail (printf "quorate: priority is for one election, and %s has several, which all candidates share: remove it" $key) -}}
-{{- end -}}
 {{- range kindIs "string" . | ternary (list .) . -}}
 {{- include "quorate-sidecar.guardElection" (list . $key) -}}
 {{- end -}}

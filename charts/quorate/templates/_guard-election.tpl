@@ -17,9 +17,6 @@
 {{- define "quorate.guardElections" -}}
 {{- $key := index . 1 -}}
 {{- with (index . 0).Values.elections -}}
-{{- if (index $ 0).Values.priority -}}
-{{- fail (printf "quorate: priority is for one election, and %s has several, which all candidates share: remove it" $key) -}}
-{{- end -}}
 {{- range kindIs "string" . | ternary (list .) . -}}
 {{- include "quorate.guardElection" (list . $key) -}}
 {{- end -}}

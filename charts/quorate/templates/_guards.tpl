@@ -51,8 +51,13 @@
 {{- define "quorate.guardSet" -}}
 {{- if .Values.elections -}}
 {{- include "quorate.guardElections" (list . "elections") -}}
-{{- if include "quorate.hasGate" . -}}
-{{- fail "quorate: gates show one leader, and elections has several: disable the gates" -}}
+{{- range list "podLabel" "endpointSlice" "podDeletionCost" -}}
+{{- if (get $.Values.gates .).enabled -}}
+{{- fail (printf "quorate: gates.%s is for the one Pod that leads, and with elections every Pod leads some: disable it; gates.events works for them" .) -}}
+{{- end -}}
+{{- end -}}
+{{- if .Values.gates.leaseMirror.enabled -}}
+{{- fail "quorate: gates.leaseMirror writes a Lease once per ttl, and one for each of elections would flood the API server: disable it; gates.events works for them" -}}
 {{- else if eq .Values.readiness "leader" -}}
 {{- fail "quorate: readiness=leader is for one election, and elections has several, which all Pods share: set readiness=candidate" -}}
 {{- else if and (ne .Values.mode "exec") (has (include "quorate.watchdog" .) (list "exit" "kill")) -}}
@@ -60,7 +65,7 @@
 {{- end -}}
 {{- range .Values.work.options -}}
 {{- if regexMatch `^--acquire-timeout` . -}}
-{{- fail (printf "quorate: work.options has %s, which is for one election, and elections has several: remove it" .) -}}
+{{- fail (printf "quorate: work.options has %s, and with elections a Pod leaves most names to others, so not being elected is no reason to give up: remove it" .) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

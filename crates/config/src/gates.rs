@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use super::judge::Judge;
-use super::keys::{KEYS, Key};
+use super::keys::{KEYS, Key, find};
 use super::problem::{ConfigError, Problem, ProblemNoted};
 use super::{Config, Environment};
 use quorate_redis::{is_dns_label, object_name};
@@ -54,6 +54,23 @@ const NAME_LIMIT: usize = 63;
 const SUBDOMAIN_LIMIT: usize = 253;
 /// The variables that lead to an API server: in a pod, and anywhere else.
 const SERVERS: [&str; 2] = ["KUBERNETES_SERVICE_HOST", "KUBECONFIG"];
+
+/// The gates that show one leader: the key, and why it means nothing for a set of elections.
+const FOR_ONE_ELECTION: [(&str, &str); 4] = [
+    ("gates.podLabel.enabled", "labels the one pod that leads, and in a set every pod leads some elections"),
+    (
+        "gates.endpointSlice.enabled",
+        "routes a Service to the one pod that leads, and in a set every pod leads some elections",
+    ),
+    (
+        "gates.podDeletionCost.enabled",
+        "lets a rollout delete the one pod that leads last, and in a set every pod leads some elections",
+    ),
+    (
+        "gates.leaseMirror.enabled",
+        "writes a Lease once per ttl, and one for each election of a set would flood the API server",
+    ),
+];
 
 /// The pod of this process, if its name and namespace are given.
 pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
@@ -144,7 +161,7 @@ fn named(
 }
 
 impl Config {
-    /// Checks that a candidate has what its gates need here. No other command needs it.
+    /// Checks that a candidate has what its gates need here, and that they fit its elections. No other command needs it.
     ///
     /// # Errors
     ///
@@ -155,6 +172,16 @@ impl Config {
             return Ok(());
         };
         let refuse = |key: &str, rule: String, remedy: &str| Err(Problem::new(key, rule, remedy).into());
+        let is_on = |key: &str| find(key).is_some_and(|key| (key.shown)(self).is_some());
+        if let Some((key, why)) =
+            FOR_ONE_ELECTION.iter().find(|(key, _)| self.election_set.is_some() && is_on(key))
+        {
+            return refuse(
+                key,
+                (*why).to_owned(),
+                "set it to false; gates.events and `quorate status` show who leads what",
+            );
+        }
         if SERVERS.iter().all(|name| environment.raw(name).is_none()) {
             let rule = "needs a Kubernetes API server, and this process is not in a pod".to_owned();
             return refuse(key, rule, "set it to false, or give a KUBECONFIG outside of a pod");

@@ -1,0 +1,107 @@
+//! Gates with a set of elections, and the end of the thread that writes to the cluster.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::stand_in::{StandIn, obedient};
+use crate::common::candidate::{Launch, Voters, eventually};
+
+const TTL: Duration = Duration::from_secs(4);
+const EVENTS: [(&str, &str); 1] = [("QUORATE_GATES_EVENTS_ENABLED", "true")];
+
+/// It accepts every Event.
+fn api_server() -> StandIn {
+    StandIn::new(|request| Some((201, request.body.to_string())))
+}
+
+fn events(stand_in: &StandIn, reason: &str) -> Vec<Value> {
+    stand_in.writes().into_iter().map(|write| write.body).filter(|event| event["reason"] == reason).collect()
+}
+
+fn notes(stand_in: &StandIn, reason: &str) -> Vec<String> {
+    events(stand_in, reason).iter().map(|event| event["note"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
+    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    let launch = Launch::new("a", voters.urls(), TTL).election("shard-{0..2}");
+    let candidate = stand_in.launch(launch, &EVENTS).start();
+    eventually("all are elected", || events(&stand_in, "LeaderElected").len() == 3);
+    let elected = notes(&stand_in, "LeaderElected");
+    for election in candidate.status()["elections"].as_array().unwrap() {
+        let note =
+            format!("Leads {} with term {};", election["election"].as_str().unwrap(), election["term"]);
+        assert!(elected.iter().any(|found| found.starts_with(&note)), "{note} is missing in {elected:?}");
+    }
+    voters.stop(0..2);
+    eventually("all are lost", || events(&stand_in, "LeaderLost").len() == 3);
+    voters.resume(0..2);
+    eventually("all are elected again", || events(&stand_in, "LeaderElected").len() == 6);
+    assert_eq!(["QuorumLost", "QuorumRestored"].map(|reason| events(&stand_in, reason).len()), [1, 1]);
+    assert_eq!(candidate.end().0, Some(0));
+    let released = events(&stand_in, "LeaderReleased");
+    let named =
+        released.iter().filter_map(|event| event["metadata"]["annotations"]["quorate.dev/election"].as_str());
+    assert_eq!(named.collect::<BTreeSet<_>>(), ["shard-0", "shard-1", "shard-2"].into());
+    assert!(notes(&stand_in, "LeaderReleased").iter().all(|note| !note.contains("unknown")));
+}
+
+#[test]
+fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
+    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    let launch = Launch::new("a", voters.urls(), TTL * 2).election("shard-{1..200}");
+    let candidate = stand_in.launch(launch, &EVENTS).start();
+    let suppressed = || {
+        let count =
+            |note: &String| note.split(" LeaderElected").next()?.rsplit(' ').next()?.parse::<usize>().ok();
+        notes(&stand_in, "EventsSuppressed").iter().filter_map(count).sum::<usize>()
+    };
+    eventually("the rest is counted", || suppressed() >= 170);
+    assert_eq!(events(&stand_in, "LeaderElected").len(), 30);
+    assert!(stand_in.writes().len() < 100, "{} requests", stand_in.writes().len());
+    assert_eq!(candidate.metric(r#"quorate_gate_failures_total{gate="events",kind="dropped"}"#), 0.0);
+}
+
+#[test]
+fn a_command_of_a_set_that_fails_is_an_event_of_its_election() {
+    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    let command = ["sh", "-c", r#"[ "$QUORATE_ELECTION" = shard-1 ] && exit 3; exec sleep 600"#];
+    let launch = Launch::exec("a", voters.urls(), TTL, &[], &command).election("shard-{0..1}");
+    let _candidate = stand_in.launch(launch, &EVENTS).start();
+    eventually("it is reported", || !notes(&stand_in, "WorkerFailed").is_empty());
+    assert_eq!(notes(&stand_in, "WorkerFailed")[0], "The command under shard-1 failed with code 3");
+}
+
+#[test]
+fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
+    let (voters, stand_in) = (Voters::new(3), StandIn::new(obedient()));
+    for (gate, reason) in [
+        ("POD_LABEL", "gates.podLabel.enabled labels the one pod"),
+        ("ENDPOINT_SLICE", "gates.endpointSlice.enabled routes a Service to the one pod"),
+        ("POD_DELETION_COST", "gates.podDeletionCost.enabled lets a rollout delete the one pod"),
+        ("LEASE_MIRROR", "would flood the API server"),
+    ] {
+        let name = format!("QUORATE_GATES_{gate}_ENABLED");
+        let gates = [(name.as_str(), "true"), ("QUORATE_GATES_ENDPOINT_SLICE_SERVICE", "orders")];
+        let refusal = stand_in
+            .launch(Launch::new("a", voters.urls(), TTL).election("shard-{0..1}"), &gates)
+            .refused(64);
+        assert!(refusal.contains(reason), "{refusal}");
+    }
+}
+
+#[cfg(feature = "planted-bugs")]
+#[test]
+fn an_agent_whose_kubernetes_thread_dies_hands_over_and_fails() {
+    let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
+    for election in ["orders", "shard-{0..0}"] {
+        let launch = Launch::new("a", voters.urls(), TTL).election(election);
+        let launch = stand_in.launch(launch, &EVENTS).environment("PLANTED_PANIC_AT_EVENT", "yes");
+        let log = launch.under("timeout", &["30"]).refused(1);
+        assert!(log.contains("the thread for Kubernetes has ended"), "{log}");
+        assert!(log.contains(r#""message":"released""#), "{log}");
+    }
+}
