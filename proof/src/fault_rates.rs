@@ -145,7 +145,7 @@ pub struct FaultRates {
     pub between_ns: u64,
     /// Whether the driver reports silence for a late voter and ignores its response, as the product's does.
     pub driver_times_out: bool,
-    /// How many voters die for good during the storm, at the most.
+    /// How many voters die for good during the faults, at the most.
     pub dying: usize,
 }
 

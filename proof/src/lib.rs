@@ -1,6 +1,6 @@
 //! The proof that the protocol keeps its promises, over the product's own core.
 //!
-//! `simulation` runs candidates, voters and links with all kinds of faults; `storms`, `limits` and `matrix` run many
+//! `simulation` runs candidates, voters and links with all kinds of faults; `simulations`, `limits` and `matrix` run many
 //! such simulations. `search` tries every order of events on three voters. `mutants` plants bugs and shows which tests
 //! catch them. The results are in docs/verification.md.
 
@@ -23,4 +23,4 @@ pub mod runner;
 pub mod search;
 pub mod server;
 pub mod simulation;
-pub mod storms;
+pub mod simulations;

@@ -11,7 +11,7 @@ pub const VOTERS: usize = 3;
 /// One limit, measured.
 #[must_use]
 pub fn cell(limit: Limit, simulations: u64) -> SimulationBatch {
-    SimulationBatch::of(Scenario { fault: Fault::Beyond(limit), ..Scenario::storm(VOTERS, 0) }, simulations)
+    SimulationBatch::of(Scenario { fault: Fault::Beyond(limit), ..Scenario::mixed(VOTERS, 0) }, simulations)
 }
 
 /// A row of the table in docs/verification.md.

@@ -13,12 +13,12 @@ use quorate_proof::limits;
 use quorate_proof::matrix;
 use quorate_proof::search::{Bounds, Variant, search};
 use quorate_proof::simulation::{Scenario, Simulation, Trace};
-use quorate_proof::storms::{SIZES, Storms};
+use quorate_proof::simulations::{SIZES, Simulations};
 
 const HELP: &str = "\
 Shows that the lease protocol keeps its promises, over the product's own core.
 
-quorate-proof simulate [--seeds N]        storms over 1, 3, 5 and 7 voters, N seeds of each size (5000)
+quorate-proof simulate [--seeds N]        simulations over 1, 3, 5 and 7 voters, N seeds of each size (5000)
 quorate-proof simulate --forever          … until told to stop, from a seed that differs each time
 quorate-proof simulate --from SEED        … beginning with this seed
 quorate-proof replay [N:]SEED [--all]     one of them again, with a trace; N voters (3); --all shows observations, too
@@ -121,38 +121,39 @@ fn simulate(asked: &Arguments) -> bool {
     } else {
         (asked.from, asked.seeds.unwrap_or(if asked.forever { NO_END } else { 5000 }))
     };
-    println!("storms over {SIZES:?} voters from seed {first}");
+    println!("simulations over {SIZES:?} voters from seed {first}");
     let stop = stop_when_told();
     let mut told = Instant::now();
-    let storms = Storms::live_through(first..first.saturating_add(seeds), seeds, Duration::ZERO, |storms| {
-        if told.elapsed() >= PROGRESS {
-            told = Instant::now();
-            println!("{}, {} broken", storms.summary(), storms.failures.len());
-        }
-        if stop.load(Ordering::Relaxed) || storms.failures.len() >= 10 {
-            ControlFlow::Break(())
-        } else {
-            ControlFlow::Continue(())
-        }
-    });
+    let simulations =
+        Simulations::run(first..first.saturating_add(seeds), seeds, Duration::ZERO, |simulations| {
+            if told.elapsed() >= PROGRESS {
+                told = Instant::now();
+                println!("{}, {} broken", simulations.summary(), simulations.failures.len());
+            }
+            if stop.load(Ordering::Relaxed) || simulations.failures.len() >= 10 {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            }
+        });
     let sums =
-        SIZES.iter().zip(&storms.coverage).map(|(voters, counted)| format!("\nN = {voters}\n{counted}"));
-    println!("{}\n{}", sums.collect::<String>(), storms.summary());
-    for failure in &storms.failures {
+        SIZES.iter().zip(&simulations.coverage).map(|(voters, counted)| format!("\nN = {voters}\n{counted}"));
+    println!("{}\n{}", sums.collect::<String>(), simulations.summary());
+    for failure in &simulations.failures {
         println!(
             "N = {}, seed {}: {}\n    again, with a trace: make simulate SEED={}:{}",
             failure.voters, failure.seed, failure.violation, failure.voters, failure.seed
         );
     }
     let was_stopped = stop.load(Ordering::Relaxed);
-    let unreached = if was_stopped || seeds < 1000 { Vec::new() } else { storms.unreached() };
+    let unreached = if was_stopped || seeds < 1000 { Vec::new() } else { simulations.unreached() };
     for (voters, what) in &unreached {
         println!("N = {voters}: never exercised: {}", what.words());
     }
-    if storms.failures.is_empty() && unreached.is_empty() {
+    if simulations.failures.is_empty() && unreached.is_empty() {
         println!("no promise was broken");
     }
-    storms.failures.is_empty() && unreached.is_empty()
+    simulations.failures.is_empty() && unreached.is_empty()
 }
 
 /// Ctrl-C and SIGTERM end a run early, but with its results.
@@ -181,7 +182,7 @@ fn replay(asked: &Arguments) -> Result<bool, String> {
         .find(|&size| size as u64 == voters)
         .ok_or_else(|| format!("there are simulations of {SIZES:?} voters, not of {voters}"))?;
     let trace = if asked.all { Trace::Everything } else { Trace::Changes };
-    let outcome = Simulation::new(Scenario { trace, ..Scenario::storm(voters, seed) }).run();
+    let outcome = Simulation::new(Scenario { trace, ..Scenario::mixed(voters, seed) }).run();
     // A pager such as `less` may be closed early.
     let _closed = io::stdout().write_all(outcome.trace.as_bytes());
     for broken in &outcome.violations {

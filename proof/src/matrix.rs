@@ -22,14 +22,14 @@ pub fn faults() -> Vec<(Fault, &'static str)> {
         ),
     ];
     let faults = FaultKind::ALL.into_iter().map(|fault| (Fault::Only(fault), fault.words()));
-    network.into_iter().chain(faults).chain([(Fault::Storm, "everything, in all mixtures")]).collect()
+    network.into_iter().chain(faults).chain([(Fault::Mixed, "everything, in all mixtures")]).collect()
 }
 
 /// Both protocols with the same kind of fault.
 #[must_use]
 pub fn cells(fault: Fault, simulations: u64) -> [SimulationBatch; 2] {
     [Protocol::Redlock, Protocol::Quorate].map(|protocol| {
-        SimulationBatch::of(Scenario { protocol, fault, ..Scenario::storm(VOTERS, 0) }, simulations)
+        SimulationBatch::of(Scenario { protocol, fault, ..Scenario::mixed(VOTERS, 0) }, simulations)
     })
 }
 

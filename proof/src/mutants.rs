@@ -8,20 +8,20 @@ use std::ops::ControlFlow;
 use crate::runner::for_each_seed;
 use crate::search::{SearchResult, Variant, search};
 use crate::simulation::{Scenario, Simulation};
-use crate::storms::SIZES;
+use crate::simulations::SIZES;
 use quorate_proto::{Bug, Mutation};
 
-/// How many storms it takes until one breaks a promise with this bug planted; sizes take turns. `None`: no storm of
+/// How many simulations it takes until one breaks a promise with this bug planted; sizes take turns. `None`: no simulation of
 /// these seeds does.
 #[must_use]
-pub fn storms_until_caught(bug: Bug, seeds: u64) -> Option<u64> {
+pub fn simulations_until_caught(bug: Bug, seeds: u64) -> Option<u64> {
     let sizes = SIZES.len() as u64;
     let mut first = None;
     for_each_seed(
         0..seeds * sizes,
         |number| {
             let voters = SIZES[usize::try_from(number % sizes).unwrap_or_default()];
-            let setting = Scenario { planted: Mutation::bug(bug), ..Scenario::storm(voters, number / sizes) };
+            let setting = Scenario { planted: Mutation::bug(bug), ..Scenario::mixed(voters, number / sizes) };
             !Simulation::new(setting).run().violations.is_empty()
         },
         |number, is_broken| {

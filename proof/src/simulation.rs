@@ -51,11 +51,11 @@ const RATE_BOUND_PPM: i64 = 5_000;
 /// The base ttl of a simulation; its candidates' own ttls lie between once and twice that.
 const BASE_TTLS_MS: [u64; 4] = [1_000, 2_000, 5_000, 10_000];
 /// How long faults go on: 6 times the longest ttl there may be.
-const STORM_NS: u64 = 120_000 * MS;
-/// In some storms the faults pause after that, and then go on for as long again: voters forget an assumed ttl only after
+const FAULTS_NS: u64 = 120_000 * MS;
+/// In some simulations the faults pause after that, and then go on for as long again: voters forget an assumed ttl only after
 /// ten minutes.
 const LULL_NS: u64 = 620_000 * MS;
-/// Only storms with at least this base ttl have a lull: with shorter ones it would be most of the work.
+/// Only simulations with at least this base ttl have a lull: with shorter ones it would be most of the work.
 const LEAST_TTL_OF_LULL_NS: u64 = 5_000 * MS;
 
 /// A future event.
@@ -187,7 +187,7 @@ pub struct Simulation {
     /// Only short tries come after the faults have ended.
     ends_with_tries: bool,
     /// When the faults end.
-    storm_ns: u64,
+    faults_end_ns: u64,
     /// Whether replicas are kept at the state in which they were last released.
     keeps_released: bool,
     /// Random numbers for wishes about who leads; separate, so that simulations without wishes stay the same.
@@ -233,7 +233,7 @@ impl Simulation {
             })
             .collect();
         let fault_rates = match setting.fault {
-            Fault::Storm => FaultRates::drawn(&mut rng, base_ttl_ns, setting.voters),
+            Fault::Mixed => FaultRates::drawn(&mut rng, base_ttl_ns, setting.voters),
             Fault::Only(fault) => FaultRates::only(fault, base_ttl_ns),
             Fault::Network { dropped, duplicated, slow } => {
                 FaultRates { dropped, duplicated, slow, slowest_ns: 3 * base_ttl_ns, ..FaultRates::calm() }
@@ -261,7 +261,7 @@ impl Simulation {
             stray_voter: None,
             busy_name: None,
             ends_with_tries: false,
-            storm_ns: STORM_NS,
+            faults_end_ns: FAULTS_NS,
             keeps_released: false,
             wishes: Self::drawn_wishes(&setting),
             healed_ns: None,
@@ -273,12 +273,12 @@ impl Simulation {
         simulation
     }
 
-    /// Decides what a storm has besides its faults. Each number is per 1000.
-    fn vary_storm(&mut self) {
+    /// Decides what a simulation has besides its faults. Each number is per 1000.
+    fn vary_scenario(&mut self) {
         self.ends_with_tries = self.rng.happens(350) && self.scenario.protocol == Protocol::Quorate;
         self.busy_name = self.rng.happens(200).then_some(BUSY_NAME);
         if self.rng.happens(300) && self.base_ttl_ns >= LEAST_TTL_OF_LULL_NS {
-            self.storm_ns += LULL_NS + STORM_NS;
+            self.faults_end_ns += LULL_NS + FAULTS_NS;
         }
         if self.rng.happens(500) {
             for server in &mut self.servers {
@@ -291,7 +291,7 @@ impl Simulation {
     /// Adds the events that are certain to happen.
     fn set_out(&mut self) {
         match self.scenario.fault {
-            Fault::Storm => self.vary_storm(),
+            Fault::Mixed => self.vary_scenario(),
             Fault::Beyond(Limit::CloneAndStep) => self.clone_machines(),
             _ => {}
         }
@@ -302,7 +302,7 @@ impl Simulation {
             }
         }
         for server in 0..self.fault_rates.dying {
-            let death = self.rng.below(STORM_NS);
+            let death = self.rng.below(FAULTS_NS);
             self.event_queue.add(death, SimulationEvent::Dies { server });
         }
         match self.scenario.fault {
@@ -314,20 +314,20 @@ impl Simulation {
         if self.group.is_some() {
             self.event_queue.add(self.base_ttl_ns, SimulationEvent::Balances);
         }
-        self.event_queue.add(self.storm_ns, SimulationEvent::Heals);
+        self.event_queue.add(self.faults_end_ns, SimulationEvent::Heals);
         if self.wishes.is_some() {
             self.event_queue.add(0, SimulationEvent::Wishes);
         }
     }
 
-    /// Runs the storm, and then until a leader holds all voters again, or until a promise is broken.
+    /// Runs the faults, and then until a leader holds all voters again, or until a promise is broken.
     #[must_use]
     pub fn run(mut self) -> Outcome {
-        let bound_ns = self.storm_ns + self.liveness_bound_ns();
+        let bound_ns = self.faults_end_ns + self.liveness_bound_ns();
         while !self.is_over() {
             // Each short try checks its own bound.
             if self.now_ns > bound_ns && !self.ends_with_tries {
-                let after = seconds(bound_ns - self.storm_ns);
+                let after = seconds(bound_ns - self.faults_end_ns);
                 if self.quick_names().all(|name| name.has_led_since_healing) {
                     self.report_violation(Invariant::Healing, || {
                         format!("no leader held all voters {after:.3} s after healing")
@@ -527,7 +527,7 @@ impl Simulation {
         };
         let rng = self.rng.fork();
         let mut client = Client::new(self.scenario.protocol, settings, rng);
-        if self.scenario.fault == Fault::Storm && self.rng.happens(300) {
+        if self.scenario.fault == Fault::Mixed && self.rng.happens(300) {
             if self.scenario.protocol == Protocol::Quorate && self.rng.happens(700) {
                 self.lock_another_name(host);
             }

@@ -1,8 +1,8 @@
 //! The five operations and every rule of their prelude, on every supported server version.
 
+mod fast_path;
 mod marks;
 mod migration;
 mod operations;
 mod prelude;
-mod quick;
 mod unused;

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use super::cluster::NAMES;
-use super::leadership_log::{LeadershipLog, Life, Reign};
+use super::leadership_log::{Incarnation, LeadershipLog, Reign};
 use super::printer::{Printer, Row, WIDTH};
 use quorate_host::style::Mark;
 
@@ -16,8 +16,8 @@ const PROMISED_WIDTH: usize = 24;
 /// Who led when. A cell is full if its candidate was seen leading in any part of it, a dot if only its process was
 /// running, and empty otherwise.
 pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io::Result<()> {
-    let begun = leaderships.lives.iter().map(|life| life.from).min().unwrap_or_default();
-    let end = leaderships.lives.iter().map(|life| life.to).max().unwrap_or_default();
+    let begun = leaderships.incarnations.iter().map(|incarnation| incarnation.from).min().unwrap_or_default();
+    let end = leaderships.incarnations.iter().map(|incarnation| incarnation.to).max().unwrap_or_default();
     let whole = end.saturating_sub(begun).max(Duration::from_millis(1));
     let cell = |at: Duration| {
         let share = at.saturating_sub(begun).as_secs_f64() / whole.as_secs_f64();
@@ -32,7 +32,9 @@ pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io
     ))?;
     for (candidate, name) in NAMES.iter().enumerate() {
         let mut cells = [' '; BAR_WIDTH];
-        for Life { from, to, .. } in leaderships.lives.iter().filter(|life| life.candidate == candidate) {
+        for Incarnation { from, to, .. } in
+            leaderships.incarnations.iter().filter(|incarnation| incarnation.candidate == candidate)
+        {
             cells[cell(*from)..=cell(*to)].fill('·');
         }
         for Reign { begun, last_yes, .. } in

@@ -40,7 +40,7 @@ pub(super) struct Reign {
 
 /// One process of a candidate.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Life {
+pub(super) struct Incarnation {
     pub(super) candidate: usize,
     pub(super) from: Duration,
     pub(super) to: Duration,
@@ -49,7 +49,7 @@ pub(super) struct Life {
 #[derive(Clone, Debug, Default)]
 pub(super) struct LeadershipLog {
     pub(super) reigns: Vec<Reign>,
-    pub(super) lives: Vec<Life>,
+    pub(super) incarnations: Vec<Incarnation>,
     pub(super) responses: [u64; NAMES.len()],
     latest: [Option<Sample>; NAMES.len()],
 }
@@ -57,7 +57,7 @@ pub(super) struct LeadershipLog {
 impl LeadershipLog {
     /// Begins the log of a new process of a candidate.
     pub(super) fn open(&mut self, candidate: usize, now: Duration) {
-        self.lives.push(Life { candidate, from: now, to: now });
+        self.incarnations.push(Incarnation { candidate, from: now, to: now });
     }
 
     /// The candidate's process does not respond any more.
@@ -69,8 +69,10 @@ impl LeadershipLog {
         let Sample { sent, received, response } = sample;
         self.responses[candidate] += 1;
         self.latest[candidate] = Some(sample);
-        if let Some(life) = self.lives.iter_mut().rev().find(|life| life.candidate == candidate) {
-            life.to = received;
+        if let Some(incarnation) =
+            self.incarnations.iter_mut().rev().find(|incarnation| incarnation.candidate == candidate)
+        {
+            incarnation.to = received;
         }
         // With validity the term is the candidate's own, without it that of another leader.
         let Some(term) = response.term.filter(|_| response.validity > Duration::ZERO) else { return };

@@ -73,7 +73,7 @@ pub struct ModelReply {
 
 /// The voter that a memory belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-struct Belonging {
+struct VoterListBinding {
     electorate: Box<str>,
     voter: Box<str>,
 }
@@ -96,7 +96,7 @@ impl Record {
 /// The hash that a voter keeps for all elections of a key prefix.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct StoredMemory {
-    belonging: Option<Belonging>,
+    binding: Option<VoterListBinding>,
     run: ServerLife,
     instance: Instance,
     floor: Option<Term>,
@@ -192,8 +192,8 @@ impl VoterModel {
             return quietly(VoterResponse::Replica);
         }
         let before = self.keys.get(caller.election).copied();
-        let belonging = self.memory.as_ref().and_then(|memory| memory.belonging.as_ref());
-        if let Some(electorate_differs) = belonging.and_then(|belonging| belonging.differs(caller)) {
+        let binding = self.memory.as_ref().and_then(|memory| memory.binding.as_ref());
+        if let Some(electorate_differs) = binding.and_then(|binding| binding.differs(caller)) {
             let has_holder = before.is_some_and(|key| key.holder.is_some());
             return quietly(VoterResponse::Mismatch { electorate_differs, has_holder });
         }
@@ -241,10 +241,10 @@ impl VoterModel {
             Instance { proposal, time_us: server.time_us, run }
         };
         let old = self.memory.take();
-        let (belonging, highest, longest_ttl) =
-            old.map_or((None, 0, Duration::ZERO), |old| (old.belonging, old.highest, old.longest_ttl));
+        let (binding, highest, longest_ttl) =
+            old.map_or((None, 0, Duration::ZERO), |old| (old.binding, old.highest, old.longest_ttl));
         self.memory = Some(StoredMemory {
-            belonging: belonging.filter(|_| !self.planted.has(Bug::ElectorateDropped)),
+            binding: binding.filter(|_| !self.planted.has(Bug::ElectorateDropped)),
             run,
             instance,
             floor: None,
@@ -263,7 +263,7 @@ impl VoterModel {
     }
 }
 
-impl Belonging {
+impl VoterListBinding {
     /// `None` if it is the caller's; `Some(true)` if the set of voters differs.
     fn differs(&self, caller: &Caller<'_>) -> Option<bool> {
         let electorate_differs = *self.electorate != *caller.electorate;

@@ -43,7 +43,7 @@ impl RequestContext<'_> {
                 self.remove_unless_pinned();
                 if has_floor || has_counted {
                     self.forget_assumed_ttl();
-                    self.belong();
+                    self.bind_voter_list();
                     VoterResponse::Joined
                 } else {
                     VoterResponse::Refused(Refusal::Changed)
@@ -151,7 +151,7 @@ impl RequestContext<'_> {
             GrantTerm::Adopt(term) => term.max(record.term),
         };
         self.key = None;
-        self.belong();
+        self.bind_voter_list();
         let is_over_pin = self.is_pinned(record) && self.sent.is_some();
         if self.planted.has(Bug::VersionReset) {
             record.version = 0;

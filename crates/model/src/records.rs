@@ -2,17 +2,18 @@
 
 use std::time::Duration;
 
-use super::{Belonging, Record, RequestContext, StoredMemory, group_of};
+use super::{Record, RequestContext, StoredMemory, VoterListBinding, group_of};
 use quorate_proto::Ballot;
 use quorate_proto::LONGEST_TTL;
 use quorate_proto::{Bug, Mutation};
 
 impl RequestContext<'_> {
     /// The memory belongs to the caller's voters from now on.
-    pub(super) fn belong(&mut self) {
+    pub(super) fn bind_voter_list(&mut self) {
         let caller = self.caller;
-        let belonging = || Belonging { electorate: caller.electorate.into(), voter: caller.voter.into() };
-        self.memory.belonging.get_or_insert_with(belonging);
+        let binding =
+            || VoterListBinding { electorate: caller.electorate.into(), voter: caller.voter.into() };
+        self.memory.binding.get_or_insert_with(binding);
     }
 
     /// The only place that renews a holder's lease; a foreign lease key is left alone.

@@ -5,7 +5,7 @@
 //! *afresh*, and call `handle` again. Spurious calls are harmless.
 //!
 //! This file decides which rule applies; the submodules hold the rules. What is known of the voters: `voter_memory`,
-//! `observe`, `notifications` (of releases) and `expecting` (from other elections of the process). Requests:
+//! `observe`, `notifications` (of releases) and `optimistic_grant` (from other elections of the process). Requests:
 //! `requests`. The two states that hold voters: `attempt`, `leading`; the way back to standby: `resigning`. When not to
 //! ask: `backoff` after a failed attempt, `deferring` to others. Voters that lost their data: `rejoin`; their age:
 //! `aging`. When it is inert: `inert`. Marks: `marking`. What others can read: `queries` and `outlook`.
@@ -15,12 +15,12 @@ mod attempt;
 mod backoff;
 mod clock_check;
 mod deferring;
-mod expecting;
 mod inert;
 mod leading;
 mod marking;
 mod notifications;
 mod observe;
+mod optimistic_grant;
 mod outlook;
 mod queries;
 mod rejoin;
@@ -36,8 +36,8 @@ use std::time::Duration;
 
 use self::attempt::Attempt;
 use self::deferring::Deferral;
-pub use self::expecting::KnownVoter;
 use self::leading::OwnLease;
+pub use self::optimistic_grant::KnownVoter;
 pub use self::outlook::Outlook;
 use self::requests::{PendingRequests, RequestKind};
 pub use self::sharing::SharedPolls;

@@ -42,7 +42,7 @@ const MOST_TOGETHER: usize = 100;
 const MOST_RELEASED: usize = 1 << 16;
 
 /// The script's response, and when it was read.
-type Said = Result<(String, Moment), VoterError>;
+type ScriptReply = Result<(String, Moment), VoterError>;
 
 #[derive(Default)]
 pub(super) struct Batches(PerLane<Mutex<Queue>>);
@@ -77,7 +77,7 @@ struct Queue {
 struct QueuedRequest {
     asked: ScopedRequest,
     timeout: Duration,
-    tell: oneshot::Sender<Said>,
+    reply_to: oneshot::Sender<ScriptReply>,
     /// It was refused together with others, and is sent alone now.
     goes_alone: bool,
 }
@@ -108,7 +108,7 @@ impl Queue {
             while batch.len() < MOST_TOGETHER
                 && let Some(waiting) = queue.pop_front()
             {
-                if waiting.tell.is_closed() {
+                if waiting.reply_to.is_closed() {
                     continue;
                 }
                 let goes = batch.first().is_none_or(|first| first.goes_with(&waiting));
@@ -141,29 +141,29 @@ fn is_shared(batch: &[QueuedRequest]) -> bool {
 }
 
 /// A request that was made. Small, because thousands wait at a time.
-pub(super) enum Answering {
+pub(super) enum PendingReply {
     /// It is sent together with others.
-    Waiting(oneshot::Receiver<Said>),
+    Waiting(oneshot::Receiver<ScriptReply>),
     /// It is sent alone, once this future is polled.
-    Alone(Pin<Box<dyn Future<Output = Said> + Send>>),
+    Alone(Pin<Box<dyn Future<Output = ScriptReply> + Send>>),
 }
 
-impl Answering {
+impl PendingReply {
     /// The script's response, and when it was read. After an error, the server may have executed the request.
-    pub(super) async fn said(self) -> Said {
+    pub(super) async fn reply(self) -> ScriptReply {
         match self {
-            Self::Waiting(said) => {
-                said.await.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Unreachable)))
+            Self::Waiting(reply) => {
+                reply.await.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Unreachable)))
             }
-            Self::Alone(said) => said.await,
+            Self::Alone(reply) => reply.await,
         }
     }
 }
 
 impl VoterConnection {
-    pub(super) fn ask(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> Answering {
+    pub(super) fn ask(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> PendingReply {
         let queue = QueueHandle { link: Arc::clone(self), lane: Lane::of(timeout) };
-        let (said, gathers) = {
+        let (reply, gathers) = {
             let mut state = queue.lock();
             if let Operation::Release { ballot } = asked.request.operation
                 && state.shared > 0
@@ -180,17 +180,19 @@ impl VoterConnection {
             if may_go && is_only_one && !matches!(asked.request.operation, Operation::Observe { .. }) {
                 drop(state);
                 let unsent = Unsent(queue.clone());
-                return Answering::Alone(Box::pin(Turn::new(&queue, &[]).take_one(asked, unsent)));
+                return PendingReply::Alone(Box::pin(
+                    InFlightPermit::new(&queue, &[]).take_one(asked, unsent),
+                ));
             }
-            let (tell, said) = oneshot::channel();
-            state.push(QueuedRequest { asked, timeout, tell, goes_alone: false });
-            (said, may_go)
+            let (reply_to, reply) = oneshot::channel();
+            state.push(QueuedRequest { asked, timeout, reply_to, goes_alone: false });
+            (reply, may_go)
         };
         if gathers {
             // Without the lock: a runtime that shuts down drops the task at once, which takes the lock again.
-            tokio::spawn(Turn::new(&queue, &[]).gather(Unsent(queue.clone())));
+            tokio::spawn(InFlightPermit::new(&queue, &[]).gather(Unsent(queue.clone())));
         }
-        Answering::Waiting(said)
+        PendingReply::Waiting(reply)
     }
 }
 
@@ -217,17 +219,17 @@ fn go_on(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
         state.under_way += 1;
         state.is_sending = true;
         drop(state);
-        runtime.spawn(Turn::new(queue, &batch).take(batch, Unsent(queue.clone())));
+        runtime.spawn(InFlightPermit::new(queue, &batch).take(batch, Unsent(queue.clone())));
     }
 }
 
 /// One of the commands that may be under way. When it is dropped, requests that wait are sent.
-struct Turn {
+struct InFlightPermit {
     queue: QueueHandle,
     /// Whether it counts in [`Queue::shared`].
     is_shared: bool,
     /// Requests to send again, with the server's error.
-    refused: Vec<(QueuedRequest, Said)>,
+    refused: Vec<(QueuedRequest, ScriptReply)>,
 }
 
 /// A command that the connection has not been given yet.
@@ -241,12 +243,12 @@ impl Drop for Unsent {
     }
 }
 
-impl Turn {
+impl InFlightPermit {
     fn new(queue: &QueueHandle, batch: &[QueuedRequest]) -> Self {
         Self { queue: queue.clone(), is_shared: is_shared(batch), refused: Vec::new() }
     }
 
-    async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> Said {
+    async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> ScriptReply {
         let responses = hand_over(self.queue.link.request(slice::from_ref(&asked)), unsent).await?;
         Ok((responses.into_iter().next().unwrap_or_default(), clock::now().at))
     }
@@ -266,7 +268,7 @@ impl Turn {
         let limit = batch.iter().map(|waiting| waiting.timeout).max().unwrap_or_default();
         let go_alone = batch.first().is_some_and(|waiting| waiting.goes_alone);
         let (asked, askers): (Vec<_>, Vec<_>) =
-            batch.into_iter().map(|waiting| (waiting.asked, (waiting.timeout, waiting.tell))).unzip();
+            batch.into_iter().map(|waiting| (waiting.asked, (waiting.timeout, waiting.reply_to))).unzip();
         let responses = {
             let request = async {
                 if !go_alone {
@@ -279,20 +281,20 @@ impl Turn {
             hand_over(request, unsent).await
         };
         let lacks_right =
-            |said: &Said| said.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
+            |reply: &ScriptReply| reply.as_ref().is_err_and(|error| error.kind == VoterErrorKind::NoPerm);
         // It may be the right to the keys of one election; then the server has executed none of them.
         let is_refused = self.is_shared && responses.iter().any(lacks_right);
-        for ((asked, (timeout, tell)), said) in asked.into_iter().zip(askers).zip(responses) {
+        for ((asked, (timeout, reply_to)), reply) in asked.into_iter().zip(askers).zip(responses) {
             if is_refused {
-                self.refused.push((QueuedRequest { asked, timeout, tell, goes_alone: true }, said));
+                self.refused.push((QueuedRequest { asked, timeout, reply_to, goes_alone: true }, reply));
             } else {
                 // The caller may have given up by now.
-                let _ = tell.send(said);
+                let _ = reply_to.send(reply);
             }
         }
     }
 
-    async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<Said> {
+    async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
         let responses = tokio::time::timeout(limit, self.queue.link.request(asked)).await;
         let received = clock::now().at;
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
@@ -302,7 +304,7 @@ impl Turn {
     }
 }
 
-impl Drop for Turn {
+impl Drop for InFlightPermit {
     fn drop(&mut self) {
         let refused = std::mem::take(&mut self.refused);
         let mut state = self.queue.lock();
@@ -317,8 +319,8 @@ impl Drop for Turn {
         }
         state.under_way -= 1;
         go_on(&self.queue, state);
-        for (waiting, said) in taken_back {
-            let _ = waiting.tell.send(said);
+        for (waiting, reply) in taken_back {
+            let _ = waiting.reply_to.send(reply);
         }
     }
 }

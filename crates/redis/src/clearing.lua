@@ -1,11 +1,11 @@
 
--- Clears up what crashed holders left, and names that were released or pinned and not removed then.
--- How many fields a count of the time goes through, and a grant; and how many a memory may have for `:told` to fall.
+-- Removes the records of crashed holders, and released or pinned records that could not be removed at the time.
+-- The fields scanned by a `join` that adds time, and by a grant; and the most fields with which `:told` is still lowered.
 local FIELDS_PER_COUNT, FIELDS_PER_GRANT, MOST_FIELDS = 1000, 256, 20000
 -- Fields that one script may go through: Lua can pass no more than some 8000 values to a command.
 local fields_left = 1500
 
--- As the callers reckon it: FNV-1a, folded.
+-- The same hash as `group_of` in Rust: FNV-1a, folded.
 local function group_of(election)
   local hash = 2166136261
   for index = 1, #election do
@@ -15,9 +15,10 @@ local function group_of(election)
   return string.format(':rest:%03x', bit.bxor(hash, bit.rshift(hash, 12), bit.rshift(hash, 24)) % 4096)
 end
 
--- Whether a held record has stayed unchanged for 2·O: twice as long as a candidate watches it, which would rather take it as it
--- is. Notes its version if that is not known yet. The note `?W` says that `:waited` was W: the time that is added next may have
--- begun before the version did. A plain W arose after the version, so all time that is added to it has passed since.
+-- Whether a held record has stayed unchanged for 2·O. That is twice a candidate's wait, so a candidate can take it over first.
+-- The time is measured by marks, or by `:waited` against a note that this function keeps for the record's version:
+--   `?W`  `:waited` was W when the version was first seen. The next time added to it may have begun before the version.
+--   `W`   `:waited` became W after the version existed, so all time added since then counts.
 local function is_abandoned(other, record, marks, sent)
   local waited, wait = tonumber(memory[':waited']), 2 * (record.ttl * 101 + 200)
   if (unchanged_for(marks, sent) or 0) * 100 >= wait then
@@ -43,7 +44,7 @@ local function clear_up_one(election, sent)
   end
   local record = stored(other)
   local marks = marks_of(other, record.version)
-  -- Spares a living holder's record a note, and a pin until its grant comes.
+  -- Skip records written within their ttl: a live holder needs no note, and a pin must last until its grant.
   local written_ago = time_us() - (renewed_at(marks) or 0)
   if written_ago >= 0 and written_ago < record.ttl * 1000 then
     return
@@ -52,7 +53,7 @@ local function clear_up_one(election, sent)
     if not is_abandoned(other, record, marks, sent) then
       return
     end
-    -- Not by its holder, who may still lead elsewhere and take this voter back.
+    -- Without the ballot: its holder may still lead at other voters, and must be able to adopt this one again.
     record.released, record.version, record.holder = true, record.version + 1, ''
     store(other, record)
   end
@@ -61,7 +62,7 @@ local function clear_up_one(election, sent)
   remove_released(other)
 end
 
--- Goes through the next page of the memory, and through the records that this script has written.
+-- Scans the next page of the memory, and the records that this script has written.
 local function clear_up(request, count)
   fetch(':cursor')
   local page = fields_left > 0 and redis.pcall('HSCAN', MEMORY, memory[':cursor'] or '0', 'MATCH', '[=~]*', 'COUNT', count)

@@ -169,7 +169,7 @@ impl VoterError {
     }
 
     /// With a remedy for this case.
-    pub(super) fn but_do(self, remedy: &str) -> Self {
+    pub(super) fn with_remedy(self, remedy: &str) -> Self {
         Self { remedy: Some(remedy.to_owned()), ..self }
     }
 

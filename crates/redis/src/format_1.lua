@@ -1,7 +1,7 @@
 
 -- The migration of records of format 1 (docs/protocol.md, section 7): a hash for each election.
 
--- The record of format 1, if there is one; or nil and the mismatch. It counts if it is a member's, of this life of the server.
+-- The record of format 1, if there is one; or nil and the mismatch. It counts if it is a member's, written since the server's last restart.
 local function read_format_1(request)
   -- -2: there is none. The users that programs of format 1 needed may lack the right to EXISTS.
   if redis.call('PTTL', request.old_key) == -2 then
@@ -33,7 +33,7 @@ local function read_format_1(request)
 end
 
 -- Moves the record into the memory, or keeps its numbers as hints. The program of commit 8712a15 would prefer the old key, so
--- that goes in the same script.
+-- the same script deletes it.
 local function convert(request, old)
   local before, rest = stored(request), rest_of(request)
   local ttl = old.ttl >= SHORTEST_TTL and old.ttl or nil
@@ -45,7 +45,7 @@ local function convert(request, old)
     old.version, old.term = math.max(old.version, before.version, rest.version) + 1, math.max(old.term, before.term, rest.term)
     old.ttl = ttl or LONGEST_TTL
     store(request, old)
-    belong()
+    bind_voter_list()
   elseif old.term > rest.term or (ttl or 0) > rest.ttl then
     rest.term, rest.ttl = math.max(rest.term, old.term), math.max(rest.ttl, ttl or 0)
     put(request.group, text_of(rest))

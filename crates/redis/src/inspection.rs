@@ -178,14 +178,14 @@ mod tests {
     use std::collections::BTreeSet;
 
     const SCRIPT: &str = concat!(
-        include_str!("beginning.lua"),
+        include_str!("prelude.lua"),
         include_str!("rules.lua"),
         include_str!("marks.lua"),
         include_str!("clearing.lua"),
         include_str!("format_1.lua"),
         include_str!("operations.lua"),
-        include_str!("quick.lua"),
-        include_str!("answers.lua")
+        include_str!("fast_path.lua"),
+        include_str!("dispatch.lua")
     );
 
     /// The commands that a script names after one of the texts in `before`.

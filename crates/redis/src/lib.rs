@@ -189,10 +189,10 @@ impl Voter {
             let (mut request, may_be_unused) = (*request, !lock(&self.shared.known).has_seen_floor);
             let is_used = link.prepare(&mut request.operation, may_be_unused).await?;
             let answering = link.ask(ScopedRequest { scope: scope.clone(), request, who }, timeout);
-            let (response, received) = answering.said().await?;
-            let mut understood = wire::understand(scope, request.operation, &response);
+            let (response, received) = answering.reply().await?;
+            let mut parsed = wire::parse_response(scope, request.operation, &response);
             if is_used
-                && let Ok(wire::Understood { response: VoterResponse::Observed(shown), .. }) = &mut understood
+                && let Ok(wire::ParsedResponse { response: VoterResponse::Observed(shown), .. }) = &mut parsed
             {
                 shown.server_use = Some(ServerUse::Used);
             }
@@ -201,22 +201,22 @@ impl Voter {
                 ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning));
             let is_unreadable =
                 |failure: &VoterError| failure.kind == VoterErrorKind::Malformed && !is_about_data;
-            if understood.as_ref().is_err_and(is_unreadable) {
+            if parsed.as_ref().is_err_and(is_unreadable) {
                 // Later responses on this connection may then belong to other requests.
                 link.set_broken();
             }
-            Ok((understood?, received))
+            Ok((parsed?, received))
         })
         .await
         .unwrap_or_else(|_| Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout))));
         if let Some((link, sent)) = &used {
-            match asked.as_ref().map_or_else(Some, |(understood, _)| understood.error.as_ref()) {
+            match asked.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
                 Some(error) => self.shared.note_error(link, error, *sent, timeout),
                 None => self.shared.retry_subscriptions(link, timeout),
             }
         }
         match asked {
-            Ok((wire::Understood { response, details, error: failure }, received)) => {
+            Ok((wire::ParsedResponse { response, details, error: failure }, received)) => {
                 let took = received.leader_elapsed(began);
                 lock(&self.shared.known).answered(scope, &request.operation, &response, received, took);
                 let version = || used.map(|(link, _)| link.version().to_owned()).unwrap_or_default();

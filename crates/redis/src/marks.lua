@@ -1,6 +1,7 @@
 
--- Marks: since when a host has known the memory, or one version of a record. A mark is `CLOCK,BOOT,RAW,TIME,PASSED`: when a
--- request with these clocks arrived at this time of the server, so many ms had passed. A list has a blank before each mark.
+-- A mark records since when a host has known the memory, or one version of a record. It is `CLOCK,BOOT,RAW,TIME,PASSED`: the
+-- host's clock id and two clock readings from a request, the server's time at its arrival, and the ms that had passed by then.
+-- In a list, each mark follows a blank.
 local MOST_HOSTS = 16
 
 -- How many ms have passed, by the marks of the caller's host; nil if it has none that proves anything.
@@ -18,9 +19,9 @@ local function proven(marks, sent)
   return most
 end
 
--- The list with a mark of the caller's host. If all places are taken, the others get the longest ttl to come back: otherwise
--- many hosts that take turns would remove each other's marks for ever. But they may never come back, so a host that is
--- waiting takes the last place.
+-- Returns the list with a mark of the caller's host. In a full list, the oldest mark is replaced only after the longest ttl:
+-- otherwise many hosts that take turns would evict each other's marks for ever. Those hosts may never return, so a host that
+-- is waiting replaces the newest mark.
 local function with_mark(marks, sent, passed, is_waiting)
   if proven(marks, sent) then
     return marks
@@ -83,7 +84,7 @@ local function renewed_at(marks)
   return string.match(marks.holder, '^%x+,%d+,%d+,(%d+),')
 end
 
--- Leaves the observer's mark, if it has watched this version for so long.
+-- Leaves the observer's mark, with the ms for which it has watched this version.
 local function mark_record(request, marks, watched)
   if request.sent ~= '' and request.seen_instance == memory[':instance'] and request.seen_version == marks.version then
     marks.observers = with_mark(marks.observers, request.sent, number_of(watched, 'the time'), true)

@@ -3,11 +3,11 @@
 -- How far a suggested term may be ahead of the server's clock, and how much of an unused server's uptime does not count, in ms.
 local MOST_AHEAD, UPTIME_MARGIN = 500, 2000
 
--- The one way in which a holder's time is set anew; a foreign key is left alone.
+-- The only function of the rules that extends a lease. A foreign key is left alone.
 local function renew(request, record, key, ballot, ttl)
   local is_new_holder = record.holder ~= ballot
   record.version, record.released, record.ttl, record.holder = record.version + 1, false, ttl, ballot
-  -- A new memory keeps it as a hint, if the server is started again on its data.
+  -- If the server restarts with its data, the new memory keeps this ttl as a hint.
   raise(':told', ttl)
   raise(':highest', record.term)
   store(request, record)
@@ -22,14 +22,14 @@ local function is_pinned(request, record)
   return record.released and marks_of(request, record.version).holder ~= '-'
 end
 
--- Leaves pins to clearing up: an attempt needs them at a quorum at once, and may fail before it has all of them.
+-- Pins are removed by clearing.lua only: an attempt needs them at a quorum at once, and may fail before it has all of them.
 local function remove_unless_pinned(request)
   if not is_pinned(request, (stored(request))) then
     remove_released(request)
   end
 end
 
--- Whether the statistics show nothing by which this process of the server may have lost data or scripts.
+-- Whether the statistics rule out that this server process has lost data or scripts.
 local function has_lost_nothing()
   local commands = redis.call('INFO', 'commandstats')
   local function calls(command)
@@ -68,13 +68,13 @@ function operations.observe(request, record, key, proposal, options)
   end
   local eviction_policy, server_use, unchanged, renewed = '', ''
   if proposal == '' then
-    -- For people, and dear: only for those that merely look.
+    -- Only for read-only polls such as `status`: the call is expensive.
     eviction_policy = string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
   else
     local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(.*)$')
     local was_old = is_older_than(LONGEST_TTL)
     mark_memory(request, asks_marks ~= '')
-    -- Short locks count no time.
+    -- Here, too, because short locks send no `join` that adds time.
     if not was_old then
       forget_assumed_ttl()
     end
@@ -99,7 +99,8 @@ end
 -- Whether the grant's reason is true of the record.
 local function is_as_seen(record, reason, version)
   if reason == 'free' then
-    -- The caller has not polled this election, and gives what `:removals` was: none may have been removed since.
+    -- An optimistic grant without a poll. `version` is the `:removals` that the caller last saw, and the group must have
+    -- had no removal since.
     return not record.is_kept and version >= record.version
   end
   -- A release notification may name the version of a record that is still held.
@@ -124,7 +125,7 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
       record.holder, record.ttl = '', ttl
       store(request, record)
       raise(':highest', record.term)
-      -- Its time keeps the pin from being cleared up before the next grant.
+      -- The mark's time keeps the pin from being cleared up before the next grant.
       mark_holder(request, record.version, true)
     end
     return 'refused\tchanged'
@@ -138,7 +139,7 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
     if record.term >= NUMBER_LIMIT then
       error('quorate: the next term is no whole number below 2^53', 0)
     end
-    belong()
+    bind_voter_list()
   end
   record.who = who
   local is_over_pin = request.sent ~= '' and is_pinned(request, record)
@@ -148,14 +149,14 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
     marks.note = 'pin'
     put_marks(request, marks)
   end
-  -- One in 32.
+  -- One ballot in 32 also clears up.
   if not record.is_kept and string.find(ballot, '[13579bdf]f$') then
     clear_up(request, FIELDS_PER_GRANT)
   end
   return 'granted\t' .. whole(record.term) .. '\t' .. whole(record.version)
 end
 
--- Raises, verifies and renews in one; an acknowledgement always renewed.
+-- Raises the term, verifies the holder and renews in one step. An acknowledgement always means that the lease was renewed.
 function operations.confirm(request, record, key, ballot, term, ttl)
   term, ttl = number_of(term, 'the term'), checked_ttl(ttl)
   if record.holder ~= ballot or record.released then
@@ -192,7 +193,7 @@ function operations.release(request, record, key, ballot, channel)
   return 'released'
 end
 
--- Answers false if the memory had a floor.
+-- Returns false if the memory had a floor already.
 local function give_floor(floor, ttl, unused_for)
   local is_first = not memory[':floor']
   if is_first then
@@ -221,7 +222,7 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, unuse
   end
   if is_done then
     forget_assumed_ttl()
-    belong()
+    bind_voter_list()
   end
   remove_unless_pinned(request)
   return is_done and 'joined' or 'refused\tchanged'
@@ -243,26 +244,26 @@ local function answer(number)
   if request.seen_instance ~= '' then
     request.seen_version = number_of(ARGV[at + 4], 'the version')
   end
-  -- A poll that only looked has shown the version of a record of format 1.
+  -- A read-only poll may have shown the version of a record of format 1.
   if request.seen_instance == memory[':instance']
     and math.max(stored(request).version, old and old.counts and old.version or 0) < request.seen_version then
-    -- Somebody put an earlier state back.
+    -- The version has gone back: an earlier state was restored.
     request.is_lost = true
   end
-  local only_looks = kind == 'observe' and ARGV[at + 6] == ''
-  local record = only_looks and old and old.counts and old
+  local is_read_only = kind == 'observe' and ARGV[at + 6] == ''
+  local record = is_read_only and old and old.counts and old
   if request.is_lost and not record then
-    if kind ~= 'observe' or only_looks then
+    if kind ~= 'observe' or is_read_only then
       return 'amnesia'
     end
     begin_memory(ARGV[at + 6])
     request.is_lost = false
   end
-  if old and not only_looks then
+  if old and not is_read_only then
     convert(request, old)
   end
-  record = record or recall(request)
-  return operations[kind](request, record, look_at_lease(request, record), unpack(ARGV, at + 6, at + 5 + ARGUMENTS[kind]))
+  record = record or effective_record(request)
+  return operations[kind](request, record, classify_lease_key(request, record), unpack(ARGV, at + 6, at + 5 + ARGUMENTS[kind]))
 end
 
 return answer

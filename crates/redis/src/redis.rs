@@ -64,14 +64,14 @@ macro_rules! script {
 }
 
 static OPERATIONS: LazyLock<Script> = script!(
-    "beginning.lua",
+    "prelude.lua",
     "rules.lua",
     "marks.lua",
     "clearing.lua",
     "format_1.lua",
     "operations.lua",
-    "quick.lua",
-    "answers.lua"
+    "fast_path.lua",
+    "dispatch.lua"
 );
 pub(super) static SURVEY: LazyLock<Script> = script!("admin.lua", "survey.lua");
 pub(super) static REMOVE: LazyLock<Script> = script!("admin.lua", "remove.lua");
@@ -265,8 +265,9 @@ impl VoterConnection {
             return Ok(());
         }
         self.set_broken();
-        Err(VoterError::with(VoterErrorKind::Malformed, "SCRIPT LOAD")
-            .but_do("it does not load scripts as Redis does; is there a proxy? Connect to the server itself"))
+        Err(VoterError::with(VoterErrorKind::Malformed, "SCRIPT LOAD").with_remedy(
+            "it does not load scripts as Redis does; is there a proxy? Connect to the server itself",
+        ))
     }
 
     async fn call(&self, command: &Cmd) -> Result<Value, VoterError> {

@@ -1,5 +1,5 @@
 -- remove. ARGV[2]: the step. Closing the memory takes it from all candidates at once, however many records it has, and can be
--- taken back: to them it is then from another life of the server.
+-- undone. To candidates, a closed memory looks like one from before a restart of the server.
 local step, closed = ARGV[2], 'closed ' .. ARGV[3]
 if step == 'close' then
   -- ARGV[4]: the stamp of the survey.
@@ -32,7 +32,7 @@ elseif step == 'open' then
   redis.call('HSET', MEMORY, ':run', ARGV[4])
   return {'changed'}
 end
--- Who led, and what people wanted. Other notes end soon by themselves.
+-- The history and the operators' requests. The other notes expire soon.
 redis.call('DEL', MEMORY .. ':notes:history')
 -- The history of sets is on 64 shelves.
 for shelf = 0, 63 do

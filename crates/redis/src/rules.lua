@@ -1,6 +1,6 @@
--- The rules, for whatever quick.lua does not answer by itself: made only then, because making them takes longer than most
--- requests do. Answers with the function that answers a request by its number. This part reads and writes records; the function
--- ends in operations.lua.
+-- The complete rules, for requests that fast_path.lua does not answer. They are wrapped in a function, because creating their
+-- closures takes longer than most requests do. It returns the function that answers a request by its number, and ends in
+-- operations.lua. This file reads and writes records.
 local function rules()
 
 local SHORTEST_TTL, LONGEST_TTL = 1000, 600000
@@ -11,7 +11,7 @@ local function whole(number)
   return string.format('%.0f', number)
 end
 
--- A number from the caller: a whole one below 2^53, as we write it, or an error that changes nothing.
+-- A number from the caller: an integer below 2^53 without leading zeros. Anything else is an error that changes nothing.
 local function number_of(text, what)
   local number = (text == '0' or string.find(text, '^[1-9]%d*$')) and tonumber(text)
   if not number or number >= NUMBER_LIMIT then
@@ -41,7 +41,7 @@ local function put(field, value)
   memory[field], changed[field], removed[field] = value, value, nil
 end
 
--- `text` is what stays where the user may not remove a field.
+-- `text` is written instead if the Redis user lacks the right to HDEL.
 local function remove(field, text)
   memory[field], changed[field], removed[field] = false, nil, text
 end
@@ -68,11 +68,11 @@ local function mismatch(request, format, ours, voters, voter)
   end
 end
 
--- Begins a new life of the memory. What it binds stays, and hints stay.
+-- Begins a new incarnation of the memory. It keeps the list of voters, and the highest term and longest ttl as hints.
 local function begin_memory(proposal)
   local run = identity(redis.call('INFO', 'server'), 'run_id') .. ' ' .. HISTORY
   local before = memory
-  -- Only if there is one: on Redis 6.2 the statistics of an unused server show no DEL.
+  -- No needless DEL: on Redis 6.2 a DEL in the statistics makes the server count as used.
   if redis.call('PTTL', MEMORY) ~= -2 then
     redis.call('DEL', MEMORY)
   end
@@ -89,7 +89,7 @@ local function begin_memory(proposal)
   put(':waited', '0')
 end
 
--- What the memory says of an election, or else of the removed records of its group.
+-- The election's record and true; or the summary of its group's removed records and false.
 local function stored(request)
   local text = memory['=' .. request.election]
   local is_kept = text and true or false
@@ -116,8 +116,8 @@ local function raise(field, number)
   end
 end
 
--- The memory is ours from now on.
-local function belong()
+-- Binds the memory to the caller's list of voters, unless it is bound already.
+local function bind_voter_list()
   if not memory[':format'] then
     put(':format', FORMAT)
     put(':voters', OUR_VOTERS)
@@ -132,8 +132,8 @@ local function store(request, record)
   end
 end
 
--- The election's record, or what stands for it.
-local function recall(request)
+-- The election's record; without one, the summary of its group with at least the floor as its term.
+local function effective_record(request)
   local record, is_kept = stored(request)
   record.is_kept = is_kept
   if not is_kept then
@@ -142,13 +142,13 @@ local function recall(request)
   return record
 end
 
--- What is left of the removed records of the election's group.
+-- The summary of the removed records of the election's group: their highest version, term and ttl.
 local function rest_of(request)
   return (stored({election = '', group = request.group}))
 end
 
--- A released record is removed as soon as the name is free without it. What later candidates must know of it stays with the
--- others of its group. Where the user may not remove it, it stays with the version that is told from here on.
+-- Removes a released record as soon as the name counts as free without it. Its version, term and ttl go into the summary of
+-- its group. If the Redis user lacks the right to HDEL, the record stays, with the summary's new version.
 local function remove_released(request)
   local record, is_kept = stored(request)
   if not is_kept or not record.released or not is_older_than(record.ttl) then
@@ -170,8 +170,8 @@ local function lease_value(record)
   return record.has_format_1 and record.holder or 'quorate2' .. string.sub(record.holder, 8)
 end
 
--- The lease key: 'free', 'holder' or 'foreign'. One of ours that the record does not explain is stale.
-local function look_at_lease(request, record)
+-- The lease key: 'free', 'holder' or 'foreign'. A key of Quorate that does not match the record is stale, and is deleted.
+local function classify_lease_key(request, record)
   local value = redis.pcall('GET', request.lease_key)
   if not value then
     return 'free'

@@ -161,7 +161,7 @@ impl ConnectedVoter {
         if let Some(attempt) = own.attempt.as_ref().filter(|attempt| attempt.has_changed().is_ok()) {
             return attempt.clone();
         }
-        let ((tell, attempt), limit) = (watch::channel(None), own.limit);
+        let ((outcome_sender, attempt), limit) = (watch::channel(None), own.limit);
         own.attempt = Some(attempt.clone());
         let patience = state.lanes.iter().map(|lane| lane.limit).fold(LEAST_PATIENCE, Duration::max);
         let (shared, mut opened) = (Arc::clone(self), state.opened.subscribe());
@@ -172,31 +172,33 @@ impl ConnectedVoter {
             };
             let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.route.mark_known()));
             let outcome = outcome.unwrap_or_else(|| Err(VoterError::new(VoterErrorKind::Timeout)));
-            shared.end_attempt(lane, outcome.map_err(|error| shared.route.refine_error(error)), tell).await;
+            shared
+                .end_attempt(lane, outcome.map_err(|error| shared.route.refine_error(error)), outcome_sender)
+                .await;
         });
         attempt
     }
 
     /// Passes on the outcome of an attempt, unless another attempt has won, and subscribes on a new connection.
-    async fn end_attempt(&self, lane: Lane, outcome: Opened, tell: watch::Sender<Option<Opened>>) {
+    async fn end_attempt(&self, lane: Lane, outcome: Opened, outcome_sender: watch::Sender<Option<Opened>>) {
         let (new, _replaced) = {
             let (mut state, now) = (lock(&self.state), clock::now().at);
             let own = state.lanes.get_mut(lane);
-            let is_own = |attempt: &mut Attempt| attempt.same_channel(&tell.subscribe());
+            let is_own = |attempt: &mut Attempt| attempt.same_channel(&outcome_sender.subscribe());
             if own.attempt.take_if(is_own).is_none() {
                 let winner = state.link.clone().ok_or_else(|| VoterError::new(VoterErrorKind::Unreachable));
-                tell.send_replace(Some(winner));
+                outcome_sender.send_replace(Some(winner));
                 return;
             }
             own.attempted = now;
-            tell.send_replace(Some(outcome.clone()));
+            outcome_sender.send_replace(Some(outcome.clone()));
             let Ok(new) = outcome else { return };
             state.lanes.iter_mut().for_each(|other| other.attempt = None);
             state.opened.send_replace(now);
             // It stays open, and receives notifications, until the new connection has subscribed.
             (Arc::clone(&new), state.link.replace(new).filter(|old| !old.is_broken()))
         };
-        drop(tell);
+        drop(outcome_sender);
         // Only after the state was set: a listener that is added from now on subscribes by itself.
         let channels: Vec<_> = lock(&self.listeners).keys().cloned().collect();
         self.subscribe(&new, &channels).await;
@@ -215,7 +217,7 @@ impl ConnectedVoter {
             let stream = transport::dial(&endpoint.address, &self.route).await?;
             let username = credentials.username.as_deref();
             let login = Login { username, password: password.as_ref(), database: endpoint.database };
-            match VoterConnection::open(stream, login, patience, self.teller()).await {
+            match VoterConnection::open(stream, login, patience, self.push_handler()).await {
                 Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
                     Some(previous) => password = Some(previous),
                     None if password.as_ref().is_some_and(Secret::has_blank_at_an_end) => {

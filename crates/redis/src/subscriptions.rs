@@ -84,7 +84,7 @@ impl Voter {
 
 impl ConnectedVoter {
     /// Passes notifications to the listeners, by a weak reference: a connection does not keep its voter alive.
-    pub(super) fn teller(self: &Arc<Self>) -> impl Fn(&[u8], &[u8]) + Send + Sync + 'static {
+    pub(super) fn push_handler(self: &Arc<Self>) -> impl Fn(&[u8], &[u8]) + Send + Sync + 'static {
         let shared: Weak<Self> = Arc::downgrade(self);
         move |channel, message| {
             let Some(shared) = shared.upgrade() else { return };

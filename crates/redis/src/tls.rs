@@ -112,7 +112,7 @@ pub(super) fn refused(error: &Error) -> VoterError {
         }
         _ => return tls_error(error.to_string()),
     };
-    tls_error(error.to_string()).but_do(remedy)
+    tls_error(error.to_string()).with_remedy(remedy)
 }
 
 /// What a `caFile` makes trusted: certificates that its authorities have signed, and its own certificates.

@@ -122,7 +122,7 @@ impl Route {
     /// URL's scheme if no connection ever succeeded. A server that expects TLS, or does not, stays silent or hangs up.
     pub(super) fn refine_error(&self, error: VoterError) -> VoterError {
         if error.kind == VoterErrorKind::Timeout && self.resolver.is_waiting() {
-            return VoterError::with(VoterErrorKind::Dns, "the name service has not answered yet").but_do(
+            return VoterError::with(VoterErrorKind::Dns, "the name service has not answered yet").with_remedy(
                 "it may only be slow: candidates go on waiting for it; check the name service of this host",
             );
         }

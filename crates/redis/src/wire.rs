@@ -104,13 +104,13 @@ impl<F: FnMut(&str)> Arguments<F> {
 }
 
 /// A response, its details for people, and the error that explains a *replica* or *mismatch*.
-pub(super) struct Understood {
+pub(super) struct ParsedResponse {
     pub(super) response: VoterResponse,
     pub(super) details: Option<Details>,
     pub(super) error: Option<VoterError>,
 }
 
-impl From<VoterResponse> for Understood {
+impl From<VoterResponse> for ParsedResponse {
     fn from(response: VoterResponse) -> Self {
         Self { response, details: None, error: None }
     }
@@ -118,11 +118,11 @@ impl From<VoterResponse> for Understood {
 
 /// Parses the script's response to one request. The error is [`VoterErrorKind::Malformed`] if this operation has no
 /// such response, else the one that the server reported.
-pub(super) fn understand(
+pub(super) fn parse_response(
     scope: &Scope,
     operation: Operation,
     response: &str,
-) -> Result<Understood, VoterError> {
+) -> Result<ParsedResponse, VoterError> {
     let malformed = || VoterError::with(VoterErrorKind::Malformed, format!("to {}", name(operation)));
     let (kind, rest) = response.split_once('\t').unwrap_or((response, ""));
     let fields: Vec<_> = if rest.is_empty() { Vec::new() } else { rest.splitn(MOST_FIELDS, '\t').collect() };
@@ -133,7 +133,7 @@ pub(super) fn understand(
         }
         ("replica", [], _) => {
             let failure = Some(VoterError::new(VoterErrorKind::Replica));
-            return Ok(Understood { response: VoterResponse::Replica, details: None, error: failure });
+            return Ok(ParsedResponse { response: VoterResponse::Replica, details: None, error: failure });
         }
         ("mismatch", [has_holder, ours, format, electorate, voter], _) => {
             return Ok(mismatch(scope, *has_holder == "1", ours, [format, electorate, voter]));
@@ -196,7 +196,7 @@ fn memory(fields: &[&str]) -> Option<Memory> {
     })
 }
 
-fn observed(fields: &[&str]) -> Option<Understood> {
+fn observed(fields: &[&str]) -> Option<ParsedResponse> {
     let (of_memory, others) = fields.split_at_checked(MEMORY_FIELDS)?;
     let (&[time_us, run, electorate, place, holder, version, released, term, ttl], others) =
         others.split_first_chunk()?;
@@ -246,7 +246,11 @@ fn observed(fields: &[&str]) -> Option<Understood> {
         eviction_policy: eviction_policy.to_owned(),
         server_version: String::new(),
     };
-    Some(Understood { response: VoterResponse::Observed(observation), details: Some(details), error: None })
+    Some(ParsedResponse {
+        response: VoterResponse::Observed(observation),
+        details: Some(details),
+        error: None,
+    })
 }
 
 /// A field that is absent has not been written yet, and counts as no difference.
@@ -255,7 +259,7 @@ fn mismatch(
     has_holder: bool,
     ours: &str,
     [format, electorate, voter]: [&str; 3],
-) -> Understood {
+) -> ParsedResponse {
     let shown = |text: &str| text.chars().take(200).filter(|c| !c.is_control()).collect::<String>();
     let differs = |theirs: &str, ours: &str| !theirs.is_empty() && theirs != ours;
     let is_foreign = differs(format, ours);
@@ -279,7 +283,7 @@ fn mismatch(
     let theirs = Some(shown(electorate)).filter(|electorate| !electorate.is_empty());
     let foreign_format = is_foreign.then(|| shown(format));
     let details = Details { electorate: theirs, foreign_format, ..Details::default() };
-    Understood {
+    ParsedResponse {
         response: VoterResponse::Mismatch {
             electorate_differs: is_foreign || differs(electorate, &scope.keys.electorate),
             has_holder,

@@ -9,11 +9,11 @@ use std::sync::LazyLock;
 use super::*;
 use crate::documented;
 
-/// Set by `make mutants`: how many storms of each size to try for each bug. Otherwise only the bugs that storms catch
+/// Set by `make mutants`: how many simulations of each size to try for each bug. Otherwise only the bugs that simulations catch
 /// soon, as docs/verification.md says, are tried, and nothing is searched (tests/exhaustive.rs does that).
 const SEEDS: &str = "QUORATE_MUTANTS_SEEDS";
 
-/// Bugs that this many storms catch are tried in every run of the tests.
+/// Bugs that this many simulations catch are tried in every run of the tests.
 const SOON: u64 = 100;
 
 /// The test programs of the core, which has the directed tests. `make test` has compiled them already.
@@ -80,30 +80,30 @@ fn each_planted_bug_is_caught_as_the_documentation_says() {
     let measured = std::env::var(SEEDS).ok().map(|seeds| seeds.parse().unwrap());
     let (rows, directed) = (documented::rows("planted bugs"), directed());
     println!(
-        "\n| left out | directed tests that catch it | storms until caught | exhaustive search |\n|---|---|---|---|"
+        "\n| left out | directed tests that catch it | simulations until caught | exhaustive search |\n|---|---|---|---|"
     );
     let mut wrong = Vec::new();
     for (bug, words) in Bug::ALL {
         let failing = failing(*bug, &directed[&format!("{bug:?}")]);
         let caught: Vec<_> = failing.iter().map(|name| format!("`{name}`")).collect();
         let row = rows.iter().find(|row| row[0] == words.trim());
-        let soon = row.and_then(|row| row[2].parse::<u64>().ok()).filter(|&storms| storms <= SOON);
-        let storms = match (measured, soon) {
-            (Some(seeds), _) => storms_until_caught(*bug, seeds),
-            (None, Some(soon)) => storms_until_caught(*bug, 4 * soon),
+        let soon = row.and_then(|row| row[2].parse::<u64>().ok()).filter(|&simulations| simulations <= SOON);
+        let simulations = match (measured, soon) {
+            (Some(seeds), _) => simulations_until_caught(*bug, seeds),
+            (None, Some(soon)) => simulations_until_caught(*bug, 4 * soon),
             (None, None) => None,
         };
         let searched = measured.and_then(|_| searched(*bug)).and_then(|found| found.counterexample);
-        let storms = storms.map_or("—".into(), |storms| storms.to_string());
+        let simulations = simulations.map_or("—".into(), |simulations| simulations.to_string());
         let steps = searched.map_or("—".into(), |steps| format!("{} steps", steps.len() - 1));
-        println!("| {} | {} | {storms} | {steps} |", words.trim(), caught.join("<br>"));
+        println!("| {} | {} | {simulations} | {steps} |", words.trim(), caught.join("<br>"));
         let named = row.map(|row| row[1].clone());
         if caught.is_empty() || named != Some(caught.join("<br>")) {
             wrong.push(format!("{bug:?}: caught by {caught:?}, docs/verification.md names {named:?}"));
         }
-        if soon.is_some() && storms == "—" {
+        if soon.is_some() && simulations == "—" {
             wrong.push(format!(
-                "{bug:?}: docs/verification.md says that storms catch it soon, and they do not"
+                "{bug:?}: docs/verification.md says that simulations catch it soon, and they do not"
             ));
         }
         if row.is_some_and(|row| (row[3] == "—") != variant(*bug).is_none()) {

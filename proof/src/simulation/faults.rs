@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{LULL_NS, MS, STORM_NS, Simulation, SimulationEvent, Trace};
+use super::{FAULTS_NS, LULL_NS, MS, Simulation, SimulationEvent, Trace};
 use crate::fault_rates::FaultKind;
 use crate::rng::Rng;
 use quorate_proto::{Ballot, Cooldown, Event, Operation, Randomness, ReleasedRecord, VoterResponse};
@@ -12,8 +12,8 @@ impl Simulation {
         if self.healed_ns.is_some() || self.fault_rates.faults.is_empty() {
             return;
         }
-        if (STORM_NS..STORM_NS + LULL_NS).contains(&self.now_ns) {
-            return self.event_queue.add(STORM_NS + LULL_NS, SimulationEvent::Fault);
+        if (FAULTS_NS..FAULTS_NS + LULL_NS).contains(&self.now_ns) {
+            return self.event_queue.add(FAULTS_NS + LULL_NS, SimulationEvent::Fault);
         }
         let between_ns = self.fault_rates.between_ns;
         let next_ns = self.now_ns + self.rng.between(between_ns / 2, between_ns + between_ns / 2);

@@ -103,7 +103,7 @@ impl Fault {
         let usual =
             Topology { hosts: 3, servers: voters, rate_bound_ppm: RATE_BOUND_PPM, names: 1, error: self };
         match self {
-            Self::Storm => Topology {
+            Self::Mixed => Topology {
                 hosts: 2 + rng.index(3),
                 names: 1 + if rng.happens(400) { rng.index(MOST_ELECTIONS) } else { 0 },
                 ..usual

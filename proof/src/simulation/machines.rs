@@ -10,10 +10,10 @@ use quorate_proto::{ClockId, Randomness};
 const FAR_AHEAD_US: i64 = 3_600_000_000;
 
 impl Simulation {
-    /// Decides what the hosts of a storm are like. Each number is per 1000.
+    /// Decides what the hosts of a simulation are like. Each number is per 1000.
     pub(super) fn vary_hosts(&mut self) {
         let rng = &mut self.rng;
-        let mut sometimes = |storms, hosts| if rng.happens(storms) { hosts } else { 0 };
+        let mut sometimes = |simulations, hosts| if rng.happens(simulations) { hosts } else { 0 };
         let (sharing, private, released) = (sometimes(500, 600), sometimes(200, 500), sometimes(200, 500));
         let locks = if self.ends_with_tries { 800 } else { sometimes(400, 400) };
         for host in 0..self.hosts.len() {

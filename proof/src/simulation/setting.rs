@@ -9,7 +9,7 @@ use quorate_proto::Mutation;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// A random mixture of all faults within the protocol's limits.
-    Storm,
+    Mixed,
     /// One kind of fault.
     Only(FaultKind),
     /// A bad network; each number is per 1000 messages.
@@ -58,15 +58,15 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// A storm over the product's core.
+    /// A random mixture of all faults, over the product's core.
     #[must_use]
-    pub fn storm(voters: usize, seed: u64) -> Self {
+    pub fn mixed(voters: usize, seed: u64) -> Self {
         Self {
             seed,
             voters,
             protocol: Protocol::Quorate,
             planted: Mutation::none(),
-            fault: Fault::Storm,
+            fault: Fault::Mixed,
             is_balanced: false,
             ends_when_broken: true,
             trace: Trace::Nothing,

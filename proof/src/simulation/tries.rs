@@ -1,4 +1,4 @@
-//! Locks that make only short tries: each is a new candidate that gets the name or gives up, and ends. In some storms
+//! Locks that make only short tries: each is a new candidate that gets the name or gives up, and ends. In some simulations
 //! nothing else comes once the faults have ended, and each name has to be taken within a bound all the same.
 
 use std::time::Duration;

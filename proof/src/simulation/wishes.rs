@@ -9,8 +9,8 @@ use crate::coverage::Reached;
 use crate::rng::Rng;
 use quorate_proto::{Cooldown, Event};
 
-/// How many of 1000 storms have wishes.
-const STORMS_WITH_WISHES: u64 = 400;
+/// How many of 1000 simulations have wishes.
+const SIMULATIONS_WITH_WISHES: u64 = 400;
 /// The longest delay before a candidate asks for a free election once all faults have ended, as a part of the ttl: no
 /// longer than the product's for priorities.
 const LONGEST_AT_THE_END: u64 = 2;
@@ -18,8 +18,8 @@ const LONGEST_AT_THE_END: u64 = 2;
 impl Simulation {
     pub(super) fn drawn_wishes(setting: &Scenario) -> Option<Rng> {
         let mut rng = Rng::of_seed(setting.seed.wrapping_mul(0x9fb2_1c65_1e98_df25) ^ setting.voters as u64);
-        let is_storm = setting.fault == Fault::Storm && setting.protocol == Protocol::Quorate;
-        (is_storm && rng.happens(STORMS_WITH_WISHES)).then_some(rng)
+        let is_mixed = setting.fault == Fault::Mixed && setting.protocol == Protocol::Quorate;
+        (is_mixed && rng.happens(SIMULATIONS_WITH_WISHES)).then_some(rng)
     }
 
     /// Gives a wish to one candidate, and soon to another one.
@@ -37,7 +37,7 @@ impl Simulation {
                 self.wish_hand_over(host);
             }
             let next_ns = self.now_ns + rng.magnitude(self.base_ttl_ns / 10, 4 * self.base_ttl_ns);
-            self.event_queue.add(next_ns.min(self.storm_ns + 1), SimulationEvent::Wishes);
+            self.event_queue.add(next_ns.min(self.faults_end_ns + 1), SimulationEvent::Wishes);
         } else if !self.ends_with_tries {
             // A pause ends by itself. Priorities and switchovers go on, and must not keep everybody from leading.
             for host in 0..self.hosts.len() {

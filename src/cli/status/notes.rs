@@ -10,14 +10,14 @@ pub(super) fn notes(sights: &[PollResult], conditions: &[Condition]) -> Vec<Stri
         notes.extend(standing(sight, *condition, sights));
         notes.extend(foreign_key(sight));
         notes.extend(eviction(sight));
-        notes.extend(loneliness(sights));
+        notes.extend(single_voter_warning(sights));
         notes.into_iter().map(|note| format!("{}: {note}", sight.name)).collect::<Vec<_>>()
     };
     sights.iter().zip(conditions).flat_map(notes_of).collect()
 }
 
 /// The limits of a single voter, which the configuration has allowed.
-fn loneliness(sights: &[PollResult]) -> Option<String> {
+fn single_voter_warning(sights: &[PollResult]) -> Option<String> {
     let told = "is the only voter: nobody leads while it is down, and for about one ttl after it restarts, is \
                 flushed or fails over. Terms still grow if the clocks are right";
     (sights.len() == 1).then(|| told.to_owned())

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::facts::Actor;
-use super::model::{Life, Model, Tone};
+use super::model::{Model, ProcessState, Tone};
 use crate::cluster::{NAMES, QUORUM, VOTERS};
 use crate::times::{named, shown};
 
@@ -48,8 +48,8 @@ fn led(model: &Model, name: &str) -> (Tone, String) {
 /// No candidate says that it leads, but this one may still believe it.
 fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
     let (name, watch) = (NAMES[candidate], named("O", model.times.watch));
-    let text = match model.life(Actor::Candidate(candidate)) {
-        Life::Stopped => format!(
+    let text = match model.state(Actor::Candidate(candidate)) {
+        ProcessState::Stopped => format!(
             "{name} is stopped, and if it went on now, it would still lead for {} more. So the others wait: \
              {watch} after its last renewal.",
             shown(left)
@@ -64,7 +64,7 @@ fn fading(model: &Model, candidate: usize, left: Duration) -> (Tone, String) {
 /// No candidate leads, and none may believe that it does.
 fn vacant(model: &Model) -> String {
     let (up, all, watch) = (model.voters_up(), VOTERS.len(), named("O", model.times.watch));
-    let runs = |n: usize| matches!(model.candidates[n].life, Life::Up | Life::Starting);
+    let runs = |n: usize| matches!(model.candidates[n].state, ProcessState::Up | ProcessState::Starting);
     if up < QUORUM {
         return format!(
             "Nobody can lead: {up} of {all} voters answer, and it takes {QUORUM}. Choose one that is down or stopped (1 to \

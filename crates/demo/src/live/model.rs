@@ -20,7 +20,7 @@ const LOG_KEPT: usize = 200;
 
 /// The state of a candidate's or a voter's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Life {
+pub(super) enum ProcessState {
     Starting,
     Up,
     /// By SIGSTOP.
@@ -32,7 +32,7 @@ pub(super) enum Life {
 
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
-    pub(super) life: Life,
+    pub(super) state: ProcessState,
     /// Its latest response, while it responds.
     pub(super) status: Option<Status>,
     /// When its validity ends; `None` if it does not lead, or only an earlier process did.
@@ -41,7 +41,7 @@ pub(super) struct Candidate {
 
 #[derive(Clone, Debug)]
 pub(super) struct Voter {
-    pub(super) life: Life,
+    pub(super) state: ProcessState,
     pub(super) recollection: Option<Recollection>,
     /// Its latest restart, until it votes again: when, and the memory's instance before.
     pub(super) forgot: Option<(Duration, Option<String>)>,
@@ -112,8 +112,8 @@ pub(super) struct Model {
 impl Model {
     /// All voters run. The candidates are started after the first page.
     pub(super) fn new(server: String, times: Times) -> Self {
-        let candidate = Candidate { life: Life::Starting, status: None, until: None };
-        let voter = Voter { life: Life::Up, recollection: None, forgot: None };
+        let candidate = Candidate { state: ProcessState::Starting, status: None, until: None };
+        let voter = Voter { state: ProcessState::Up, recollection: None, forgot: None };
         Self {
             server,
             times,
@@ -139,7 +139,7 @@ impl Model {
                 self.done(at, order);
             }
             DemoEventKind::Failed(order, why) => {
-                self.set_life(order.actor, Life::Down);
+                self.set_state(order.actor, ProcessState::Down);
                 let what = if order.act == Act::Kill { "end" } else { "start" };
                 self.tell(at, Tone::Bad, format!("{} did not {what}: {why}", order.actor.name()));
             }
@@ -161,15 +161,15 @@ impl Model {
         match (order.actor, order.act) {
             (Actor::Candidate(candidate), Act::Kill) => self.down(candidate),
             (Actor::Candidate(candidate), Act::Start) => {
-                self.candidates[candidate].life = Life::Up;
+                self.candidates[candidate].state = ProcessState::Up;
                 self.leaderships.open(candidate, at);
             }
-            (actor, Act::Kill) => self.set_life(actor, Life::Down),
-            (actor, Act::Stop) => self.set_life(actor, Life::Stopped),
-            (actor, Act::End) => self.set_life(actor, Life::Ending),
-            (actor, Act::Resume | Act::Start) => self.set_life(actor, Life::Up),
+            (actor, Act::Kill) => self.set_state(actor, ProcessState::Down),
+            (actor, Act::Stop) => self.set_state(actor, ProcessState::Stopped),
+            (actor, Act::End) => self.set_state(actor, ProcessState::Ending),
+            (actor, Act::Resume | Act::Start) => self.set_state(actor, ProcessState::Up),
             (actor, Act::StartEmpty | Act::StartWithData) => {
-                self.set_life(actor, Life::Up);
+                self.set_state(actor, ProcessState::Up);
                 if let Actor::Voter(voter) = actor {
                     let voter = &mut self.voters[voter];
                     let before = voter.recollection.take().map(|recollection| recollection.instance);
@@ -180,7 +180,7 @@ impl Model {
     }
 
     fn down(&mut self, candidate: usize) {
-        self.candidates[candidate] = Candidate { life: Life::Down, status: None, until: None };
+        self.candidates[candidate] = Candidate { state: ProcessState::Down, status: None, until: None };
         self.leaderships.close(candidate);
     }
 
@@ -211,23 +211,25 @@ impl Model {
         self.voters[voter].recollection = recollection;
     }
 
-    pub(super) fn life(&self, actor: Actor) -> Life {
+    pub(super) fn state(&self, actor: Actor) -> ProcessState {
         match actor {
-            Actor::Candidate(n) => self.candidates[n].life,
-            Actor::Voter(n) => self.voters[n].life,
+            Actor::Candidate(n) => self.candidates[n].state,
+            Actor::Voter(n) => self.voters[n].state,
         }
     }
 
-    fn set_life(&mut self, actor: Actor, life: Life) {
+    fn set_state(&mut self, actor: Actor, state: ProcessState) {
         match actor {
-            Actor::Candidate(n) => self.candidates[n].life = life,
-            Actor::Voter(n) => self.voters[n].life = life,
+            Actor::Candidate(n) => self.candidates[n].state = state,
+            Actor::Voter(n) => self.voters[n].state = state,
         }
     }
 
     /// The leadership of the candidate whose latest response said "I lead", unless that is stopped now.
     pub(super) fn leader(&self) -> Option<Reign> {
-        self.leaderships.leader().filter(|reign| self.candidates[reign.candidate].life != Life::Stopped)
+        self.leaderships
+            .leader()
+            .filter(|reign| self.candidates[reign.candidate].state != ProcessState::Stopped)
     }
 
     /// Who may believe that it leads, and until when: the leader, else the candidate with the latest end.
@@ -255,14 +257,16 @@ impl Model {
 
     /// How many voters run.
     pub(super) fn voters_up(&self) -> usize {
-        self.voters.iter().filter(|voter| voter.life == Life::Up).count()
+        self.voters.iter().filter(|voter| voter.state == ProcessState::Up).count()
     }
 
     /// How many of the running voters are members.
     pub(super) fn members(&self) -> usize {
         let is_member = |voter: &&Voter| {
             let standing = voter.recollection.as_ref().map(|recollection| recollection.standing);
-            voter.life == Life::Up && voter.forgot.is_none() && standing == Some(SeenStanding::Member)
+            voter.state == ProcessState::Up
+                && voter.forgot.is_none()
+                && standing == Some(SeenStanding::Member)
         };
         self.voters.iter().filter(is_member).count()
     }

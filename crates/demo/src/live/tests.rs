@@ -84,13 +84,13 @@ impl Rehearsal {
     /// All running candidates and voters report this leader.
     fn is_led_by(&mut self, leader: usize, term: Term) {
         for n in 0..VOTERS.len() {
-            if self.model.life(Actor::Voter(n)) == super::model::Life::Up {
+            if self.model.state(Actor::Voter(n)) == super::model::ProcessState::Up {
                 self.recalls(n, SeenStanding::Member, &format!("i{n}"), Some(leader));
             }
         }
         self.leads(leader, term, 2_860);
         for n in (0..NAMES.len()).filter(|n| *n != leader) {
-            if self.model.life(Actor::Candidate(n)) == super::model::Life::Up {
+            if self.model.state(Actor::Candidate(n)) == super::model::ProcessState::Up {
                 self.stands_by(n, Some((leader, term)));
             }
         }
@@ -113,7 +113,7 @@ impl Rehearsal {
         leader: Option<(usize, Term)>,
     ) {
         let leader = leader.map(|(n, term)| SeenLeader { identity: Some(NAMES[n].to_owned()), term });
-        let is_up = |n: usize| self.model.life(Actor::Voter(n)) == super::model::Life::Up;
+        let is_up = |n: usize| self.model.state(Actor::Voter(n)) == super::model::ProcessState::Up;
         let seen = |n| SeenVoter { reachable: is_up(n), holds_us: validity_ms > 0 };
         let voter = (0..VOTERS.len()).map(seen).collect();
         let status = Status { phase, term, validity_remaining_ms: validity_ms, leader, voter };

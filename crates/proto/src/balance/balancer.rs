@@ -1,4 +1,4 @@
-//! The rule with patience: what is known about others changes late and is sometimes wrong.
+//! Delays the rule's decisions, because a member's view of the others lags and is sometimes wrong.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use super::rule::{self, MemberId, Members, Order};
 /// What a member knows about one election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Seen {
-    /// This one leads it.
+    /// This member leads it.
     Led(MemberId),
     /// Nobody leads it, although somebody could be elected.
     Free,
@@ -17,34 +17,35 @@ pub enum Seen {
 
 /// What one member does about its elections, in their order.
 ///
-/// It hands over only what has been too many for as long as its patience, and takes what another one should have taken if that one
-/// has not by then. With a patience of at least the time after which a member that crashed is no longer known as one, nothing is
-/// handed over to it.
+/// `patience` is the delay of two decisions. A member hands an election over only after it has exceeded its share for that
+/// long. It adopts an election that is assigned to another member after that election has been free for that long. If
+/// `patience` is at least the time until a crashed member drops out of `members`, nothing is handed over to a crashed member.
 #[derive(Debug)]
 pub struct Balancer {
     members: Members,
     elections: Vec<TrackedElection>,
 }
 
-/// What is taken in place of another member is kept for so many times the patience, and twice as long each time again.
+/// An adopted election is kept for this multiple of `patience`. The time doubles with each further adoption.
 const KEPT: u32 = 4;
-/// If it is still in vain after so many, that member does not take it at all.
+/// The limit of those doublings: by then the assigned member is unlikely ever to take the election.
 const MOST_DOUBLINGS: u32 = 6;
 
 /// Instants are on a clock of the caller's choice.
 #[derive(Clone, Copy, Debug, Default)]
 struct TrackedElection {
-    /// The rule has wanted it to be handed over since then.
-    too_many: Option<Duration>,
-    free: Option<Duration>,
-    /// How often it was taken because the member that should have it did not take it, since the group changed.
+    /// Since when the rule has ordered a handover.
+    surplus_since: Option<Duration>,
+    /// Since when it has been free.
+    free_since: Option<Duration>,
+    /// How often this member has adopted it since the members last changed.
     adopted: u32,
-    /// Until when it is kept for that reason. Otherwise it would be handed over to that member again and again.
+    /// Until when an adopted election is kept. Otherwise it would be handed back to the assigned member again and again.
     kept_until: Duration,
 }
 
 impl Balancer {
-    /// For so many elections.
+    /// For this number of elections.
     #[must_use]
     pub fn new(elections: usize) -> Self {
         Self { members: Members::new(), elections: vec![TrackedElection::default(); elections] }
@@ -81,8 +82,8 @@ impl TrackedElection {
             *since = is_so.then(|| since.unwrap_or(now));
             since.is_some_and(|since| now.saturating_sub(since) >= patience)
         };
-        let is_neglected = lasts(&mut self.free, seen == Seen::Free);
-        let is_settled = lasts(&mut self.too_many, order == Order::HandOver) && now >= self.kept_until;
+        let is_neglected = lasts(&mut self.free_since, seen == Seen::Free);
+        let is_settled = lasts(&mut self.surplus_since, order == Order::HandOver) && now >= self.kept_until;
         match order {
             Order::HandOver if !is_settled => Order::Campaign,
             Order::Watch if is_neglected => {

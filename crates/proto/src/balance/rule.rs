@@ -1,4 +1,4 @@
-//! The bare rule: from who is there and who leads what to what one member does.
+//! The stateless rule: given the members and the leader of each election, what one member does.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 /// A process that takes part in a set of elections; a number that it draws when it starts.
 pub type MemberId = u64;
 
-/// Everybody who takes part, with their weights. 0 counts as 1.
+/// All members, with their weights. A weight of 0 counts as 1.
 pub type Members = BTreeMap<MemberId, u16>;
 
 /// What a member does about one election.
@@ -26,18 +26,18 @@ struct Member {
     leads: Vec<usize>,
 }
 
-/// How much a member has to do, without saying which.
+/// A member's weight, and the number of elections that it leads.
 #[derive(Clone, Copy)]
 struct Load {
     weight: usize,
     leads: usize,
 }
 
-/// What `me` does about each election, by who leads it. A leader that is no member counts as nobody: it may have crashed.
-/// Somebody who is no member only watches.
+/// What `me` does about each election, given its leader. A leader that is not a member counts as no leader: it may have
+/// crashed. If `me` is not a member, it only watches.
 ///
-/// For each election exactly one member that does not lead it campaigns: the one that gets it if its leader goes, or if that one
-/// has too many.
+/// For each election exactly one standby campaigns: the member that should get it if the leader leaves, or if the leader
+/// has more than its share.
 #[must_use]
 pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> Vec<Order> {
     let mut orders = vec![Order::Watch; leaders.len()];
@@ -73,7 +73,7 @@ pub fn orders(me: MemberId, members: &Members, leaders: &[Option<MemberId>]) -> 
     let lacks = group.iter().zip(&shares).map(|(member, &share)| share - member.leads.len());
     let mut mine = part_of(me, lacks, &moving).to_vec();
 
-    // Then what would be mine if another member went.
+    // Also stand by for the elections that this member would get if one other member left.
     for (gone, member) in group.iter().enumerate().filter(|(place, _)| *place != me) {
         if member.leads.is_empty() {
             continue;
@@ -99,8 +99,8 @@ impl Member {
     }
 }
 
-/// How many each is to lead: its part of all by weight, rounded down or up. Who leads more than the smaller number already is the
-/// first to get the larger one, so that nothing moves without need.
+/// How many elections each member should lead: its share by weight, rounded down or up. Members that already lead more than
+/// the rounded-down share are rounded up first, so that no election moves without need.
 fn shares(loads: &[Load], elections: usize) -> Vec<usize> {
     let all: usize = loads.iter().map(|load| load.weight).sum();
     let part = |load: &Load| elections * load.weight;
@@ -113,8 +113,8 @@ fn shares(loads: &[Load], elections: usize) -> Vec<usize> {
     shares
 }
 
-/// The part of `elections` that one member gets if each in turn takes as many as it lacks. Once one of them has been taken, the
-/// others still go to the same members.
+/// The slice of `elections` for one member, if the members in turn take as many as they lack. The assignment is stable: after
+/// one election has been taken, the others still go to the same members.
 fn part_of(me: usize, lacks: impl Iterator<Item = usize>, elections: &[usize]) -> &[usize] {
     let (mut first, mut mine) = (0, 0);
     for (place, lack) in lacks.enumerate().take(me + 1) {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::requests::RequestKind;
-use super::voter_memory::{Life, VoterTracker};
+use super::voter_memory::{Incarnation, VoterTracker};
 use super::{Candidate, Wake};
 use crate::event::VoterIndex;
 use crate::planted::Bug;
@@ -41,7 +41,7 @@ impl Candidate {
         // No sooner than a tenth of the interval: the age may not grow, if the server's clock is stopped.
         let interval = self.settings.timing.observe_interval;
         if !missing.is_zero() && missing < interval {
-            self.voters[voter].look_by(received.plus((missing + MARK_ROUNDING).max(interval / 10)));
+            self.voters[voter].poll_by(received.plus((missing + MARK_ROUNDING).max(interval / 10)));
         }
     }
 
@@ -50,13 +50,16 @@ impl Candidate {
         let watched = &self.voters[voter];
         self.settings.is_lock
             && watched.lacks_floor()
-            && watched.life.is_some_and(|life| life.server_use.is_none())
+            && watched.incarnation.is_some_and(|incarnation| incarnation.server_use.is_none())
     }
 
     /// For how long no voter's server had granted anything before its memory began. The shortest uptime counts: a voter
     /// that has just restarted may have had a holder, whose other voters were replaced.
     pub(super) fn unused_for(&self) -> Duration {
-        let uses = self.voters.iter().map(|watched| watched.life.and_then(|life| life.server_use));
+        let uses = self
+            .voters
+            .iter()
+            .map(|watched| watched.incarnation.and_then(|incarnation| incarnation.server_use));
         let counted = if self.settings.planted.has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
         match counted.flatten() {
             Some(ServerUse::Unused(uptime)) => uptime,
@@ -65,8 +68,8 @@ impl Candidate {
     }
 
     pub(super) fn count_wakes(&self, wake: &mut Wake) {
-        for (life, step) in self.voters.iter().filter_map(|watched| self.waiting_to_count(watched)) {
-            wake.at(life.waited_since.plus(step));
+        for (incarnation, step) in self.voters.iter().filter_map(|watched| self.waiting_to_count(watched)) {
+            wake.at(incarnation.waited_since.plus(step));
         }
     }
 
@@ -82,22 +85,22 @@ impl Candidate {
     }
 
     /// The voter's memory, and how much time has to pass before this candidate adds it to the memory's age.
-    fn waiting_to_count(&self, watched: &VoterTracker) -> Option<(Life, Duration)> {
+    fn waiting_to_count(&self, watched: &VoterTracker) -> Option<(Incarnation, Duration)> {
         let memory = &watched.record.as_ref()?.observation.memory;
-        let life = watched.life?;
+        let incarnation = watched.incarnation?;
         let shows_last_count =
             watched.counted.is_none_or(|count| watched.answered.is_some_and(|sent| count.is_before(sent)));
         let is_known = watched.reachable && watched.same_server.is_none() && shows_last_count;
         let often =
             self.settings.timing.ttl / if self.withdrawn { LAST_COUNTS_PER_TTL } else { COUNTS_PER_TTL };
-        let step = match self.wait_for_free(memory).saturating_sub(life.waited) {
+        let step = match self.wait_for_free(memory).saturating_sub(incarnation.waited) {
             // Old enough here, but others may have a longer ttl, and each count clears up: goes on ever less often.
-            Duration::ZERO => often.max(life.waited / 4).min(LONGEST_COUNT),
+            Duration::ZERO => often.max(incarnation.waited / 4).min(LONGEST_COUNT),
             missing => missing.min(often),
         };
         // The voter keeps whole milliseconds.
         let step = Duration::from_millis(whole_ms(step)) + Duration::from_millis(1);
-        is_known.then_some((life, step))
+        is_known.then_some((incarnation, step))
     }
 
     /// A process that ends adds the time since its last count or its first poll, so that short-lived ones add up.
@@ -110,10 +113,10 @@ impl Candidate {
 
     /// Adds to the age of the voter's memory. If several candidates add the same time, the voter accepts only one.
     pub(super) fn count_waiting(&mut self, now: Moment, voter: VoterIndex) {
-        let Some((life, step)) = self.waiting_to_count(&self.voters[voter]) else { return };
-        let add = now.observer_elapsed(life.waited_since);
+        let Some((incarnation, step)) = self.waiting_to_count(&self.voters[voter]) else { return };
+        let add = now.observer_elapsed(incarnation.waited_since);
         let has_just_failed = self.voters[voter].counted.is_some_and(|counted| {
-            life.waited_since.is_at_or_before(counted)
+            incarnation.waited_since.is_at_or_before(counted)
                 && now.observer_elapsed(counted) < self.settings.timing.observe_interval
         });
         if add >= step
@@ -121,7 +124,12 @@ impl Candidate {
             && !self.is_asking(voter, now, |asked| asked == RequestKind::CountWaiting)
         {
             self.voters[voter].counted = Some(now);
-            self.add_waiting(now, voter, life.instance, (life.waited, Duration::from_millis(whole_ms(add))));
+            self.add_waiting(
+                now,
+                voter,
+                incarnation.instance,
+                (incarnation.waited, Duration::from_millis(whole_ms(add))),
+            );
         }
     }
 }

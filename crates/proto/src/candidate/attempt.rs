@@ -147,14 +147,14 @@ impl Candidate {
             electors: VoterSet::EMPTY,
         };
         // In this attempt release notifications replace polls, except where one may have been lost.
-        self.voters.iter_mut().for_each(VoterTracker::put_off_looking);
+        self.voters.iter_mut().for_each(VoterTracker::cancel_poll);
         let hedge_at = attempt.hedge_at(self.round_trip(), self.settings.timing.voter_timeout);
         let is_to_come = |back: OngoingRelease| {
             let voters = back.voters.iter();
             voters.filter(|&voter| !self.is_known_released(&back, voter, now)).collect::<VoterSet>()
         };
         for voter in given_back.map_or(VoterSet::EMPTY, is_to_come).iter() {
-            self.voters[voter].look_by(hedge_at);
+            self.voters[voter].poll_by(hedge_at);
         }
         self.state = State::Electing(attempt);
         self.may_hold = VoterSet::EMPTY;
@@ -224,7 +224,7 @@ impl Candidate {
                         attempt.has_rivals = true;
                         let hedge_at = attempt.hedge_at(round_trip, limit);
                         self.voters[pending.voter].outdated = Some(now);
-                        self.voters[pending.voter].look_by(hedge_at.latest(now));
+                        self.voters[pending.voter].poll_by(hedge_at.latest(now));
                     }
                     if *response == VoterResponse::Silent {
                         self.recently_silent.insert(pending.voter);

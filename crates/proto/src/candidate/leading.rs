@@ -5,7 +5,7 @@ mod readmit;
 use std::time::Duration;
 
 use super::clock_check::diverged;
-use super::expecting::PostponedGrants;
+use super::optimistic_grant::PostponedGrants;
 use super::requests::{PendingRequest, RequestKind};
 use super::voter_memory::VoterTracker;
 use super::{Candidate, State, Wake};

@@ -71,13 +71,13 @@ impl VoterTracker {
         told.into_iter().chain(watched).reduce(Moment::latest)
     }
 
-    pub(super) fn look_by(&mut self, due: Moment) {
+    pub(super) fn poll_by(&mut self, due: Moment) {
         self.poll_at = Some(self.poll_at.map_or(due, |earlier| earlier.earliest(due)));
         self.polls_to_measure = false;
     }
 
     /// A voter with a notified release needs no poll.
-    pub(super) fn put_off_looking(&mut self) {
+    pub(super) fn cancel_poll(&mut self) {
         if self.notified_release.is_some() {
             self.poll_at = None;
         }
@@ -85,7 +85,7 @@ impl VoterTracker {
 
     /// Drops the notified release, and the poll that would have checked it.
     pub(super) fn forget_notified_release(&mut self) {
-        self.put_off_looking();
+        self.cancel_poll();
         self.notified_release = None;
     }
 }
@@ -103,7 +103,7 @@ impl Candidate {
             // A grant may be sent before that, and makes the poll unnecessary.
             due = due.plus(self.round_trip() * TOLD_ROUND_TRIPS);
         }
-        self.voters[voter].look_by(due);
+        self.voters[voter].poll_by(due);
     }
 
     pub(super) fn on_release_notification(

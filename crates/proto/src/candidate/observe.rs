@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::inert::OddVoter;
 use super::requests::{PendingRequest, RequestKind};
-use super::voter_memory::{Life, VoterTracker, WatchedRecord};
+use super::voter_memory::{Incarnation, VoterTracker, WatchedRecord};
 use super::{Candidate, State, Wake};
 use crate::event::VoterIndex;
 use crate::planted::Bug;
@@ -97,12 +97,13 @@ impl Candidate {
             // The first poll included connecting. Another one measures the round trip, once an election would be over:
             // a leader needs it only where a voter lacks a floor, which it gets when others have been polled again.
             let is_wanted = watched.poll_at.is_some();
-            watched.look_by(now.at.plus(interval / 10));
+            watched.poll_by(now.at.plus(interval / 10));
             watched.polls_to_measure = !is_wanted;
         }
         watched.note_round_trip(received.leader_elapsed(sent));
-        let is_new_memory = watched.life.is_none_or(|life| life.instance != observation.memory.instance);
-        watched.life = Some(Life::seen(watched.life, observation, received));
+        let is_new_memory =
+            watched.incarnation.is_none_or(|incarnation| incarnation.instance != observation.memory.instance);
+        watched.incarnation = Some(Incarnation::seen(watched.incarnation, observation, received));
         if observation.memory.has_floor {
             watched.member_silence = None;
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::requests::RequestKind;
-use super::voter_memory::{Life, VoterTracker};
+use super::voter_memory::{Incarnation, VoterTracker};
 use super::{Candidate, Wake};
 use crate::LONGEST_TTL;
 use crate::event::{Action, ResetKind, ResetPolicy, VoterIndex};
@@ -67,9 +67,9 @@ impl Candidate {
             return;
         }
         let wait = self.quarantine();
-        for life in (0..self.voters.len()).filter_map(|voter| self.seen_joining(voter)) {
-            wake.at(life.since.plus(self.patience()));
-            wake.at(life.since.plus(2 * wait));
+        for incarnation in (0..self.voters.len()).filter_map(|voter| self.seen_joining(voter)) {
+            wake.at(incarnation.since.plus(self.patience()));
+            wake.at(incarnation.since.plus(2 * wait));
         }
     }
 
@@ -81,10 +81,10 @@ impl Candidate {
         }
         if is_new_memory {
             let after = now.plus(Duration::from_nanos(1));
-            self.voters.iter_mut().for_each(|watched| watched.look_by(after));
+            self.voters.iter_mut().for_each(|watched| watched.poll_by(after));
         } else if self.settings.is_lock && self.time_to_unreadable(now, voter).is_zero() {
             let due = now.plus(self.patience());
-            self.voters[voter].look_by(due);
+            self.voters[voter].poll_by(due);
         }
     }
 
@@ -111,12 +111,12 @@ impl Candidate {
     }
 
     /// The memory of a voter that responds, has no floor after the last join, and is the only one with its process.
-    fn seen_joining(&self, voter: VoterIndex) -> Option<Life> {
+    fn seen_joining(&self, voter: VoterIndex) -> Option<Incarnation> {
         let watched = &self.voters[voter];
         let responds = watched.reachable || self.settings.planted.has(Bug::UnansweredPollCollected);
         let counts =
             responds && watched.lacks_floor() && watched.shows_last_join() && watched.same_server.is_none();
-        watched.life.filter(|_| counts)
+        watched.incarnation.filter(|_| counts)
     }
 
     /// O(T): how long a leader may still rely on data that this voter lost.
@@ -137,18 +137,19 @@ impl Candidate {
     pub(super) fn time_to_unreadable(&self, now: Moment, voter: VoterIndex) -> Duration {
         let watched = &self.voters[voter];
         let shown = watched.record.as_ref().map(|watch| watch.observation.memory.age);
-        let seen = watched.life.map(|life| now.observer_elapsed(life.since));
+        let seen = watched.incarnation.map(|incarnation| now.observer_elapsed(incarnation.since));
         (2 * self.quarantine()).saturating_sub(shown.max(seen).unwrap_or_default())
     }
 
     /// *Reseed*: q other voters with a floor show a term that is large enough.
     fn reseed(&mut self, now: Moment, voter: VoterIndex) {
-        let Some(life) = self.seen_joining(voter) else { return };
+        let Some(incarnation) = self.seen_joining(voter) else { return };
         let early_reads = self.settings.planted.has(Bug::EarlyReseedReads);
         let terms = (0..self.voters.len()).filter(|&other| other != voter).filter_map(|other| {
             let member = &self.voters[other];
             let observation = &member.record.as_ref()?.observation;
-            let read_after = member.answered.is_some_and(|sent| life.since.is_before(sent)) || early_reads;
+            let read_after =
+                member.answered.is_some_and(|sent| incarnation.since.is_before(sent)) || early_reads;
             let counts = observation.memory.has_floor && member.same_server.is_none();
             let of_one_election = self.settings.planted.has(Bug::FloorOfOneElection);
             let highest = if of_one_election { observation.term } else { observation.memory.highest };
@@ -188,8 +189,9 @@ impl Candidate {
             let at_once: VoterSet = joining
                 .iter()
                 .filter(|&voter| {
-                    let first =
-                        self.seen_joining(voter).is_some_and(|life| life.since.is_at_or_before(latest.since));
+                    let first = self
+                        .seen_joining(voter)
+                        .is_some_and(|incarnation| incarnation.since.is_at_or_before(latest.since));
                     first && last_seen(voter).is_some_and(|sent| latest.since.is_before(sent))
                 })
                 .collect();
@@ -213,8 +215,9 @@ impl Candidate {
         let end = self.voters[voter].answered.unwrap_or_default();
         // A voter that has just come up may be part of a first epoch that another candidate is beginning.
         let responds = |watched: &&VoterTracker| {
-            let is_settled =
-                watched.life.is_some_and(|life| end.observer_elapsed(life.since) >= self.patience());
+            let is_settled = watched
+                .incarnation
+                .is_some_and(|incarnation| end.observer_elapsed(incarnation.since) >= self.patience());
             watched.reachable && watched.same_server.is_none() && is_settled
         };
         let answering = self.voters.iter().filter(responds).count();
@@ -256,7 +259,7 @@ impl Candidate {
 
     /// Sends a join to a voter without a floor, unless one is under way; `true` if it was sent.
     fn join_once(&mut self, now: Moment, voter: VoterIndex, floor: Term, ttl: Duration) -> bool {
-        let Some(Life { instance, .. }) = self.seen_joining(voter) else { return false };
+        let Some(Incarnation { instance, .. }) = self.seen_joining(voter) else { return false };
         if self.is_asking(voter, now, |asked| asked == RequestKind::Join) {
             return false;
         }

@@ -46,11 +46,12 @@ impl Candidate {
         let State::Leading(leadership) = &self.state else { return None };
         let watched = &self.voters[voter];
         let memory = &watched.record.as_ref()?.observation.memory;
-        let life = watched.life.filter(|life| life.waited >= self.wait_for_free(memory))?;
+        let incarnation =
+            watched.incarnation.filter(|incarnation| incarnation.waited >= self.wait_for_free(memory))?;
         let is_ours = leadership.counts(voter) && !leadership.is_unconfirmed(voter);
         let is_settled = watched.reachable && watched.same_server.is_none() && is_ours;
         let all_vote = self.voters.iter().all(|watched| !watched.lacks_floor());
-        (is_settled && all_vote).then_some(life.instance)
+        (is_settled && all_vote).then_some(incarnation.instance)
     }
 
     /// `true` if the reading makes this leader distrust its clocks.

@@ -41,9 +41,9 @@ impl WatchedRecord {
     }
 }
 
-/// One life of a voter's memory.
+/// One incarnation of a voter's memory: it lasts until the voter loses its data.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Life {
+pub(super) struct Incarnation {
     pub(super) instance: Instance,
     /// When the first reply of it was received.
     pub(super) since: Moment,
@@ -55,17 +55,19 @@ pub(super) struct Life {
     pub(super) server_use: Option<ServerUse>,
 }
 
-impl Life {
-    /// The life as it is known after an observation.
+impl Incarnation {
+    /// The incarnation as it is known after an observation.
     pub(super) fn seen(before: Option<Self>, observation: &Observation, received: Moment) -> Self {
         let Memory { instance, waited, .. } = observation.memory;
         let new = Self { instance, since: received, waited, waited_since: received, server_use: None };
-        let life = match before.filter(|life| life.instance == instance) {
-            Some(life) if life.waited < waited => Self { waited, waited_since: received, ..life },
-            Some(life) => life,
+        let incarnation = match before.filter(|incarnation| incarnation.instance == instance) {
+            Some(incarnation) if incarnation.waited < waited => {
+                Self { waited, waited_since: received, ..incarnation }
+            }
+            Some(incarnation) => incarnation,
             None => new,
         };
-        Self { server_use: life.server_use.or(observation.server_use), ..life }
+        Self { server_use: incarnation.server_use.or(observation.server_use), ..incarnation }
     }
 }
 
@@ -83,7 +85,7 @@ pub(super) struct MemberSilence {
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(super) struct VoterTracker {
     pub(super) record: Option<WatchedRecord>,
-    pub(super) life: Option<Life>,
+    pub(super) incarnation: Option<Incarnation>,
     /// Set while it shows another list of voters or another format.
     pub(super) odd: Option<OddVoter>,
     pub(super) last_mark: LastMark,

@@ -6,7 +6,7 @@ use ratatui::style::Style;
 use ratatui::text::{Line, Span};
 
 use super::super::facts::{Actor, Recollection, SeenPhase, SeenStanding, Status};
-use super::super::model::{Candidate, Life, Model, Voter};
+use super::super::model::{Candidate, Model, ProcessState, Voter};
 use super::palette::Palette;
 use crate::cluster::{NAMES, VOTERS};
 use crate::times::{TTL, Times};
@@ -43,12 +43,12 @@ fn name(model: &Model, actor: Actor, palette: Palette) -> Vec<Span<'static>> {
 fn candidate(candidate: &Candidate, now: Duration, palette: Palette) -> Vec<Span<'static>> {
     let believes = candidate.until.filter(|until| *until > now);
     let word = |text: &str, style: Style| Span::styled(format!("{text:<9} "), style);
-    match (candidate.life, &candidate.status, believes) {
-        (Life::Starting, ..) => vec![word("starting", palette.faint())],
-        (Life::Down, ..) => {
+    match (candidate.state, &candidate.status, believes) {
+        (ProcessState::Starting, ..) => vec![word("starting", palette.faint())],
+        (ProcessState::Down, ..) => {
             vec![word("down", palette.bad()), Span::styled("no process: n starts it again", palette.faint())]
         }
-        (Life::Stopped, _, believes) => {
+        (ProcessState::Stopped, _, believes) => {
             let mut spans = vec![word("stopped", palette.warning())];
             if let Some(until) = believes {
                 let left = until.saturating_sub(now);
@@ -62,8 +62,8 @@ fn candidate(candidate: &Candidate, now: Duration, palette: Palette) -> Vec<Span
             }
             spans
         }
-        (Life::Up | Life::Ending, None, _) => vec![word("silent", palette.bad())],
-        (Life::Up | Life::Ending, Some(status), Some(until)) => {
+        (ProcessState::Up | ProcessState::Ending, None, _) => vec![word("silent", palette.bad())],
+        (ProcessState::Up | ProcessState::Ending, Some(status), Some(until)) => {
             let (title, style) = match status.phase {
                 SeenPhase::Leading => ("LEADER", palette.good()),
                 SeenPhase::Stopping => ("stopping", palette.warning()),
@@ -77,9 +77,9 @@ fn candidate(candidate: &Candidate, now: Duration, palette: Palette) -> Vec<Span
             spans.push(Span::styled(format!("  term {term}"), Style::new()));
             spans
         }
-        (Life::Up | Life::Ending, Some(status), None) => {
-            let title = match (candidate.life, status.phase) {
-                (Life::Ending, _) => "ending",
+        (ProcessState::Up | ProcessState::Ending, Some(status), None) => {
+            let title = match (candidate.state, status.phase) {
+                (ProcessState::Ending, _) => "ending",
                 (_, SeenPhase::Electing) => "electing",
                 _ => "standby",
             };
@@ -115,12 +115,14 @@ fn bar(left: Duration, style: Style, palette: Palette) -> [Span<'static>; 3] {
 }
 
 fn voter(voter: &Voter, times: Times, now: Duration, palette: Palette) -> Vec<Span<'static>> {
-    let (title, style, text) = match (voter.life, &voter.recollection) {
-        (Life::Down, _) => ("down", palette.bad(), "no process: e or d starts it again".to_owned()),
-        (Life::Starting, _) => ("starting", palette.faint(), String::new()),
-        (Life::Stopped, _) => ("stopped", palette.warning(), "frozen by SIGSTOP: answers nothing".to_owned()),
-        (Life::Up | Life::Ending, None) => ("silent", palette.bad(), String::new()),
-        (Life::Up | Life::Ending, Some(recollection)) => {
+    let (title, style, text) = match (voter.state, &voter.recollection) {
+        (ProcessState::Down, _) => ("down", palette.bad(), "no process: e or d starts it again".to_owned()),
+        (ProcessState::Starting, _) => ("starting", palette.faint(), String::new()),
+        (ProcessState::Stopped, _) => {
+            ("stopped", palette.warning(), "frozen by SIGSTOP: answers nothing".to_owned())
+        }
+        (ProcessState::Up | ProcessState::Ending, None) => ("silent", palette.bad(), String::new()),
+        (ProcessState::Up | ProcessState::Ending, Some(recollection)) => {
             let is_asked = voter
                 .forgot
                 .as_ref()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::super::facts::{Act, Actor, News, ProcessCommand};
-use super::{Life, Loss, Model, Tone};
+use super::{Loss, Model, ProcessState, Tone};
 use crate::cluster::{NAMES, QUORUM, VOTERS};
 use crate::times::{named, shown};
 
@@ -41,7 +41,9 @@ impl Model {
                  a function of time, never a flag."
             ),
             // The first start of each candidate is not logged.
-            Act::Start if !self.leaderships.lives.iter().any(|life| life.candidate == candidate) => return,
+            Act::Start if !self.leaderships.incarnations.iter().any(|one| one.candidate == candidate) => {
+                return;
+            }
             Act::Start | Act::StartEmpty | Act::StartWithData => {
                 format!(
                     "You started {name} again: a new process that knows nothing. It watches and stands by."
@@ -62,7 +64,7 @@ impl Model {
 
     fn tell_voter(&mut self, at: Duration, voter: usize, act: Act) {
         let name = VOTERS[voter];
-        let was_up = usize::from(self.voters[voter].life == Life::Up);
+        let was_up = usize::from(self.voters[voter].state == ProcessState::Up);
         let left = left(self.voters_up() - was_up);
         let text = match act {
             Act::Kill => format!("You killed {name} (SIGKILL). {left}"),
@@ -88,7 +90,7 @@ impl Model {
 
     pub(super) fn tell_ended(&mut self, at: Duration, candidate: usize, how: &str) {
         let name = NAMES[candidate];
-        if self.candidates[candidate].life == Life::Ending {
+        if self.candidates[candidate].state == ProcessState::Ending {
             self.tell(at, Tone::Plain, format!("{name} ended ({how}). n starts it again."));
         } else {
             self.tell(at, Tone::Bad, format!("{name} ended by itself ({how}). n starts it again."));

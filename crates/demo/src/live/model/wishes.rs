@@ -6,7 +6,7 @@ use ratatui::crossterm::event::{KeyEvent, KeyEventKind};
 
 use super::super::facts::{Act, Actor, ProcessCommand};
 use super::super::keys::{Wish, meaning};
-use super::{Choice, Life, Model, View};
+use super::{Choice, Model, ProcessState, View};
 use crate::cluster::{NAMES, VOTERS};
 
 /// What the caller has to do after a key.
@@ -71,14 +71,14 @@ impl Model {
 
     /// Starts the chosen candidate if it is down, else the first one that is.
     fn start(&mut self) -> Reaction {
-        let is_down = |n: &usize| self.candidates[*n].life == Life::Down;
+        let is_down = |n: &usize| self.candidates[*n].state == ProcessState::Down;
         let chosen = match self.chosen() {
             Actor::Candidate(n) => Some(n).filter(is_down),
             Actor::Voter(_) => None,
         };
         match chosen.or_else(|| (0..NAMES.len()).find(is_down)) {
             Some(n) => {
-                self.candidates[n].life = Life::Starting;
+                self.candidates[n].state = ProcessState::Starting;
                 Reaction::Carry(ProcessCommand { actor: Actor::Candidate(n), act: Act::Start })
             }
             None => self
@@ -88,33 +88,33 @@ impl Model {
 
     fn wish_for(&mut self, act: Act) -> Reaction {
         let actor = self.chosen();
-        let (name, life) = (actor.name(), self.life(actor));
+        let (name, state) = (actor.name(), self.state(actor));
         let is_voter = matches!(actor, Actor::Voter(_));
         let again = if is_voter { "e or d starts it again" } else { "n starts it again" };
-        let why_not = match (act, life) {
-            (_, Life::Starting) => Some(format!("{name} is being started")),
+        let why_not = match (act, state) {
+            (_, ProcessState::Starting) => Some(format!("{name} is being started")),
             (Act::End, _) if is_voter => {
                 Some(format!("{name} is a voter: k kills it, e and d restart it; g is for candidates"))
             }
             (Act::StartEmpty | Act::StartWithData, _) if !is_voter => {
                 Some(format!("{name} is a candidate and keeps nothing; choose a voter first (1 to 5)"))
             }
-            (Act::Kill | Act::Stop | Act::Resume | Act::End, Life::Down) => {
+            (Act::Kill | Act::Stop | Act::Resume | Act::End, ProcessState::Down) => {
                 Some(format!("{name} is down: {again}"))
             }
-            (Act::Stop, Life::Stopped) => Some(format!("{name} is stopped already: r lets it go on")),
-            (Act::End, Life::Stopped) => {
+            (Act::Stop, ProcessState::Stopped) => Some(format!("{name} is stopped already: r lets it go on")),
+            (Act::End, ProcessState::Stopped) => {
                 Some(format!("{name} is stopped and would hear it later only: r lets it go on first"))
             }
-            (Act::Resume, Life::Up) => Some(format!("{name} is not stopped; s stops it")),
-            (Act::Stop | Act::Resume | Act::End, Life::Ending) => Some(format!("{name} is ending")),
+            (Act::Resume, ProcessState::Up) => Some(format!("{name} is not stopped; s stops it")),
+            (Act::Stop | Act::Resume | Act::End, ProcessState::Ending) => Some(format!("{name} is ending")),
             _ => None,
         };
         if let Some(why_not) = why_not {
             return self.no(why_not);
         }
         if matches!(act, Act::StartEmpty | Act::StartWithData) {
-            self.set_life(actor, Life::Starting);
+            self.set_state(actor, ProcessState::Starting);
         }
         Reaction::Carry(ProcessCommand { actor, act })
     }

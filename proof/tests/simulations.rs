@@ -6,9 +6,9 @@ use std::time::Duration;
 use quorate_proof::coverage::Reached;
 use quorate_proof::runner::for_each_seed;
 use quorate_proof::simulation::{Outcome, Scenario, Simulation, Trace};
-use quorate_proof::storms::{SIZES, Storms};
+use quorate_proof::simulations::{SIZES, Simulations};
 
-/// How long storms go on; `make simulate` and `make simulate-long` take more.
+/// How long simulations go on; `make simulate` and `make simulate-long` take more.
 const LIMIT: Duration = Duration::from_mins(1);
 /// How many seeds of each size it takes to have exercised everything, whatever the machine.
 const LEAST: u64 = 600;
@@ -36,23 +36,23 @@ const SEEDS_THAT_FAILED: [(usize, u64); 7] = [
 ];
 
 fn outcome(voters: usize, seed: u64, trace: Trace) -> Outcome {
-    Simulation::new(Scenario { trace, ..Scenario::storm(voters, seed) }).run()
+    Simulation::new(Scenario { trace, ..Scenario::mixed(voters, seed) }).run()
 }
 
 #[test]
-fn no_promise_breaks_in_storms_and_every_situation_is_met() {
-    let storms = Storms::live_through(0..100_000, LEAST, LIMIT, |storms| {
-        if storms.failures.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+fn no_promise_breaks_in_simulations_and_every_situation_is_met() {
+    let simulations = Simulations::run(0..100_000, LEAST, LIMIT, |simulations| {
+        if simulations.failures.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
-    println!("{}", storms.summary());
-    for (failure, seed) in storms.failures.iter().map(|failure| (failure, failure.seed)) {
+    println!("{}", simulations.summary());
+    for (failure, seed) in simulations.failures.iter().map(|failure| (failure, failure.seed)) {
         println!(
             "N = {}: {}\n    make simulate SEED={}:{seed}",
             failure.voters, failure.violation, failure.voters
         );
     }
-    assert!(storms.failures.is_empty(), "a promise broke");
-    assert!(storms.unreached().is_empty(), "never exercised: {:?}", storms.unreached());
+    assert!(simulations.failures.is_empty(), "a promise broke");
+    assert!(simulations.unreached().is_empty(), "never exercised: {:?}", simulations.unreached());
 }
 
 /// Who asks is decided by members of a group that are mostly wrong about each other; who may lead is not.
@@ -64,7 +64,7 @@ fn no_promise_breaks_whatever_a_group_believes_of_its_members() {
         |number| {
             let sizes = SIZES.len() as u64;
             let voters = SIZES[usize::try_from(number % sizes).unwrap_or_default()];
-            let setting = Scenario { is_balanced: true, ..Scenario::storm(voters, number / sizes) };
+            let setting = Scenario { is_balanced: true, ..Scenario::mixed(voters, number / sizes) };
             (setting, Simulation::new(setting).run())
         },
         |_, (Scenario { voters, seed, .. }, Outcome { violations: broken, coverage: counted, .. })| {

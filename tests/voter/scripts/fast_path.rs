@@ -13,8 +13,8 @@ fn without_rules() -> String {
     let rules = part("rules");
     assert!(rules.contains(beginning));
     let rules = rules.replace(beginning, &format!("{beginning}do error('the rules were asked', 0) end\n"));
-    let others = ["marks", "clearing", "format_1", "operations", "quick", "answers"].map(part).concat();
-    [part("beginning"), rules, others].concat()
+    let others = ["marks", "clearing", "format_1", "operations", "fast_path", "dispatch"].map(part).concat();
+    [part("prelude"), rules, others].concat()
 }
 
 on_every_server! {

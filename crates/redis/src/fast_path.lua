@@ -1,5 +1,5 @@
 -- Nearly all requests have nothing unusual about the record or the lease key. These are answered without the
--- rules, which say the same of them and take twice as long. A function that answers nothing has changed nothing.
+-- rules, which give the same responses and take twice as long. A function that returns nil has changed nothing.
 -- A record of format 1 is looked for only if the memory has no holder: the two never count at the same time.
 local is_ours = not is_lost and memory[':format'] == FORMAT and memory[':voters'] == OUR_VOTERS
   and memory[':voter'] == OUR_VOTER
@@ -11,7 +11,7 @@ local function needs_no_mark(at)
 end
 
 -- A poll of a name that has no record.
-local function look_at_free(number)
+local function poll_free_name(number)
   local at = places[number]
   local rest, floor = memory[ARGV[at + 2]], memory[':floor']
   local version, term, ttl, holder = '0', '0', '0', ''
@@ -38,7 +38,7 @@ local function poll(number)
     return
   end
   if not text then
-    return look_at_free(number)
+    return poll_free_name(number)
   end
   local version, term, ttl, holder, who = string.match(text, '^(%d+) 0 (%d+) (%d+) quorate(:%x+) (.*)$')
   if not version or ARGV[at + 3] == memory[':instance'] and tonumber(version) < tonumber(ARGV[at + 4]) then
@@ -104,18 +104,18 @@ local function take_or_release(number)
       or string.find(version, '^0.') then
       return
     end
-    local ttl_ms, before, expected, told_term = tonumber(ttl), tonumber(rest_version), tonumber(version), tonumber(term)
+    local ttl_ms, before, expected, suggested_term = tonumber(ttl), tonumber(rest_version), tonumber(version), tonumber(term)
     -- An adopted voter takes the leader's term as it is.
     local step = reason == 'adopt' and 0 or 1
-    local next_term = math.max(told_term, tonumber(rest_term) + step, tonumber(memory[':floor']) + step)
+    local next_term = math.max(suggested_term, tonumber(rest_term) + step, tonumber(memory[':floor']) + step)
     if ttl_ms < 1000 or ttl_ms > (tonumber(memory[':told']) or 0) or not is_older_than(ttl_ms)
       or expected ~= before and (reason ~= 'free' or expected < before) or is_seen and before < seen_version
-      or step == 1 and (told_term - 500) * 1000 > tonumber(time_us()) or math.max(next_term, expected) >= 9007199254740992
+      or step == 1 and (suggested_term - 500) * 1000 > tonumber(time_us()) or math.max(next_term, expected) >= 9007199254740992
       or redis.call('PTTL', KEYS[2 * number]) ~= -2 or not redis.call('SET', lease_key, lease_value, 'NX', 'PX', ttl) then
       return
     end
-    -- To write a number takes longer than to compare two.
-    term = next_term == told_term and term or string.format('%.0f', next_term)
+    -- Formatting a number is slower than comparing two.
+    term = next_term == suggested_term and term or string.format('%.0f', next_term)
     version = rest and string.format('%.0f', before + 1) or '1'
     text = version .. ' 0 ' .. term .. ' ' .. ttl .. ' ' .. ballot .. ' ' .. ARGV[at + 13]
     memory[field], changed[field], removed[field] = text, text, nil
@@ -157,7 +157,7 @@ local function take_or_release(number)
   end
 end
 
--- All elections of a process count the time that has passed, and only the first of them adds it.
+-- All elections of a process send the same elapsed time, and only the first `join` adds it. This refuses the others.
 local function refuse_to_count(number)
   local at, version, holder = places[number]
   if ARGV[at + 6] ~= memory[':instance'] or ARGV[at + 7] ~= '' or ARGV[at + 9] == memory[':waited']
@@ -177,4 +177,4 @@ local function refuse_to_count(number)
   end
 end
 
-local quick = {confirm = renew, observe = poll, grant = take_or_release, release = take_or_release, join = refuse_to_count}
+local fast_path = {confirm = renew, observe = poll, grant = take_or_release, release = take_or_release, join = refuse_to_count}

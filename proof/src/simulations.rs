@@ -1,4 +1,4 @@
-//! Thousands of storms: simulations of every size, with all kinds of faults within the protocol's limits.
+//! Thousands of simulations of every size, with all kinds of faults within the protocol's limits.
 
 use std::ops::ControlFlow;
 use std::ops::Range;
@@ -23,23 +23,23 @@ pub struct Failure {
     pub violation: Violation,
 }
 
-/// The results of many storms.
+/// The results of many simulations.
 #[derive(Clone, Debug)]
-pub struct Storms {
+pub struct Simulations {
     /// What each size exercised.
     pub coverage: [Coverage; SIZES.len()],
     /// How many simulations there were.
-    pub simulations: u64,
+    pub count: u64,
     /// Those that broke a promise.
     pub failures: Vec<Failure>,
     /// How long it took.
     pub took: Duration,
 }
 
-impl Storms {
+impl Simulations {
     /// Runs these seeds, each in every size, until `limit` is over, but at least the first `least` of them. `progress`
     /// is called after every simulation, and decides whether to go on.
-    pub fn live_through(
+    pub fn run(
         seeds: Range<u64>,
         least: u64,
         limit: Duration,
@@ -47,26 +47,26 @@ impl Storms {
     ) -> Self {
         let began = Instant::now();
         let sizes = SIZES.len() as u64;
-        let mut storms =
-            Self { coverage: Default::default(), simulations: 0, failures: Vec::new(), took: Duration::ZERO };
+        let mut simulations =
+            Self { coverage: Default::default(), count: 0, failures: Vec::new(), took: Duration::ZERO };
         let numbers = seeds.start.saturating_mul(sizes)..seeds.end.saturating_mul(sizes);
         let place = |number: u64| usize::try_from(number % sizes).unwrap_or_default();
         for_each_seed(
             numbers,
-            |number| Simulation::new(Scenario::storm(SIZES[place(number)], number / sizes)).run(),
+            |number| Simulation::new(Scenario::mixed(SIZES[place(number)], number / sizes)).run(),
             |number, outcome| {
-                storms.simulations += 1;
-                storms.took = began.elapsed();
-                storms.coverage[place(number)].add(&outcome.coverage);
+                simulations.count += 1;
+                simulations.took = began.elapsed();
+                simulations.coverage[place(number)].add(&outcome.coverage);
                 let (voters, seed) = (SIZES[place(number)], number / sizes);
                 let broken = outcome.violations.into_iter().next();
-                storms.failures.extend(broken.map(|broken| Failure { voters, seed, violation: broken }));
-                let is_over = storms.took >= limit && storms.simulations >= least.saturating_mul(sizes);
-                if is_over { ControlFlow::Break(()) } else { progress(&storms) }
+                simulations.failures.extend(broken.map(|broken| Failure { voters, seed, violation: broken }));
+                let is_over = simulations.took >= limit && simulations.count >= least.saturating_mul(sizes);
+                if is_over { ControlFlow::Break(()) } else { progress(&simulations) }
             },
         );
-        storms.failures.sort_by_key(|failure| (failure.seed, failure.voters));
-        storms
+        simulations.failures.sort_by_key(|failure| (failure.seed, failure.voters));
+        simulations
     }
 
     /// Messages delivered, timers fired and faults caused.
@@ -84,7 +84,7 @@ impl Storms {
         let rate = millions / self.took.as_secs_f64().max(1e-9);
         format!(
             "{} simulations, {years:.3} simulated years, {millions:.1} million events in {:.1} s ({rate:.2} million a second)",
-            self.simulations,
+            self.count,
             self.took.as_secs_f64()
         )
     }
@@ -101,7 +101,7 @@ impl Storms {
     }
 }
 
-/// Whether storms of this size must exercise it. A resource must never accept an act of a deposed leader, and a limit
+/// Whether simulations of this size must exercise it. A resource must never accept an act of a deposed leader, and a limit
 /// need not be met. A single
 /// voter has no others whose terms differ, that can give it a floor, that can be adopted, or that can do without it. Its loss of data is the
 /// loss of all, which the next poll proves, so that no candidate waits for unreadable voters or assumes a ttl. It is released only after

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::voter_memory::Life;
+use super::voter_memory::Incarnation;
 use super::{Candidate, State};
 use crate::event::VoterIndex;
 use crate::record::{
@@ -93,8 +93,8 @@ impl Candidate {
         let known = known.iter().enumerate().filter_map(|(voter, known)| Some((voter, known.as_ref()?)));
         for (voter, known) in known.clone() {
             let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
-            self.voters[voter].life =
-                Some(Life { instance, since: now, waited, waited_since, server_use: None });
+            self.voters[voter].incarnation =
+                Some(Incarnation { instance, since: now, waited, waited_since, server_use: None });
             self.voters[voter].high_water = Some(HighWater { instance, version: 0 });
             self.shares_waiting = true;
         }
@@ -111,7 +111,7 @@ impl Candidate {
         }
         // A lock may be over before the next poll. But a voter rejoins only if candidates see its memory, and one with
         // another list of voters may have a holder.
-        self.voters.iter_mut().filter(|watched| !watched.reachable).for_each(|watched| watched.look_by(now));
+        self.voters.iter_mut().filter(|watched| !watched.reachable).for_each(|watched| watched.poll_by(now));
         self.expects_free = true;
         // The next instant at which all elections of the process poll. So a process that takes many short locks still
         // notices and helps voters that lost their data.

@@ -1,17 +1,17 @@
--- One request's error stops no other.
+-- Handles the requests in order. An error in one request does not stop the others.
 local answer
 local answers = {}
 for number = 1, #places do
-  local is_answered, said
-  local answer_quickly = is_ours and quick[ARGV[places[number]]]
-  if answer_quickly then
-    is_answered, said = pcall(answer_quickly, number)
+  local is_answered, response
+  local answer_fast = is_ours and fast_path[ARGV[places[number]]]
+  if answer_fast then
+    is_answered, response = pcall(answer_fast, number)
   end
-  if not (is_answered and said) then
+  if not (is_answered and response) then
     answer = answer or rules()
-    is_answered, said = pcall(answer, number)
+    is_answered, response = pcall(answer, number)
   end
-  answers[number] = is_answered and said or 'error\t' .. (type(said) == 'table' and said.err or tostring(said))
+  answers[number] = is_answered and response or 'error\t' .. (type(response) == 'table' and response.err or tostring(response))
 end
 
 local fields = {}
@@ -21,7 +21,7 @@ for field, value in pairs(changed) do
 end
 if #fields > 0 then
   redis.call('HSET', MEMORY, unpack(fields))
-  -- Whoever gave the memory a ttl would make the voter forget everything.
+  -- If somebody has given the memory a ttl, the voter would lose its data.
   redis.call('PERSIST', MEMORY)
 end
 fields = {}
@@ -32,7 +32,7 @@ if #fields > 0 and type(redis.pcall('HDEL', MEMORY, unpack(fields))) == 'table' 
   -- The user may lack this right, which programs of format 1 did not need: the released record stays.
   for field, text in pairs(removed) do
     if groups[field] then
-      -- A later request of this script may have shown the group's version for it, and less would look like a rollback.
+      -- A later request of this script may have shown the group's version for it, and a lower one would look like a rollback.
       text = string.match(memory[groups[field]], '^%d+') .. string.match(text, ' .*')
     end
     redis.call('HSET', MEMORY, field, text)

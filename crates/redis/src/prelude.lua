@@ -1,11 +1,13 @@
--- What a voter does with the requests of one process: docs/protocol.md, section 3. It runs on every renewal of every
--- election, so what it does not do is worth more than how it does it (docs/benchmarks.md).
--- This part reads the memory, and has what the others share. quick.lua has the usual cases. rules.lua has the rules, with
--- marks.lua, clearing.lua, format_1.lua and operations.lua. answers.lua handles one request after the other.
+-- The script by which a voter handles the requests of one process: docs/protocol.md, section 3. It runs on every renewal of
+-- every election, so each call to Redis that it avoids counts (docs/benchmarks.md). It is concatenated from:
+--   prelude.lua    reads the memory, and defines what the other parts share
+--   rules.lua, marks.lua, clearing.lua, format_1.lua, operations.lua    the complete rules
+--   fast_path.lua  answers the usual requests without the rules
+--   dispatch.lua   handles the requests in order, then writes the changes
 -- KEYS: the memory; then, for each request, the record of format 1 and the lease key.
 -- ARGV: the list of voters and this voter's name; then, for each request, its kind, the election, the field of its group,
 -- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
--- Answers one string for one request, an array of them for several; its parts are separated by tabs.
+-- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
 local MEMORY, OUR_VOTERS, OUR_VOTER = KEYS[1], ARGV[1], ARGV[2]
 local FORMAT = '2'
 -- How many arguments of its own each kind has.
@@ -16,7 +18,7 @@ local REPLICATION = redis.call('INFO', 'replication')
 if not string.find(REPLICATION, '\nrole:master\r', 1, true) then
   return 'replica'
 end
--- It changes at every start of a primary and at every promotion, so nothing else has to be asked for.
+-- The replication id changes at every start of a primary and at every promotion, so this one call to INFO is enough.
 local _, before_history = string.find(REPLICATION, '\nmaster_replid:', 1, true)
 local HISTORY = string.sub(REPLICATION, before_history + 1, before_history + 40)
 
@@ -26,7 +28,7 @@ while ARGV[next_place] do
   local kind, election = ARGV[next_place], ARGV[next_place + 1]
   places[#places + 1] = next_place
   wanted[#wanted + 1] = '=' .. election
-  -- The rules read what is left out here.
+  -- Only what the fast path needs: the rules fetch the other fields.
   if kind ~= 'observe' then
     wanted[#wanted + 1] = '~' .. election
   end
@@ -40,7 +42,7 @@ if not only_renews then
   wanted[#wanted + 1] = ':removals'
 end
 
--- The memory as it is now, and what of it is to be written at the end. A field is false if absent, and nil if not read yet.
+-- The current fields of the memory. A field is false if absent, and nil if not read yet.
 local read = redis.call('HMGET', MEMORY, unpack(wanted))
 local memory = {[':format'] = read[1], [':voters'] = read[2], [':voter'] = read[3], [':run'] = read[4],
   [':instance'] = read[5], [':highest'] = read[6], [':waited'] = read[7], [':told'] = read[8]}
@@ -53,10 +55,10 @@ if not only_renews and (tonumber(read[7]) or 0) < OLD then
   memory[':age'], memory[':marks'], memory[':unused'], memory[':lost'] =
     unpack(redis.call('HMGET', MEMORY, ':age', ':marks', ':unused', ':lost'))
 end
--- `groups` has the group of each record that is to be removed.
+-- The fields that dispatch.lua writes and deletes at the end. `groups` has the group of each record that is to be removed.
 local changed, removed, groups = {}, {}, {}
 
--- It is from an earlier life of the server, or was never there.
+-- The memory is from before a restart or a promotion of the server, or does not exist.
 local is_lost = string.sub(memory[':run'] or '', -40) ~= HISTORY or not memory[':instance'] or not memory[':waited']
 
 -- The server's time as a text: one instant for the whole script.
