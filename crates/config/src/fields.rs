@@ -10,13 +10,14 @@ use super::problem::ProblemNoted;
 use super::values::SourcedValue;
 use super::{Http, MetricsConfig, Watchdog};
 use quorate_host::files;
-use quorate_redis::{InvalidText, check_election, check_key_prefix, check_text_for_people};
+use quorate_redis::{
+    DEFAULT_KEY_PREFIX, InvalidText, check_election, check_key_prefix, check_text_for_people,
+};
 
 const DEFAULT_LISTEN: &str = "[::]:9797";
 const DEFAULT_SET_NAME: &str = "several";
 const DEFAULT_OWN_SERIES: u16 = 100;
 const MOST_OWN_SERIES: u16 = 10_000;
-const DEFAULT_KEY_PREFIX: &str = "quorate";
 
 pub(super) fn key_prefix(judge: &mut Judge<'_>) -> Option<String> {
     let Some(entry) = judge.written("keyPrefix") else { return Some(DEFAULT_KEY_PREFIX.to_owned()) };

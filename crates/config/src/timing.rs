@@ -9,12 +9,14 @@ use super::duration;
 use super::judge::Judge;
 use super::problem::Problem;
 use super::values::SourcedValue;
-use quorate_proto::{LONGEST_TTL, SHORTEST_TTL, Timing, leader_validity, required_ttl};
+use quorate_proto::{
+    DEFAULT_TTL, LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
+    leader_validity, required_ttl,
+};
 
 /// Presets are names for a ttl.
 const PRESETS: [(&str, Duration); 3] =
     [("fast", Duration::from_secs(5)), ("lan", DEFAULT_TTL), ("regions", Duration::from_secs(30))];
-const DEFAULT_TTL: Duration = Duration::from_secs(10);
 
 /// Shorter intervals would send a voter more than a hundred requests a second; shorter timeouts fail on many networks.
 const SHORTEST_INTERVAL: Duration = Duration::from_millis(10);
@@ -40,8 +42,8 @@ impl ElectionTiming {
     pub fn of_ttl(ttl: Duration) -> Self {
         Self {
             core: Timing::of_ttl(ttl),
-            stop_grace: ttl * 3 / 10,
-            fence_margin: ttl / 20,
+            stop_grace: default_stop_grace(ttl),
+            fence_margin: default_fence_margin(ttl),
             drain_timeout: DEFAULT_DRAIN,
         }
     }

@@ -14,7 +14,7 @@ use quorate_local::{LocalServer, ServerOptions, TemporaryDirectory};
 /// The candidates.
 pub(super) const NAMES: [&str; 3] = ["ann", "ben", "cat"];
 pub(super) const VOTERS: [&str; 5] = ["v1", "v2", "v3", "v4", "v5"];
-pub(super) const QUORUM: usize = VOTERS.len() / 2 + 1;
+pub(super) const QUORUM: usize = quorate_proto::quorum_of(VOTERS.len());
 const ELECTION: &str = "demo";
 /// The key of a voter's memory.
 pub(super) const MEMORY: &str = "quorate:memory";

@@ -283,8 +283,8 @@ impl Candidate {
 
     /// q = ⌊N/2⌋ + 1.
     fn quorum(&self) -> usize {
-        let half = self.settings.voters / 2;
-        if self.settings.planted.has(Bug::QuorumOfHalf) { half.max(1) } else { half + 1 }
+        let quorum = crate::quorum_of(self.settings.voters);
+        if self.settings.planted.has(Bug::QuorumOfHalf) { (quorum - 1).max(1) } else { quorum }
     }
 
     /// D of this candidate's ttl.

@@ -32,5 +32,8 @@ pub use record::{
 };
 pub use released::ReleasedRecord;
 pub use time::{Moment, Now, nanos, whole_ms};
-pub use timing::{LONGEST_TTL, SHORTEST_TTL, Timing, leader_validity, observer_wait, required_ttl};
-pub use voter_set::MOST_VOTERS;
+pub use timing::{
+    DEFAULT_TTL, LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
+    leader_validity, observer_wait, required_ttl,
+};
+pub use voter_set::{MOST_VOTERS, quorum_of};

@@ -10,6 +10,9 @@ pub const SHORTEST_TTL: Duration = Duration::from_secs(1);
 /// The longest ttl that configuration and voters accept.
 pub const LONGEST_TTL: Duration = Duration::from_mins(10);
 
+/// The ttl unless one is configured.
+pub const DEFAULT_TTL: Duration = Duration::from_secs(10);
+
 /// ρ, the bound on how far a clock's rate may be off: 5 in 1000 = 0.5 %. Both sides take 2ρ, because both clocks
 /// may be off, in opposite directions.
 const RATE_ERROR_PER_MILLE: u32 = 5;
@@ -31,6 +34,18 @@ pub fn leader_validity(ttl: Duration) -> Duration {
 #[must_use]
 pub fn observer_wait(ttl: Duration) -> Duration {
     ttl * (1000 + 2 * RATE_ERROR_PER_MILLE) / 1000 + GRANULARITY
+}
+
+/// How long the work may take to stop when leadership is being lost, unless configured: 3L/10.
+#[must_use]
+pub fn default_stop_grace(ttl: Duration) -> Duration {
+    ttl * 3 / 10
+}
+
+/// How long before the end of the lease all work must have stopped, unless configured: L/20.
+#[must_use]
+pub fn default_fence_margin(ttl: Duration) -> Duration {
+    ttl / 20
 }
 
 /// The least ttl for a configuration: 2·renewal interval + voter timeout + stop grace + fence margin + (L − D). It must

@@ -5,6 +5,12 @@ use super::event::VoterIndex;
 /// The most voters an election may have.
 pub const MOST_VOTERS: usize = 9;
 
+/// q = ⌊N/2⌋ + 1: the smallest majority of so many voters.
+#[must_use]
+pub const fn quorum_of(voters: usize) -> usize {
+    voters / 2 + 1
+}
+
 /// Some of the voters of one election.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct VoterSet(u16);

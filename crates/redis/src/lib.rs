@@ -53,7 +53,7 @@ pub use self::naming::{
 pub use self::notes::{
     LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,
 };
-pub use self::scope::Scope;
+pub use self::scope::{DEFAULT_KEY_PREFIX, Scope};
 pub use self::secret::{MASK, Secret};
 pub use self::settings::{
     Address, Credentials, Endpoint, PasswordSource, TlsIdentity, TlsSettings, VoterSettings,

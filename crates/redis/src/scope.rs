@@ -5,6 +5,9 @@ use std::sync::Arc;
 use super::naming;
 use quorate_proto::group_of;
 
+/// The key prefix unless one is configured.
+pub const DEFAULT_KEY_PREFIX: &str = "quorate";
+
 /// The generation of the list of voters; always 1, because voters cannot be changed online.
 const GENERATION: u32 = 1;
 
