@@ -1,15 +1,19 @@
-//! Five real voters, three real candidates, and the files they need.
+//! Five real voters, three real candidates, and the files they need. The script and the live demo control them here.
 
 use std::fs;
+use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::process::ExitStatus;
 
 use anyhow::Context;
+use nix::sys::signal::Signal;
 
 use super::candidate::{Candidate, log_in, tail};
 use super::interrupt::Interrupt;
+use super::poller::Poller;
 use super::times::{TTL, VOTER_TIMEOUT};
 use quorate_config::duration;
-use quorate_local::{LocalServer, ServerOptions, TemporaryDirectory};
+use quorate_local::{LocalServer, RestartData, ServerOptions, TemporaryDirectory};
 
 /// The candidates.
 pub(super) const NAMES: [&str; 3] = ["ann", "ben", "cat"];
@@ -49,16 +53,73 @@ impl From<quorate_local::LocalError> for Stop {
     }
 }
 
-/// The voters, and the files that candidates need. Dropping it ends the voters and removes the files.
-#[derive(Debug)]
+/// One of the processes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Actor {
+    Candidate(usize),
+    Voter(usize),
+}
+
+impl Actor {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Candidate(n) => NAMES[n],
+            Self::Voter(n) => VOTERS[n],
+        }
+    }
+}
+
+/// What can be done to a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Act {
+    /// SIGKILL.
+    Kill,
+    /// SIGSTOP.
+    Stop,
+    /// SIGCONT.
+    Resume,
+    /// SIGTERM, to a candidate.
+    End,
+    /// A new process for a candidate.
+    Start,
+    /// A new process for a voter, without its data.
+    StartEmpty,
+    /// A new process for a voter, with all data that it had written to disk.
+    StartWithData,
+}
+
+/// An action, and the process that it is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct ProcessCommand {
+    pub(super) actor: Actor,
+    pub(super) act: Act,
+}
+
+/// Starts the pollers of a candidate's new process, which listens at this address.
+pub(super) type StartPollers = Box<dyn Fn(usize, SocketAddr) -> anyhow::Result<Vec<Poller>> + Send>;
+
+struct PolledCandidate {
+    process: Candidate,
+    /// Dropped after the process, so that it is polled to its end and no poller waits for a response.
+    _pollers: Vec<Poller>,
+}
+
+/// All processes of a demo. Dropping it ends them, candidates first, and removes their files.
 pub(super) struct Cluster {
-    pub(super) voters: Vec<LocalServer>,
+    candidates: [Option<PolledCandidate>; NAMES.len()],
+    voters: Vec<LocalServer>,
     directory: TemporaryDirectory,
+    start_pollers: StartPollers,
+    interrupt: Interrupt,
 }
 
 impl Cluster {
-    /// Starts the voters.
-    pub(super) fn start(options: &ServerOptions, interrupt: &Interrupt) -> Result<Self, Stop> {
+    /// Starts the voters. Candidates are started by [`Act::Start`].
+    pub(super) fn start(
+        options: &ServerOptions,
+        interrupt: Interrupt,
+        start_pollers: StartPollers,
+    ) -> Result<Self, Stop> {
         let mut voters = Vec::new();
         for _ in VOTERS {
             if interrupt.has_come() {
@@ -66,20 +127,89 @@ impl Cluster {
             }
             voters.push(LocalServer::start(options.clone())?);
         }
-        let cluster = Self { voters, directory: TemporaryDirectory::new()? };
+        let (candidates, directory) = ([const { None }; NAMES.len()], TemporaryDirectory::new()?);
+        let cluster = Self { candidates, voters, directory, start_pollers, interrupt };
         fs::write(cluster.config(), cluster.configuration()).context("cannot write the configuration")?;
         Ok(cluster)
     }
 
-    /// Starts a candidate, for the first time or again, and waits until it listens.
-    pub(super) fn candidate(&self, candidate: usize, interrupt: &Interrupt) -> Result<Candidate, Stop> {
-        let name = NAMES[candidate];
-        let log = log_in(self.directory.path(), name);
-        let process = Candidate::start(name, &self.config(), &log, interrupt);
-        if interrupt.has_come() {
+    pub(super) fn voters(&self) -> &[LocalServer] {
+        &self.voters
+    }
+
+    /// The voters' product and version. Valkey also reports the version of Redis that it is compatible with.
+    pub(super) fn server_name(&self) -> Result<String, Stop> {
+        let info = self.voters[0].command(&["INFO", "server"])?;
+        let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
+        Ok(match (field("valkey_version:"), field("redis_version:")) {
+            (Some(version), _) => format!("Valkey {version}"),
+            (None, Some(version)) => format!("Redis {version}"),
+            (None, None) => "server".to_owned(),
+        })
+    }
+
+    /// Signals or starts a process. A start returns when the process responds.
+    pub(super) fn apply(&mut self, actor: Actor, act: Act) -> Result<(), Stop> {
+        match actor {
+            Actor::Candidate(n) => self.apply_to_candidate(n, act),
+            Actor::Voter(n) => self.apply_to_voter(n, act),
+        }
+    }
+
+    fn apply_to_candidate(&mut self, n: usize, act: Act) -> Result<(), Stop> {
+        let place = &mut self.candidates[n];
+        let signal = |signal| place.as_ref().map_or(Ok(()), |candidate| candidate.process.signal(signal));
+        match act {
+            Act::Kill => *place = None,
+            Act::Stop => signal(Signal::SIGSTOP)?,
+            Act::Resume => signal(Signal::SIGCONT)?,
+            Act::End => signal(Signal::SIGTERM)?,
+            Act::Start => self.candidates[n] = Some(self.start_candidate(n)?),
+            Act::StartEmpty | Act::StartWithData => {}
+        }
+        Ok(())
+    }
+
+    fn apply_to_voter(&mut self, n: usize, act: Act) -> Result<(), Stop> {
+        let voter = &mut self.voters[n];
+        match act {
+            Act::Kill => voter.kill(),
+            Act::Stop => voter.suspend()?,
+            Act::Resume => voter.resume()?,
+            Act::StartEmpty | Act::StartWithData => {
+                // Killed first: it must write nothing more, and a stopped process cannot save, as `restart` would ask.
+                voter.kill();
+                voter.restart(if act == Act::StartEmpty {
+                    RestartData::Empty
+                } else {
+                    RestartData::Saved
+                })?;
+            }
+            Act::End | Act::Start => {}
+        }
+        Ok(())
+    }
+
+    fn start_candidate(&self, n: usize) -> Result<PolledCandidate, Stop> {
+        let log = log_in(self.directory.path(), NAMES[n]);
+        let process = Candidate::start(NAMES[n], &self.config(), &log, &self.interrupt);
+        if self.interrupt.has_come() {
             return Err(Stop::Interrupted);
         }
-        Ok(process?)
+        let process = process?;
+        Ok(PolledCandidate { _pollers: (self.start_pollers)(n, process.address)?, process })
+    }
+
+    /// Whether a candidate runs, and a quorum of voters has responded to it.
+    pub(super) fn is_ready(&self, candidate: usize) -> bool {
+        self.candidates[candidate].as_ref().is_some_and(|candidate| candidate.process.is_ready())
+    }
+
+    /// How a candidate's process has ended by itself, if it has. Reported once.
+    pub(super) fn take_exit(&mut self, candidate: usize) -> Option<ExitStatus> {
+        let status = self.candidates[candidate].as_mut()?.process.ended()?;
+        self.candidates[candidate] = None;
+        Some(status)
     }
 
     /// The end of a candidate's log.

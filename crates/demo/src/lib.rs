@@ -10,12 +10,12 @@ mod cluster;
 mod interrupt;
 mod leadership_log;
 mod live;
+mod poller;
 mod printer;
 mod scenario;
 mod script;
 mod scripted;
 mod times;
-mod watch;
 
 use std::path::PathBuf;
 
@@ -73,14 +73,4 @@ fn on_the_path(name: &str) -> Option<PathBuf> {
     };
     let path = std::env::var_os("PATH")?;
     std::env::split_paths(&path).map(|directory| directory.join(name)).find(is_program)
-}
-
-/// From `INFO server`; Valkey also reports the version of Redis that it is compatible with.
-fn server_name(info: &str) -> String {
-    let field = |name: &str| info.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-    match (field("valkey_version:"), field("redis_version:")) {
-        (Some(version), _) => format!("Valkey {version}"),
-        (None, Some(version)) => format!("Redis {version}"),
-        (None, None) => "server".to_owned(),
-    }
 }

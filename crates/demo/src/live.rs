@@ -24,16 +24,17 @@ use anyhow::bail;
 use self::draw::{Palette, draw};
 use self::facts::{Act, Actor, DemoEvent, ProcessCommand};
 use self::model::{Model, Reaction};
-use self::process_control::{ProcessControl, voter_options};
+use self::pollers::poll_candidate;
+use self::process_control::ProcessControl;
 use self::screen::Screen;
 use super::cluster::{Cluster, NAMES};
 use super::interrupt::Interrupt;
 use super::printer::is_dumb;
-use super::server_name;
 use super::times::{Times, now};
 use crate::Outcome;
 use quorate_host::output;
 use quorate_host::style::Paint;
+use quorate_local::ServerOptions;
 
 /// Short enough for bars that move smoothly. Keys do not wait for it.
 const FRAME: Duration = Duration::from_millis(50);
@@ -45,13 +46,16 @@ pub(super) fn is_possible() -> bool {
 
 pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {
     let interrupt = Interrupt::listen(screen::restore)?;
-    let cluster = Cluster::start(&voter_options(binary), &interrupt)?;
-    let server = server_name(&cluster.voters[0].command(&["INFO", "server"])?);
-    let mut model = Model::new(server, Times::derived());
-    let (tell, told) = channel();
+    let (sender, events) = channel();
+    let of_candidates = sender.clone();
+    let pollers = Box::new(move |candidate, address| poll_candidate(candidate, address, &of_candidates));
+    // Data on disk survives SIGKILL, so that a voter's restart *with its data* finds it.
+    let options = ServerOptions::new(binary).line("appendonly yes");
+    let cluster = Cluster::start(&options, interrupt.clone(), pollers)?;
+    let mut model = Model::new(cluster.server_name()?, Times::derived());
     let mut screen = Screen::enter()?;
-    let processes = ProcessControl::begin(cluster, interrupt.clone(), tell)?;
-    let played = play(&mut screen, &mut model, &processes, &told, &interrupt);
+    let processes = ProcessControl::begin(cluster, sender)?;
+    let played = play(&mut screen, &mut model, &processes, &events, &interrupt);
     drop(screen);
     drop(processes);
     played?;
@@ -63,7 +67,7 @@ fn play(
     screen: &mut Screen,
     model: &mut Model,
     processes: &ProcessControl,
-    told: &Receiver<DemoEvent>,
+    events: &Receiver<DemoEvent>,
     interrupt: &Interrupt,
 ) -> anyhow::Result<()> {
     let palette = Palette { is_coloured: Paint::of_stdout() == Paint::Colours };
@@ -82,7 +86,7 @@ fn play(
             }
         }
         loop {
-            match told.try_recv() {
+            match events.try_recv() {
                 Ok(happening) => model.take(happening),
                 Err(TryRecvError::Empty) => break,
                 Err(TryRecvError::Disconnected) => bail!("the demo's own thread has ended; this is a bug"),

@@ -5,15 +5,14 @@
 
 use std::time::Duration;
 
-use super::cluster::{NAMES, Stop, VOTERS};
+use super::cluster::{Act, NAMES, Stop, VOTERS};
 use super::leadership_log::Reign;
 use super::printer::Row;
 use super::scripted::ScriptedDemo;
 use super::times::{now, precise, shown};
-use quorate_local::RestartData;
 
 /// The leadership after a step, and the step's row in the table at the end.
-type Told = (Reign, Row);
+type StepResult = (Reign, Row);
 
 const V1: usize = 0;
 const V2: usize = 1;
@@ -42,7 +41,7 @@ pub(super) fn play(demo: &mut ScriptedDemo, rows: &mut Vec<Row>) -> Result<(), S
     Ok(())
 }
 
-fn elect(demo: &mut ScriptedDemo) -> Result<Told, Stop> {
+fn elect(demo: &mut ScriptedDemo) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = format!(
         "The voters are new. A candidate cannot tell that from voters that lost their data while somebody led. So all candidates \
@@ -53,7 +52,7 @@ fn elect(demo: &mut ScriptedDemo) -> Result<Told, Stop> {
     demo.printer.step(1, "An election", &lesson)?;
     let begun = now();
     for candidate in 0..NAMES.len() {
-        demo.enter(candidate)?;
+        demo.candidate(candidate, Act::Start)?;
     }
     demo.all_ready()?;
     let ready = now();
@@ -75,13 +74,13 @@ fn elect(demo: &mut ScriptedDemo) -> Result<Told, Stop> {
     Ok((reign, Row::within("election over new voters", limit, took)))
 }
 
-fn hand_over(demo: &mut ScriptedDemo, old: Reign) -> Result<Told, Stop> {
+fn hand_over(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = "A leader that gets SIGTERM first stops its work, then releases the lease and notifies the \
                   others. Nobody has to wait until the lease expires.";
     demo.printer.step(2, &format!("A clean handover: SIGTERM to {}", name(old)), lesson)?;
     calm(demo, old)?;
-    let asked = demo.ask_to_end(old.candidate)?;
+    let asked = demo.candidate(old.candidate, Act::End)?;
     let new = demo.next_leader(old.term, times.hand_over_limit)?;
     let status = demo.exit_of(old.candidate)?;
     if !status.success() {
@@ -99,7 +98,7 @@ fn hand_over(demo: &mut ScriptedDemo, old: Reign) -> Result<Told, Stop> {
     Ok((new, Row::within("clean handover (SIGTERM)", times.hand_over_limit, took)))
 }
 
-fn crash(demo: &mut ScriptedDemo, old: Reign) -> Result<Told, Stop> {
+fn crash(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = format!(
         "A killed leader cannot release its lease. The others must see its records unchanged for O = {}; the \
@@ -109,7 +108,7 @@ fn crash(demo: &mut ScriptedDemo, old: Reign) -> Result<Told, Stop> {
     );
     demo.printer.step(3, &format!("A crash: SIGKILL to {}", name(old)), &lesson)?;
     calm(demo, old)?;
-    let killed = demo.crash(old.candidate);
+    let killed = demo.candidate(old.candidate, Act::Kill)?;
     let (old, _) = demo.leaderships().again(old);
     // When the renewal was sent that its last response relied on. It may have sent another one since.
     let renewed = old.until.saturating_sub(times.validity);
@@ -136,12 +135,12 @@ fn crash(demo: &mut ScriptedDemo, old: Reign) -> Result<Told, Stop> {
     Ok((new, Row { what: "crash (SIGKILL), since last renewal", promised, seen: precise(after_renewal) }))
 }
 
-fn two_voters_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told, Stop> {
+fn two_voters_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
     let lesson = "Three are still a majority, and a leader waits for no others: renewals count as soon as three voters \
                   have answered.";
     demo.printer.step(4, "Two of the five voters down: SIGKILL to v1 and v2", lesson)?;
-    demo.cluster.voters[V1].kill();
-    demo.cluster.voters[V2].kill();
+    demo.voter(V1, Act::Kill)?;
+    demo.voter(V2, Act::Kill)?;
     let hold = demo.times.hold;
     let (yes, all) = stays(demo, reign)?;
     demo.printer.good(&format!(
@@ -154,13 +153,13 @@ fn two_voters_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told, Stop> 
     Ok((reign, same_leader("two of five voters down")))
 }
 
-fn third_voter_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told, Stop> {
+fn third_voter_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = "With two of five a leader cannot know whether the other three have elected somebody else, so it must \
                   stop, by itself and in time. v3 is frozen: its connections stay open and nothing is answered, the \
                   worst way to fail.";
     demo.printer.step(5, "The third voter down: SIGSTOP to v3. Nobody may lead", lesson)?;
-    demo.cluster.voters[V3].suspend()?;
+    demo.voter(V3, Act::Stop)?;
     let frozen = now();
     let is_over = |demo: &mut ScriptedDemo| (!demo.leaderships().again(reign).1).then_some(());
     demo.until(&format!("{} stops", name(reign)), times.validity + times.head_start, is_over)?;
@@ -191,15 +190,15 @@ fn third_voter_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told, Stop>
     Ok((reign, Row { what: "three of five voters down", promised, seen }))
 }
 
-fn voters_back(demo: &mut ScriptedDemo, old: Reign) -> Result<Told, Stop> {
+fn voters_back(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = "v3 goes on where it stood, v1 and v2 are restarted empty. Three that have their data are a \
                   majority: they elect a leader, and the leader lets the other two vote again.";
     demo.printer.step(6, "The voters come back", lesson)?;
-    demo.cluster.voters[V3].resume()?;
+    demo.voter(V3, Act::Resume)?;
     let back = now();
-    demo.cluster.voters[V1].restart(RestartData::Empty)?;
-    demo.cluster.voters[V2].restart(RestartData::Empty)?;
+    demo.voter(V1, Act::StartEmpty)?;
+    demo.voter(V2, Act::StartEmpty)?;
     let new = demo.next_leader(old.term, times.election_limit)?;
     let took = new.begun.saturating_sub(back);
     demo.printer.good(&format!(
@@ -216,7 +215,7 @@ fn voters_back(demo: &mut ScriptedDemo, old: Reign) -> Result<Told, Stop> {
     Ok((new, Row::within("voters back: a leader again", times.election_limit, took)))
 }
 
-fn voter_forgets(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told, Stop> {
+fn voter_forgets(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
     let lesson = format!(
         "v4 had granted the lease and has now lost its data: plain Redlock would count its vote for anybody. \
          Here it may not vote until the leader, which has just proved its majority, lets it rejoin: within two \
@@ -235,11 +234,11 @@ fn voter_forgets(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told, Stop> {
     Ok((reign, Row::within("voter restarted empty: re-joined", demo.times.rejoin_limit, took)))
 }
 
-fn one_dead_one_forgetful(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told, Stop> {
+fn one_dead_one_forgetful(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
     let lesson = "Three have their data: exactly a majority, and all that the leader needs to keep its lease \
                   and to let the other one rejoin.";
     demo.printer.step(8, "One voter dead and another one empty: v1 killed, v5 restarted", lesson)?;
-    demo.cluster.voters[V1].kill();
+    demo.voter(V1, Act::Kill)?;
     let took = rejoins(demo, reign, V5)?;
     demo.printer.good(&format!("v5 votes for {} again {} after it was up.", name(reign), shown(took)))?;
     let hold = demo.times.hold;
@@ -255,7 +254,7 @@ fn one_dead_one_forgetful(demo: &mut ScriptedDemo, reign: Reign) -> Result<Told,
 
 /// Restarts a voter without its data. Within two renewals it must be a member again, with the lease.
 fn rejoins(demo: &mut ScriptedDemo, reign: Reign, voter: usize) -> Result<Duration, Stop> {
-    demo.cluster.voters[voter].restart(RestartData::Empty)?;
+    demo.voter(voter, Act::StartEmpty)?;
     let up = now();
     let what = format!("{} votes again", VOTERS[voter]);
     let limit = demo.times.rejoin_limit;
@@ -309,7 +308,7 @@ fn same_leader(what: &'static str) -> Row {
 }
 
 fn again(demo: &mut ScriptedDemo, reign: Reign) -> Result<(), Stop> {
-    demo.enter(reign.candidate)?;
+    demo.candidate(reign.candidate, Act::Start)?;
     demo.all_ready()
 }
 

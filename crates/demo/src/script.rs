@@ -6,9 +6,9 @@ use super::closing;
 use super::cluster::{NAMES, Stop, VOTERS};
 use super::interrupt::Interrupt;
 use super::printer::{Printer, Row};
+use super::scenario;
 use super::scripted::ScriptedDemo;
 use super::times::{SAMPLE_INTERVAL, TTL, Times, now, shown};
-use super::{scenario, server_name};
 use crate::Outcome;
 use quorate_config::duration;
 use quorate_host::output;
@@ -38,8 +38,7 @@ fn introduce(demo: &mut ScriptedDemo) -> Result<(), Stop> {
     let Times { renew, .. } = demo.times;
     let title = "Quorate elects one leader by a majority of independent Redis servers";
     let title = demo.printer.paint.on(title, Mark::Bold);
-    let info = demo.cluster.voters[0].command(&["INFO", "server"])?;
-    let server = server_name(&info);
+    let server = demo.cluster.server_name()?;
     demo.printer.line(&format!("\n  {title}\n"))?;
     let facts = [
         ("voters", format!("{}: five independent {server} processes", VOTERS.join(" "))),

@@ -1,98 +1,101 @@
 //! The scripted demo: its cluster, the pollers of the candidates, and what the steps do.
 
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::ExitStatus;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use nix::sys::signal::Signal;
-
-use super::candidate::Candidate;
-use super::cluster::{Cluster, MEMORY, NAMES, RECORD, Stop};
-use super::interrupt::Interrupt;
-use super::leadership_log::{LeadershipLog, Reign};
-use super::printer::Printer;
-use super::times::{LOOK_INTERVAL, START_LIMIT, TTL, Times, now, shown};
-use super::watch::{Follower, Watch};
 use quorate_local::ServerOptions;
 use quorate_proto::Term;
+
+use super::ask::HttpConnection;
+use super::cluster::{Act, Actor, Cluster, MEMORY, NAMES, RECORD, Stop};
+use super::interrupt::Interrupt;
+use super::leadership_log::{LeadershipLog, Reign, Sample};
+use super::poller::Poller;
+use super::printer::Printer;
+use super::times::{LOOK_INTERVAL, SAMPLE_INTERVAL, START_LIMIT, TTL, Times, now, shown};
 
 /// How many lines of each candidate's log are shown after a failure.
 const TAIL_LINES: usize = 12;
 
-#[derive(Debug)]
-struct Cast {
-    candidate: Candidate,
-    /// Dropped after the process, so that it is polled to its end.
-    _follower: Follower,
-}
+/// The log of leaderships, shared with the pollers that write it.
+#[derive(Clone, Default)]
+struct SharedLog(Arc<Mutex<LeadershipLog>>);
 
-/// Everything that was started. Dropping it ends the processes, candidates first, and removes the files.
-#[derive(Debug)]
+/// Everything that was started. Dropping it ends the processes and removes the files.
 pub(super) struct ScriptedDemo {
     pub(super) printer: Printer,
     pub(super) times: Times,
-    watch: Watch,
+    log: SharedLog,
     interrupt: Interrupt,
-    candidates: [Option<Cast>; NAMES.len()],
     pub(super) cluster: Cluster,
 }
 
-impl ScriptedDemo {
-    /// Starts the voters; the candidates are started by [`Self::enter`].
-    pub(super) fn set(binary: &Path, printer: Printer, interrupt: Interrupt) -> Result<Self, Stop> {
-        let cluster = Cluster::start(&ServerOptions::new(binary), &interrupt)?;
-        Ok(Self {
-            printer,
-            times: Times::derived(),
-            watch: Watch::default(),
-            interrupt,
-            candidates: [const { None }; NAMES.len()],
-            cluster,
+impl SharedLog {
+    fn lock(&self) -> MutexGuard<'_, LeadershipLog> {
+        // Entries are complete even if a writer panicked.
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Records the responses of a candidate's `/leaderz`.
+    fn poll(&self, candidate: usize, address: SocketAddr) -> anyhow::Result<Poller> {
+        self.lock().open(candidate, now());
+        let (log, mut connection) = (self.clone(), HttpConnection::new(address));
+        Poller::start(SAMPLE_INTERVAL, move || {
+            let sent = now();
+            match connection.get("/leaderz") {
+                Ok(response) => log.lock().note(candidate, Sample { sent, received: now(), response }),
+                Err(_) => log.lock().close(candidate),
+            }
         })
     }
+}
 
-    pub(super) fn leaderships(&self) -> std::sync::MutexGuard<'_, LeadershipLog> {
-        self.watch.leaderships()
+impl ScriptedDemo {
+    /// Starts the voters.
+    pub(super) fn set(binary: &Path, printer: Printer, interrupt: Interrupt) -> Result<Self, Stop> {
+        let log = SharedLog::default();
+        let written = log.clone();
+        let pollers = Box::new(move |candidate, address| Ok(vec![written.poll(candidate, address)?]));
+        let cluster = Cluster::start(&ServerOptions::new(binary), interrupt.clone(), pollers)?;
+        Ok(Self { printer, times: Times::derived(), log, interrupt, cluster })
     }
 
-    /// Starts a candidate, for the first time or again, and begins to poll it.
-    pub(super) fn enter(&mut self, candidate: usize) -> Result<(), Stop> {
-        let process = self.cluster.candidate(candidate, &self.interrupt)?;
-        let follower = self.watch.follow(candidate, process.address)?;
-        self.candidates[candidate] = Some(Cast { candidate: process, _follower: follower });
-        Ok(())
+    pub(super) fn leaderships(&self) -> MutexGuard<'_, LeadershipLog> {
+        self.log.lock()
+    }
+
+    /// Signals or starts a candidate, and returns when it began to.
+    pub(super) fn candidate(&mut self, candidate: usize, act: Act) -> Result<Duration, Stop> {
+        let at = now();
+        self.cluster.apply(Actor::Candidate(candidate), act)?;
+        if act == Act::Kill {
+            self.leaderships().close(candidate);
+        }
+        Ok(at)
+    }
+
+    /// Signals or restarts a voter.
+    pub(super) fn voter(&mut self, voter: usize, act: Act) -> Result<(), Stop> {
+        self.cluster.apply(Actor::Voter(voter), act)
     }
 
     /// Waits until all candidates are able to take part.
     pub(super) fn all_ready(&mut self) -> Result<(), Stop> {
         let mut waiting: Vec<usize> = (0..NAMES.len()).collect();
         self.until("the candidates find their voters", START_LIMIT, |demo| {
-            waiting.retain(|n| !demo.candidates[*n].as_ref().is_some_and(|cast| cast.candidate.is_ready()));
+            waiting.retain(|&candidate| !demo.cluster.is_ready(candidate));
             waiting.is_empty().then_some(())
         })
-    }
-
-    /// Sends SIGKILL and returns when.
-    pub(super) fn crash(&mut self, candidate: usize) -> Duration {
-        let at = now();
-        self.candidates[candidate] = None;
-        at
-    }
-
-    /// Sends SIGTERM and returns when.
-    pub(super) fn ask_to_end(&mut self, candidate: usize) -> Result<Duration, Stop> {
-        let at = now();
-        if let Some(cast) = &self.candidates[candidate] {
-            cast.candidate.signal(Signal::SIGTERM)?;
-        }
-        Ok(at)
     }
 
     /// Waits for a candidate that was asked to end.
     pub(super) fn exit_of(&mut self, candidate: usize) -> Result<ExitStatus, Stop> {
         let what = format!("{} ends", NAMES[candidate]);
-        let status = self.until(&what, TTL, |demo| demo.candidates[candidate].as_mut()?.candidate.ended())?;
-        self.candidates[candidate] = None;
+        let status = self.until(&what, TTL, |demo| demo.cluster.take_exit(candidate))?;
+        self.leaderships().close(candidate);
         Ok(status)
     }
 
@@ -163,7 +166,7 @@ impl ScriptedDemo {
 
     /// Whether the voter's own record has a holder with this term.
     pub(super) fn is_member_of(&self, voter: usize, term: Term) -> bool {
-        let record = self.cluster.voters[voter].command(&["HGET", MEMORY, RECORD]);
+        let record = self.cluster.voters()[voter].command(&["HGET", MEMORY, RECORD]);
         record.is_ok_and(|record| record.split(' ').skip(1).take(2).eq(["0", term.to_string().as_str()]))
     }
 

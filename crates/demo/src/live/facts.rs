@@ -4,50 +4,8 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use crate::cluster::{NAMES, VOTERS};
+pub(super) use crate::cluster::{Act, Actor, ProcessCommand};
 use quorate_proto::Term;
-
-/// One of the processes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Actor {
-    Candidate(usize),
-    Voter(usize),
-}
-
-impl Actor {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Candidate(n) => NAMES[n],
-            Self::Voter(n) => VOTERS[n],
-        }
-    }
-}
-
-/// What can be done to a process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Act {
-    /// SIGKILL.
-    Kill,
-    /// SIGSTOP.
-    Stop,
-    /// SIGCONT.
-    Resume,
-    /// SIGTERM, to a candidate.
-    End,
-    /// A new process for a candidate.
-    Start,
-    /// A new process for a voter, without its data.
-    StartEmpty,
-    /// A new process for a voter, with all data that it had written to disk.
-    StartWithData,
-}
-
-/// An action, and the process that it is for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct ProcessCommand {
-    pub(super) actor: Actor,
-    pub(super) act: Act,
-}
 
 /// Something that happened; the instant is on `CLOCK_MONOTONIC`.
 #[derive(Clone, Debug)]

@@ -1,9 +1,8 @@
 //! Polls candidates and voters, each on threads of its own, and reports their responses.
 
 use std::io::{self, BufRead, BufReader, Write};
-use std::net::{Shutdown, SocketAddr, TcpStream};
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::net::{SocketAddr, TcpStream};
+use std::path::PathBuf;
 use std::sync::mpsc::Sender;
 use std::time::Duration;
 
@@ -12,8 +11,8 @@ use anyhow::Context;
 use super::facts::{DemoEvent, DemoEventKind, News, Recollection, SeenStanding};
 use crate::ask::HttpConnection;
 use crate::cluster::{LEASE, MEMORY, RECORD};
+use crate::poller::Poller;
 use crate::times::{ASK_LIMIT, now};
-use crate::watch::Follower;
 use quorate_local::{Control, LocalError};
 use quorate_proto::observer_wait;
 
@@ -22,40 +21,28 @@ const STATUS_INTERVAL: Duration = Duration::from_millis(50);
 /// Time between two requests to a voter: a voter that lost its data is seen at least twice before it votes again.
 const VOTER_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Stops polling when dropped, which takes as long as one response.
-#[derive(Debug)]
-pub(super) struct Poller {
-    /// The connection of `/watch`. Shutting it down ends its reader.
-    events: TcpStream,
-    _threads: [Follower; 2],
-}
-
-impl Poller {
-    /// Polls a process of a candidate.
-    ///
-    /// # Errors
-    ///
-    /// The candidate cannot be reached, or no thread can be started.
-    pub(super) fn of_candidate(
-        candidate: usize,
-        address: SocketAddr,
-        tell: &Sender<DemoEvent>,
-    ) -> anyhow::Result<Self> {
-        let events = listen(address).context("a candidate does not answer")?;
-        let (reader, told, also_told) = (BufReader::new(events.try_clone()?), tell.clone(), tell.clone());
-        let threads = [
-            Follower::start(move |stop| ask(candidate, address, stop, &told))?,
-            Follower::start(move |_| follow(candidate, reader, &also_told))?,
-        ];
-        Ok(Self { events, _threads: threads })
-    }
-}
-
-impl Drop for Poller {
-    fn drop(&mut self) {
-        // It fails if the other side has closed the connection, and then the reader has ended.
-        let _ = self.events.shutdown(Shutdown::Both);
-    }
+/// Polls the `/status` of a candidate's process, and reads its `/watch`.
+///
+/// # Errors
+///
+/// The candidate cannot be reached, or no thread can be started.
+pub(super) fn poll_candidate(
+    candidate: usize,
+    address: SocketAddr,
+    events: &Sender<DemoEvent>,
+) -> anyhow::Result<Vec<Poller>> {
+    let stream = listen(address).context("a candidate does not answer")?;
+    let (mut reader, news) = (BufReader::new(stream.try_clone()?), events.clone());
+    let watch =
+        Poller::start(STATUS_INTERVAL, move || follow(candidate, &mut reader, &news))?.closing(stream);
+    let (mut connection, events) = (HttpConnection::new(address), events.clone());
+    let status = Poller::start(STATUS_INTERVAL, move || {
+        let sent = now();
+        let response = connection.read("/status").and_then(|body| Ok(serde_json::from_slice(&body)?));
+        let answered = |status| DemoEventKind::Status { candidate, sent, status };
+        send(&events, response.map_or(DemoEventKind::Silence(candidate), answered));
+    })?;
+    Ok(vec![status, watch])
 }
 
 /// Polls a voter, also after restarts.
@@ -63,35 +50,23 @@ impl Drop for Poller {
 /// # Errors
 ///
 /// No thread can be started.
-pub(super) fn watch_voter(
+pub(super) fn poll_voter(
     voter: usize,
     socket: PathBuf,
-    tell: &Sender<DemoEvent>,
-) -> anyhow::Result<Follower> {
-    let told = tell.clone();
-    Follower::start(move |stop| recall(voter, &socket, stop, &told))
+    events: &Sender<DemoEvent>,
+) -> anyhow::Result<Poller> {
+    let (mut connection, events) = (None, events.clone());
+    Poller::start(VOTER_INTERVAL, move || {
+        let mut control = connection.take().or_else(|| Control::open(&socket, ASK_LIMIT).ok());
+        let recollection = control.as_mut().and_then(|control| recollection_of(control).ok());
+        connection = control.filter(|_| recollection.is_some());
+        send(&events, DemoEventKind::Recollection(voter, recollection));
+    })
 }
 
-/// Sends an event; `false` if there is no receiver any more.
-fn tell(to: &Sender<DemoEvent>, what: DemoEventKind) -> bool {
-    to.send(DemoEvent { at: now(), what }).is_ok()
-}
-
-fn ask(candidate: usize, address: SocketAddr, stop: &AtomicBool, told: &Sender<DemoEvent>) {
-    let mut line = HttpConnection::new(address);
-    while !stop.load(Ordering::Relaxed) {
-        let sent = now();
-        let response = line.read("/status").and_then(|body| Ok(serde_json::from_slice(&body)?));
-        let what = response.map_or(DemoEventKind::Silence(candidate), |status| DemoEventKind::Status {
-            candidate,
-            sent,
-            status,
-        });
-        if !tell(told, what) {
-            return;
-        }
-        std::thread::sleep(STATUS_INTERVAL);
-    }
+fn send(events: &Sender<DemoEvent>, what: DemoEventKind) {
+    // An error means that the screen has gone, and then the pollers are being stopped.
+    let _ = events.send(DemoEvent { at: now(), what });
 }
 
 fn listen(address: SocketAddr) -> io::Result<TcpStream> {
@@ -101,7 +76,7 @@ fn listen(address: SocketAddr) -> io::Result<TcpStream> {
 }
 
 /// Reads server-sent events. Lines other than `event:` and `data:`, such as the sizes of HTTP chunks, are skipped.
-fn follow(candidate: usize, reader: impl BufRead, told: &Sender<DemoEvent>) {
+fn follow(candidate: usize, reader: impl BufRead, events: &Sender<DemoEvent>) {
     let mut event = String::new();
     for line in reader.lines() {
         let Ok(line) = line else { return };
@@ -109,30 +84,8 @@ fn follow(candidate: usize, reader: impl BufRead, told: &Sender<DemoEvent>) {
             name.trim().clone_into(&mut event);
         } else if let Some(data) = line.strip_prefix("data:") {
             let Ok(data) = serde_json::from_str(data) else { continue };
-            let events = News { event: std::mem::take(&mut event), data };
-            if !tell(told, DemoEventKind::News(candidate, events)) {
-                return;
-            }
+            send(events, DemoEventKind::News(candidate, News { event: std::mem::take(&mut event), data }));
         }
-    }
-}
-
-fn recall(voter: usize, socket: &Path, stop: &AtomicBool, told: &Sender<DemoEvent>) {
-    let mut line = None;
-    while !stop.load(Ordering::Relaxed) {
-        let recollection = match line.take() {
-            Some(line) => Ok(line),
-            None => Control::open(socket, ASK_LIMIT),
-        }
-        .and_then(|mut control| {
-            let recollection = recollection_of(&mut control)?;
-            line = Some(control);
-            Ok(recollection)
-        });
-        if !tell(told, DemoEventKind::Recollection(voter, recollection.ok())) {
-            return;
-        }
-        std::thread::sleep(VOTER_INTERVAL);
     }
 }
 
