@@ -40,7 +40,7 @@ fn released(commit: &str) -> Option<PathBuf> {
     let built = Command::new(script).arg(commit).output().unwrap();
     let said = String::from_utf8_lossy(&built.stderr);
     if built.status.code() == Some(3) {
-        writeln!(io::stderr(), "LEFT OUT, the tests of upgrades: {said}").unwrap();
+        writeln!(io::stderr(), "NOT TESTED HERE: upgrades: {said}").unwrap();
         return None;
     }
     assert!(built.status.success(), "{said}");
