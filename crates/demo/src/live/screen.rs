@@ -100,7 +100,7 @@ mod tests {
 
     use super::*;
 
-    const TEST: &str = "cli::demo::live::screen::tests::a_panic_gives_the_terminal_back";
+    const TEST: &str = "live::screen::tests::a_panic_gives_the_terminal_back";
     /// Set when this test runs itself again in a terminal of its own, to panic there.
     const IN_TERMINAL: &str = "QUORATE_TEST_PANIC_IN_TERMINAL";
 
