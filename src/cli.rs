@@ -12,6 +12,7 @@ mod demo;
 mod exec;
 mod fences;
 mod flags;
+mod health_flags;
 mod history;
 mod http_server;
 mod install;
@@ -133,7 +134,7 @@ Exit codes: 0 success, 1 failed, 2 usage, 64 configuration refused, 69 no quorum
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    Run(run::RunArguments),
+    Run(Box<run::RunArguments>),
     Exec(Box<exec::ExecArguments>),
     Wait(wait::WaitArguments),
     Status(status::StatusArguments),

@@ -12,6 +12,7 @@ pub mod runner;
 mod signal_forwarding;
 pub mod status_file;
 pub(crate) mod thread;
+pub mod worker_health;
 
 pub(crate) use self::backoff::Backoff;
 pub(crate) use self::closing::Closing;

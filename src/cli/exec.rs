@@ -18,11 +18,11 @@ use clap::{Args, ValueEnum};
 use nix::sys::signal::Signal;
 
 use super::agent::{self, AgentContext, AgentExtension};
-use super::flags::ConfigFlags;
+use super::flags::{ConfigFlags, time};
+use super::health_flags::HealthFlags;
 use super::http_server::TakenPort;
 use super::{Exit, Supervision, fences, interpreter, output};
-use crate::config::{Config, Loaded, Watchdog, duration};
-use crate::gate::health::{Check, HealthTarget, Probe};
+use crate::config::{Config, Loaded, Watchdog};
 use crate::gate::runner::{
     self, Acquire, Backoffs, CommandPlan, ExecOutcome, HANDED_ON, Obstacle, OnExit, OnLost,
 };
@@ -78,35 +78,6 @@ pub(super) struct ExecArguments {
     /// The command with its arguments, after --
     #[arg(last = true, required = true, value_name = "COMMAND")]
     command: Vec<OsString>,
-}
-
-/// An unhealthy command makes its leader hand over.
-#[derive(Debug, Args)]
-#[command(next_help_heading = "Health checks of the command (too many failures in a row: hand over)")]
-struct HealthFlags {
-    /// Check this URL; a status from 200 to 399 is healthy. With several elections, {election} in its path or query
-    /// is the name
-    #[arg(long = "health-http", group = "probe", value_name = "URL", value_parser = HealthTarget::from_str)]
-    http: Option<HealthTarget>,
-    /// Run this with sh -c, in the environment of the command but outside of its PID namespace; code 0 is healthy
-    #[arg(long = "health-cmd", group = "probe", value_name = "LINE")]
-    cmd: Option<String>,
-    /// Time between health checks
-    #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = positive)]
-    interval: Duration,
-    /// A check that takes longer has failed
-    #[arg(long = "health-timeout", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "2s", value_parser = positive)]
-    timeout: Duration,
-    /// Consecutive failed checks before handing over
-    #[arg(long = "health-failures", requires = "probe", value_name = "NUMBER", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
-    failures: u32,
-    /// Time after the start in which failed checks do not count, unless one has succeeded
-    #[arg(long = "health-start-period", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "10s", value_parser = time)]
-    start_period: Duration,
-    /// Time without campaigning after a handover because of failed checks; doubles each time in a row, up to sixteen
-    /// times this
-    #[arg(long = "health-backoff", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = positive)]
-    backoff: Duration,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -319,20 +290,6 @@ fn plan(
     }
 }
 
-impl HealthFlags {
-    fn check(&self) -> Option<Check> {
-        let http = self.http.clone().map(Probe::Http);
-        let probe = http.or_else(|| self.cmd.clone().map(Probe::Command))?;
-        Some(Check {
-            probe,
-            interval: self.interval,
-            timeout: self.timeout,
-            failures: self.failures,
-            start_period: self.start_period,
-        })
-    }
-}
-
 /// The address at which processes of this host reach an agent that listens on `bound`.
 pub(super) fn reachable(bound: SocketAddr) -> SocketAddr {
     let ip = match bound.ip() {
@@ -352,14 +309,4 @@ fn signal(text: &str) -> Result<Signal, String> {
     signal
         .filter(|signal| !matches!(signal, Signal::SIGKILL | Signal::SIGSTOP))
         .ok_or_else(|| "must be a signal that a process can handle, such as TERM, INT, QUIT or 15".to_owned())
-}
-
-pub(super) fn time(text: &str) -> Result<Duration, String> {
-    duration::parse(text)
-        .ok_or_else(|| "must be a duration with its unit, such as 500ms, 10s or 1m30s".to_owned())
-}
-
-fn positive(text: &str) -> Result<Duration, String> {
-    time(text)?.checked_sub(Duration::from_nanos(1)).ok_or("must be more than 0".to_owned())?;
-    time(text)
 }

@@ -2,11 +2,12 @@
 //! [`crate::config`] checks.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
 
 use crate::config::keys::{CONFIG_ENVIRONMENT, ELECTION, HARD_FENCE, KEYS, Key, VOTERS, WATCHDOG};
-use crate::config::{Flags, LIST};
+use crate::config::{Flags, LIST, duration};
 use crate::files;
 
 /// Flags of all commands that need a configuration.
@@ -111,6 +112,17 @@ fn plain(markdown: &str) -> String {
     text.replace('`', "")
 }
 
+/// Parses the value of a flag that is a duration.
+pub(super) fn time(text: &str) -> Result<Duration, String> {
+    duration::parse(text)
+        .ok_or_else(|| "must be a duration with its unit, such as 500ms, 10s or 1m30s".to_owned())
+}
+
+/// The same, but not zero.
+pub(super) fn positive(text: &str) -> Result<Duration, String> {
+    time(text)?.checked_sub(Duration::from_nanos(1)).ok_or("must be more than 0".to_owned())?;
+    time(text)
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,15 +1,22 @@
 //! `quorate run`: campaign, and report the leader.
 
+use std::future::pending;
+use std::time::Duration;
+
 use anyhow::Context;
 use clap::Args;
+use futures_util::future::OptionFuture;
 use nix::sys::signal::Signal;
 
 use super::agent::{self, AgentContext, AgentExtension};
 use super::flags::ConfigFlags;
+use super::health_flags::HealthFlags;
 use super::http_server::TakenPort;
-use super::{Exit, Supervision, fences, output};
-use crate::config::{Loaded, Watchdog};
+use super::{Exit, Supervision, fences, interpreter, output};
+use crate::config::{Config, Loaded, Watchdog};
 use crate::gate::fence;
+use crate::gate::worker_health::WorkerHealth;
+use crate::guardian::Task;
 use crate::processes;
 
 /// Campaign for leadership, and answer over HTTP who leads
@@ -19,6 +26,8 @@ pub(super) struct RunArguments {
     /// Print the effective configuration as YAML, passwords masked, and end
     #[arg(long)]
     print_config: bool,
+    #[command(flatten)]
+    health: HealthFlags,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
 }
@@ -39,6 +48,9 @@ Examples:
   # a sidecar for each of many shards, which are spread over the machines
   quorate run --config quorate.yaml --election=shard-{0..63}
   curl -i http://localhost:9797/leaderz?election=shard-7
+
+  # lead only while the worker next to it is healthy
+  quorate run --config quorate.yaml --health-http http://localhost:8080/healthz
 
   # what would it do? (64 and a sentence where something is wrong)
   quorate run --config quorate.yaml --print-config
@@ -69,6 +81,10 @@ pub(super) fn execute(
         output::print_error(watchdog);
         return Ok(Exit::Configuration);
     }
+    if let Some(Err((code, sentence))) = arguments.health.cmd.as_deref().map(interpreter::check_line) {
+        output::print_error(&sentence);
+        return Ok(Exit::Command(code));
+    }
     if kind == Watchdog::Kill && supervision.is_alone() {
         return fences::guard(&loaded.config, &stops());
     }
@@ -76,15 +92,37 @@ pub(super) fn execute(
     let (config, _written_at_the_end) = agent::begin(loaded)?;
     agent::campaign(&config, TakenPort::Refuse, stops, false, |AgentContext { directory, .. }| {
         let only = directory.all().pop().filter(|_| !is_set);
+        let watchdog = async move {
+            let Some(only) = only else { return pending().await };
+            fence::surround(only.leadership.clone(), kind, deadline_sender)
+                .await
+                .context("the kernel refuses a timer")
+        };
+        let checks = worker_health(&config, &arguments.health).map(|health| health.start(directory));
+        let checks = checks.transpose().context("cannot start the thread for health checks")?;
         let companion = Box::pin(async move {
-            let Some(only) = only else { return std::future::pending().await };
-            let watching = fence::surround(only.leadership.clone(), kind, deadline_sender);
-            watching.await.context("the kernel refuses a timer")?;
-            Ok(Exit::NotElected)
+            tokio::select! {
+                ended = watchdog => ended.map(|()| Exit::NotElected),
+                Some(_) = OptionFuture::from(checks) => {
+                    tracing::error!("the thread for health checks has ended: handing over");
+                    Ok(Exit::Bug)
+                }
+            }
         });
         // Programs that ask before each action have stopped when a leadership ends.
         Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
     })
+}
+
+fn worker_health(config: &Config, flags: &HealthFlags) -> Option<WorkerHealth> {
+    let task = Task {
+        stop_signal: Signal::SIGTERM,
+        drain_timeout: Duration::ZERO,
+        stop_grace: config.timing.stop_grace,
+        nice: rustix::process::getpriority_process(None).unwrap_or(0),
+        command: Vec::new(),
+    };
+    Some(WorkerHealth { check: flags.check()?, backoff: flags.backoff, task })
 }
 
 /// The signals that ask for a clean end. SIGHUP stays ignored if it was ignored before (`nohup`).

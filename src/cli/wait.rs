@@ -8,7 +8,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 use tokio::time::MissedTickBehavior;
 
-use super::exec::time;
+use super::flags::time;
 use super::flags::{ConfigFlags, of_asking};
 use super::status::report::{LeaderReport, Report};
 use super::status::seen::{ElectionPoller, SetReport, StatusReport};

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 use super::ElectionTask;
 use super::candidate_info::CandidateInfo;
-use super::control::ElectionProgress;
+use super::control::{CandidateControl, ElectionProgress};
 use super::leadership::ElectionHandle;
 use super::metrics_sink::MetricsSink;
 use super::resigning::Resigner;
@@ -40,6 +40,14 @@ pub struct ElectionEntry {
     pub switcher: Switcher,
     /// How far a handover is.
     pub progress: watch::Receiver<ElectionProgress>,
+    control: CandidateControl,
+}
+
+impl ElectionEntry {
+    fn set_worker_healthy(&self, is_healthy: bool) {
+        self.leadership.set_unhealthy(!is_healthy);
+        if is_healthy { self.control.campaign() } else { self.control.stop_campaigning() }
+    }
 }
 
 /// Elections by their names.
@@ -70,6 +78,8 @@ struct DirectoryState {
     entries: watch::Sender<ElectionEntries>,
     /// Until when this candidate wants no share of the set: `CLOCK_BOOTTIME` in nanoseconds.
     away_until_boot_ns: AtomicU64,
+    /// The worker of all elections fails its health check. Changed only while `entries` is locked.
+    is_unhealthy: AtomicBool,
 }
 
 impl Directory {
@@ -85,6 +95,7 @@ impl Directory {
                 metrics_sink: report,
                 entries,
                 away_until_boot_ns,
+                is_unhealthy: AtomicBool::new(false),
             }),
         }
     }
@@ -98,10 +109,25 @@ impl Directory {
             resigner: election.resigner.clone(),
             switcher,
             progress: election.control.progress(),
+            control: election.control.clone(),
         });
         let name = entry.leadership.candidate_info().election.clone();
-        self.shared.entries.send_modify(|entries| drop(entries.insert(name, Arc::clone(&entry))));
+        self.shared.entries.send_modify(|entries| {
+            if self.shared.is_unhealthy.load(Ordering::Relaxed) {
+                entry.set_worker_healthy(false);
+            }
+            entries.insert(name, Arc::clone(&entry));
+        });
         entry
+    }
+
+    /// While their worker is not healthy, all elections hand over and do not campaign, including those that join.
+    pub fn set_worker_healthy(&self, is_healthy: bool) {
+        self.shared.entries.send_if_modified(|entries| {
+            self.shared.is_unhealthy.store(!is_healthy, Ordering::Relaxed);
+            entries.values().for_each(|entry| entry.set_worker_healthy(is_healthy));
+            false
+        });
     }
 
     /// Removes an election of a set that has ended. A newer one of the same name stays.
@@ -186,10 +212,11 @@ impl Directory {
         away
     }
 
-    /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, or is stuck in one.
+    /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in one, or its worker is not healthy.
     #[must_use]
     pub fn is_away(&self, now: Moment) -> bool {
         now.boot_ns() < self.shared.away_until_boot_ns.load(Ordering::Relaxed)
+            || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || self.shared.entries.borrow().values().any(|entry| entry.leadership.is_stuck())
     }
 }

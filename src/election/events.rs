@@ -34,8 +34,7 @@ pub struct Leader {
     pub retry_in: Option<Duration>,
     /// Which member of a set it is, if it takes part in one.
     #[serde(skip)]
-    #[doc(hidden)]
-    pub member: Option<u64>,
+    pub(crate) member: Option<u64>,
 }
 
 /// The same leadership is equal to itself whenever it was seen, so the two durations are not compared.

@@ -45,6 +45,8 @@ struct HandleState {
     stuck: AtomicBool,
     /// It does not campaign, because its work could not begin yet.
     preparing: AtomicBool,
+    /// It does not campaign, because its worker fails its health check.
+    unhealthy: AtomicBool,
     /// Until when the work is not tried again here, because it failed: `CLOCK_BOOTTIME` in nanoseconds.
     failed_until_boot_ns: AtomicU64,
     /// The last term whose command failed, or 0. Its lease may be kept after that.
@@ -199,6 +201,7 @@ impl ElectionHandle {
             draining: AtomicBool::new(false),
             stuck: AtomicBool::new(false),
             preparing: AtomicBool::new(false),
+            unhealthy: AtomicBool::new(false),
             failed_until_boot_ns: AtomicU64::new(0),
             failed_term: AtomicU64::new(0),
             is_work_untried: AtomicBool::new(false),

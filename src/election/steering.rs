@@ -11,12 +11,13 @@ mod note_store;
 mod notice;
 mod operator_requests;
 mod placing;
+mod rebalancer;
 mod recording;
 mod refusal;
 mod retries;
 mod roster;
 mod rule;
-mod share;
+
 mod switching;
 mod sync;
 

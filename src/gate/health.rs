@@ -110,16 +110,12 @@ impl Check {
         let begun = clock::now().at;
         loop {
             tokio::time::sleep(self.interval).await;
-            let response = tokio::time::timeout(self.timeout, self.ask(starter, &shell)).await;
+            let response = self.once(starter, &shell).await;
             let is_early = clock::now().at.observer_elapsed(begun) < self.start_period;
-            is_starting = is_starting && is_early && !matches!(response, Ok(Ok(())));
-            let why = match response {
-                Ok(Ok(())) => {
-                    failed = 0;
-                    continue;
-                }
-                Ok(Err(why)) => why,
-                Err(_) => format!("no answer within {:?}", self.timeout),
+            is_starting = is_starting && is_early && response.is_err();
+            let Err(why) = response else {
+                failed = 0;
+                continue;
             };
             failed += u32::from(!is_starting);
             tracing::info!(election, probe = %self.probe, why, failed, of = self.failures, "health check failed");
@@ -127,6 +123,16 @@ impl Check {
                 return format!("{}: {why}", self.probe);
             }
         }
+    }
+
+    /// One check; the error says why it has failed.
+    pub(super) async fn once(
+        &self,
+        starter: &Starter,
+        shell: impl Fn(&str) -> Command,
+    ) -> Result<(), String> {
+        let response = tokio::time::timeout(self.timeout, self.ask(starter, shell)).await;
+        response.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.timeout)))
     }
 
     async fn ask(&self, starter: &Starter, shell: impl Fn(&str) -> Command) -> Result<(), String> {

@@ -132,6 +132,13 @@ pub(super) fn ready(
         (Some("standby"), _) => {
             (is_able && !leaderships().any(|leadership| leadership.holds(now)), "standing by")
         }
+        (Some("any"), _) | (None, Readiness::Candidate)
+            if leaderships().any(ElectionHandle::is_unhealthy) =>
+        {
+            let sentence =
+                "the worker is not healthy, or the pause after a handover for that is not over".to_owned();
+            return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
+        }
         // Only until the command is tried again: a rollout that brings the fix must be able to continue.
         (Some("any"), _) | (None, Readiness::Candidate)
             if has_failed() && !(entries.len() > 1 && is_untried()) =>

@@ -6,6 +6,7 @@ use quorate_testkit as common;
 
 mod chaos;
 mod fencing;
+mod forms;
 mod gates;
 mod hostile;
 mod http;

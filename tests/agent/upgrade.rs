@@ -3,5 +3,6 @@
 mod commands;
 mod harness;
 mod side_by_side;
+mod steering;
 mod stored;
 mod unused;

@@ -15,10 +15,12 @@ use crate::common::candidate::{Launch, Voters as Servers, boot, eventually};
 use crate::common::{PATIENT, Version, WHO, grant, observation, ripen, settings};
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
 
-/// What is left of released names: no key, and no field but those that they share.
+/// What is left of released names: no key and no field but those that they share, once their notes have expired.
 fn is_clean(server: &LocalServer) -> bool {
     let fields = server.command(&["HKEYS", "quorate:memory"]).unwrap();
-    server.command(&["DBSIZE"]).unwrap() == "1" && fields.lines().all(|field| field.starts_with(':'))
+    let keys = server.command(&["KEYS", "*"]).unwrap();
+    keys.lines().all(|key| ["quorate:memory", "quorate:memory:notes:history"].contains(&key))
+        && fields.lines().all(|field| field.starts_with(':'))
 }
 
 /// Voters that have been watched for long, and write down what they are asked.

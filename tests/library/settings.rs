@@ -59,6 +59,8 @@ fn elections_that_cannot_be_are_refused_with_what_to_do() {
             "ttl = \"999ms\" must be whole milliseconds from 1s to 600s",
         ),
         (builder().voter_timeout(Duration::from_secs(3)), "voter_timeout = \"3s\" must be 10ms to 2.5s"),
+        (builder().stop_grace(Duration::MAX), "must be less than 4.898s"),
+        (builder().priority(1001), "priority = \"1001\" must be 0 to 1000"),
         (builder().stop_grace(Duration::from_secs(5)), "stop_grace = \"5s\" must be less than 4.898s"),
     ] {
         let sentence = block_on(async { refused.start(&voters) }).unwrap_err().to_string();

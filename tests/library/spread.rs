@@ -141,7 +141,10 @@ fn each_program_leads_its_share_also_after_others_have_joined_ended_and_crashed(
     assert_eq!((shares(&programs), stops(&programs)), (vec![6, 6], before), "nothing moved without need");
     programs.into_iter().for_each(Program::end);
     eventually("no note is left", || {
-        servers.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "1")
+        servers.servers.iter().all(|server| {
+            let keys = server.command(&["KEYS", "*"]).unwrap();
+            keys.lines().all(|key| key == "quorate:memory" || key.contains(":notes:history:"))
+        })
     });
 }
 

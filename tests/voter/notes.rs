@@ -103,15 +103,3 @@ on_every_server! {
         assert_eq!(tokio::time::timeout(PATIENT, heard.recv()).await.unwrap().unwrap().released, None);
     }
 }
-
-/// Elections of one process share what one of them has read.
-#[tokio::test]
-async fn what_was_read_lately_is_not_read_again() {
-    let rig = Rig::new(crate::common::Version::Redis70);
-    let kind = rig.scope.notes(NotesAbout::Prefix, "present");
-    let age = Duration::from_hours(1);
-    let recent = async |age| rig.voter.recent_notes(&kind, age, PATIENT).await.unwrap().len();
-    assert_eq!(recent(age).await, 0);
-    write(&rig, NotesAbout::Prefix, Some(&note("a", "one", Duration::from_mins(1)))).await;
-    assert_eq!((recent(age).await, recent(Duration::ZERO).await, recent(age).await), (0, 1, 1));
-}

@@ -53,7 +53,8 @@ pub fn default_fence_margin(ttl: Duration) -> Duration {
 #[must_use]
 pub fn required_ttl(timing: &Timing, stop_grace: Duration, fence_margin: Duration) -> Duration {
     let clock_margin = timing.ttl.saturating_sub(leader_validity(timing.ttl));
-    timing.renew_interval * 2 + timing.voter_timeout + stop_grace + fence_margin + clock_margin
+    (timing.renew_interval * 2 + timing.voter_timeout + fence_margin + clock_margin)
+        .saturating_add(stop_grace)
 }
 
 /// The intervals and timeouts of a candidate.

@@ -33,8 +33,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use self::known::VoterCache;
-use self::lanes::PerLane;
-use self::notes::RecentNotes;
 use self::shared_connection::ConnectionState;
 use self::subscriptions::Listener;
 use self::transport::Route;
@@ -119,8 +117,6 @@ struct ConnectedVoter {
     password: Mutex<Option<Secret>>,
     known: Mutex<VoterCache>,
     log: Arc<SharedLog>,
-    /// Locked while notes are read, so that other elections of the lane wait for the result instead of reading, too.
-    recent_notes: PerLane<tokio::sync::Mutex<RecentNotes>>,
 }
 
 impl Voter {
@@ -138,7 +134,6 @@ impl Voter {
                 password: Mutex::default(),
                 known: Mutex::default(),
                 log: Arc::default(),
-                recent_notes: PerLane::default(),
             }),
         }
     }

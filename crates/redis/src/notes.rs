@@ -4,16 +4,12 @@
 //! Each kind of note about an election is one key, which expires with its last note. A voter that loses its data loses
 //! its notes: write them to all voters, and use the newest of those that they return.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::Voter;
 use super::error::{VoterError, VoterErrorKind};
-use super::lanes::Lane;
 use super::scope::{Keys, Scope};
-use quorate_host::clock;
-use quorate_proto::Moment;
 
 /// The longest text of a note, in bytes.
 pub const LONGEST_NOTE: usize = 1000;
@@ -49,9 +45,6 @@ pub enum NotesAbout {
 /// The key of the notes of one kind.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct NotesKey(String);
-
-/// The notes of each kind that were read last, and when.
-pub(super) type RecentNotes = HashMap<NotesKey, (Moment, Vec<Note>)>;
 
 impl Scope {
     /// The key of the notes of a kind (a word in lower case).
@@ -107,33 +100,6 @@ impl Voter {
         let keys: Vec<&str> = kinds.iter().map(|key| key.0.as_str()).collect();
         let channel = tell.map_or("", Scope::hint_channel);
         self.write(&keys, Writing { notes, most: MOST_NOTES, longest: LONGEST_NOTE, channel }, timeout).await
-    }
-
-    /// The notes of a kind. Elections of one process share notes that one of them has read within `age`.
-    ///
-    /// # Errors
-    ///
-    /// Why there is no response.
-    pub async fn recent_notes(
-        &self,
-        key: &NotesKey,
-        age: Duration,
-        timeout: Duration,
-    ) -> Result<Vec<Note>, VoterError> {
-        // While one election reads, the others wait, and then use what it has read.
-        let reading =
-            tokio::time::timeout(timeout, self.shared.recent_notes.get(Lane::of(timeout)).lock()).await;
-        let mut recent = reading.map_err(|_| VoterError::new(VoterErrorKind::Timeout))?;
-        let now = clock::now().at;
-        if let Some((read, notes)) = recent.get(key).filter(|(read, _)| now.observer_elapsed(*read) < age) {
-            let passed = now.observer_elapsed(*read);
-            let later = |note: &Note| Note { left: note.left.saturating_sub(passed), ..note.clone() };
-            return Ok(notes.iter().map(later).collect());
-        }
-        let notes =
-            self.notes(std::slice::from_ref(key), &[], None, timeout).await?.pop().unwrap_or_default();
-        recent.insert(key.clone(), (now, notes.clone()));
-        Ok(notes)
     }
 
     /// Announces a member of a group if one is given, and returns all members. A group may have more members than there

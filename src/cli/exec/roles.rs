@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::{ExecArguments, WhenExited, positive};
+use super::{ExecArguments, WhenExited};
+use crate::cli::flags::positive;
 use crate::gate::runner::Roles;
 
 #[derive(Debug, Args)]

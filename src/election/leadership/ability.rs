@@ -10,14 +10,15 @@ use crate::core::Moment;
 const STEADY_AFTER: Duration = Duration::from_secs(3);
 
 impl ElectionHandle {
-    /// Whether this candidate can take part: a quorum of voters has responded once, and it is not ending, stuck or
-    /// preparing.
+    /// Whether this candidate can take part: a quorum of voters has responded once, and it is not ending, stuck,
+    /// preparing or unhealthy.
     #[must_use]
     pub fn is_able(&self) -> bool {
         self.shared.able.load(Ordering::Relaxed)
             && !self.is_ending()
             && !self.is_stuck()
             && !self.is_preparing()
+            && !self.is_unhealthy()
     }
 
     /// Whether the process is ending.
@@ -49,6 +50,16 @@ impl ElectionHandle {
     #[cfg(feature = "cli")]
     pub(crate) fn set_preparing(&self, is_preparing: bool) {
         self.shared.preparing.store(is_preparing, Ordering::Relaxed);
+    }
+
+    /// Whether it does not campaign because its worker fails its health check.
+    #[must_use]
+    pub fn is_unhealthy(&self) -> bool {
+        self.shared.unhealthy.load(Ordering::Relaxed)
+    }
+
+    pub(in crate::election) fn set_unhealthy(&self, is_unhealthy: bool) {
+        self.shared.unhealthy.store(is_unhealthy, Ordering::Relaxed);
     }
 
     /// Whether its work has failed, and is not tried again here yet.

@@ -125,7 +125,7 @@ impl ElectionHandle {
             Some((_, cause, by)) => (cause.word(), by),
             None if job.is_some() => (JobEnd::Interrupted.word(), None),
             None if self.is_ending() => ("shutdown", None),
-            None if self.has_failed_work(crate::clock::now().at) => ("failed", None),
+            None if self.is_unhealthy() || self.has_failed_work(crate::clock::now().at) => ("failed", None),
             None => (RESIGNED, None),
         }
     }

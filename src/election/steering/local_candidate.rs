@@ -149,6 +149,7 @@ fn why_not_this(Seat { handle, control, .. }: &Seat, has_begun: bool, now: Momen
     let reasons = [
         (handle.has_failed_work(now), FAILED),
         (handle.is_preparing(), "its --demote is still running"),
+        (handle.is_unhealthy(), "its worker is not healthy"),
         (handle.is_ending(), ENDING),
     ];
     reasons.into_iter().find_map(|(is_so, why)| is_so.then_some(why)).or(match handle.phase(now) {

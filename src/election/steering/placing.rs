@@ -60,6 +60,8 @@ pub(super) struct Seat {
     pub(super) control: CandidateControl,
     /// What the balance of the set wants.
     pub(super) order: Order,
+    /// Since when the balance has seen no leader.
+    pub(super) leaderless_since: Option<Moment>,
     notice: Option<Arc<Notice>>,
     /// The last leadership that was told to end.
     handed_over: Option<Term>,
@@ -115,6 +117,7 @@ impl Seats {
             handle,
             control,
             order,
+            leaderless_since: None,
             notice: None,
             handed_over: None,
             defers: false,

@@ -13,9 +13,9 @@ use super::note_store::{NoteStore, NotesRead};
 use super::notice::NOTICE;
 use super::operator_requests::OperatorRequests;
 use super::placing::{Knowledge, Outlook, Seats};
+use super::rebalancer::Rebalancer;
 use super::recording::Recorded;
 use super::roster::Roster;
-use super::share::Share;
 use super::{Change, LAST_NOTES, MISSED, SteeringSettings, all_have_read_after, first_read_limit, interval};
 use crate::clock;
 use crate::core::Moment;
@@ -44,7 +44,7 @@ pub(super) struct Steering {
     local: LocalCandidate,
     seats: Seats,
     /// `None` unless the elections are spread.
-    share: Option<Share>,
+    rebalancer: Option<Rebalancer>,
     requests: OperatorRequests,
     roster: Roster,
     outlook: Outlook,
@@ -73,8 +73,8 @@ impl Steering {
         let (info, store) = (directory.candidate_info(), note_store.borrow().clone());
         Self {
             local: LocalCandidate::new(member, preference, info, store.timeout()),
-            share: match directory.mode() {
-                Mode::Set { weight } => weight.map(|weight| Share::new(member, weight, info.ttl)),
+            rebalancer: match directory.mode() {
+                Mode::Set { weight } => weight.map(|weight| Rebalancer::new(member, weight, info.ttl)),
                 Mode::One => None,
             },
             uninformed_until: Some(clock::now().at.plus(first_read_limit(&store))),
@@ -125,9 +125,9 @@ impl Steering {
     /// The usual interval between two reads.
     fn interval(&self) -> Duration {
         let longest = interval(self.directory.candidate_info().ttl);
-        self.share
-            .as_ref()
-            .map_or(longest, |share| share.interval().min(longest.max(share.shortest_interval())))
+        self.rebalancer.as_ref().map_or(longest, |rebalancer| {
+            rebalancer.interval().min(longest.max(rebalancer.shortest_interval()))
+        })
     }
 
     /// Returns when the notes have to be read again, or the task has to end.
@@ -195,7 +195,7 @@ impl Steering {
             }
             Change::Join(seat, handle, control) => {
                 self.record(Recorded::Joined { handle: handle.clone(), is_alone: self.is_alone() });
-                self.seats.add(seat, handle, control, self.share.is_some());
+                self.seats.add(seat, handle, control, self.rebalancer.is_some());
                 Next::Decide
             }
             Change::Leave(seat) => {
@@ -205,7 +205,7 @@ impl Steering {
             }
             Change::Withdraw => {
                 self.local.withdraw();
-                if self.share.is_some() { Next::Read } else { Next::Wait }
+                if self.rebalancer.is_some() { Next::Read } else { Next::Wait }
             }
         }
     }
@@ -222,15 +222,17 @@ impl Steering {
             self.left_store.get_or_insert(former);
         }
         self.seats.keep_only(names);
-        if let Some(share) = &mut self.share {
-            share.set_elections(names.len());
+        if let Some(rebalancer) = &mut self.rebalancer {
+            rebalancer.set_elections(names.len());
         }
     }
 
     fn on_event(&mut self, (handle, event): (ElectionHandle, ElectionEvent)) -> Next {
         let must_read = self.seats.on_event(&handle, &event, &self.requests);
+        // Each new leader of a set needs a successor.
+        let has_new_leader = self.rebalancer.is_some() && event.leader.is_some();
         self.record(Recorded::Event(handle, event));
-        match (must_read, self.outlook.may_change) {
+        match (must_read, self.outlook.may_change || has_new_leader) {
             (true, _) => Next::Read,
             (false, true) => Next::Decide,
             (false, false) => Next::Wait,
@@ -246,7 +248,8 @@ impl Steering {
     fn reconsider(&mut self) -> bool {
         let now = clock::now().at;
         let is_away = self.directory.is_set() && self.directory.is_away(now);
-        let is_failing = self.share.as_mut().is_some_and(|share| share.is_failing(&self.seats, now));
+        let is_failing =
+            self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.seats, now));
         self.local.reconsider(&self.seats, is_away, is_failing, now) && self.is_announced
     }
 
@@ -265,8 +268,8 @@ impl Steering {
         self.decide();
         let wants_share = self.local.wants_share();
         let sharing = async {
-            if let Some(share) = &mut self.share {
-                share.renew(&note_store, wants_share).await;
+            if let Some(rebalancer) = &mut self.rebalancer {
+                rebalancer.renew(&note_store, wants_share).await;
             }
         };
         let (read, (), ()) =
@@ -302,11 +305,12 @@ impl Steering {
         let (now, ttl) = (clock::now().at, self.directory.candidate_info().ttl);
         let is_informed = self.uninformed_until.is_none_or(|until| until.is_at_or_before(now));
         let me = &self.local.candidate;
-        if let Some(share) = self.share.as_mut().filter(|_| is_informed) {
-            share.give_orders(&mut self.seats, &self.roster, me.priority, now);
+        if let Some(rebalancer) = self.rebalancer.as_mut().filter(|_| is_informed) {
+            rebalancer.give_orders(&mut self.seats, &self.roster, me.priority, now);
         }
         // Members of a set that run 8712a15 are in no list of candidates, and read the notes half as often.
-        let has_unlisted = self.share.as_ref().is_some_and(|share| share.has_unlisted(&self.roster, now));
+        let has_unlisted =
+            self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(&self.roster, now));
         let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
         let longest_notice = all_have_read_after(ttl, &self.note_store.borrow()) + slower;
         let (requests, roster) = (&self.requests, &self.roster);
@@ -323,8 +327,8 @@ impl Steering {
             }
         };
         let shared = async {
-            if let Some(share) = &self.share {
-                share.leave(note_store).await;
+            if let Some(rebalancer) = &self.rebalancer {
+                rebalancer.leave(note_store).await;
             }
         };
         tokio::join!(listed, shared);

@@ -24,7 +24,7 @@ pub struct Backoffs {
     /// After the command has ended, or could not be started.
     pub(crate) exit: Backoff,
     /// After failed health checks.
-    pub(super) health: Backoff,
+    pub(crate) health: Backoff,
 }
 
 impl Backoffs {

@@ -21,8 +21,7 @@ fn each_leadership_is_told_with_its_end_and_why_it_ended() {
     let voters = Voters::experienced(3, TTL);
     assert_eq!(
         quorate("history", &voters, &[]).out,
-        "no leadership is among the last 100 of this key prefix\n\
-         (processes with several elections, and programs that use the library, write no history)\n"
+        "no leadership is among the last 100 of this key prefix\n"
     );
     let [a, b] = led_by(&voters, TTL, ["a", "b"]);
     leads_and(&voters, &a);

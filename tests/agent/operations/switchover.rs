@@ -155,5 +155,5 @@ fn any_candidate_takes_a_switchover_over_http() {
     assert_eq!(c.code("/switchover?to=c"), 405);
     let several = Launch::new("d", voters.urls(), LONG_TTL).election("shard-{0..1}").start();
     let (code, response) = post(&several, "/switchover?to=b");
-    assert!(code == 409 && response.contains("several elections, which know no switchover"), "{response}");
+    assert!(code == 400 && response.contains("name one, by ?election=NAME"), "{response}");
 }

@@ -19,7 +19,7 @@ const NOTES_PER_TTL: u32 = 4;
 /// In a large group each member writes less often, so that a voter gets at most a hundred of these notes a second.
 const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
 
-pub(super) struct Share {
+pub(super) struct Rebalancer {
     member: MemberId,
     weight: u16,
     ttl: Duration,
@@ -36,7 +36,7 @@ pub(super) struct Share {
     checked: Moment,
 }
 
-impl Share {
+impl Rebalancer {
     pub(super) fn new(member: MemberId, weight: u16, ttl: Duration) -> Self {
         Self {
             member,
@@ -134,10 +134,18 @@ impl Share {
         peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
         let seen: Vec<_> = seats.iter().map(|seat| seen(seat, me, now)).collect();
         let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), patience, me, &peers, &seen);
-        let changed = seats.iter_mut().zip(orders).filter_map(|(seat, order)| {
-            (std::mem::replace(&mut seat.order, order) != order && !seat.is_chosen(now)).then_some(order)
-        });
-        let (elections, processes) = (changed.filter(|order| *order == Order::HandOver).count(), peers.len());
+        let (mut elections, processes, interval) = (0, peers.len(), self.interval());
+        for ((seat, order), seen) in seats.iter_mut().zip(orders).zip(seen) {
+            seat.leaderless_since =
+                seat.leaderless_since.or(Some(now)).filter(|_| !matches!(seen, Seen::Led(_)));
+            // The rule gives a free election back to the member that has just released it. Its successor goes on.
+            let is_succeeding = seat.order == Order::Campaign
+                && seat.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
+                && !seat.handle.is_paused();
+            if !is_succeeding && std::mem::replace(&mut seat.order, order) != order {
+                elections += usize::from(order == Order::HandOver && !seat.is_chosen(now));
+            }
+        }
         if elections > 0 {
             tracing::info!(
                 elections,

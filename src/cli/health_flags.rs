@@ -1,0 +1,53 @@
+//! The flags for health checks, which `run` and `exec` share.
+
+use std::str::FromStr;
+use std::time::Duration;
+
+use clap::Args;
+
+use super::flags::{positive, time};
+use crate::gate::health::{Check, HealthTarget, Probe};
+
+/// Unhealthy work makes its leader hand over.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Health checks of the work (too many failures in a row: hand over)")]
+pub(super) struct HealthFlags {
+    /// Check this URL; a status from 200 to 399 is healthy. Under `exec` with several elections, {election} in its path or query
+    /// is the name
+    #[arg(long = "health-http", group = "probe", value_name = "URL", value_parser = HealthTarget::from_str)]
+    http: Option<HealthTarget>,
+    /// Run this with sh -c; code 0 is healthy. Under `exec` in the environment of the command, but outside of its PID namespace
+    #[arg(long = "health-cmd", group = "probe", value_name = "LINE")]
+    pub(super) cmd: Option<String>,
+    /// Time between health checks
+    #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = positive)]
+    interval: Duration,
+    /// A check that takes longer has failed
+    #[arg(long = "health-timeout", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "2s", value_parser = positive)]
+    timeout: Duration,
+    /// Consecutive failed checks before handing over
+    #[arg(long = "health-failures", requires = "probe", value_name = "NUMBER", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..))]
+    failures: u32,
+    /// Time after the start in which failed checks do not count, unless one has succeeded. `run` waits for the first
+    /// success without a limit
+    #[arg(long = "health-start-period", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "10s", value_parser = time)]
+    start_period: Duration,
+    /// Time without campaigning after a handover because of failed checks; doubles each time in a row, up to sixteen
+    /// times this
+    #[arg(long = "health-backoff", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "30s", value_parser = positive)]
+    pub(super) backoff: Duration,
+}
+
+impl HealthFlags {
+    pub(super) fn check(&self) -> Option<Check> {
+        let http = self.http.clone().map(Probe::Http);
+        let probe = http.or_else(|| self.cmd.clone().map(Probe::Command))?;
+        Some(Check {
+            probe,
+            interval: self.interval,
+            timeout: self.timeout,
+            failures: self.failures,
+            start_period: self.start_period,
+        })
+    }
+}

@@ -1,0 +1,448 @@
+//! Each feature in each form: `run`, `exec` and the library, for one election and for a set.
+//!
+//! Intervals of polls are long here, so a feature that only polls does not pass.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use quorate::{Assignment, Election, ElectionBuilder, Elections, Leadership};
+use serde_json::Value;
+use tokio::runtime::Runtime;
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+use crate::common::candidate::{
+    Agent, Launch, Voters, boot, eventually, lines, since, throughout, voter_timeout,
+};
+use crate::common::process;
+
+/// Long enough for a busy machine to renew in, short enough to wait for the balance.
+const TTL: Duration = Duration::from_secs(3);
+/// Candidates read the notes every [`POLL`] unless they are notified.
+const LONG_TTL: Duration = Duration::from_secs(60);
+const POLL: Duration = Duration::from_secs(10);
+const NAMES: [&str; 4] = ["shard-0", "shard-1", "shard-2", "shard-3"];
+/// The election that the tests are about.
+const NAME: &str = NAMES[1];
+
+#[derive(Clone, Copy, PartialEq)]
+enum Program {
+    Run,
+    Exec,
+    Library,
+}
+
+#[derive(Clone, Copy)]
+struct Form {
+    program: Program,
+    is_set: bool,
+}
+
+/// One test for each feature in each of the forms that follow it.
+macro_rules! table {
+    ($($feature:ident: $($form:ident)*;)*) => {$(
+        mod $feature {$(
+            #[test]
+            fn $form() {
+                super::$feature(form!($form));
+            }
+        )*}
+    )*};
+}
+
+macro_rules! form {
+    (run_one) => {
+        form!(Run, false)
+    };
+    (run_set) => {
+        form!(Run, true)
+    };
+    (exec_one) => {
+        form!(Exec, false)
+    };
+    (exec_set) => {
+        form!(Exec, true)
+    };
+    (library_one) => {
+        form!(Library, false)
+    };
+    (library_set) => {
+        form!(Library, true)
+    };
+    ($program:ident, $is_set:literal) => {
+        super::Form { program: super::Program::$program, is_set: $is_set }
+    };
+}
+
+table! {
+    a_pause_is_obeyed_at_once: run_one run_set exec_one exec_set library_one library_set;
+    a_switchover_chooses_the_next_leader: run_one run_set exec_one exec_set library_one library_set;
+    a_higher_priority_takes_over_and_a_lower_one_follows: run_one run_set exec_one exec_set library_one library_set;
+    the_history_says_who_led_and_why_it_ended: run_one run_set exec_one exec_set library_one library_set;
+    unhealthy_work_is_handed_over: run_one run_set exec_one exec_set;
+    nobody_campaigns_for_a_worker_that_was_never_healthy: run_one run_set;
+    a_long_pause_leaves_the_shares_as_they_were: run_set exec_set library_set;
+    a_switchover_outlasts_the_balance: run_set exec_set library_set;
+}
+
+/// Three voters, and how the candidates at them are started.
+struct Team {
+    form: Form,
+    voters: Voters,
+    ttl: Duration,
+}
+
+enum Candidate {
+    Process(Agent),
+    Library(InProcess),
+}
+
+/// A program that uses the library.
+struct InProcess {
+    /// The leaderships that it has not been told to stop.
+    led: Led,
+    end: CancellationToken,
+    task: JoinHandle<()>,
+    runtime: Runtime,
+}
+
+type Led = Arc<Mutex<BTreeMap<String, Leadership>>>;
+
+impl Team {
+    fn new(form: Form, ttl: Duration) -> Self {
+        Self { form, voters: Voters::experienced(3, ttl), ttl }
+    }
+
+    fn names(&self) -> &[&str] {
+        if self.form.is_set { &NAMES } else { &[NAME] }
+    }
+
+    fn start(&self, identity: &str) -> Candidate {
+        self.start_with(identity, 0)
+    }
+
+    /// With a priority, and a failback if that is not 0.
+    fn start_with(&self, identity: &str, priority: u16) -> Candidate {
+        if self.form.program != Program::Library {
+            let launch = self.launch(identity, &[]).environment("QUORATE_PRIORITY", &priority.to_string());
+            return Candidate::Process(launch.environment("QUORATE_FAILBACK", "after 1s").start());
+        }
+        let describe = |builder: ElectionBuilder| {
+            let builder = builder.ttl(self.ttl).voter_timeout(voter_timeout(self.ttl)).identity(identity);
+            builder.priority(priority).failback_after(Duration::from_secs(1))
+        };
+        let runtime =
+            tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let (led, end) = (Led::default(), CancellationToken::new());
+        let (voters, inside) = (quorate::Voters::new(self.voters.urls()).unwrap(), runtime.enter());
+        let task = if self.form.is_set {
+            let elections = Elections::builder(NAMES).each(describe).start(&voters).unwrap();
+            tokio::spawn(lead_set(elections, Arc::clone(&led), end.clone()))
+        } else {
+            let election = describe(Election::builder(NAME)).start(&voters).unwrap();
+            tokio::spawn(lead_one(election, Arc::clone(&led), end.clone()))
+        };
+        drop(inside);
+        Candidate::Library(InProcess { led, end, task, runtime })
+    }
+
+    fn launch(&self, identity: &str, options: &[&str]) -> Launch {
+        let launch = if self.form.program == Program::Exec {
+            Launch::exec(identity, self.voters.urls(), self.ttl, options, &["sleep", "1000"])
+        } else {
+            let launch = Launch::new(identity, self.voters.urls(), self.ttl);
+            options.chunks(2).fold(launch, |launch, option| launch.flag(option[0], option[1]))
+        };
+        launch.election(if self.form.is_set { "shard-{0..3}" } else { NAME })
+    }
+
+    /// A candidate that is healthy while the file exists.
+    fn start_checked(&self, identity: &str, file: &std::path::Path) -> Candidate {
+        let check = format!("test -e {}", file.display());
+        let options = [
+            ["--health-cmd", &check],
+            ["--health-interval", "100ms"],
+            ["--health-timeout", "10s"],
+            ["--health-start-period", "0s"],
+            ["--health-backoff", "2s"],
+        ];
+        Candidate::Process(self.launch(identity, options.as_flattened()).start())
+    }
+
+    /// One that leads all, and one that the voters know as a candidate.
+    fn pair(&self) -> [Candidate; 2] {
+        let first = self.start("first");
+        self.await_all(&first);
+        let second = self.start("second");
+        eventually("it could lead", || self.command(&["switchover", "--dry-run", "--to=second"]).is_ok());
+        [first, second]
+    }
+
+    fn led_by(&self, candidate: &Candidate) -> Vec<&str> {
+        self.names().iter().copied().filter(|name| candidate.leads(name)).collect()
+    }
+
+    fn await_all(&self, candidate: &Candidate) {
+        eventually("it leads all", || self.led_by(candidate).len() == self.names().len());
+    }
+
+    /// What a command about [`NAME`] prints.
+    fn command(&self, words: &[&str]) -> Result<String, String> {
+        self.command_about(NAME, words)
+    }
+
+    fn command_about(&self, name: &str, words: &[&str]) -> Result<String, String> {
+        let mut line = process::quorate(words, self.voters.urls());
+        line.arg(format!("--election={name}")).arg(format!("--ttl={}s", self.ttl.as_secs()));
+        process::outcome(line.output().unwrap())
+    }
+
+    /// Who led [`NAME`], and why that ended.
+    fn history(&self) -> Vec<String> {
+        let history: Vec<Value> =
+            serde_json::from_str(&self.command(&["history", "-o", "json"]).unwrap()).unwrap();
+        let text = |tenure: &Value, field: &str| tenure[field].as_str().unwrap_or("-").to_owned();
+        history
+            .iter()
+            .map(|tenure| format!("{} {}", text(tenure, "identity"), text(tenure, "ended")))
+            .collect()
+    }
+}
+
+async fn lead_one(mut election: Election, led: Led, end: CancellationToken) {
+    while let Some(won) = end.run_until_cancelled(election.campaign()).await {
+        let leadership = won.unwrap();
+        led.lock().unwrap().insert(NAME.to_owned(), leadership.clone());
+        end.run_until_cancelled(leadership.wait()).await;
+        led.lock().unwrap().clear();
+        leadership.resign().await;
+    }
+    election.end().await;
+}
+
+/// Stops only when it is told to by an assignment.
+async fn lead_set(mut elections: Elections, led: Led, end: CancellationToken) {
+    while let Some(assignment) = end.run_until_cancelled(elections.next()).await {
+        match assignment.unwrap() {
+            Assignment::Lead(leadership) => {
+                drop(led.lock().unwrap().insert(leadership.election().to_owned(), leadership))
+            }
+            Assignment::Stop { election, .. } => {
+                let leadership = led.lock().unwrap().remove(&election).unwrap();
+                tokio::spawn(leadership.resign());
+            }
+            _ => {}
+        }
+    }
+    for leadership in std::mem::take(&mut *led.lock().unwrap()).into_values() {
+        tokio::spawn(async move {
+            leadership.wait().await;
+            leadership.resign().await;
+        });
+    }
+    elections.end().await;
+}
+
+impl Candidate {
+    fn leads(&self, name: &str) -> bool {
+        match self {
+            Self::Process(agent) => agent.code(&format!("/leaderz?election={name}")) == 200,
+            Self::Library(program) => program.led.lock().unwrap().get(name).is_some_and(Leadership::holds),
+        }
+    }
+
+    fn end(self) {
+        match self {
+            Self::Process(agent) => drop(agent.end()),
+            Self::Library(InProcess { end, task, runtime, .. }) => {
+                end.cancel();
+                runtime.block_on(task).unwrap();
+            }
+        }
+    }
+}
+
+fn a_pause_is_obeyed_at_once(form: Form) {
+    let team = Team::new(form, LONG_TTL);
+    let both = team.pair();
+    let led = || both.iter().flat_map(|candidate| team.led_by(candidate)).count();
+    // First one name, then all.
+    for (more, left) in [(None, team.names().len() - 1), (Some("--all"), 0)] {
+        let begun = boot();
+        team.command(&[&["pause", "--for=1h"], more.as_slice()].concat()).unwrap();
+        assert!(since(begun) < POLL, "somebody has waited for a poll");
+        assert_eq!(led(), left);
+        team.command(&[&["resume"], more.as_slice()].concat()).unwrap();
+        eventually("all are led again", || led() == team.names().len());
+    }
+    eventually("nobody has led in between", || {
+        let ends: Vec<_> =
+            team.history().iter().map(|line| line.split_once(' ').unwrap().1.to_owned()).collect();
+        ends == ["pause", "pause", "-"]
+    });
+}
+
+fn a_switchover_chooses_the_next_leader(form: Form) {
+    let team = Team::new(form, LONG_TTL);
+    let [first, second] = team.pair();
+    let third = team.start("third");
+    eventually("it could lead", || team.command(&["switchover", "--dry-run", "--to=third"]).is_ok());
+    let status = team.command(&["status"]).unwrap();
+    assert!(status.contains("first, second, third"), "{status}");
+    team.command(&["switchover", "--to=third"]).unwrap();
+    eventually("its program knows", || third.leads(NAME));
+    assert_eq!((team.led_by(&third), team.led_by(&first).len()), (vec![NAME], team.names().len() - 1));
+    if let Candidate::Process(agent) = &first {
+        let url = format!("http://{}/switchover?to=second&election={NAME}", agent.address);
+        ureq::post(url).send_empty().unwrap();
+    } else {
+        team.command(&["switchover", "--to=second"]).unwrap();
+    }
+    eventually("its program knows", || second.leads(NAME));
+    eventually("it is in the history", || {
+        team.history() == ["first switchover", "third switchover", "second -"]
+    });
+    let refused = team.command(&["switchover", "--to=nobody"]).unwrap_err();
+    assert!(refused.contains("there are first, second, third"), "{refused}");
+}
+
+fn a_higher_priority_takes_over_and_a_lower_one_follows(form: Form) {
+    let team = Team::new(form, TTL);
+    let low = team.start("low");
+    team.await_all(&low);
+    let high = team.start_with("high", 100);
+    team.await_all(&high);
+    // The lower priority gets no share.
+    throughout(TTL * 2, || assert!(team.led_by(&low).is_empty()));
+    high.end();
+    team.await_all(&low);
+    assert_eq!(team.history()[0], "low failback");
+}
+
+fn the_history_says_who_led_and_why_it_ended(form: Form) {
+    let team = Team::new(form, LONG_TTL);
+    let [first, second] = team.pair();
+    first.end();
+    team.await_all(&second);
+    // A program that resigns does not say that it is about to end.
+    let why = if form.program == Program::Library && !form.is_set { "resigned" } else { "shutdown" };
+    eventually("both are there", || team.history() == [format!("first {why}"), "second -".to_owned()]);
+    eventually("all elections are there", || {
+        team.command(&["history", "--all"]).unwrap().lines().count() == 1 + 2 * team.names().len()
+    });
+    second.end();
+    team.command(&["reset", "--yes"]).unwrap();
+    assert_eq!(team.history(), [""; 0]);
+}
+
+fn unhealthy_work_is_handed_over(form: Form) {
+    let team = Team::new(form, TTL);
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let ill = team.start_checked("ill", file.path());
+    team.await_all(&ill);
+    drop(file);
+    eventually("it has handed over", || team.history().first().is_some_and(|line| line == "ill failed"));
+    let sound = team.start("sound");
+    team.await_all(&sound);
+}
+
+fn nobody_campaigns_for_a_worker_that_was_never_healthy(form: Form) {
+    let team = Team::new(form, TTL);
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("healthy");
+    let candidate = team.start_checked("slow", &file);
+    let Candidate::Process(agent) = &candidate else { return };
+    throughout(TTL, || assert!(team.led_by(&candidate).is_empty()));
+    let (code, response) = agent.ask("/readyz");
+    assert!(code == 503 && response.contains("the worker is not healthy"), "{response}");
+    assert_eq!(team.history(), [""; 0]);
+    // Again after an illness.
+    for _ in 0..2 {
+        std::fs::write(&file, "").unwrap();
+        team.await_all(&candidate);
+        assert_eq!(agent.code("/readyz"), 200);
+        std::fs::remove_file(&file).unwrap();
+        eventually("it has handed over", || team.led_by(&candidate).is_empty());
+    }
+}
+
+fn await_equal_shares(team: &Team, both: &[Candidate; 2]) {
+    eventually("each leads two", || both.iter().all(|candidate| team.led_by(candidate).len() == 2));
+}
+
+fn a_long_pause_leaves_the_shares_as_they_were(form: Form) {
+    let team = Team::new(form, TTL);
+    let both = team.pair();
+    await_equal_shares(&team, &both);
+    team.command(&["pause", "--all", "--for=1h"]).unwrap();
+    // Longer than a member waits before it takes what another one neglects.
+    throughout(TTL * 2, || assert!(both.iter().all(|candidate| team.led_by(candidate).is_empty())));
+    team.command(&["resume", "--all"]).unwrap();
+    eventually("all are led", || {
+        both.iter().map(|candidate| team.led_by(candidate).len()).sum::<usize>() == 4
+    });
+    assert_eq!(team.led_by(&both[0]).len(), 2);
+}
+
+fn a_switchover_outlasts_the_balance(form: Form) {
+    let team = Team::new(form, TTL);
+    let both = team.pair();
+    await_equal_shares(&team, &both);
+    // The last name is the first to be handed over by a member that has too many.
+    let (name, to) = (NAMES[3], usize::from(both[0].leads(NAMES[3])));
+    // A busy machine may miss a poll, and is refused then.
+    eventually("it is done", || {
+        team.command_about(name, &["switchover", ["--to=first", "--to=second"][to]]).is_ok()
+    });
+    eventually("its program knows", || both[to].leads(name));
+    throughout(TTL * 3, || assert!(both[to].leads(name)));
+}
+
+#[test]
+fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
+    let team = Team::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
+    let sound = team.launch("sound", &[]).start();
+    eventually("it runs all", || lines(&sound.log(), "command started").len() == NAMES.len());
+    let broken = Launch::exec("broken", team.voters.urls(), team.ttl, &[], &["false"])
+        .election("shard-{0..3}")
+        .start();
+    let pauses = || {
+        let logged = lines(
+            &broken.log(),
+            "all work of this process has failed: leaving its share to the others for a while",
+        );
+        logged.iter().map(|line| line["pause_ms"].as_u64().unwrap()).collect::<Vec<_>>()
+    };
+    eventually("it has tried", || pauses() == [12_000]);
+    let sound = Candidate::Process(sound);
+    team.await_all(&sound);
+    throughout(team.ttl * 3, || assert_eq!(team.led_by(&sound), NAMES));
+    eventually("it has tried again", || pauses() == [12_000, 24_000]);
+}
+
+#[test]
+fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_own() {
+    let team = Team::new(Form { program: Program::Library, is_set: false }, LONG_TTL);
+    let runtime = Runtime::new().unwrap();
+    let voters = quorate::Voters::new(team.voters.urls()).unwrap();
+    let led = runtime.block_on(futures_util::future::join_all((0..120).map(async |number| {
+        let mut election =
+            Election::builder(format!("tenant-{number}")).ttl(LONG_TTL).start(&voters).unwrap();
+        election.campaign().await.unwrap()
+    })));
+    let lists = || team.voters.servers[0].command(&["KEYS", "*:notes:candidates"]).unwrap().lines().count();
+    eventually("a hundred are announced", || lists() == 100);
+    for leadership in led {
+        runtime.spawn(async move {
+            leadership.wait().await;
+            leadership.resign().await;
+        });
+    }
+    let begun = boot();
+    team.command(&["pause", "--all", "--for=1h"]).unwrap();
+    assert!(since(begun) < POLL, "somebody has waited for a poll");
+    eventually("the last one is in the history, too", || {
+        team.command_about("tenant-119", &["history"]).unwrap().contains("pause by")
+    });
+}

@@ -1,0 +1,73 @@
+//! Pause, switchover and balance with this version and the one before, in both directions.
+
+use std::process::Command;
+
+use crate::common::candidate::{Agent, Launch, Voters, eventually, lines};
+use crate::common::process;
+use crate::upgrade::harness::Program::{Present, Previous};
+use crate::upgrade::harness::{Program, Rollout, TTL};
+
+#[test]
+fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either() {
+    for first in [Previous, Present] {
+        let Some(mut rollout) = Rollout::new(TTL) else { return };
+        rollout.lead(first);
+        rollout.start(first.other());
+        for (program, next) in [(Present, 1), (Previous, 0), (Previous, 1), (Present, 0)] {
+            let to = format!("--to={}", rollout.agents[next].identity);
+            eventually("it is able", || {
+                rollout.command(program, &["switchover", "--dry-run", &to]).0 == Some(0)
+            });
+            let (code, said) = rollout.command(program, &["switchover", &to]);
+            assert!(code == Some(0) && rollout.agents[next].leads(), "{said}");
+        }
+        for program in [Present, Previous] {
+            let (code, said) = rollout.command(program, &["pause", "--for=1h"]);
+            assert!(code == Some(0) && !rollout.agents.iter().any(Agent::leads), "{said}");
+            assert_eq!(rollout.command(program.other(), &["resume"]).0, Some(0));
+            eventually("one leads again", || rollout.agents.iter().any(Agent::leads));
+        }
+    }
+}
+
+fn led(agent: &Agent) -> usize {
+    agent.status()["elections"].as_array().unwrap().iter().filter(|one| one["role"] == "leader").count()
+}
+
+fn shares_and_pauses_a_set(first: Program) {
+    if !Program::are_there() {
+        return;
+    }
+    let voters = Voters::experienced(3, TTL);
+    let start = |identity, program: Program| {
+        Launch::new(identity, voters.urls(), TTL).election("shard-{0..3}").by(program.path()).start()
+    };
+    let one = start("one", first);
+    eventually("it leads all", || led(&one) == 4);
+    let both = [one, start("two", first.other())];
+    eventually("each leads two", || both.iter().all(|agent| led(agent) == 2));
+
+    let elected = || both.each_ref().map(|agent| lines(&agent.log(), "elected").len());
+    let (before, line) = (elected(), process::quorate(&["pause", "--all", "--for=1h"], voters.urls()));
+    let mut pause = Command::new(first.path());
+    pause.args(line.get_args()).args(["--election=shard-0", "--ttl=4s"]);
+    process::outcome(pause.output().unwrap()).unwrap();
+    assert_eq!((both.each_ref().map(led), elected()), ([0, 0], before), "nobody takes over in the pause");
+    assert!(before.iter().all(|times| *times > 0));
+    process::said(&mut process::quorate(&["resume", "--all"], voters.urls()));
+    eventually("all are led", || both.iter().map(led).sum::<usize>() == 4);
+
+    let [one, two] = both;
+    one.end();
+    eventually("the other leads all", || led(&two) == 4);
+}
+
+#[test]
+fn this_version_joins_a_set_of_8712a15() {
+    shares_and_pauses_a_set(Previous);
+}
+
+#[test]
+fn a_member_of_8712a15_joins_a_set_of_this_version() {
+    shares_and_pauses_a_set(Present);
+}
