@@ -126,3 +126,35 @@ impl Node {
         voters.iter().map(move |voter| ScopedVoter { voter: voter.clone(), scope: scope.at(voter.name()) })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::time::Duration;
+
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::election::{CandidateInfo, NoWork};
+    use crate::voter::{Credentials, Endpoint, VoterSettings};
+
+    #[test]
+    fn an_election_ends_with_an_error_when_the_task_of_its_candidacy_is_gone() {
+        let runtime = || runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let voter = |name: &str| {
+            let (endpoint, _) =
+                Endpoint::parse(&format!("unix://{}/{name}", directory.path().display())).unwrap();
+            Voter::new(VoterSettings { name: name.to_owned(), endpoint, credentials: Credentials::default() })
+        };
+        let node = Node::new(["a", "b", "c"].map(voter).into(), "quorate");
+        let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));
+        // The task ends with the runtime on which it was started.
+        let joined =
+            runtime().block_on(async { node.join(settings, Preference::default(), Arc::new(())).unwrap() });
+        let ended = runtime().block_on(async {
+            tokio::time::timeout(Duration::from_secs(30), joined.run(NoWork, CancellationToken::new())).await
+        });
+        assert!(matches!(ended, Ok(Err(ElectionError::Steering))), "{ended:?}");
+    }
+}

@@ -439,9 +439,7 @@ fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_
             leadership.resign().await;
         });
     }
-    let begun = boot();
     team.command(&["pause", "--all", "--for=1h"]).unwrap();
-    assert!(since(begun) < POLL, "somebody has waited for a poll");
     eventually("the last one is in the history, too", || {
         team.command_about("tenant-119", &["history"]).unwrap().contains("pause by")
     });

@@ -120,14 +120,14 @@ impl Tenure {
 
 /// The leaderships at these voters, oldest first.
 #[must_use]
-pub(super) fn merged<'a>(responses: impl IntoIterator<Item = &'a Vec<Note>>) -> Vec<Tenure> {
-    concluded(gathered(responses))
+pub(super) fn merged(responses: &[Vec<Note>]) -> Vec<Tenure> {
+    concluded(gathered(responses.iter().flatten()))
 }
 
-/// What these voters have of each leadership, by election and term.
-pub(super) fn gathered<'a>(responses: impl IntoIterator<Item = &'a Vec<Note>>) -> Vec<Tenure> {
+/// What these notes say of each leadership, by election and term.
+pub(super) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure> {
     let mut known: BTreeMap<(String, Term), Tenure> = BTreeMap::new();
-    for tenure in responses.into_iter().flatten().filter_map(Tenure::read) {
+    for tenure in notes.filter_map(Tenure::read) {
         let key = (tenure.election.clone(), tenure.term);
         let before = known.entry(key).or_insert_with(|| tenure.clone());
         // A voter may have missed the end.
@@ -136,6 +136,11 @@ pub(super) fn gathered<'a>(responses: impl IntoIterator<Item = &'a Vec<Note>>) -
         }
     }
     known.into_values().collect()
+}
+
+/// The election that a note is about, by its name alone.
+pub(super) fn election_of(note: &Note) -> Option<&str> {
+    Some(note.name.split_once(' ')?.1)
 }
 
 /// Whether the leader has written its end into this note.

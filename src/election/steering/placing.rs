@@ -280,7 +280,8 @@ impl<'a> Decision<'a> {
             return reason == HandoverReason::Balance || self.is_back();
         }
         let notice = seat.notice.get_or_insert_with(|| {
-            self.outlook.calls |= reason == HandoverReason::Pause;
+            let has_others = knowledge.roster.present(knowledge.now).any(|one| one.id != knowledge.me.id);
+            self.outlook.calls |= reason == HandoverReason::Pause && has_others;
             Arc::clone(self.notice.get_or_insert_with(|| Arc::new(Notice::new(knowledge))))
         });
         let Some(took) = notice.took(reason, knowledge) else {

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::LAST_NOTES;
-use super::history::{Tenure, concluded, gathered, has_end, merged};
+use super::history::{Tenure, concluded, election_of, gathered, has_end, merged};
 use super::note_store::{NoteStore, Shelf};
 use crate::clock;
 use crate::core::Moment;
@@ -223,8 +223,10 @@ impl ShelfRecorder {
         }
         let mut elected = std::mem::take(&mut self.unwritten);
         elected.retain(|tenure| tenure.to.is_none());
-        let mut history = gathered(responses.iter().map(|(_, notes)| notes).chain([&self.known]));
-        history.retain(|tenure| self.elections.contains_key(&tenure.election));
+        let all = responses.iter().flat_map(|(_, notes)| notes).chain(&self.known);
+        let mut history = gathered(
+            all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
+        );
         let surplus =
             take_surplus(&mut history, if shelf == Shelf::Singles { MOST_NOTES } else { MOST_OF_ONE });
         self.known = history.iter().map(Tenure::note).collect();
