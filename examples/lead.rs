@@ -28,8 +28,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     loop {
         let leadership = tokio::select! {
             elected = election.campaign() => elected?,
-            _ = terminate.recv() => return Ok(()),
-            _ = interrupt.recv() => return Ok(()),
+            _ = terminate.recv() => break,
+            _ = interrupt.recv() => break,
         };
         println!("elected: term {}", leadership.term());
         let is_ending = tokio::select! {
@@ -42,9 +42,12 @@ async fn main() -> Result<(), Box<dyn Error>> {
         leadership.resign().await;
         if is_ending {
             println!("released");
-            return Ok(());
+            break;
         }
     }
+    // The history says why this program's leadership ended, and no pause waits for it.
+    election.end().await;
+    Ok(())
 }
 
 /// One act after the other, each only while this process leads, each with the term for the resource to compare.

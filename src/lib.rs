@@ -67,10 +67,16 @@
 //! A program that serves many shards or tenants leads its share of them with [`Elections`]. `examples/shards.rs` is a
 //! complete program.
 //!
-//! # Logs and features
+//! # Operating
 //!
-//! Logs are [`tracing`] events. Without default features (`default-features = false`) this is the library alone,
-//! without the binary's command line, HTTP and configuration. Needs Linux, and Rust 1.95 or later.
+//! `quorate pause`, `switchover` and `history` work for these programs as for the agent. Call [`Election::end`] or
+//! [`Elections::end`] before the program exits. Logs are [`tracing`] events. [`Onlooker::events`] and
+//! [`Elections::events`] report each change, and `Metrics` has the agent's Prometheus series.
+//!
+//! # Features
+//!
+//! Without default features (`default-features = false`) this is the library alone, without the binary's command line,
+//! HTTP and configuration. Add the feature `metrics` for `Metrics`. Needs Linux, and Rust 1.95 or later.
 //!
 //! # Inside
 //!
@@ -104,7 +110,7 @@ mod http;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
 mod library;
-#[cfg(feature = "cli")]
+#[cfg(feature = "metrics")]
 mod metrics;
 #[cfg(feature = "cli")]
 mod processes;
@@ -124,8 +130,10 @@ pub use quorate_redis as voter;
 pub use election::{
     ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterStatus,
 };
+#[cfg(feature = "metrics")]
+pub use library::Metrics;
 pub use library::{
-    Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Leadership, Lock,
-    LockBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
+    Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Event, EventKind,
+    Events, Leadership, Lock, LockBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };
 pub use quorate_proto::{EndReason, ResetPolicy, Term};

@@ -8,9 +8,12 @@ mod builder;
 mod election;
 mod elections;
 mod error;
+mod events;
 mod holding;
 mod leadership;
 mod lock;
+#[cfg(feature = "metrics")]
+mod metrics;
 mod onlooker;
 mod voters;
 
@@ -18,7 +21,10 @@ pub use self::builder::ElectionBuilder;
 pub use self::election::Election;
 pub use self::elections::{Assignment, Balance, Elections, ElectionsBuilder};
 pub use self::error::{Error, NotAcquired};
+pub use self::events::{Event, EventKind, Events};
 pub use self::leadership::Leadership;
 pub use self::lock::{Lock, LockBuilder};
+#[cfg(feature = "metrics")]
+pub use self::metrics::Metrics;
 pub use self::onlooker::Onlooker;
 pub use self::voters::{Voters, VotersBuilder};

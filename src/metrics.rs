@@ -8,9 +8,11 @@ mod elections;
 mod families;
 mod series;
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use prometheus::{Encoder, Registry, TextEncoder};
+use prometheus::proto::{LabelPair, Metric, MetricFamily};
+use prometheus::{Registry, TextEncoder};
 
 use self::elections::ElectionSeries;
 use self::families::Families;
@@ -52,14 +54,45 @@ impl Metrics {
     /// # Errors
     ///
     /// If the series cannot be written: a bug.
+    #[cfg(feature = "cli")]
     pub fn render(&self, elections: &[ElectionHandle]) -> Result<String, prometheus::Error> {
+        TextEncoder::new().encode_to_string(&self.gather(elections)?)
+    }
+
+    fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
         let now = clock::now();
         self.series.read(elections, now);
         self.elections.lock().unwrap_or_else(PoisonError::into_inner).read(&self.families, elections, now)?;
-        let mut text = Vec::new();
-        TextEncoder::new().encode(&self.registry.gather(), &mut text)?;
-        String::from_utf8(text).map_err(|error| prometheus::Error::Msg(error.to_string()))
+        Ok(self.registry.gather())
     }
+}
+
+/// The series of several elections and sets as one text, which has each family and each series once.
+///
+/// # Errors
+///
+/// If the series cannot be written: a bug.
+pub fn render_together<'a>(
+    all: impl Iterator<Item = (&'a Metrics, Vec<ElectionHandle>)>,
+) -> Result<String, prometheus::Error> {
+    let mut families: BTreeMap<String, MetricFamily> = BTreeMap::new();
+    for (metrics, elections) in all {
+        for mut family in metrics.gather(&elections)? {
+            let mut series = family.take_metric();
+            families.entry(family.name().to_owned()).or_insert(family).mut_metric().append(&mut series);
+        }
+    }
+    let labels = |series: &Metric| -> Vec<String> {
+        series.get_label().iter().map(LabelPair::value).map(str::to_owned).collect()
+    };
+    let value = |series: &Metric| series.get_gauge().get_value();
+    for series in families.values_mut().map(MetricFamily::mut_metric) {
+        // Only gauges can repeat: the version, and an election that is in two sets. The largest value stays.
+        series.sort_by(|one, other| value(other).total_cmp(&value(one)));
+        series.sort_by_cached_key(labels);
+        series.dedup_by_key(|series| labels(series));
+    }
+    TextEncoder::new().encode_to_string(&families.into_values().collect::<Vec<_>>())
 }
 
 #[cfg(test)]

@@ -236,13 +236,16 @@ struct Following<T, F> {
 }
 
 impl<T, F: Fn(&ElectionEntry) -> BoxStream<'static, T>> Following<T, F> {
-    /// `None` once the directory is dropped.
+    /// `None` once the directory is dropped and the streams of its elections have ended.
     async fn next(&mut self) -> Option<T> {
         loop {
             tokio::select! {
                 biased;
                 changed = self.entries.changed() => {
-                    changed.ok()?;
+                    if changed.is_err() {
+                        self.known.clear();
+                        return self.streams.next().await;
+                    }
                     self.join();
                 }
                 Some(next) = self.streams.next() => return Some(next),

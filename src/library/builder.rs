@@ -11,10 +11,12 @@ use tracing::subscriber::NoSubscriber;
 
 use super::election::Election;
 use super::error::Error;
+#[cfg(feature = "metrics")]
+use super::metrics::Metrics;
 use super::voters::Voters;
 use crate::core::{LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, required_ttl};
 use crate::election::{
-    self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, Mode, Preference,
+    self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
 };
 use crate::voter::{check_election, check_key_prefix, check_text_for_people};
 
@@ -23,8 +25,6 @@ const DEFAULT_KEY_PREFIX: &str = "quorate";
 /// Shorter timeouts do not cover a round trip over a wide-area network.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(10);
 const HIGHEST_PRIORITY: u16 = 1000;
-/// What a set is called in logs and metrics.
-const SET_NAME: &str = "set";
 
 /// The log subscriber of locks, which discards everything. Not `Dispatch::none()`: tracing does not register that one,
 /// so a log statement that first runs under it would stay disabled for the rest of the program.
@@ -44,6 +44,19 @@ pub struct ElectionBuilder {
     stop_grace: Option<Duration>,
     on_epoch_reset: ResetPolicy,
     preference: Preference,
+    #[cfg(feature = "metrics")]
+    metrics: Option<Metrics>,
+}
+
+/// Keeps an election or a set in the program's metrics, if it has any, until this is dropped.
+type InMetrics = Option<Box<dyn Send>>;
+
+/// A set that has joined its node.
+pub(super) struct StartedSet {
+    pub(super) set: ElectionSet,
+    pub(super) directory: Directory,
+    pub(super) timing: Timing,
+    pub(super) in_metrics: InMetrics,
 }
 
 impl ElectionBuilder {
@@ -59,6 +72,8 @@ impl ElectionBuilder {
             stop_grace: None,
             on_epoch_reset: ResetPolicy::Continue,
             preference: Preference::default(),
+            #[cfg(feature = "metrics")]
+            metrics: None,
         }
     }
 
@@ -129,6 +144,13 @@ impl ElectionBuilder {
         self
     }
 
+    /// Counts this candidate in these metrics. Without them nothing is counted.
+    #[cfg(feature = "metrics")]
+    pub fn metrics(mut self, metrics: &Metrics) -> Self {
+        self.metrics = Some(metrics.clone());
+        self
+    }
+
     /// Starts to watch the voters, in a task on the current tokio runtime. Several elections may share the voters and
     /// their connections.
     ///
@@ -138,9 +160,21 @@ impl ElectionBuilder {
     pub fn start(self, voters: &Voters) -> Result<Election, Error> {
         let settings = self.settings(voters, &self.election, false)?;
         let voter_timeout = settings.timing.voter_timeout;
-        let joined = voters.node(&self.key_prefix).join(settings, self.preference, Arc::new(()))?;
+        let (joined, in_metrics) = self.with_metrics(&settings.candidate_info, |sink| {
+            let joined = voters
+                .node(&self.key_prefix)
+                .join(settings.clone(), self.preference, sink)
+                .map_err(|error| Error::of_election(&error))?;
+            let directory = joined.directory().cloned();
+            Ok((joined, directory))
+        })?;
         let (election, run) = Election::new(joined, voter_timeout);
-        tokio::spawn(run);
+        // Boxed, because an async block would have room for this future twice.
+        let run = Box::pin(run);
+        tokio::spawn(async move {
+            run.await;
+            drop(in_metrics);
+        });
         Ok(election)
     }
 
@@ -156,17 +190,42 @@ impl ElectionBuilder {
         Ok(election)
     }
 
-    /// The same for a set of elections. Also returns its directory and its settings.
+    /// The same for a set of elections.
     pub(super) fn start_set(
         self,
         voters: &Voters,
+        name: &str,
         names: BTreeSet<String>,
         weight: Option<u16>,
-    ) -> Result<(ElectionSet, Directory, Timing), Error> {
-        let settings = self.settings(voters, SET_NAME, false)?;
-        let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, Arc::new(()));
-        let (node, timing) = (voters.node(&self.key_prefix), settings.timing);
-        Ok((node.join_set(names, settings, self.preference, directory.clone())?, directory, timing))
+    ) -> Result<StartedSet, Error> {
+        let settings = self.settings(voters, name, false)?;
+        let ((set, directory), in_metrics) = self.with_metrics(&settings.candidate_info, |sink| {
+            let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, sink);
+            let node = voters.node(&self.key_prefix);
+            let set = node
+                .join_set(names, settings.clone(), self.preference, directory.clone())
+                .map_err(|error| Error::of_election(&error))?;
+            Ok(((set, directory.clone()), Some(directory)))
+        })?;
+        Ok(StartedSet { set, directory, timing: settings.timing, in_metrics })
+    }
+
+    /// Calls `start` with the sink for this candidate's metrics, which then show the directory that it returns.
+    #[cfg_attr(
+        not(feature = "metrics"),
+        expect(unused_variables, clippy::unused_self, reason = "there are no metrics to register with")
+    )]
+    fn with_metrics<T>(
+        &self,
+        info: &CandidateInfo,
+        start: impl FnOnce(Arc<dyn MetricsSink>) -> Result<(T, Option<Directory>), Error>,
+    ) -> Result<(T, InMetrics), Error> {
+        #[cfg(feature = "metrics")]
+        if let Some(metrics) = &self.metrics {
+            let (started, registration) = metrics.register(info, start)?;
+            return Ok((started, Some(Box::new(registration))));
+        }
+        Ok((start(Arc::new(()))?.0, None))
     }
 
     /// The checked settings, if there is a runtime for them.

@@ -207,7 +207,7 @@ impl Election {
     /// Reads what this candidate sees, also while it campaigns.
     #[must_use]
     pub fn onlooker(&self) -> Onlooker {
-        Onlooker::new(self.handle())
+        Onlooker::new(self.handle(), self.inner.control.progress())
     }
 
     /// Who leads, as far as this candidate has seen.

@@ -12,15 +12,18 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
 use self::worker::{AssignmentSender, ElectionWorker};
-use super::builder::ElectionBuilder;
+use super::builder::{ElectionBuilder, StartedSet};
 use super::election::Election;
 use super::error::Error;
+use super::events::Events;
 use super::leadership::Leadership;
 use super::onlooker::Onlooker;
 use super::voters::Voters;
 use crate::core::{EndReason, Term, Timing};
 use crate::election::{Directory, ElectionSet};
 
+/// What a set is called in metrics, as in the agent.
+const DEFAULT_NAME: &str = "several";
 /// The largest weight: programs whose capacities differ by more than a factor of a thousand do not share a set.
 const LARGEST_WEIGHT: u16 = 1000;
 /// For this part of the ttl a program does not campaign for an election that it has resigned by itself.
@@ -74,6 +77,7 @@ impl Elections {
         ElectionsBuilder {
             names: names.into_iter().map(Into::into).collect(),
             each: ElectionBuilder::new(String::new()),
+            name: DEFAULT_NAME.to_owned(),
             weight: 1,
             balance: Balance::default(),
         }
@@ -108,7 +112,15 @@ impl Elections {
     /// in that election, or has not begun to yet.
     #[must_use]
     pub fn onlooker(&self, election: &str) -> Option<Onlooker> {
-        self.directory.find(election).map(|entry| Onlooker::new(entry.leadership.clone()))
+        self.directory
+            .find(election)
+            .map(|entry| Onlooker::new(entry.leadership.clone(), entry.progress.clone()))
+    }
+
+    /// The events of all its elections, also of those that are added later, until the set has ended. Those of an
+    /// election begin with its state when the reader first waits after the election has joined.
+    pub fn events(&self) -> Events {
+        Events::of_set(&self.directory)
     }
 
     /// Hands all elections over to the other programs, which take a share each. [`Leadership::wait`] returns
@@ -149,6 +161,7 @@ impl fmt::Debug for Elections {
 pub struct ElectionsBuilder {
     names: Vec<String>,
     each: ElectionBuilder,
+    name: String,
     weight: u16,
     balance: Balance,
 }
@@ -157,6 +170,12 @@ impl ElectionsBuilder {
     /// Sets what all elections have in common: the ttl, the identity of this candidate, and so on.
     pub fn each(mut self, describe: impl FnOnce(ElectionBuilder) -> ElectionBuilder) -> Self {
         self.each = describe(self.each);
+        self
+    }
+
+    /// The label `election` of the metrics that the elections of this set share: `several` by default. It decides nothing.
+    pub fn name(mut self, name: impl Into<String>) -> Self {
+        self.name = name.into();
         self
     }
 
@@ -180,17 +199,20 @@ impl ElectionsBuilder {
     /// [`Error::Setting`] for the first invalid setting, [`Error::NoRuntime`], [`Error::Ended`] if the operating system
     /// gives no random number.
     pub fn start(self, voters: &Voters) -> Result<Elections, Error> {
-        let Self { names, each, weight, balance } = self;
+        let Self { names, each, name, weight, balance } = self;
         if !(1..=LARGEST_WEIGHT).contains(&weight) {
             let rule = format!("must be 1 to {LARGEST_WEIGHT}");
             return Err(Error::setting("weight", rule, "leave it out for 1").with_value(&weight.to_string()));
         }
         let names = checked(names.into_iter())?;
-        let (set, directory, timing) =
-            each.start_set(voters, names.clone(), (balance == Balance::Share).then_some(weight))?;
+        let StartedSet { set, directory, timing, in_metrics } =
+            each.start_set(voters, &name, names.clone(), (balance == Balance::Share).then_some(weight))?;
         let (sender, assignments) = mpsc::unbounded_channel();
         let (names, changes) = watch::channel(names);
-        let task = tokio::spawn(take_part(set, timing, changes, sender));
+        let task = tokio::spawn(async move {
+            take_part(set, timing, changes, sender).await;
+            drop(in_metrics);
+        });
         Ok(Elections { names, assignments, directory, task })
     }
 }

@@ -144,8 +144,9 @@ impl From<Error> for NotAcquired {
     }
 }
 
-impl From<ElectionError> for Error {
-    fn from(error: ElectionError) -> Self {
+impl Error {
+    /// Not `From`, which would make the engine's error a part of the API.
+    pub(super) fn of_election(error: &ElectionError) -> Self {
         Self::Ended { cause: format!("because {error}") }
     }
 }

@@ -2,18 +2,22 @@
 
 use std::fmt;
 
+use tokio::sync::watch;
+
+use super::events::Events;
 use crate::clock;
-use crate::election::{self as driver, Leader, Snapshot};
+use crate::election::{self as driver, ElectionProgress, Leader, Snapshot};
 
 /// Reads what a candidate sees of its election. It keeps neither the candidate nor a leadership alive.
 #[derive(Clone)]
 pub struct Onlooker {
     handle: driver::ElectionHandle,
+    progress: watch::Receiver<ElectionProgress>,
 }
 
 impl Onlooker {
-    pub(super) fn new(handle: driver::ElectionHandle) -> Self {
-        Self { handle }
+    pub(super) fn new(handle: driver::ElectionHandle, progress: watch::Receiver<ElectionProgress>) -> Self {
+        Self { handle, progress }
     }
 
     /// As [`Election::leader`](crate::Election::leader).
@@ -26,6 +30,11 @@ impl Onlooker {
     #[must_use]
     pub fn status(&self) -> Snapshot {
         self.handle.snapshot(clock::now())
+    }
+
+    /// The present state of the election, then every change, until the candidate has ended.
+    pub fn events(&self) -> Events {
+        Events::of_election(&self.handle, &self.progress)
     }
 }
 

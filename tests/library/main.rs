@@ -9,6 +9,7 @@ mod giving_up;
 mod locks;
 mod many;
 mod names;
+mod observing;
 mod odd_voter;
 mod public_api;
 mod settings;

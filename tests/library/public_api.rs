@@ -46,7 +46,9 @@ fn whatever_the_surface_names_can_be_named_by_a_program() {
     let named = identifiers(surface().parse().unwrap());
     for module in exported.keys() {
         for item in sources(module).iter().flat_map(|file| parse_file(file).items) {
-            let (Item::Struct(ItemStruct { ident, .. }) | Item::Enum(ItemEnum { ident, .. })) = item else {
+            let (Item::Struct(ItemStruct { ident, vis: Visibility::Public(_), .. })
+            | Item::Enum(ItemEnum { ident, vis: Visibility::Public(_), .. })) = item
+            else {
                 continue;
             };
             let name = ident.to_string();
@@ -216,7 +218,11 @@ fn definition(item: &Item, name: &str) -> Option<Item> {
 
 fn public(fields: &FieldsNamed) -> FieldsNamed {
     let mut fields = fields.clone();
-    fields.named = fields.named.into_iter().filter(|field| is_public(&field.vis)).collect();
+    fields.named = fields
+        .named
+        .into_iter()
+        .filter(|field| is_public(&field.vis) && !field.attrs.iter().any(is_hidden))
+        .collect();
     fields.named.iter_mut().for_each(|field| field.attrs.clear());
     fields
 }
@@ -242,7 +248,9 @@ fn signature(item: &ImplItem) -> Option<ImplItem> {
             function.block = parse_quote!({});
             Some(ImplItem::Fn(function))
         }
-        ImplItem::Const(constant) if is_public(&constant.vis) => Some(ImplItem::Const(constant.clone())),
+        ImplItem::Const(constant) if is_public(&constant.vis) => {
+            Some(ImplItem::Const(syn::ImplItemConst { attrs: Vec::new(), ..constant.clone() }))
+        }
         _ => None,
     }
 }

@@ -60,7 +60,7 @@ impl Pause {
     }
 
     /// When it ends, in seconds since 1970; 0 if that is not readable.
-    #[cfg(feature = "cli")]
+    #[cfg(feature = "metrics")]
     pub(crate) fn until_seconds(&self) -> f64 {
         self.until.parse::<jiff::Timestamp>().map_or(0.0, |until| until.as_duration().as_secs_f64())
     }

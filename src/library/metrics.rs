@@ -1,0 +1,119 @@
+//! The agent's series for the elections of a program.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use super::error::Error;
+use crate::clock;
+use crate::election::{CandidateInfo, Directory, ElectionHandle, MetricsSink};
+use crate::metrics;
+
+/// In a set with more elections than this, none has series of its own. The agent has the same default.
+const MOST_NAMED: usize = 100;
+
+/// Prometheus metrics of any number of elections and sets: the series of the agent's `/metrics`.
+///
+/// Give it to each by [`ElectionBuilder::metrics`](crate::ElectionBuilder::metrics). The label `election` has the name
+/// of the election, or [of the set](crate::ElectionsBuilder::name). Candidates with the same name are counted
+/// together, and their series are removed when the last one has ended. Clones are the same metrics.
+///
+/// Needs the cargo feature `metrics`, which is on by default.
+#[derive(Clone, Default)]
+pub struct Metrics {
+    sources: Arc<Mutex<BTreeMap<String, Source>>>,
+}
+
+/// The elections and sets of one name.
+#[derive(Clone)]
+struct Source {
+    series: Arc<metrics::Metrics>,
+    directories: Vec<Arc<Directory>>,
+}
+
+/// Dropping it removes an election or a set from the metrics.
+pub(super) struct Registration {
+    metrics: Metrics,
+    directory: Arc<Directory>,
+}
+
+impl Metrics {
+    /// The value of the header `Content-Type` for what [`render`](Self::render) returns.
+    pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
+
+    /// Metrics without any series yet.
+    #[must_use]
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    /// All series in Prometheus's text format, with the state of the elections at this call. Asks no voter.
+    #[must_use]
+    pub fn render(&self) -> String {
+        // A copy, so that an election that ends does not wait for a scrape.
+        let sources: Vec<Source> = self.sources().values().cloned().collect();
+        let all = sources.iter().map(|source| (&*source.series, source.elections()));
+        metrics::render_together(all).unwrap_or_else(|error| {
+            tracing::error!(%error, "cannot write the metrics");
+            String::new()
+        })
+    }
+
+    /// Adds the election or the set that `start` begins with the given sink.
+    pub(super) fn register<T>(
+        &self,
+        info: &CandidateInfo,
+        start: impl FnOnce(Arc<dyn MetricsSink>) -> Result<(T, Option<Directory>), Error>,
+    ) -> Result<(T, Option<Registration>), Error> {
+        let mut sources = self.sources();
+        let mut source = sources.get(&info.election).cloned().map_or_else(|| Source::new(info), Ok)?;
+        if source.directories.iter().any(|other| other.candidate_info().voters != info.voters) {
+            let rule = format!("has the series of '{}' on other voters already", info.election);
+            return Err(Error::setting("metrics", rule, "use another name, or other metrics"));
+        }
+        let (started, directory) = start(source.series.metrics_sink())?;
+        let Some(directory) = directory.map(Arc::new) else { return Ok((started, None)) };
+        source.directories.push(Arc::clone(&directory));
+        sources.insert(info.election.clone(), source);
+        Ok((started, Some(Registration { metrics: self.clone(), directory })))
+    }
+
+    fn sources(&self) -> MutexGuard<'_, BTreeMap<String, Source>> {
+        self.sources.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl fmt::Debug for Metrics {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Metrics").field("names", &self.sources().keys()).finish()
+    }
+}
+
+impl Source {
+    fn new(info: &CandidateInfo) -> Result<Self, Error> {
+        let series = metrics::Metrics::new(info, MOST_NAMED).map_err(|error| Error::Ended {
+            cause: format!("because its metrics cannot be made: {error}"),
+        })?;
+        Ok(Self { series: Arc::new(series), directories: Vec::new() })
+    }
+
+    fn elections(&self) -> Vec<ElectionHandle> {
+        let entries = self.directories.iter().flat_map(|directory| directory.all());
+        let mut elections: Vec<_> = entries.map(|entry| entry.leadership.clone()).collect();
+        // Of two candidates in one election, the series show the last: the one that leads.
+        let now = clock::now().at;
+        elections.sort_by_cached_key(|election| election.holds(now));
+        elections
+    }
+}
+
+impl Drop for Registration {
+    fn drop(&mut self) {
+        let (mut sources, name) = (self.metrics.sources(), &self.directory.candidate_info().election);
+        let Some(source) = sources.get_mut(name) else { return };
+        source.directories.retain(|directory| !Arc::ptr_eq(directory, &self.directory));
+        if source.directories.is_empty() {
+            sources.remove(name);
+        }
+    }
+}

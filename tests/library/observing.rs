@@ -1,0 +1,175 @@
+//! Metrics and events of the elections of a program.
+
+use std::collections::BTreeSet;
+
+use quorate::{Assignment, Elections, Error, Event, EventKind, Events, Leadership, Metrics, Voters};
+
+use crate::common::candidate::{Launch, Voters as Servers, eventually};
+use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
+
+fn set(name: &str, names: &[&str], metrics: &Metrics, voters: &Voters) -> Elections {
+    let set = Elections::builder(names.iter().copied()).name(name);
+    set.each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT).metrics(metrics)).start(voters).unwrap()
+}
+
+async fn lead(set: &mut Elections) -> Leadership {
+    loop {
+        if let Assignment::Lead(leadership) = soon(set.next()).await.unwrap() {
+            return leadership;
+        }
+    }
+}
+
+async fn next_of(kind: EventKind, events: &mut Events) -> Event {
+    loop {
+        let event = soon(events.next()).await.unwrap();
+        if event.kind == kind {
+            return event;
+        }
+    }
+}
+
+/// The lines of a text of metrics without their values.
+fn series(text: &str) -> Vec<&str> {
+    text.lines()
+        .map(|line| if line.starts_with('#') { line } else { line.rsplit_once(' ').unwrap().0 })
+        .collect()
+}
+
+fn assert_has(metrics: &Metrics, lines: &[&str]) {
+    let text = metrics.render();
+    for line in lines {
+        assert!(text.lines().any(|present| present == *line), "no {line} in {text}");
+    }
+}
+
+#[test]
+fn a_program_has_the_series_of_an_agent() {
+    let servers = Servers::experienced(3, TTL);
+    let agent = Launch::new("agent", servers.urls(), TTL).election("orders").start();
+    block_on(async {
+        let metrics = Metrics::new();
+        let _election = candidate("program").metrics(&metrics).start(&connect(&servers)).unwrap();
+        let (_, response) = agent.ask("/metrics");
+        let (_, body) = response.split_once("\r\n\r\n").unwrap();
+        assert_eq!(series(&metrics.render()), series(body));
+    });
+}
+
+#[test]
+fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_has_ended() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let (metrics, voters) = (Metrics::new(), connect(&servers));
+        let mut election = candidate("first").metrics(&metrics).start(&voters).unwrap();
+        let standby = candidate("second").metrics(&metrics).start(&voters).unwrap();
+        let leadership = elected(&mut election).await;
+        let mut shards = set("shards", &["a", "b"], &metrics, &voters);
+        let mut others = set("others", &["c", "orders"], &metrics, &voters);
+        let led = [lead(&mut shards).await, lead(&mut shards).await, lead(&mut others).await];
+        assert_has(
+            &metrics,
+            &[
+                r#"quorate_is_leader{election="orders"} 1"#,
+                r#"quorate_is_leader{election="a"} 1"#,
+                r#"quorate_set_led{election="shards"} 2"#,
+                r#"quorate_set_led{election="others"} 1"#,
+                r#"quorate_elections_total{election="orders",result="won"} 1"#,
+                r#"quorate_elections_total{election="shards",result="won"} 2"#,
+            ],
+        );
+        let text = metrics.render();
+        assert_eq!(series(&text).len(), BTreeSet::from_iter(series(&text)).len(), "{text}");
+
+        for leadership in led {
+            leadership.resign().await;
+        }
+        soon(shards.end()).await;
+        soon(others.end()).await;
+        soon(standby.end()).await;
+        assert!(!metrics.render().contains("shards"));
+        leadership.resign().await;
+        assert_has(&metrics, &[r#"quorate_is_leader{election="orders"} 0"#]);
+        soon(election.end()).await;
+        eventually("no series is left", || metrics.render().is_empty());
+    });
+}
+
+#[test]
+fn one_name_on_other_voters_is_refused_by_the_same_metrics() {
+    let (three, five) = (Servers::new(3), Servers::new(5));
+    block_on(async {
+        let metrics = Metrics::new();
+        let _first = candidate("x").metrics(&metrics).start(&connect(&three)).unwrap();
+        let error = candidate("x").metrics(&metrics).start(&connect(&five)).unwrap_err();
+        assert!(
+            matches!(error, Error::Setting { .. }) && error.to_string().contains("other voters"),
+            "{error}"
+        );
+    });
+}
+
+#[test]
+fn events_begin_with_the_present_state_and_end_with_the_candidate() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let mut election = candidate("first").start(&connect(&servers)).unwrap();
+        let standby = candidate("second").start(&connect(&servers)).unwrap();
+        let onlooker = election.onlooker();
+        let (mut events, mut seen) = (onlooker.events(), standby.onlooker().events());
+        let present = soon(events.next()).await.unwrap();
+        assert_eq!(
+            (&*present.election, present.kind, present.leader),
+            ("orders", EventKind::LeaderChanged, None)
+        );
+
+        let leadership = elected(&mut election).await;
+        let term = Some(leadership.term());
+        while next_of(EventKind::LeaderChanged, &mut seen).await.term != term {}
+        leadership.resign().await;
+        soon(election.end()).await;
+        assert_eq!(next_of(EventKind::Elected, &mut events).await.term, term);
+        let released = next_of(EventKind::Released, &mut events).await;
+        assert_eq!((released.term, released.reason, released.missed), (term, Some("resigned"), 0));
+        while soon(events.next()).await.is_some() {}
+        assert_eq!(events.next().await, None);
+    });
+}
+
+#[test]
+fn a_slow_reader_gets_the_present_state_and_the_number_of_events_it_missed() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let mut election = candidate("first").start(&connect(&servers)).unwrap();
+        let mut events = election.onlooker().events();
+        soon(events.next()).await.unwrap();
+        for _ in 0..9 {
+            elected(&mut election).await.resign().await;
+        }
+        let leadership = elected(&mut election).await;
+        let present = soon(events.next()).await.unwrap();
+        assert_eq!((present.kind, present.term), (EventKind::Elected, Some(leadership.term())));
+        assert!(present.missed >= 19, "{present:?}");
+        leadership.resign().await;
+        assert_eq!(next_of(EventKind::Released, &mut events).await.missed, 0);
+    });
+}
+
+#[test]
+fn the_events_of_a_set_cover_names_that_are_added_and_its_last_releases() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let shards = set("shards", &["a"], &Metrics::new(), &connect(&servers));
+        let mut events = shards.events();
+        assert_eq!(next_of(EventKind::Elected, &mut events).await.election, "a");
+        shards.set_names(["a", "b"]).unwrap();
+        assert_eq!(next_of(EventKind::Elected, &mut events).await.election, "b");
+        soon(shards.end()).await;
+        let mut released = Vec::new();
+        while let Some(event) = soon(events.next()).await {
+            released.extend((event.kind == EventKind::Released).then_some(event.election));
+        }
+        released.sort();
+        assert_eq!(released, ["a", "b"]);
+    });
+}
