@@ -197,9 +197,10 @@ fn the_lease_of_a_killed_guardian_is_not_released_before_its_deadline() {
     for process in [guardian].into_iter().chain(children(guardian)).collect::<Vec<_>>() {
         send(process, Signal::SIGKILL);
     }
-    eventually("it runs again", || runs(&stage, "shard-0") == 2);
+    eventually("it is released", || count(&agent.log(), "released") > 0);
     // The last renewal was less than half a ttl ago.
     assert!(since(killed) > STEADY / 2, "after {:?}: {}", since(killed), agent.log());
+    eventually("it runs again", || runs(&stage, "shard-0") == 2);
     assert_eq!(count(&agent.log(), "the guardian of the command was killed"), 1);
     assert_eq!((runs(&stage, "shard-1"), agent.end().0), (1, Some(0)));
 }
@@ -280,4 +281,24 @@ fn a_forwarded_signal_that_ends_all_commands_ends_the_process_with_and_without_r
         let (code, log) = agent.ended();
         assert_eq!((code, active(&stage, "one")), (Some(0), 0), "{log}");
     }
+}
+
+#[test]
+fn a_child_that_reads_its_term_too_late_is_not_left_leading_without_work() {
+    let stage = Stage::new(TTL);
+    let [promote, demote] = roles(&stage);
+    let start = |identity| stage.launch(identity, &[&promote, &demote], WORK).election("shard-{0..0}");
+    let one = start("one").environment("QUORATE_BALANCE", "none").start();
+    eventually("it is active", || active(&stage, "one") == 1);
+    let two = start("two").environment("QUORATE_BALANCE", "none").start();
+    eventually("the other stands by", || runs(&stage, "shard-0") == 2 && two.code("/readyz") == 200);
+    let child = children(guardian_of(&two, "shard-0"))[0];
+    send(child, Signal::SIGSTOP);
+    one.end();
+    eventually("the other leads", || code(&two, "/leaderz", "shard-0") == 200);
+    // The deadline that came with the term passes.
+    std::thread::sleep(TTL);
+    send(child, Signal::SIGCONT);
+    eventually("the other is active", || active(&stage, "two") == 1);
+    assert_eq!(two.end().0, Some(0));
 }

@@ -19,7 +19,7 @@ use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
 use super::{WhenExited, exit, stops};
 use crate::cli::{Exit, Supervision, fences};
 use crate::config::{Log, LogFormat, LogLevel};
-use crate::core::{EndReason, Term};
+use crate::core::{EndReason, Moment, Term};
 use crate::election::{BoxFuture, CandidateInfo, ElectionHandle, ElectionReason, Margins};
 use crate::gate::Gate;
 use crate::gate::runner::{self, ElectionLink, ExecOutcome, HANDED_ON, Report};
@@ -192,7 +192,7 @@ impl Follower {
                 self.term = Some(term);
                 self.gate.iter_mut().for_each(|gate| gate.open(term));
             }
-            Some(ToChild::Until(until)) => drop(self.leadership.extended(clock::now(), until)),
+            Some(ToChild::Until(until)) => self.renew(until),
             Some(ToChild::Stop(reason)) => self.stop(reason),
             Some(ToChild::End) => self.shutdown.cancel(),
             // It is sent only once.
@@ -201,6 +201,17 @@ impl Follower {
                 self.stop(EndReason::Lost);
                 self.shutdown.cancel();
             }
+        }
+    }
+
+    /// A renewal that is read after `hard` does not bring the work back. The parent, whose renewals were in time, has to
+    /// learn that: it would go on leading without work.
+    fn renew(&mut self, until: Moment) {
+        let claim = self.leadership.extended(clock::now(), until);
+        if let Some(claim) =
+            claim.filter(|claim| claim.sealed && self.term.is_some() && self.closed.is_none())
+        {
+            self.relay(Report::RanOut(claim.term));
         }
     }
 
