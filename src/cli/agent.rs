@@ -218,6 +218,10 @@ impl Agent<'_> {
                     tracing::error!("the thread for Kubernetes has ended: handing over");
                     failure = Some(anyhow::anyhow!("the thread for Kubernetes failed"));
                 }
+                () = self.file.broken() => {
+                    tracing::error!("the thread of the status file has ended: handing over");
+                    failure = Some(anyhow::anyhow!("the thread of the status file broke"));
+                }
                 Some(ended) = self.running.join_next() => failure = election_failure(ended),
                 names = name_file.changed() => set.set_names(names),
                 (joined, removed) = set.next() => {
@@ -283,6 +287,14 @@ impl StatusFileHandle {
     /// The gate that writes the leadership of an election to the file.
     fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
         self.0.as_ref().map(|(file, _)| file.gate(election))
+    }
+
+    /// Returns if the file's thread has ended, which it must not before [`leave`](Self::leave). Cancel-safe.
+    async fn broken(&mut self) {
+        let Some((_, ended)) = &mut self.0 else { return std::future::pending().await };
+        // A thread that has panicked sends nothing.
+        let _ = ended.await;
+        self.0 = None;
     }
 
     /// Waits until the file is removed, which happens with its last gate. No gate can be added any more.

@@ -75,6 +75,9 @@ impl StatusFile {
         let shown = writer.shown.subscribe();
         writer.write()?;
         thread::start("quorate-file", Alarm::new, move |runtime, alarm| {
+            if is_planted_to_break() {
+                return;
+            }
             runtime.block_on(writer.keep(receiver, changes, alarm));
             // The receiver may be gone.
             let _ = removed.send(());
@@ -90,6 +93,11 @@ impl StatusFile {
             threaded(GateKind::StatusFile, move |order| drop(orders.send((name.clone(), order))), None);
         Box::new(WatchedGate::new(writer, election.to_owned(), self.directory.clone(), self.shown.clone()))
     }
+}
+
+/// Set by a test, for a thread that ends as after a panic.
+fn is_planted_to_break() -> bool {
+    cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_STATUS_FILE_BREAKS").is_some()
 }
 
 /// Yields at once, and then whenever something about an election has changed. Missed events do no harm, because the

@@ -270,3 +270,13 @@ fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
     eventually("it releases", || count(&one.log(), "released") == 1);
     assert_eq!(count(&one.log(), "stuck"), 0);
 }
+
+#[test]
+fn a_candidate_ends_with_an_error_if_the_thread_of_its_status_file_has_ended() {
+    let stage = Stage::new(TTL);
+    for name in ["orders", SET] {
+        let one = start(run(&stage, "one").election(name).environment("PLANTED_STATUS_FILE_BREAKS", "1"));
+        let (code, log) = one.ended();
+        assert!(code == Some(1) && log.contains("the thread of the status file broke"), "{code:?}: {log}");
+    }
+}
