@@ -10,7 +10,6 @@ mod completion;
 #[cfg(feature = "demo")]
 mod demo;
 mod exec;
-mod fences;
 mod flags;
 mod health_flags;
 mod history;
@@ -28,6 +27,7 @@ mod reset;
 mod resign;
 mod run;
 mod status;
+mod supervision;
 mod switchover;
 mod version;
 mod voters;
@@ -48,8 +48,8 @@ use crate::config::masking::masked;
 use crate::config::{Config, ElectionName, Environment, Loaded, load_with};
 use crate::files;
 use crate::guardian::ProcessRole;
-use fences::Supervision;
 use flags::ConfigFlags;
+use supervision::Supervision;
 
 /// How a command ended, as an exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

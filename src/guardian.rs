@@ -90,8 +90,8 @@ pub fn guard(stops: &[Signal], input: Input) -> io::Result<ProcessExit> {
     // Not before the start: the elector raises the priority itself, and only of the threads that need it.
     let _ = processes::raise_priority();
     let elector = pid_of(&elector);
-    let hand_on = |received| stops.hand_on(received, elector);
-    let ended = relay.until_ended_or(elector, Some(&mut deadline), hand_on);
+    let forward = |received| stops.forward(received, elector);
+    let ended = relay.until_ended_or(elector, Some(&mut deadline), forward);
     relay.end_all();
     Ok(ended)
 }

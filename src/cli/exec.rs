@@ -21,10 +21,10 @@ use super::agent::{self, AgentContext, AgentExtension};
 use super::flags::{ConfigFlags, time};
 use super::health_flags::HealthFlags;
 use super::http_server::TakenPort;
-use super::{Exit, Supervision, fences, interpreter, output};
+use super::{Exit, Supervision, interpreter, output, supervision};
 use crate::config::{Config, Loaded, Watchdog};
 use crate::gate::runner::{
-    self, Acquire, Backoffs, CommandPlan, ExecOutcome, HANDED_ON, Obstacle, OnExit, OnLost,
+    self, Acquire, Backoffs, CommandPlan, ExecOutcome, FORWARDED, Obstacle, OnExit, OnLost,
 };
 use crate::guardian::{DeadlineSender, Isolation, Task};
 use crate::processes;
@@ -162,14 +162,14 @@ pub(super) fn execute(
             output::print_error(&sentence);
             return Ok(Exit::Command(code));
         }
-        return fences::guard(&loaded.config, &stops());
+        return supervision::guard(&loaded.config, &stops());
     }
-    let (deadline_sender, stops) = supervision.begin(&stops(), &HANDED_ON)?;
+    let (deadline_sender, stops) = supervision.begin(&stops(), &FORWARDED)?;
     // The command must not inherit an ignored stop signal.
     processes::unignore(arguments.stop_signal).context("--stop-signal cannot be used")?;
     let isolation = choose_isolation(arguments.pid_namespace)?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;
-    fences::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
+    supervision::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
     let is_lock = arguments.acquire_timeout.is_some();
     agent::campaign(
         &config,
@@ -233,11 +233,11 @@ fn watchdog(config: &Config) -> Watchdog {
 fn choose_isolation(wanted: Namespace) -> anyhow::Result<Isolation> {
     // If parts of `/proc` are hidden from this process, they have to stay hidden from the command, too.
     let is_wanted = match wanted {
-        Namespace::Auto => !fences::is_proc_masked(),
+        Namespace::Auto => !supervision::is_proc_masked(),
         Namespace::Always => true,
         Namespace::Never => false,
     };
-    let is_possible = is_wanted && fences::can_make_namespace();
+    let is_possible = is_wanted && supervision::can_make_namespace();
     if wanted == Namespace::Always && !is_possible {
         bail!(
             "--pid-namespace always: no PID namespace can be made here; it takes CAP_SYS_ADMIN and a /proc of this namespace"

@@ -12,7 +12,7 @@ use super::agent::{self, AgentContext, AgentExtension};
 use super::flags::ConfigFlags;
 use super::health_flags::HealthFlags;
 use super::http_server::TakenPort;
-use super::{Exit, Supervision, fences, interpreter, output};
+use super::{Exit, Supervision, interpreter, output, supervision};
 use crate::config::{Config, Loaded, Watchdog};
 use crate::gate::fence;
 use crate::gate::worker_health::WorkerHealth;
@@ -86,7 +86,7 @@ pub(super) fn execute(
         return Ok(Exit::Command(code));
     }
     if kind == Watchdog::Kill && supervision.is_alone() {
-        return fences::guard(&loaded.config, &stops());
+        return supervision::guard(&loaded.config, &stops());
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
     let (config, _written_at_the_end) = agent::begin(loaded)?;
@@ -94,7 +94,7 @@ pub(super) fn execute(
         let only = directory.all().pop().filter(|_| !is_set);
         let watchdog = async move {
             let Some(only) = only else { return pending().await };
-            fence::surround(only.leadership.clone(), kind, deadline_sender)
+            fence::run_watchdog(only.leadership.clone(), kind, deadline_sender)
                 .await
                 .context("the kernel refuses a timer")
         };

@@ -64,15 +64,15 @@ impl Children {
     pub(super) fn reap(&self) -> bool {
         loop {
             match processes::reap() {
-                Reaped::One(pid, ended) => self.tell(ended, |awaited| awaited == pid),
-                Reaped::Unnamed(ended) => self.tell(ended, |awaited| kill(awaited, None).is_err()),
+                Reaped::One(pid, ended) => self.notify(ended, |awaited| awaited == pid),
+                Reaped::Unnamed(ended) => self.notify(ended, |awaited| kill(awaited, None).is_err()),
                 Reaped::StillThere => return true,
                 Reaped::NoneLeft => return false,
             }
         }
     }
 
-    fn tell(&self, ended: ProcessExit, is_it: impl Fn(Pid) -> bool) {
+    fn notify(&self, ended: ProcessExit, is_it: impl Fn(Pid) -> bool) {
         for (_, waiting) in self.awaited.borrow_mut().extract_if(.., |(pid, _)| is_it(*pid)) {
             // The receiver may be gone.
             let _ = waiting.send(ended);

@@ -95,7 +95,7 @@ fn instant(claim: &Claim) -> Moment {
 /// # Errors
 ///
 /// The kernel refuses a timer.
-pub async fn surround(
+pub async fn run_watchdog(
     leadership: ElectionHandle,
     kind: Watchdog,
     deadline_sender: DeadlineSender,

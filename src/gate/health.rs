@@ -187,17 +187,17 @@ impl Drop for Overdue {
 }
 
 /// A file in memory. A pipe that nobody reads would block the command once it is full.
-fn output(command: &mut Command) -> io::Result<File> {
-    let said = File::from(memfd_create("health", MemfdFlags::CLOEXEC)?);
-    command.stdout(said.try_clone()?).stderr(said.try_clone()?);
-    Ok(said)
+fn capture_output(command: &mut Command) -> io::Result<File> {
+    let output = File::from(memfd_create("health", MemfdFlags::CLOEXEC)?);
+    command.stdout(output.try_clone()?).stderr(output.try_clone()?);
+    Ok(output)
 }
 
 /// The last line that is not blank, cut to [`LONGEST_LINE`].
-fn last_line(said: &File) -> Option<String> {
-    let length = said.metadata().ok()?.len();
+fn last_line(output: &File) -> Option<String> {
+    let length = output.metadata().ok()?.len();
     let mut end = vec![0; usize::try_from(length.min(LONGEST_LINE)).ok()?];
-    said.read_exact_at(&mut end, length.saturating_sub(LONGEST_LINE)).ok()?;
+    output.read_exact_at(&mut end, length.saturating_sub(LONGEST_LINE)).ok()?;
     let text = String::from_utf8_lossy(&end);
     let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
     Some(line.chars().filter(|c| !c.is_control()).collect())
@@ -205,11 +205,12 @@ fn last_line(said: &File) -> Option<String> {
 
 async fn run(starter: &Starter, mut command: Command) -> Result<(), String> {
     command.process_group(0).stdin(Stdio::null());
-    let said = output(&mut command).map_err(|error| format!("no memory for its output: {error}"))?;
+    let output =
+        capture_output(&mut command).map_err(|error| format!("no memory for its output: {error}"))?;
     let child = starter.start(command).map_err(|error| format!("cannot run sh: {error}"))?;
     let mut overdue = Overdue(child);
     let ended = (&mut overdue.0.ended).await.map_err(|_| "it was lost".to_owned())?;
-    match (ended.code, last_line(&said)) {
+    match (ended.code, last_line(&output)) {
         (0, _) => Ok(()),
         (code, None) => Err(format!("it ends with {code}")),
         (code, Some(line)) => Err(format!("it ends with {code}: {line}")),

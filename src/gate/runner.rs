@@ -42,7 +42,7 @@ use crate::guardian::{DeadlineSender, Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 use work::ProcessTree;
 
-pub use super::signal_forwarding::HANDED_ON;
+pub use super::signal_forwarding::FORWARDED;
 pub use acquire::{Acquire, Obstacle};
 pub use policy::Backoffs;
 pub use report::Report;

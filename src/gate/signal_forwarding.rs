@@ -13,7 +13,7 @@ use crate::processes;
 
 /// SIGTERM and SIGINT end this process. Other signals that programs handle are forwarded, SIGHUP too: to most programs
 /// it means *reload*. These must be blocked until [`Forwards::new`].
-pub const HANDED_ON: [Signal; 6] =
+pub const FORWARDED: [Signal; 6] =
     [Signal::SIGHUP, Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGUSR2, Signal::SIGALRM, Signal::SIGWINCH];
 
 pub(crate) struct Forwards(Vec<(Signal, Heard)>);
@@ -25,10 +25,10 @@ impl Forwards {
     ///
     /// The system refuses a signal handler.
     pub(crate) fn new() -> io::Result<Self> {
-        let told = HANDED_ON.into_iter().filter(|&kind| !processes::is_ignored(kind));
-        let heard = told.map(|kind| Ok((kind, signal(SignalKind::from_raw(kind as i32))?)));
+        let handled = FORWARDED.into_iter().filter(|&kind| !processes::is_ignored(kind));
+        let heard = handled.map(|kind| Ok((kind, signal(SignalKind::from_raw(kind as i32))?)));
         let heard = heard.collect::<io::Result<_>>()?;
-        HANDED_ON.into_iter().collect::<SigSet>().thread_unblock()?;
+        FORWARDED.into_iter().collect::<SigSet>().thread_unblock()?;
         Ok(Self(heard))
     }
 

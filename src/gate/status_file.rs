@@ -105,8 +105,8 @@ fn is_planted_to_break() -> bool {
 fn changes(entry: &ElectionEntry) -> BoxStream<'static, ()> {
     let (_, events) = entry.leadership.watch(clock::now().at);
     let events = stream::unfold(events, |mut events| async move {
-        let told = events.recv().await;
-        (!matches!(told, Err(broadcast::error::RecvError::Closed))).then_some(((), events))
+        let event = events.recv().await;
+        (!matches!(event, Err(broadcast::error::RecvError::Closed))).then_some(((), events))
     });
     let moves = stream::unfold(entry.leadership.deadline_changes(), |mut moves| async move {
         moves.changed().await.ok().map(|()| ((), moves))
@@ -160,7 +160,7 @@ impl Writer {
                 order = orders.recv() => {
                     let Some(order) = order else { break };
                     let more = std::iter::from_fn(|| orders.try_recv().ok());
-                    let closing: Vec<_> = std::iter::once(order).chain(more).filter_map(|order| self.heed(order)).collect();
+                    let closing: Vec<_> = std::iter::once(order).chain(more).filter_map(|order| self.apply_command(order)).collect();
                     self.take_back(closing, &mut alarm).await;
                 }
                 () = tokio::time::sleep(pause), if has_changed => {}
@@ -196,7 +196,7 @@ impl Writer {
     }
 
     /// Carries out a command. `Close` returns the latest deadline that was shown, and where to report "closed".
-    fn heed(
+    fn apply_command(
         &mut self,
         (election, order): (String, GateCommand),
     ) -> Option<(Option<Moment>, oneshot::Sender<()>)> {

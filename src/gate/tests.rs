@@ -12,7 +12,7 @@ use crate::election::CandidateInfo;
 /// Closes when the other end of `done` says so.
 struct Slow {
     name: &'static str,
-    told: Arc<Mutex<Vec<String>>>,
+    calls: Arc<Mutex<Vec<String>>>,
     done: Option<oneshot::Receiver<()>>,
 }
 
@@ -22,11 +22,11 @@ impl Gate for Slow {
     }
 
     fn open(&mut self, term: Term) {
-        self.told.lock().unwrap().push(format!("{} opens {term}", self.name));
+        self.calls.lock().unwrap().push(format!("{} opens {term}", self.name));
     }
 
     fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
-        self.told.lock().unwrap().push(format!("{} closes {reason:?}", self.name));
+        self.calls.lock().unwrap().push(format!("{} closes {reason:?}", self.name));
         Box::pin(closed(self.done.take().unwrap()))
     }
 }
@@ -46,18 +46,18 @@ fn work_of(gates: Vec<Box<dyn Gate>>) -> Gates {
 
 #[tokio::test]
 async fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
-    let told = Arc::new(Mutex::new(Vec::new()));
+    let calls = Arc::new(Mutex::new(Vec::new()));
     let (ends, gates): (Vec<_>, Vec<Box<dyn Gate>>) = ["a", "b"]
         .into_iter()
         .map(|name| {
             let (end, done) = oneshot::channel();
-            (end, Box::new(Slow { name, told: Arc::clone(&told), done: Some(done) }) as Box<dyn Gate>)
+            (end, Box::new(Slow { name, calls: Arc::clone(&calls), done: Some(done) }) as Box<dyn Gate>)
         })
         .unzip();
     let mut work = work_of(gates);
     work.start(7);
     let mut stopping = work.stop(EndReason::Lost);
-    assert_eq!(*told.lock().unwrap(), ["a opens 7", "b opens 7", "a closes Lost", "b closes Lost"]);
+    assert_eq!(*calls.lock().unwrap(), ["a opens 7", "b opens 7", "a closes Lost", "b closes Lost"]);
     for end in ends.into_iter().rev() {
         assert!(!is_ready(&mut stopping));
         end.send(()).unwrap();

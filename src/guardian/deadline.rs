@@ -25,7 +25,7 @@ const INSTANTS: usize = 64;
 /// The guardian's side.
 pub(super) struct Deadline {
     /// The pipe, until the elector has closed it.
-    told: Option<PipeReader>,
+    pipe: Option<PipeReader>,
     timer: TimerFd,
     has_come: bool,
 }
@@ -37,16 +37,16 @@ impl Deadline {
     ///
     /// The system has no descriptor left.
     pub(super) fn new() -> io::Result<(Self, PipeWriter)> {
-        let (told, inherited) = io::pipe()?;
-        ioctl_fionbio(&told, true)?;
+        let (pipe, inherited) = io::pipe()?;
+        ioctl_fionbio(&pipe, true)?;
         let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
         let timer = TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?;
-        Ok((Self { told: Some(told), timer, has_come: false }, inherited))
+        Ok((Self { pipe: Some(pipe), timer, has_come: false }, inherited))
     }
 
     /// These become readable when there is news.
     pub(super) fn descriptors(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
-        self.told.iter().map(AsFd::as_fd).chain([self.timer.as_fd()])
+        self.pipe.iter().map(AsFd::as_fd).chain([self.timer.as_fd()])
     }
 
     /// Whether the last deadline that the elector sent has passed. Once it has, a later one changes nothing.
@@ -65,14 +65,14 @@ impl Deadline {
     fn heard(&mut self) -> Option<u64> {
         let mut last = None;
         let mut bytes = [0; INSTANTS * BYTES];
-        while let Some(told) = &mut self.told {
-            match told.read(&mut bytes) {
-                Ok(0) => self.told = None,
+        while let Some(pipe) = &mut self.pipe {
+            match pipe.read(&mut bytes) {
+                Ok(0) => self.pipe = None,
                 // Each instant is written at once, so none is split.
                 Ok(length) => last = bytes[..length].as_chunks().0.last().copied().or(last),
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
-                Err(_) => self.told = None,
+                Err(_) => self.pipe = None,
             }
         }
         last.map(u64::from_ne_bytes)
@@ -92,7 +92,7 @@ impl Deadline {
 pub struct DeadlineSender {
     /// While the guardian reads it.
     pipe: Option<File>,
-    told: u64,
+    last_sent: u64,
 }
 
 impl DeadlineSender {
@@ -101,7 +101,7 @@ impl DeadlineSender {
     pub(super) fn inherit(descriptor: RawFd) -> Self {
         let own = super::inherit_writer(descriptor);
         let pipe = own.and_then(|pipe| ioctl_fionbio(&pipe, true).map(|()| pipe).map_err(io::Error::from));
-        Self { pipe: pipe.ok(), told: 0 }
+        Self { pipe: pipe.ok(), last_sent: 0 }
     }
 
     /// Whether a guardian reads what is sent.
@@ -116,9 +116,9 @@ impl DeadlineSender {
     ///
     /// The guardian has not read for a long time: it still has an earlier instant.
     pub fn send(&mut self, boot_ns: u64) -> io::Result<()> {
-        let Some(pipe) = self.pipe.as_mut().filter(|_| self.told != boot_ns) else { return Ok(()) };
+        let Some(pipe) = self.pipe.as_mut().filter(|_| self.last_sent != boot_ns) else { return Ok(()) };
         match pipe.write_all(&boot_ns.to_ne_bytes()) {
-            Ok(()) => self.told = boot_ns,
+            Ok(()) => self.last_sent = boot_ns,
             // The guardian is gone, and the kernel has sent this process SIGTERM.
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => self.pipe = None,
             Err(error) => return Err(error),
@@ -155,40 +155,40 @@ mod tests {
 
     #[test]
     fn an_instant_comes_unless_it_was_moved_or_taken_back() {
-        let (mut deadline, mut teller) = pair();
+        let (mut deadline, mut sender) = pair();
         let (past, future) = (now_ns() - 1, now_ns() + 3_600_000_000_000);
-        assert!(teller.is_heard() && !deadline.has_come(), "none was told");
-        teller.send(future).unwrap();
+        assert!(sender.is_heard() && !deadline.has_come(), "none was told");
+        sender.send(future).unwrap();
         assert!(!deadline.has_come());
         for moved in [future, 0] {
-            teller.send(past).unwrap();
-            teller.send(moved).unwrap();
+            sender.send(past).unwrap();
+            sender.send(moved).unwrap();
             assert!(!deadline.has_come(), "what is told last counts");
         }
-        teller.send(past).unwrap();
+        sender.send(past).unwrap();
         comes(&mut deadline);
-        teller.send(future).unwrap();
+        sender.send(future).unwrap();
         assert!(deadline.has_come(), "nothing takes it back");
     }
 
     #[test]
     fn an_instant_that_has_come_unseen_does_not_count_where_it_was_moved() {
-        let (mut deadline, mut teller) = pair();
+        let (mut deadline, mut sender) = pair();
         let soon = now_ns() + SOON_NS;
-        teller.send(soon).unwrap();
+        sender.send(soon).unwrap();
         assert!(!deadline.has_come());
         while now_ns() <= soon {
             std::thread::sleep(Duration::from_millis(5));
         }
-        teller.send(now_ns() + 3_600_000_000_000).unwrap();
+        sender.send(now_ns() + 3_600_000_000_000).unwrap();
         assert!(!deadline.has_come());
     }
 
     #[test]
     fn who_has_stopped_telling_is_still_believed() {
-        let (mut deadline, mut teller) = pair();
-        teller.send(now_ns() + SOON_NS).unwrap();
-        drop(teller);
+        let (mut deadline, mut sender) = pair();
+        sender.send(now_ns() + SOON_NS).unwrap();
+        drop(sender);
         assert!(!deadline.has_come());
         assert_eq!(deadline.descriptors().count(), 1, "a closed pipe would wake for ever");
         comes(&mut deadline);
@@ -196,20 +196,20 @@ mod tests {
 
     #[test]
     fn a_guardian_that_does_not_listen_makes_the_fence_stay_where_it_was() {
-        let (mut deadline, mut teller) = pair();
-        let told = (1..1_000_000).find(|&instant| teller.send(instant).is_err()).unwrap();
-        assert!(teller.send(now_ns() + 3_600_000_000_000).is_err());
-        assert!(told > 1);
+        let (mut deadline, mut sender) = pair();
+        let sent = (1..1_000_000).find(|&instant| sender.send(instant).is_err()).unwrap();
+        assert!(sender.send(now_ns() + 3_600_000_000_000).is_err());
+        assert!(sent > 1);
         comes(&mut deadline);
-        teller.send(0).unwrap();
+        sender.send(0).unwrap();
     }
 
     #[test]
     fn who_has_no_guardian_tells_nobody() {
-        let (deadline, mut teller) = pair();
+        let (deadline, mut sender) = pair();
         drop(deadline);
-        teller.send(1).unwrap();
-        assert!(!teller.is_heard());
+        sender.send(1).unwrap();
+        assert!(!sender.is_heard());
         assert!(DeadlineSender::default().send(1).is_ok());
     }
 }

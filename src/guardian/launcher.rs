@@ -93,13 +93,13 @@ fn mount_proc() -> io::Result<()> {
 /// millisecond. `false` is not certain: on old kernels a process may do what a thread may not.
 #[must_use]
 pub fn can_thread_make_namespaces() -> bool {
-    let (tell, told) = mpsc::channel();
+    let (sender, result) = mpsc::channel();
     let attempt = move || {
         let made = leave_namespaces().and_then(|()| mount_proc());
         // The caller waits for this, but not for the kernel to remove the namespaces, which takes longer.
-        let _ = tell.send(made.is_ok());
+        let _ = sender.send(made.is_ok());
     };
-    thread::Builder::new().spawn(attempt).is_ok() && told.recv().unwrap_or(false)
+    thread::Builder::new().spawn(attempt).is_ok() && result.recv().unwrap_or(false)
 }
 
 /// The parent of PID 1. It stays outside of the namespace, so that the kernel lets its death kill PID 1.

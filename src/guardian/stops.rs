@@ -113,7 +113,7 @@ impl StopSender {
     }
 
     /// Forwards every stop once, and all other signals as they come.
-    pub(super) fn hand_on(&mut self, received: Received, elector: Pid) {
+    pub(super) fn forward(&mut self, received: Received, elector: Pid) {
         let signal = received.signal;
         let is_stop = self.kinds.contains(&signal);
         if is_stop && !self.counter.is_new(received) {
@@ -193,7 +193,7 @@ impl StopListener {
         loop {
             let received = tokio::select! {
                 received = received(&self.signals, self.parent) => received,
-                received = handed_on(&mut self.guardian) => received,
+                received = forwarded(&mut self.guardian) => received,
             };
             if self.counter.is_new(received) {
                 return received.signal;
@@ -217,7 +217,7 @@ async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> Received {
     }
 }
 
-async fn handed_on(guardian: &mut Option<pipe::Receiver>) -> Received {
+async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> Received {
     while let Some(pipe) = guardian {
         match pipe.read_u8().await.map(|number| Signal::try_from(i32::from(number))) {
             Ok(Ok(signal)) => return Received { signal, route: SignalRoute::Guardian },

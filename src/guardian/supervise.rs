@@ -30,7 +30,7 @@ const NOT_HEARD: [Signal; 9] = [
     Signal::SIGKILL,
     Signal::SIGSTOP,
 ];
-const NOT_HANDED_ON: [Signal; 6] =
+const NOT_FORWARDED: [Signal; 6] =
     [Signal::SIGCHLD, Signal::SIGPIPE, Signal::SIGURG, Signal::SIGTSTP, Signal::SIGTTIN, Signal::SIGTTOU];
 /// Between two searches for descendants to kill. A process that is forked during one search is found by the next.
 const SWEEP_PAUSE_MS: u16 = 5;
@@ -74,7 +74,7 @@ impl Supervisor {
                 Reaped::NoneLeft => return ProcessExit::unknown().code,
                 Reaped::StillThere if pipe.read_exact(&mut code).is_ok() => return code[0],
                 Reaped::StillThere => {
-                    if let Some(received) = self.next_to_hand_on([pipe.as_fd()]) {
+                    if let Some(received) = self.next_to_forward([pipe.as_fd()]) {
                         // The child may be ending.
                         let _ = kill(child, received.signal);
                     }
@@ -83,12 +83,12 @@ impl Supervisor {
         }
     }
 
-    /// Passes signals to `hand_on` until the child has ended. Once the deadline has passed, kills every descendant.
+    /// Passes signals to `forward` until the child has ended. Once the deadline has passed, kills every descendant.
     pub(super) fn until_ended_or(
         &self,
         child: Pid,
         mut deadline: Option<&mut Deadline>,
-        mut hand_on: impl FnMut(Received),
+        mut forward: impl FnMut(Received),
     ) -> ProcessExit {
         loop {
             let is_over = deadline.as_mut().is_some_and(|deadline| deadline.has_come());
@@ -101,8 +101,8 @@ impl Supervisor {
                 Reaped::StillThere if is_over => self.sweep(),
                 Reaped::StillThere => {
                     let others = deadline.as_deref().into_iter().flat_map(Deadline::descriptors);
-                    if let Some(received) = self.next_to_hand_on(others) {
-                        hand_on(received);
+                    if let Some(received) = self.next_to_forward(others) {
+                        forward(received);
                     }
                 }
             }
@@ -151,8 +151,8 @@ impl Supervisor {
         self.next(PollTimeout::from(pause_ms), None);
     }
 
-    fn next_to_hand_on<'a>(&'a self, others: impl IntoIterator<Item = BorrowedFd<'a>>) -> Option<Received> {
-        self.next(PollTimeout::NONE, others).filter(|heard| !NOT_HANDED_ON.contains(&heard.signal))
+    fn next_to_forward<'a>(&'a self, others: impl IntoIterator<Item = BorrowedFd<'a>>) -> Option<Received> {
+        self.next(PollTimeout::NONE, others).filter(|heard| !NOT_FORWARDED.contains(&heard.signal))
     }
 
     /// The next signal within the limit. Returns `None` earlier if one of the other descriptors is readable.

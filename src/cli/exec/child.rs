@@ -251,7 +251,7 @@ impl ElectionCommand {
                 self.context.apply(report);
             }
             FromChild::Closed(term) if child.lease.is_some_and(|(open, _)| open == term) => {
-                child.report_closed()
+                child.report_closed();
             }
             FromChild::Closed(_) => {}
             FromChild::Exiting(outcome) => child.outcome = Some(outcome),

@@ -17,12 +17,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
 use super::{WhenExited, exit, stops};
-use crate::cli::{Exit, Supervision, fences};
+use crate::cli::{Exit, Supervision, supervision};
 use crate::config::{Log, LogFormat, LogLevel};
 use crate::core::{EndReason, Moment, Term};
 use crate::election::{BoxFuture, CandidateInfo, ElectionHandle, ElectionReason, Margins};
 use crate::gate::Gate;
-use crate::gate::runner::{self, ElectionLink, ExecOutcome, HANDED_ON, Report};
+use crate::gate::runner::{self, ElectionLink, ExecOutcome, FORWARDED, Report};
 use crate::guardian::{self, DeadlineSender, Input, StopListener};
 use crate::{clock, processes, telemetry};
 
@@ -56,11 +56,11 @@ impl ChildArguments {
     /// Runs the child: its guardian, or the elector below that.
     pub(in crate::cli) fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
         if supervision.is_alone() {
-            let ended = fences::guard_elector(self.log, &self.election, &stops(), Input::Released)?;
+            let ended = supervision::guard_elector(self.log, &self.election, &stops(), Input::Released)?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }
         let socket = guardian::take_input().context("cannot take over the connection to the parent")?;
-        let (deadline_sender, stops) = supervision.begin(&stops(), &HANDED_ON)?;
+        let (deadline_sender, stops) = supervision.begin(&stops(), &FORWARDED)?;
         let _written_at_the_end = telemetry::begin(self.log)?;
         let main =
             tokio::runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
@@ -141,7 +141,7 @@ impl Follower {
                 Some(()) = OptionFuture::from(self.closed.as_mut()) => self.report_closed(),
                 message = self.link.next(), if has_parent => {
                     has_parent = message.is_some();
-                    self.handle(message);
+                    self.handle(message.as_ref());
                 }
                 () = self.shutdown.cancelled(), if !is_ending => {
                     is_ending = true;
@@ -182,18 +182,18 @@ impl Follower {
     }
 
     /// `None`: the parent has closed the connection, so no renewal will arrive.
-    fn handle(&mut self, message: Option<ToChild>) {
+    fn handle(&mut self, message: Option<&ToChild>) {
         match message {
-            Some(ToChild::Lead(term, _)) if self.shutdown.is_cancelled() => {
+            Some(&ToChild::Lead(term, _)) if self.shutdown.is_cancelled() => {
                 self.link.send(&FromChild::Closed(term))
             }
-            Some(ToChild::Lead(term, until)) => {
+            Some(&ToChild::Lead(term, until)) => {
                 self.leadership.elected(clock::now(), term, until, ElectionReason::Vacant);
                 self.term = Some(term);
                 self.gate.iter_mut().for_each(|gate| gate.open(term));
             }
-            Some(ToChild::Until(until)) => self.renew(until),
-            Some(ToChild::Stop(reason)) => self.stop(reason),
+            Some(&ToChild::Until(until)) => self.renew(until),
+            Some(&ToChild::Stop(reason)) => self.stop(reason),
             Some(ToChild::End) => self.shutdown.cancel(),
             // It is sent only once.
             Some(ToChild::Begin(_)) => {}

@@ -178,7 +178,7 @@ mod tests {
         assert!(sender.is_congested());
         tokio::select! {
             _ = sender.next() => unreachable!("nothing is sent back"),
-            received = receiver.next() => assert_eq!(received, Some(message)),
+            line = receiver.next() => assert_eq!(line, Some(message)),
         }
         sender.close();
         assert_eq!(receiver.next().await, None);
