@@ -1,5 +1,7 @@
 //! A short status of each of many elections, without a full snapshot.
 
+use std::time::Duration;
+
 use serde::Serialize;
 
 use super::directory::Directory;
@@ -76,6 +78,16 @@ impl ElectionHandle {
     #[must_use]
     pub fn leading_member(&self, now: Moment) -> Option<u64> {
         self.observations().observed.as_ref().filter(|observed| observed.is_live(now))?.member
+    }
+
+    /// For how long this candidate has seen the present leader, if that is another one; else zero.
+    pub(super) fn other_has_led_for(&self, now: Moment) -> Duration {
+        let observations = self.observations();
+        let is_led = observations.observed.as_ref().is_some_and(|observed| observed.is_live(now));
+        observations
+            .leader_since
+            .filter(|_| is_led)
+            .map_or(Duration::ZERO, |since| now.observer_elapsed(since))
     }
 
     /// Whether nobody leads at `now`, as far as it is known, although a quorum of voters could elect somebody.

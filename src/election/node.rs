@@ -88,7 +88,8 @@ impl Node {
     ) -> Result<JoinedElection, ElectionError> {
         let directory = Directory::new(settings.candidate_info.clone(), Mode::One, metrics_sink);
         // Others can only respect a priority that they know of.
-        let has_room = Arc::strong_count(&self.shared.announced) <= MOST_ANNOUNCED || preference.priority > 0;
+        let has_room = Arc::strong_count(&self.shared.announced) <= MOST_ANNOUNCED
+            || preference != Preference::default();
         let candidacy = if has_room {
             let announced = Some(Arc::clone(&self.shared.announced));
             let candidacy = Candidacy::start(self, &settings, preference, directory.clone(), announced)?;
@@ -112,6 +113,11 @@ impl Node {
         let here = present.as_ref().filter(|(of, _)| *of == runtime);
         if let Some(candidacy) = here.and_then(|(_, candidacy)| candidacy.upgrade()) {
             return Ok(candidacy);
+        }
+        if present.is_none() {
+            tracing::warn!(election = %settings.candidate_info.election, most = MOST_ANNOUNCED,
+                "too many separate elections: further ones ignore switchovers and the priorities of others, and stop \
+                 late in a pause; take part in them as a set");
         }
         let directory = Directory::new(settings.candidate_info.clone(), Mode::One, Arc::new(()));
         let candidacy = Candidacy::start(self, settings, Preference::default(), directory, None)?;

@@ -422,13 +422,31 @@ fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
 }
 
 #[test]
+fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
+    let team = Team::new(Form { program: Program::Exec, is_set: true }, TTL * 2);
+    let database = tempfile::NamedTempFile::new().unwrap();
+    let work = format!("while test -e {}; do sleep 0.1; done; exit 1", database.path().display());
+    let both = ["first", "second"].map(|identity| {
+        let launch = Launch::exec(identity, team.voters.urls(), team.ttl, &[], &["sh", "-c", &work]);
+        Candidate::Process(launch.election("shard-{0..3}").start())
+    });
+    await_equal_shares(&team, &both);
+    std::fs::remove_file(database.path()).unwrap();
+    std::thread::sleep(TTL);
+    std::fs::write(database.path(), "").unwrap();
+    let begun = boot();
+    await_equal_shares(&team, &both);
+    assert!(since(begun) < team.ttl * 4, "one has done without its share for six ttls");
+}
+
+#[test]
 fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_own() {
-    let team = Team::new(Form { program: Program::Library, is_set: false }, LONG_TTL);
+    let team = Team::new(Form { program: Program::Library, is_set: false }, POLL);
     let runtime = Runtime::new().unwrap();
     let voters = quorate::Voters::new(team.voters.urls()).unwrap();
     let led = runtime.block_on(futures_util::future::join_all((0..120).map(async |number| {
         let mut election =
-            Election::builder(format!("tenant-{number}")).ttl(LONG_TTL).start(&voters).unwrap();
+            Election::builder(format!("tenant-{number}")).ttl(team.ttl).start(&voters).unwrap();
         election.campaign().await.unwrap()
     })));
     let lists = || team.voters.servers[0].command(&["KEYS", "*:notes:candidates"]).unwrap().lines().count();

@@ -221,8 +221,12 @@ impl ElectionCommand {
         }
     }
 
-    fn handle_order(&self, child: &mut Child, order: Option<GateCommand>) {
+    fn handle_order(&mut self, child: &mut Child, order: Option<GateCommand>) {
         match order {
+            // This child runs nothing any more, and the next one starts only with the next leadership.
+            Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_asked_to_end || child.is_gone) => {
+                self.back_off(Duration::ZERO, false);
+            }
             Some(GateCommand::Open(term)) => self.open(child, term),
             Some(GateCommand::Close(reason, done)) if child.lease.is_some() => {
                 child.link.send(&ToChild::Stop(reason));

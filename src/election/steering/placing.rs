@@ -281,11 +281,12 @@ impl<'a> Decision<'a> {
         }
         let notice = seat.notice.get_or_insert_with(|| {
             let has_others = knowledge.roster.present(knowledge.now).any(|one| one.id != knowledge.me.id);
-            self.outlook.calls |= reason == HandoverReason::Pause && has_others;
+            self.outlook.calls |= reason == HandoverReason::Pause && has_others && !knowledge.has_unlisted;
             Arc::clone(self.notice.get_or_insert_with(|| Arc::new(Notice::new(knowledge))))
         });
         let Some(took) = notice.took(reason, knowledge) else {
-            self.outlook.gives_notice = true;
+            // No note of an unlisted candidate would shorten the notice of a pause.
+            self.outlook.gives_notice |= reason != HandoverReason::Pause || !knowledge.has_unlisted;
             return false;
         };
         // If less of the pause is left than the others needed to notice it, the work need not stop.

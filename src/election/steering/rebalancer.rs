@@ -10,7 +10,7 @@ use super::roster::Roster;
 use super::{MISSED, local_candidate};
 use crate::balance::{Balancer, MemberId, Members, Order, Seen};
 use crate::clock;
-use crate::core::Moment;
+use crate::core::{Moment, whole_ms};
 use crate::voter::Note;
 
 /// How many notes a member writes per ttl. A note lasts for [`MISSED`] intervals, which is less than a ttl. So when the
@@ -18,6 +18,9 @@ use crate::voter::Note;
 const NOTES_PER_TTL: u32 = 4;
 /// In a large group each member writes less often, so that a voter gets at most a hundred of these notes a second.
 const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
+
+/// Work that another member has led for this part of the ttl counts as sound.
+const LASTING_PART_OF_TTL: u32 = 2;
 
 pub(super) struct Rebalancer {
     member: MemberId,
@@ -97,8 +100,8 @@ impl Rebalancer {
         Note { name: local_candidate::id(self.member), text, left: self.interval() * MISSED }
     }
 
-    /// Whether this process does without a share for a while, because its work has failed and none runs. The others
-    /// would stop sound work for it again and again. Without other members it keeps trying.
+    /// Whether this process does without a share for a while, because all its work has failed and that of others lasts.
+    /// They would stop sound work for it again and again. If work fails everywhere, all keep their shares.
     pub(super) fn is_failing(&mut self, seats: &Seats, now: Moment) -> bool {
         let checked = std::mem::replace(&mut self.checked, now);
         let is_sound = |seat: &Seat| seat.handle.holds(now) && !seat.handle.has_failed_work(now);
@@ -106,16 +109,29 @@ impl Rebalancer {
         if std::mem::replace(&mut self.has_sound_work, has_sound_work) != has_sound_work {
             self.retries.note_success(now, has_sound_work);
         }
-        let has_others = self.members.keys().any(|member| *member != self.member);
-        let has_failed = || seats.iter().any(|seat| seat.handle.has_failed_since(checked));
-        if has_others && !has_sound_work && self.retries.may_begin(now) && has_failed() {
-            let pause_ms = crate::core::whole_ms(self.retries.begin(now, self.ttl));
+        let is_waiting = !self.retries.may_begin(now);
+        if has_sound_work || !is_waiting && !seats.iter().any(|seat| seat.handle.has_failed_since(checked)) {
+            return false;
+        }
+        let lasts_elsewhere =
+            |seat: &Seat| seat.handle.other_has_led_for(now) >= self.ttl / LASTING_PART_OF_TTL;
+        if !seats.iter().any(lasts_elsewhere) {
+            self.retries = Retries::default();
+            return false;
+        }
+        if !is_waiting {
+            let pause_ms = whole_ms(self.retries.begin(now, self.ttl));
             tracing::warn!(
                 pause_ms,
                 "all work of this process has failed: leaving its share to the others for a while"
             );
         }
-        has_others && !self.retries.may_begin(now)
+        true
+    }
+
+    /// How many members there are.
+    pub(super) fn members(&self) -> usize {
+        self.members.len()
     }
 
     /// Whether a member is in no list of candidates.

@@ -23,6 +23,10 @@ const READ_DELAY: Duration = Duration::from_secs(1);
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
 /// that has crashed, or is of an earlier version, never writes.
 const MOST_REREADS: u32 = 20;
+/// The same for a shelf of sets, on which some leader has nearly always crashed.
+const MOST_REREADS_OF_SETS: u32 = 2;
+/// All members of a set read after each change, so for each of so many they wait once more.
+const MEMBERS_PER_READ_DELAY: usize = 10;
 /// Interval of attempts to write while fewer than a quorum of voters respond.
 const RETRY: Duration = Duration::from_secs(5);
 /// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
@@ -73,6 +77,8 @@ pub(super) enum Recorded {
         is_alone: bool,
     },
     Event(ElectionHandle, ElectionEvent),
+    /// How many processes share the set.
+    Members(usize),
     /// An election of this name has ended.
     Left(String),
 }
@@ -97,12 +103,16 @@ pub(super) async fn keep(
             () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() && !closing.is_cancelled() => {
                 let now = clock::now().at;
                 let is_due = |shelf: &ShelfRecorder| shelf.due.is_some_and(|due| due.is_at_or_before(now));
-                closing.run_until_cancelled(shelves.write(&note_store, is_due)).await;
+                closing.run_until_cancelled(shelves.write(&note_store, SHELVES_AT_ONCE, is_due)).await;
             }
         }
     }
-    let _ = tokio::time::timeout(LAST_NOTES, shelves.write(&note_store, |shelf| !shelf.unwritten.is_empty()))
-        .await;
+    // All at once: each waits for a silent voter.
+    let _ = tokio::time::timeout(
+        LAST_NOTES,
+        shelves.write(&note_store, usize::MAX, |shelf| !shelf.unwritten.is_empty()),
+    )
+    .await;
 }
 
 #[derive(Default)]
@@ -124,6 +134,12 @@ impl Shelves {
             Recorded::Event(handle, event) => {
                 self.of(&handle.candidate_info().election).on_event(&handle, &event)
             }
+            Recorded::Members(members) => {
+                let slowness = u32::try_from(members / MEMBERS_PER_READ_DELAY).unwrap_or(u32::MAX);
+                self.all
+                    .values_mut()
+                    .for_each(|shelf| shelf.further_delay = READ_DELAY.saturating_mul(slowness));
+            }
             Recorded::Left(election) => {
                 let elections = &mut self.of(&election).elections;
                 let handles = elections.entry(election.clone()).or_default();
@@ -140,10 +156,15 @@ impl Shelves {
         self.all.entry(shelf).or_default()
     }
 
-    async fn write(&mut self, note_store: &NoteStore, is_meant: impl Fn(&ShelfRecorder) -> bool) {
+    async fn write(
+        &mut self,
+        note_store: &NoteStore,
+        at_once: usize,
+        is_meant: impl Fn(&ShelfRecorder) -> bool,
+    ) {
         let meant = self.all.iter_mut().filter(|(_, recorder)| is_meant(recorder));
         let writes: Vec<_> = meant.map(|(shelf, recorder)| recorder.write(note_store, *shelf)).collect();
-        stream::iter(writes).buffer_unordered(SHELVES_AT_ONCE).count().await;
+        stream::iter(writes).buffer_unordered(at_once).count().await;
     }
 }
 
@@ -160,6 +181,8 @@ struct ShelfRecorder {
     /// Reads since the last change.
     reads: u32,
     due: Option<Moment>,
+    /// How much longer a member of a large group waits before it only reads.
+    further_delay: Duration,
 }
 
 impl ShelfRecorder {
@@ -198,7 +221,8 @@ impl ShelfRecorder {
     /// Changes of other elections do not put off what is about to be written.
     fn changed(&mut self) {
         let now = clock::now().at;
-        let due = now.plus(if self.unwritten.is_empty() { READ_DELAY } else { WRITE_DELAY });
+        let due =
+            now.plus(if self.unwritten.is_empty() { READ_DELAY + self.further_delay } else { WRITE_DELAY });
         self.due =
             Some(self.due.filter(|_| self.elections.len() > 1).map_or(due, |before| before.earliest(due)));
         self.reads = 0;
@@ -233,12 +257,14 @@ impl ShelfRecorder {
         // Leaderships that a full shelf has dropped never appear.
         let has_room = shelf == Shelf::Singles || responses.iter().all(|(_, notes)| notes.len() < MOST_NOTES);
         self.reads += 1;
-        let is_late = self.show(history, &elected) && has_room && self.reads <= MOST_REREADS;
+        let most_rereads = if shelf == Shelf::Singles { MOST_REREADS } else { MOST_REREADS_OF_SETS };
+        let is_late = self.show(history, &elected) && has_room && self.reads <= most_rereads;
         // The leader gives voters back what they have lost; in a pause, everybody does.
         let is_keeper =
             !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);
         let review = is_keeper.then_some(if self.leads.is_empty() { REVIEW_IN_PAUSE } else { REVIEW });
-        let wait = if is_late || !elected.is_empty() { Some(READ_DELAY) } else { review };
+        let wait =
+            if is_late || !elected.is_empty() { Some(READ_DELAY + self.further_delay) } else { review };
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && elected.is_empty() {
             let changes = |notes: &[Note]| [removals(&surplus, notes), lacking(&self.known, notes)].concat();

@@ -142,7 +142,9 @@ impl Steering {
         loop {
             let interval = match (is_informed, self.outlook) {
                 (_, Outlook { calls: true, .. }) => Duration::ZERO,
-                (_, Outlook { gives_notice: true, .. }) => NOTICE,
+                (_, Outlook { gives_notice: true, .. }) => {
+                    NOTICE.max(self.rebalancer.as_ref().map_or(NOTICE, Rebalancer::shortest_interval))
+                }
                 (false, _) => self.note_store.borrow().timeout(),
                 (true, Outlook { awaits_others: true, .. }) => TICK.min(self.interval()),
                 (true, _) => self.interval(),
@@ -274,6 +276,9 @@ impl Steering {
         };
         let (read, (), ()) =
             tokio::join!(reading.until(note_store.voters()), sharing, note_store.list_set(lasts));
+        if let Some(rebalancer) = &self.rebalancer {
+            self.record(Recorded::Members(rebalancer.members()));
+        }
         // A request may have been written after the first voters responded.
         self.take_in(read);
         self.log_refusals(read);
@@ -308,9 +313,9 @@ impl Steering {
         if let Some(rebalancer) = self.rebalancer.as_mut().filter(|_| is_informed) {
             rebalancer.give_orders(&mut self.seats, &self.roster, me.priority, now);
         }
-        // Members of a set that run 8712a15 are in no list of candidates, and read the notes half as often.
-        let has_unlisted =
-            self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(&self.roster, now));
+        // Who is in no list of candidates may run 8712a15, whose sets and libraries share reads for half an interval.
+        let has_unlisted = !self.is_announced
+            || self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(&self.roster, now));
         let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
         let longest_notice = all_have_read_after(ttl, &self.note_store.borrow()) + slower;
         let (requests, roster) = (&self.requests, &self.roster);
