@@ -53,6 +53,7 @@ pub struct Check {
 
 /// An `http://` address to check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(clippy::unsafe_derive_deserialize, reason = "only `pin!` is unsafe, and relies on no field")]
 pub struct HealthTarget {
     /// Host and port, as written.
     authority: String,

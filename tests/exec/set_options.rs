@@ -264,7 +264,7 @@ fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
     fs::write(stage.path("names"), "shard-1").unwrap();
     eventually("one child is left", || children(elector(&agent)).len() == 1);
     throughout(Duration::from_secs(2), || {
-        assert_eq!((active(&stage, "one"), runs(&stage, "shard-0")), (1, 1))
+        assert_eq!((active(&stage, "one"), runs(&stage, "shard-0")), (1, 1));
     });
     assert_eq!(agent.end().0, Some(0));
 }

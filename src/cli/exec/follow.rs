@@ -185,7 +185,7 @@ impl Follower {
     fn handle(&mut self, message: Option<&ToChild>) {
         match message {
             Some(&ToChild::Lead(term, _)) if self.shutdown.is_cancelled() => {
-                self.link.send(&FromChild::Closed(term))
+                self.link.send(&FromChild::Closed(term));
             }
             Some(&ToChild::Lead(term, until)) => {
                 self.leadership.elected(clock::now(), term, until, ElectionReason::Vacant);
