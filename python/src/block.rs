@@ -1,4 +1,4 @@
-//! The `with` blocks of leases, locks and elections.
+//! The `with` blocks of leases, locks, elections and sets.
 //!
 //! They end in native code, because Python may run a signal handler before the first line of any Python function. If
 //! the handler raises, as that of Ctrl-C does, the function has done nothing, and `with` does not call it again: the
@@ -10,6 +10,7 @@ use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyDict, PyList, PyTuple};
 
 use crate::election::Election;
+use crate::elections::Elections;
 use crate::errors;
 use crate::lease::Lease;
 
@@ -87,6 +88,26 @@ impl ElectionBlock {
     #[pyo3(signature = (*_error))]
     fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
         let native = slf.getattr(intern!(slf.py(), "_native"))?.cast_into::<Election>()?;
+        let stopping = native.get().stop()?;
+        slf.call_method1(intern!(slf.py(), "_left"), (stopping,)).map(drop)
+    }
+}
+
+/// The base class of Python's sets. Each has a native set as `_native`.
+#[pyclass(frozen, subclass)]
+pub struct ElectionsBlock;
+
+#[pymethods]
+impl ElectionsBlock {
+    #[new]
+    #[pyo3(signature = (*_arguments, **_named))]
+    fn new(_arguments: &Bound<'_, PyTuple>, _named: Option<&Bound<'_, PyDict>>) -> Self {
+        Self
+    }
+
+    #[pyo3(signature = (*_error))]
+    fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
+        let native = slf.getattr(intern!(slf.py(), "_native"))?.cast_into::<Elections>()?;
         let stopping = native.get().stop()?;
         slf.call_method1(intern!(slf.py(), "_left"), (stopping,)).map(drop)
     }

@@ -1,21 +1,25 @@
 //! An election that a program takes part in.
 
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
-use quorate::{ElectionBuilder, Error, Leadership, NotAcquired, Onlooker};
+use quorate::{Error, Leadership, NotAcquired, Onlooker};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
+use tokio_util::sync::DropGuard;
 
 use crate::background::Background;
 use crate::errors;
+use crate::events::Events;
 use crate::home::PerProcess;
 use crate::lease::Lease;
 use crate::pending::Pending;
-use crate::runtime::Service;
-use crate::voters::{Voters, set_if_given};
+use crate::runtime::{self, Service};
+use crate::settings::Settings;
+use crate::voters::Voters;
 
 /// How much longer than its limit a campaign may take, so that it ends by itself and says why it failed.
 const LATE: Duration = Duration::from_millis(100);
@@ -27,23 +31,48 @@ type Leader = (Option<String>, Option<String>, u64);
 #[pyclass(frozen)]
 pub struct Election {
     voters: Py<Voters>,
-    builder: ElectionBuilder,
+    name: String,
+    settings: Settings,
     candidate: PerProcess<Candidate>,
     background: PerProcess<Background>,
-    /// Longer than a single try takes.
-    longest_try: Duration,
 }
 
+/// Ends when its last clone is dropped, or the program ends.
 #[derive(Clone)]
 pub struct Candidate {
-    election: Arc<Mutex<quorate::Election>>,
+    /// `None` once it ends.
+    election: Arc<Mutex<Option<quorate::Election>>>,
     onlooker: Onlooker,
+    ending: Arc<DropGuard>,
 }
 
 impl Candidate {
+    fn new(election: quorate::Election, service: &Service) -> Self {
+        let (onlooker, ending) = (election.onlooker(), service.candidate_token());
+        let election = Arc::new(Mutex::new(Some(election)));
+        let (last, ends) = (Arc::clone(&election), ending.clone());
+        service.spawn_candidate(async move {
+            ends.cancelled().await;
+            let election = last.lock().await.take();
+            if let Some(election) = election {
+                election.end().await;
+            }
+        });
+        Self { election, onlooker, ending: Arc::new(ending.drop_guard()) }
+    }
+
+    /// Never returns if the program ends meanwhile: a daemon thread would print the error.
     pub async fn campaign(&self, wait: Option<Duration>) -> Result<Leadership, NotAcquired> {
+        match self.ending.token().run_until_cancelled(self.campaign_in_turn(wait)).await {
+            Some(won) => won,
+            None => pending().await,
+        }
+    }
+
+    async fn campaign_in_turn(&self, wait: Option<Duration>) -> Result<Leadership, NotAcquired> {
         // Another thread may campaign with this candidate, or a cancelled campaign may still hold the mutex.
         let mut election = self.election.lock().await;
+        let Some(election) = &mut *election else { return pending().await };
         match wait {
             None => Ok(election.campaign().await?),
             Some(limit) => election.campaign_explained(limit).await,
@@ -63,10 +92,16 @@ impl Candidate {
 impl Election {
     fn candidate(&self, py: Python<'_>) -> PyResult<Candidate> {
         let (voters, service) = (self.voters.get().connected(py)?, Service::current()?);
+        // A function of `atexit` may use the election after this package has ended it.
+        if runtime::is_closed()
+            && self.candidate.made().is_some_and(|made| made.ending.token().is_cancelled())
+        {
+            self.candidate.take();
+        }
         let start = || {
             let _runtime = service.runtime.enter();
-            let election = self.builder.clone().start(&voters)?;
-            Ok(Candidate { onlooker: election.onlooker(), election: Arc::new(Mutex::new(election)) })
+            let builder = self.settings.describe(quorate::Election::builder(&self.name));
+            Ok(Candidate::new(builder.start(&voters)?, service))
         };
         self.candidate.get(start).map_err(|error: Error| errors::raised(py, error))
     }
@@ -74,31 +109,16 @@ impl Election {
 
 #[pymethods]
 impl Election {
-    /// Durations are in milliseconds.
     #[new]
-    fn new(
-        voters: Py<Voters>,
-        name: String,
-        ttl: u64,
-        stop_grace: Option<u64>,
-        identity: Option<String>,
-        address: Option<String>,
-        key_prefix: String,
-    ) -> Self {
-        let mut builder =
-            quorate::Election::builder(name).ttl(Duration::from_millis(ttl)).key_prefix(key_prefix);
-        builder = set_if_given(builder, stop_grace.map(Duration::from_millis), ElectionBuilder::stop_grace);
-        builder = set_if_given(builder, identity, ElectionBuilder::identity);
-        builder = set_if_given(builder, address, ElectionBuilder::address);
-        let longest_try = Duration::from_millis(ttl / 4);
-        let (candidate, background) = (PerProcess::new(), PerProcess::new());
-        Self { voters, builder, candidate, background, longest_try }
+    fn new(voters: Py<Voters>, name: String, settings: Settings) -> Self {
+        Self { voters, name, settings, candidate: PerProcess::new(), background: PerProcess::new() }
     }
 
     /// Starts to campaign. The result is a `Lease`.
     fn campaign(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let (candidate, service) = (self.candidate(py)?, Service::current()?);
-        let (wait, longest_try) = (wait.map(Duration::from_millis), self.longest_try);
+        // A single try takes less than a quarter of the ttl.
+        let (wait, longest_try) = (wait.map(Duration::from_millis), self.settings.ttl() / 4);
         let campaign = async move {
             let won = match wait {
                 None => candidate.campaign(None).await,
@@ -135,13 +155,26 @@ impl Election {
 
     /// Who leads, as far as this candidate has seen.
     fn leader(&self, py: Python<'_>) -> PyResult<Option<Leader>> {
-        let leader = self.candidate(py)?.onlooker.leader();
-        Ok(leader.map(|leader| (leader.identity, leader.address, leader.term)))
+        Ok(self.candidate(py)?.onlooker.leader().map(shown))
     }
 
     /// Everything that this candidate knows, as JSON.
     fn status(&self, py: Python<'_>) -> PyResult<String> {
-        let status = self.candidate(py)?.onlooker.status();
-        serde_json::to_string(&status).map_err(|error| PyRuntimeError::new_err(error.to_string()))
+        json(serde_json::to_string(&self.candidate(py)?.onlooker.status()))
     }
+
+    /// The present state, then every change.
+    fn events(&self, py: Python<'_>) -> PyResult<Events> {
+        Ok(Events::new(self.candidate(py)?.onlooker.events()))
+    }
+}
+
+/// A leader as Python gets it.
+pub fn shown(leader: quorate::Leader) -> Leader {
+    (leader.identity, leader.address, leader.term)
+}
+
+/// The result of a conversion to JSON, which fails only by a bug.
+pub fn json<T>(converted: serde_json::Result<T>) -> PyResult<T> {
+    converted.map_err(|error| PyRuntimeError::new_err(error.to_string()))
 }

@@ -16,7 +16,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::errors;
 use crate::home::ProcessLocal;
 use crate::logs::Record;
-use crate::pending::Pending;
+use crate::pending::{Pending, within};
 use crate::runtime::Service;
 
 /// One term. Released by `release`, or in the background when the last reference is gone, unless it `needs_release`.
@@ -34,7 +34,7 @@ pub struct Lease {
     name: String,
     /// The fencing token.
     #[pyo3(get)]
-    term: u64,
+    pub term: u64,
 }
 
 /// Released when the last reference is gone.
@@ -216,10 +216,7 @@ impl Lease {
         let leadership = self.shared(py)?.ask(Clone::clone);
         let wait = async move {
             let Some(leadership) = leadership else { return Some(word(EndReason::Resigned)) };
-            match limit.map(Duration::from_millis) {
-                None => Some(word(leadership.wait().await)),
-                Some(limit) => tokio::time::timeout(limit, leadership.wait()).await.ok().map(word),
-            }
+            within(limit, leadership.wait()).await.map(word)
         };
         Pending::begin(wait, |py, reason| reason.into_py_any(py))
     }

@@ -12,23 +12,33 @@
 mod background;
 mod block;
 mod election;
+mod elections;
 mod errors;
+mod events;
 mod home;
 mod lease;
 mod logs;
+mod metrics;
 mod pending;
 mod runtime;
+mod settings;
 mod voters;
 
 /// The Python module.
 #[pyo3::pymodule(name = "_native")]
 mod native {
     #[pymodule_export]
-    use super::block::{ElectionBlock, LeaseBlock, LockBlock};
+    use super::block::{ElectionBlock, ElectionsBlock, LeaseBlock, LockBlock};
     #[pymodule_export]
     use super::election::Election;
     #[pymodule_export]
+    use super::elections::Elections;
+    #[pymodule_export]
+    use super::events::Events;
+    #[pymodule_export]
     use super::lease::Lease;
+    #[pymodule_export]
+    use super::metrics::Metrics;
     #[pymodule_export]
     use super::pending::Pending;
     #[pymodule_export]

@@ -141,6 +141,14 @@ impl Outcome {
     }
 }
 
+/// The result of an operation, or `None` after this many milliseconds.
+pub async fn within<T>(limit: Option<u64>, operation: impl Future<Output = T>) -> Option<T> {
+    match limit {
+        None => Some(operation.await),
+        Some(limit) => tokio::time::timeout(Duration::from_millis(limit), operation).await.ok(),
+    }
+}
+
 /// Ends an operation that was aborted or panicked.
 struct End(Arc<Outcome>);
 

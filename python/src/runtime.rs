@@ -26,6 +26,9 @@ const LONGEST_STEP: Duration = Duration::from_secs(1);
 /// How long the end of the interpreter waits for leases to be released, which is longer than a voter takes to respond;
 /// and how long for each queue to Python.
 const LAST_RELEASES: Duration = Duration::from_secs(1);
+/// How long it then waits for the last notes of candidates, which the library limits to 200 ms. All of it passes only
+/// if a daemon thread keeps a leadership.
+const LAST_NOTES: Duration = Duration::from_millis(500);
 /// The interpreter ends. A thread that attached to it from now on could crash the process.
 static IS_CLOSED: AtomicBool = AtomicBool::new(false);
 /// How many logs may wait for Python. More are dropped: a program that cannot keep up has seen enough of them.
@@ -42,6 +45,8 @@ pub struct Service {
     /// Closed once the threads that call Python are attached to it.
     attaching: Mutex<Receiver<Infallible>>,
     releases: TaskTracker,
+    /// The tasks that end elections and sets.
+    candidates: TaskTracker,
     leases: Mutex<Leases>,
 }
 
@@ -112,6 +117,7 @@ impl Service {
             ending: CancellationToken::new(),
             attaching: Mutex::new(attaching),
             releases: TaskTracker::new(),
+            candidates: TaskTracker::new(),
             leases: Mutex::default(),
         })
     }
@@ -125,6 +131,17 @@ impl Service {
 
     pub fn leases(&self) -> MutexGuard<'_, Leases> {
         self.leases.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// A token for a candidate to end by. The end of the program cancels it, unless the candidate starts after that,
+    /// in a function of `atexit`.
+    pub fn candidate_token(&self) -> CancellationToken {
+        if is_closed() { CancellationToken::new() } else { self.ending.child_token() }
+    }
+
+    /// Runs a task that lasts until a candidate has written its last notes. The end of the interpreter waits for it.
+    pub fn spawn_candidate(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.candidates.spawn_on(task, self.runtime.handle());
     }
 
     /// Goes on with a release even if nobody waits for it. The end of the interpreter waits for it.
@@ -221,7 +238,8 @@ pub fn stay_away_from_the_end() {
     }
 }
 
-/// The interpreter ends. Releases everything if the program's work is over, and waits for releases and their logs.
+/// The interpreter ends. Releases everything if the program's work is over, and waits for releases, the last notes
+/// of candidates, and their logs.
 #[pyfunction]
 pub fn close(py: Python<'_>, is_work_over: bool) {
     let Some(service) = CURRENT.made() else {
@@ -238,11 +256,11 @@ pub fn close(py: Python<'_>, is_work_over: bool) {
                 lease.end();
             }
         }
-        service.releases.close();
-        // A lease that is not released by then expires.
-        let _ = service
-            .runtime
-            .block_on(async { tokio::time::timeout(LAST_RELEASES, service.releases.wait()).await });
+        // A lease that is not released by then expires, and so does the note about a candidate.
+        for (tasks, limit) in [(&service.releases, LAST_RELEASES), (&service.candidates, LAST_NOTES)] {
+            tasks.close();
+            let _ = service.runtime.block_on(async { tokio::time::timeout(limit, tasks.wait()).await });
+        }
         service.queue.drain();
         IS_CLOSED.store(true, Ordering::SeqCst);
         // Waits for what is being handled, such as a log in a slow handler.

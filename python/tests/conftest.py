@@ -7,6 +7,7 @@ import socket
 import subprocess
 import sys
 import time
+import uuid
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, TypeVar
@@ -179,3 +180,42 @@ def run() -> Iterator[Callable[..., Program]]:
         if program.poll() is None:
             program.kill()
         program.communicate()
+
+
+class Operator:
+    """Runs commands of the real `quorate` program on the voters and the key prefix of a test."""
+
+    def __init__(self, servers: Servers, prefix: str) -> None:
+        self.flags = [f"--key-prefix={prefix}", *(f"--voter={name}={one.url}" for name, one in zip("abc", servers))]
+        self.started: list[subprocess.Popen[str]] = []
+
+    def start(self, *command: str) -> subprocess.Popen[str]:
+        program = str(ROOT / "target/debug/quorate")
+        self.started.append(subprocess.Popen([program, *command, *self.flags], stdout=subprocess.PIPE, text=True))
+        return self.started[-1]
+
+    def __call__(self, *command: str) -> str:
+        """What a command prints. `status` also fails if nobody leads."""
+        process = self.start(*command)
+        output, _ = process.communicate(timeout=PATIENCE)
+        assert process.returncode == 0 or command[0] == "status", output
+        return output
+
+
+@pytest.fixture
+def prefix(one: Servers, three: Servers) -> str:
+    """A key prefix of the test's own, which the servers have had for a day."""
+    name = uuid.uuid4().hex
+    for servers in one, three:
+        for server in servers:
+            server.client.copy("quorate:memory", f"{name}:memory")
+    return name
+
+
+@pytest.fixture
+def operate(three: Servers, prefix: str) -> Iterator[Operator]:
+    operator = Operator(three, prefix)
+    yield operator
+    for process in operator.started:
+        process.kill()
+        process.wait()

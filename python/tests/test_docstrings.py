@@ -11,7 +11,14 @@ from conftest import Servers
 
 
 @pytest.mark.parametrize(
-    "name", ["quorate", *(f"quorate.{name}" for name in ("_election", "_lease", "_lock", "_voters", "compat"))]
+    "name",
+    [
+        "quorate",
+        *(
+            f"quorate.{name}"
+            for name in ("_election", "_elections", "_lease", "_lock", "_observing", "_voters", "compat")
+        ),
+    ],
 )
 def test_they_run(name: str, one: Servers, capsys: pytest.CaptureFixture[str]) -> None:
     names = {

@@ -220,3 +220,32 @@ def test_the_readme_s_program_runs(one: Servers) -> None:
     with pytest.raises(InterruptedError):
         exec(code, names)
     assert len(done) == 2 and isinstance(names["voters"], quorate.Voters)
+
+
+def test_two_sharded_consumers_share_the_queues(start: Callable[..., Program], one: Servers) -> None:
+    shards = [f"orders-{number}" for number in range(8)]
+
+    def readers() -> set[str]:
+        """The connections that wait for an order."""
+        clients: Any = one[0].client.client_list()
+        return {client["id"] for client in clients if client["cmd"] == "blmove" and "b" in client["flags"]}
+
+    def order_from_each() -> None:
+        for shard in shards:
+            one[0].client.rpush(shard, "apples")
+
+    def handled(program: Program, count: int) -> list[str]:
+        return [program.line().split()[2] for _ in range(count)]
+
+    first = start(EXAMPLES / "sharded_consumer.py")
+    order_from_each()
+    assert sorted(handled(first, 8)) == shards
+    before = eventually("it reads all queues", lambda: len(now := readers()) == 8 and now)
+    second = start(EXAMPLES / "sharded_consumer.py")
+    eventually("each reads four", lambda: len(now := readers()) == 8 and len(now - before) == 4)
+    order_from_each()
+    assert sorted(handled(first, 4) + handled(second, 4)) == shards
+    eventually("all are handled", lambda: not one[0].client.keys("orders-?:taken"))
+    stop(first)
+    order_from_each()
+    assert sorted(handled(second, 8)) == shards

@@ -9,10 +9,12 @@ charged invoice 42
 `Voters` is where everything begins. The pages are docs/python.md and docs/from-other-locks.md of the repository.
 """
 
-from ._election import Election, Leader
+from ._election import Election
+from ._elections import Elections
 from ._lease import AsyncLease, Lease
 from ._lock import Lock
 from ._native import VERSION
+from ._observing import Event, Events, Leader, Metrics
 from ._voters import Voters
 from .errors import (
     ForkedError,
@@ -35,11 +37,15 @@ __version__ = VERSION
 __all__ = [
     "AsyncLease",
     "Election",
+    "Elections",
+    "Event",
+    "Events",
     "ForkedError",
     "Leader",
     "Lease",
     "LeaseLostError",
     "Lock",
+    "Metrics",
     "NotAcquiredError",
     "NotHeldError",
     "OtherVotersError",

@@ -5,22 +5,15 @@ from __future__ import annotations
 import json
 import weakref
 from collections.abc import AsyncIterator, Iterator
-from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from . import _native
 from ._lease import AsyncLease, Lease
+from ._observing import Events, Leader
 from ._waiting import Duration, finish, finish_async, limit
 
 if TYPE_CHECKING:
     from ._native import Pending
-
-
-class Leader(NamedTuple):
-    """Who leads, as a candidate has seen."""
-
-    identity: str | None
-    address: str | None
-    term: int
 
 
 class Election(_native.ElectionBlock):
@@ -87,9 +80,16 @@ class Election(_native.ElectionBlock):
         return None if leader is None else Leader(*leader)
 
     def status(self) -> dict[str, Any]:
-        """Everything that this process knows about the election: the document that docs/http-api.md describes."""
+        """Everything that this process knows about the election: the document that docs/http-api.md describes.
+
+        Its "history" has the latest leaderships of all candidates.
+        """
         status: dict[str, Any] = json.loads(self._native.status())
         return status
+
+    def events(self) -> Events:
+        """The present state of the election, then every change. The first call begins to watch."""
+        return Events(self._native.events(), self)
 
     def start(self) -> Election:
         """Campaigns in the background from now on, again after each loss, for as long as this object exists.

@@ -91,9 +91,9 @@ class Lease(_AnyLease, _native.LeaseBlock):
     def wait(self, timeout: Duration | None = None) -> str | None:
         """Waits until the work must stop, and says why; `None` once the timeout has passed.
 
-        "released" (also if it is to be released for `quorate pause`), "lapsed" (no majority of the voters could be
-        reached for too long, or the process was stopped), "lost" (a majority lost its data) or "suspended" (the machine
-        or its clock stood still).
+        "released" (also if it is to be released for a pause or a handover), "lapsed" (no majority of the voters could
+        be reached for too long, or the process was stopped), "lost" (a majority lost its data) or "suspended" (the
+        machine or its clock stood still).
         """
         return finish(self._native.wait(limit("timeout", timeout)))
 

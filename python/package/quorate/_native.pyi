@@ -3,13 +3,27 @@
 from collections.abc import Callable
 from os import PathLike
 from types import TracebackType
-from typing import Generic, TypeVar
+from typing import ClassVar, Generic, TypedDict, TypeVar
 
 from ._lease import Lease as _Lease
 
 T = TypeVar("T")
 
 VERSION: str
+
+# These three exist only for type checkers.
+LeaderFields = tuple[str | None, str | None, int]
+EventFields = tuple[str, str, int | None, str | None, LeaderFields | None, int]
+
+class Settings(TypedDict):
+    ttl: int
+    stop_grace: int | None
+    identity: str | None
+    address: str | None
+    key_prefix: str
+    priority: int
+    failback_after: int | None
+    metrics: Metrics | None
 
 class LeaseBlock:
     def __exit__(
@@ -23,6 +37,11 @@ class LockBlock:
     ) -> None: ...
 
 class ElectionBlock:
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None: ...
+
+class ElectionsBlock:
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None: ...
@@ -73,22 +92,32 @@ class Voters:
     ) -> Pending[Lease]: ...
 
 class Election:
-    def __new__(
-        cls,
-        voters: Voters,
-        name: str,
-        ttl: int,
-        stop_grace: int | None,
-        identity: str | None,
-        address: str | None,
-        key_prefix: str,
-    ) -> Election: ...
+    def __new__(cls, voters: Voters, name: str, settings: Settings) -> Election: ...
     def campaign(self, wait: int | None) -> Pending[Lease]: ...
     def start(self) -> None: ...
     def leadership(self) -> Lease | None: ...
     def stop(self) -> Pending[None] | None: ...
-    def leader(self) -> tuple[str | None, str | None, int] | None: ...
+    def leader(self) -> LeaderFields | None: ...
     def status(self) -> str: ...
+    def events(self) -> Events: ...
+
+class Elections:
+    def __new__(
+        cls, voters: Voters, names: list[str], name: str, weight: int, is_balanced: bool, settings: Settings
+    ) -> Elections: ...
+    def next(self, wait: int | None) -> Pending[Lease | None]: ...
+    def set_names(self, names: list[str]) -> Pending[None]: ...
+    def leader(self, election: str) -> Pending[LeaderFields | None]: ...
+    def status(self, election: str) -> Pending[str]: ...
+    def events(self) -> Pending[Events | None]: ...
+    def stop(self) -> Pending[None] | None: ...
+
+class Events:
+    def next(self, wait: int | None) -> Pending[EventFields | None]: ...
+
+class Metrics:
+    CONTENT_TYPE: ClassVar[str]
+    def render(self) -> str: ...
 
 def before_fork() -> None: ...
 def after_fork() -> None: ...

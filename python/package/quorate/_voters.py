@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from functools import partial
 from os import PathLike
-from typing import Any, Union
+from typing import Any, Literal, Union
 
 from . import _native
 from ._election import Election
+from ._elections import Elections, names_of
 from ._lock import Lock
+from ._observing import Metrics
 from ._waiting import Duration, limit, milliseconds, optional_texts, texts
 from .errors import SettingError
 
@@ -17,6 +19,8 @@ Path = Union[str, "PathLike[str]"]
 
 #: What a single server is called. The list of names is stored there, and all programs must give the same one.
 _ONLY = "a"
+#: The largest priority, and the largest weight.
+_LARGEST = 1000
 
 
 class Voters:
@@ -127,21 +131,87 @@ class Voters:
         identity: str | None = None,
         address: str | None = None,
         key_prefix: str = "quorate",
+        priority: int = 0,
+        failback_after: Duration | None = None,
+        metrics: Metrics | None = None,
     ) -> Election:
         """An election of one leader among all processes that give this name.
 
         After a crash of the leader the next one takes over about one `ttl` later. `stop_grace` is how long the work may
         take to stop, three tenths of the ttl unless given: so much earlier a leadership becomes false. `identity` and
         `address` are shown to others.
+
+        A candidate with a higher `priority`, 0 to 1000, gets a free election first. With `failback_after` it also takes
+        the leadership from a lower priority, once it has been able to lead for so long.
         """
-        texts(name=name, key_prefix=key_prefix)
-        optional_texts(identity=identity, address=address)
-        grace_ms = None if stop_grace is None else milliseconds("stop_grace", stop_grace)
-        native = _native.Election(self._native, name, milliseconds("ttl", ttl), grace_ms, identity, address, key_prefix)
-        return Election(native)
+        texts(name=name)
+        settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
+        return Election(_native.Election(self._native, name, settings))
+
+    def elections(
+        self,
+        names: Iterable[str],
+        *,
+        weight: int = 1,
+        balance: Literal["share", "none"] = "share",
+        name: str = "several",
+        ttl: Duration = 10,
+        stop_grace: Duration | None = None,
+        identity: str | None = None,
+        address: str | None = None,
+        key_prefix: str = "quorate",
+        priority: int = 0,
+        failback_after: Duration | None = None,
+        metrics: Metrics | None = None,
+    ) -> Elections:
+        """One election for each name, spread over all processes that give the same names. Takes part from now on.
+
+        A process of `weight` 2 leads twice as many as one of weight 1; the largest is 1000. With `balance="none"`
+        nothing is handed over: first come, first served. The processes of the highest `priority` share the elections.
+        `name` is the label of the metrics that the elections share. The other arguments are those of `election`.
+        """
+        texts(name=name)
+        if balance not in ("share", "none"):
+            raise SettingError(f'balance = {balance!r} must be "share" or "none"')
+        weight = _number("weight", weight, least=1)
+        settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
+        return Elections(_native.Elections(self._native, names_of(names), name, weight, balance == "share", settings))
 
     def __repr__(self) -> str:
         return f"<Voters {', '.join(self._servers)}>"
 
     def __reduce__(self) -> tuple[object, ...]:
         return partial(Voters, self._servers, **self._settings), ()
+
+
+def _settings(
+    ttl: Duration,
+    stop_grace: Duration | None,
+    identity: str | None,
+    address: str | None,
+    key_prefix: str,
+    priority: int,
+    failback_after: Duration | None,
+    metrics: Metrics | None,
+) -> _native.Settings:
+    """What an election and a set have in common, as the native module takes it."""
+    texts(key_prefix=key_prefix)
+    optional_texts(identity=identity, address=address)
+    if metrics is not None and not isinstance(metrics, Metrics):
+        raise SettingError(f"metrics must be a quorate.Metrics, not {type(metrics).__name__}")
+    return {
+        "ttl": milliseconds("ttl", ttl),
+        "stop_grace": None if stop_grace is None else milliseconds("stop_grace", stop_grace),
+        "identity": identity,
+        "address": address,
+        "key_prefix": key_prefix,
+        "priority": _number("priority", priority, least=0),
+        "failback_after": limit("failback_after", failback_after),
+        "metrics": None if metrics is None else metrics._native,
+    }
+
+
+def _number(setting: str, number: int, least: int) -> int:
+    if isinstance(number, bool) or not isinstance(number, int) or not least <= number <= _LARGEST:
+        raise SettingError(f"{setting} = {number!r} must be a whole number from {least} to {_LARGEST}")
+    return number

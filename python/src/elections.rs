@@ -1,0 +1,214 @@
+//! A set of elections that a program takes part in.
+//!
+//! One task owns the set. It keeps the leaderships that the program has not taken yet, and releases those whose work
+//! must stop: so a program that is busy with something else holds up no pause and no handover.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use quorate::{Assignment, Balance, Error};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio_util::sync::{CancellationToken, DropGuard};
+use tracing::{error, warn};
+
+use crate::election::{json, shown};
+use crate::errors;
+use crate::events::Events;
+use crate::home::ProcessLocal;
+use crate::lease::Lease;
+use crate::pending::{Pending, within};
+use crate::runtime::Service;
+use crate::settings::Settings;
+use crate::voters::Voters;
+
+/// A call on the set, which its task makes.
+type Request = Box<dyn FnOnce(&quorate::Elections) + Send>;
+
+/// A set belongs to the process that started it. Dropping it hands all elections over.
+#[pyclass(frozen)]
+pub struct Elections {
+    running: ProcessLocal<Running>,
+}
+
+struct Running {
+    /// Unbounded, because each caller waits for its response.
+    requests: mpsc::UnboundedSender<Request>,
+    inbox: watch::Sender<Inbox>,
+    stopping: DropGuard,
+    /// Cancelled when all elections are released, and the last notes are written.
+    ended: CancellationToken,
+    ttl: Duration,
+}
+
+/// What waits for the program.
+#[derive(Default)]
+struct Inbox {
+    /// The leaderships that it has not taken yet, by election.
+    leases: BTreeMap<String, Lease>,
+    /// Why no more will come.
+    end: Option<Result<(), String>>,
+}
+
+impl Elections {
+    fn running(&self, py: Python<'_>) -> PyResult<&Running> {
+        self.running.get().ok_or_else(|| errors::forked(py))
+    }
+
+    /// The result of a call on the set; `None` once it is stopped.
+    fn request<T: Send + 'static, F: FnOnce(&quorate::Elections) -> T + Send + 'static>(
+        &self,
+        py: Python<'_>,
+        call: F,
+    ) -> PyResult<impl Future<Output = Option<T>> + use<T, F>> {
+        let (respond, response) = oneshot::channel();
+        // If the task has ended, the request is dropped, and so is `respond`.
+        let _ = self.running(py)?.requests.send(Box::new(move |set| drop(respond.send(call(set)))));
+        Ok(async move { response.await.ok() })
+    }
+}
+
+#[pymethods]
+impl Elections {
+    #[new]
+    #[expect(clippy::needless_pass_by_value, reason = "Python's arguments are extracted as values")]
+    fn new(
+        py: Python<'_>,
+        voters: &Voters,
+        names: Vec<String>,
+        name: String,
+        weight: u16,
+        is_balanced: bool,
+        settings: Settings,
+    ) -> PyResult<Self> {
+        let (voters, service) = (voters.connected(py)?, Service::current()?);
+        let balance = if is_balanced { Balance::Share } else { Balance::None };
+        let builder = quorate::Elections::builder(names).name(name).weight(weight).balance(balance);
+        let started = {
+            let _runtime = service.runtime.enter();
+            builder.each(|each| settings.describe(each)).start(&voters)
+        };
+        let set = started.map_err(|error| errors::raised(py, error))?;
+        let ((requests, queue), inbox) = (mpsc::unbounded_channel(), watch::Sender::default());
+        let (stopping, ended) = (service.candidate_token(), CancellationToken::new());
+        let (task, ends) =
+            (take_part(set, queue, inbox.clone(), stopping.clone(), service), ended.clone().drop_guard());
+        service.spawn_candidate(async move {
+            let _ends = ends;
+            task.await;
+        });
+        let running =
+            Running { requests, inbox, stopping: stopping.drop_guard(), ended, ttl: settings.ttl() };
+        Ok(Self { running: ProcessLocal::new(running) })
+    }
+
+    /// Waits for the next leadership: a `Lease`, or `None` once the set is stopped or after this many milliseconds.
+    fn next(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
+        let next = within(wait, take(self.running(py)?.inbox.clone()));
+        Pending::begin(next, |py, taken| match taken.unwrap_or(Ok(None)) {
+            Ok(Some(lease)) => Lease::show(py, Ok(lease)),
+            Ok(None) => Ok(py.None()),
+            Err(cause) => Err(errors::raised(py, Error::Ended { cause })),
+        })
+    }
+
+    /// Replaces the names, unless the set is stopped.
+    fn set_names(&self, py: Python<'_>, names: Vec<String>) -> PyResult<Pending> {
+        Pending::begin(self.request(py, |set| set.set_names(names))?, |py, outcome| {
+            outcome.transpose().map(|_| py.None()).map_err(|error| errors::raised(py, error))
+        })
+    }
+
+    /// Who leads one of the elections, or `None`.
+    fn leader(&self, py: Python<'_>, election: String) -> PyResult<Pending> {
+        let leader = self.request(py, move |set| set.onlooker(&election)?.leader())?;
+        Pending::begin(leader, |py, leader| leader.flatten().map(shown).into_py_any(py))
+    }
+
+    /// The status of one of the elections as JSON, which may be `null`.
+    fn status(&self, py: Python<'_>, election: String) -> PyResult<Pending> {
+        let status = self.request(py, move |set| Some(set.onlooker(&election)?.status()))?;
+        Pending::begin(status, |py, status| json(serde_json::to_string(&status))?.into_py_any(py))
+    }
+
+    /// `Events`, or `None` once the set is stopped.
+    fn events(&self, py: Python<'_>) -> PyResult<Pending> {
+        let events = self.request(py, quorate::Elections::events)?;
+        Pending::begin(events, |py, events| events.map(Events::new).into_py_any(py))
+    }
+
+    /// Hands all elections over, and waits for at most a ttl until the program has released its leaderships. `None` in
+    /// a child of a fork, which may leave a block that its parent entered.
+    pub fn stop(&self) -> PyResult<Option<Pending>> {
+        let Some(running) = self.running.get() else { return Ok(None) };
+        running.stopping.token().cancel();
+        let (ended, ttl) = (running.ended.clone(), running.ttl);
+        let stop = async move {
+            if tokio::time::timeout(ttl, ended.cancelled()).await.is_err() {
+                warn!(target: "quorate", "the elections were stopped, but a leadership is still held: use `with`, or call release()");
+            }
+        };
+        Pending::begin(stop, |py, ()| Ok(py.None())).map(Some)
+    }
+}
+
+/// Takes a leadership from the inbox. Dropping the future loses nothing.
+async fn take(inbox: watch::Sender<Inbox>) -> Result<Option<Lease>, String> {
+    let mut changes = inbox.subscribe();
+    loop {
+        let mut taken = None;
+        inbox.send_if_modified(|Inbox { leases, end }| {
+            let lease = leases.pop_first().map(|(_, lease)| Ok(Some(lease)));
+            taken = lease.or_else(|| Some(end.clone()?.map(|()| None)));
+            false
+        });
+        if let Some(taken) = taken {
+            return taken;
+        }
+        // Cannot fail: `inbox` is a sender.
+        let _ = changes.changed().await;
+    }
+}
+
+async fn take_part(
+    mut set: quorate::Elections,
+    mut requests: mpsc::UnboundedReceiver<Request>,
+    inbox: watch::Sender<Inbox>,
+    stopping: CancellationToken,
+    service: &'static Service,
+) {
+    let end = loop {
+        let assignment = tokio::select! {
+            biased;
+            () = stopping.cancelled() => break Ok(()),
+            Some(request) = requests.recv() => {
+                request(&set);
+                continue;
+            }
+            assignment = set.next() => assignment,
+        };
+        match assignment {
+            Ok(Assignment::Lead(leadership)) => {
+                let (election, lease) =
+                    (leadership.election().to_owned(), Lease::of_election(leadership, service));
+                inbox.send_modify(|inbox| drop(inbox.leases.insert(election, lease)));
+            }
+            // Dropping a lease releases it. One that the program has taken turns false by itself.
+            Ok(Assignment::Stop { election, term, .. }) => inbox.send_modify(|Inbox { leases, .. }| {
+                if leases.get(&election).is_some_and(|lease| lease.term == term) {
+                    leases.remove(&election);
+                }
+            }),
+            Err(Error::Ended { cause }) => {
+                error!(target: "quorate", %cause, "this process does not take part in the elections any more");
+                break Err(cause);
+            }
+            // The election has logged what does not fit, and goes on once that is repaired.
+            Ok(_) | Err(_) => {}
+        }
+    };
+    drop(requests);
+    inbox.send_replace(Inbox { leases: BTreeMap::new(), end: Some(end) });
+    set.end().await;
+}

@@ -1,0 +1,39 @@
+//! The events of an election or a set.
+
+use std::sync::Arc;
+
+use pyo3::IntoPyObjectExt;
+use pyo3::prelude::*;
+use tokio::sync::Mutex;
+
+use crate::election::{json, shown};
+use crate::errors;
+use crate::home::ProcessLocal;
+use crate::pending::{Pending, within};
+
+/// One reader's events, in the process that asked for them.
+#[pyclass(frozen)]
+pub struct Events {
+    events: ProcessLocal<Arc<Mutex<quorate::Events>>>,
+}
+
+impl Events {
+    pub fn new(events: quorate::Events) -> Self {
+        Self { events: ProcessLocal::new(Arc::new(Mutex::new(events))) }
+    }
+}
+
+#[pymethods]
+impl Events {
+    /// Waits for the next event: its fields, or `None` after the last one or after this many milliseconds.
+    fn next(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
+        let events = Arc::clone(self.events.get().ok_or_else(|| errors::forked(py))?);
+        let next = within(wait, async move { events.lock().await.next().await });
+        Pending::begin(next, |py, event| {
+            let Some(event) = event.flatten() else { return Ok(py.None()) };
+            let quorate::Event { election, kind, term, reason, leader, missed, .. } = event;
+            let kind = json(serde_json::to_value(kind))?;
+            (election, kind.as_str(), term, reason, leader.map(shown), missed).into_py_any(py)
+        })
+    }
+}

@@ -1,0 +1,36 @@
+//! The metrics of a program's elections.
+
+use std::convert::Infallible;
+
+use pyo3::prelude::*;
+
+use crate::home::PerProcess;
+
+/// Each process has the series of its own elections.
+#[pyclass(frozen)]
+pub struct Metrics {
+    metrics: PerProcess<quorate::Metrics>,
+}
+
+impl Metrics {
+    pub fn of_this_process(&self) -> quorate::Metrics {
+        let Ok(metrics) = self.metrics.get(|| Ok::<_, Infallible>(quorate::Metrics::new()));
+        metrics
+    }
+}
+
+#[pymethods]
+impl Metrics {
+    #[classattr]
+    const CONTENT_TYPE: &'static str = quorate::Metrics::CONTENT_TYPE;
+
+    #[new]
+    fn new() -> Self {
+        Self { metrics: PerProcess::new() }
+    }
+
+    /// All series in the text format. Keeps the interpreter, so that no thread forks meanwhile.
+    fn render(&self) -> String {
+        self.of_this_process().render()
+    }
+}
