@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use axum::{Json, Router};
 
-use super::choice::ErrorResponse;
+use super::choice::{ErrorResponse, parameter};
 use super::{Endpoints, Readiness, resign, root, switchover, watch};
 use crate::clock;
 use crate::core::Term;
@@ -125,7 +125,7 @@ pub(super) fn ready(
     // One broken shard must not stop the rollouts of all.
     let has_failed =
         || !entries.is_empty() && leaderships().all(|leadership| leadership.has_failed_work(now));
-    let (is_ready, role) = match (parameter(query, "role"), endpoints.readiness) {
+    let (is_ready, role) = match (parameter(query, "role").next().as_deref(), endpoints.readiness) {
         (Some("leader"), _) | (None, Readiness::Leader) => {
             (leaderships().any(|leadership| leadership.leads_before_soft(now)), LEADING)
         }
@@ -235,7 +235,8 @@ async fn verify(
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
     let entry = endpoints.one(query.as_deref())?;
-    let Some(term) = parameter(query.as_deref(), "term").and_then(|text| text.parse::<Term>().ok()) else {
+    let Some(term) = parameter(query.as_deref(), "term").next().and_then(|text| text.parse::<Term>().ok())
+    else {
         let sentence = "say which term is to be verified: /verify?term=N, N a whole number";
         return Ok(text_response(StatusCode::BAD_REQUEST, sentence));
     };
@@ -269,11 +270,6 @@ async fn scrape(State(endpoints): State<Endpoints>) -> Response {
             text_response(StatusCode::INTERNAL_SERVER_ERROR, format!("metrics cannot be written: {error}"))
         }
     }
-}
-
-/// The first value of a parameter, without percent-decoding.
-pub(super) fn parameter<'a>(query: Option<&'a str>, name: &str) -> Option<&'a str> {
-    query?.split('&').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='))
 }
 
 pub(super) fn number(value: u128) -> HeaderValue {

@@ -1,5 +1,6 @@
 //! Finds the elections that a request is about.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
@@ -19,25 +20,25 @@ impl IntoResponse for ErrorResponse {
     }
 }
 
-/// The values of `election` in a query.
-fn names(query: Option<&str>) -> Vec<String> {
+/// The decoded values of a parameter in a query.
+pub(super) fn parameter<'a>(query: Option<&'a str>, name: &'a str) -> impl Iterator<Item = Cow<'a, str>> {
     let pairs = form_urlencoded::parse(query.unwrap_or_default().as_bytes());
-    pairs.filter(|(key, _)| key == "election").map(|(_, name)| name.into_owned()).collect()
+    pairs.filter(move |(key, _)| key == name).map(|(_, value)| value)
 }
 
 impl Endpoints {
     /// Whether a request is about all elections of a set.
     pub(super) fn is_about_set(&self, query: Option<&str>) -> bool {
-        self.directory.is_set() && names(query).is_empty()
+        self.directory.is_set() && parameter(query, "election").next().is_none()
     }
 
     /// The elections that a request names, or all if it names none. An error if one of them is not here.
     pub(super) fn named(&self, query: Option<&str>) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
-        let names = names(query);
+        let names: Vec<_> = parameter(query, "election").collect();
         if names.is_empty() {
             return Ok(self.directory.all());
         }
-        let find = |name: &String| {
+        let find = |name: &Cow<'_, str>| {
             let absent = || format!("this candidate takes no part in the election {name:?}");
             self.directory.find(name).ok_or_else(|| ErrorResponse(StatusCode::NOT_FOUND, absent()))
         };

@@ -182,27 +182,13 @@ fn database(text: &str) -> Result<u32, InvalidText> {
 
 /// Percent-decodes a text; `None` if it is empty.
 fn decoded(text: &str) -> Result<Option<String>, InvalidText> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.bytes();
-    while let Some(byte) = rest.next() {
-        if byte != b'%' {
-            bytes.push(byte);
-            continue;
-        }
-        let mut digit = || rest.next().and_then(|byte| char::from(byte).to_digit(16));
-        let value = digit().zip(digit()).and_then(|(high, low)| u8::try_from(high * 16 + low).ok());
-        match value {
-            Some(byte) => bytes.push(byte),
-            None => {
-                return complaint(
-                    "has a `%` that two hexadecimal digits do not follow",
-                    "write a `%` as %25",
-                );
-            }
-        }
+    // The library would keep such a `%` as it is.
+    let is_escape = |rest: &str| rest.bytes().take(2).filter(u8::is_ascii_hexdigit).count() == 2;
+    if !text.split('%').skip(1).all(is_escape) {
+        return complaint("has a `%` that two hexadecimal digits do not follow", "write a `%` as %25");
     }
-    match String::from_utf8(bytes) {
-        Ok(text) => Ok(Some(text).filter(|text| !text.is_empty())),
+    match percent_encoding::percent_decode_str(text).decode_utf8() {
+        Ok(text) => Ok(Some(text.into_owned()).filter(|text| !text.is_empty())),
         Err(_) => complaint("must be UTF-8 when decoded", "percent-encode the bytes of UTF-8"),
     }
 }
