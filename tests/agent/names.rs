@@ -68,7 +68,7 @@ async fn campaign(name: &str, servers: &Servers) {
     let mut election = Election::builder(name).ttl(TTL).identity("library").start(&voters).unwrap();
     let leadership = tokio::time::timeout(PATIENCE, election.campaign()).await.unwrap().unwrap();
     assert_eq!(election.leader().unwrap().identity.as_deref(), Some("library"));
-    assert_eq!(status(name, servers)["leader"]["identity"], "library");
+    eventually("the voters say so", || status(name, servers)["leader"]["identity"] == "library");
     leadership.resign().await;
 }
 
@@ -95,7 +95,10 @@ fn every_name_is_text_to_every_command_and_to_the_library() {
         }
     });
     let keys = servers.servers.iter().map(|server| server.command(&["KEYS", "*"]).unwrap());
-    assert!(keys.into_iter().all(|keys| keys.is_empty()), "nobody wrote another key");
+    let keys = keys.collect::<Vec<_>>().join("\n");
+    // A program whose runtime is dropped leaves its note as a candidate, which expires by itself.
+    let others = keys.lines().filter(|key| !key.is_empty() && !key.ends_with(":notes:candidates"));
+    assert_eq!(others.collect::<Vec<_>>(), [""; 0], "nobody wrote another key");
 }
 
 #[test]
