@@ -5,6 +5,7 @@
 
 mod admin_client;
 mod agent;
+mod agent_discovery;
 mod check;
 mod completion;
 #[cfg(feature = "demo")]
@@ -17,7 +18,6 @@ mod http_server;
 mod install;
 mod interpreter;
 mod man;
-mod moved;
 mod name_file;
 #[cfg(not(feature = "kubernetes"))]
 mod no_cluster;

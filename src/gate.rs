@@ -8,6 +8,7 @@ mod children;
 mod closing;
 pub mod fence;
 pub mod health;
+pub(crate) mod http_client;
 pub mod runner;
 mod signal_forwarding;
 pub mod status_file;

@@ -10,7 +10,7 @@ use tokio::runtime;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use crate::cli::moved;
+use crate::cli::agent_discovery;
 use crate::config::Config;
 use crate::election::{CandidateInfo, Directory, Mode};
 use crate::http::{self, Endpoints};
@@ -74,7 +74,7 @@ impl HttpServer {
         let Self { directory, metrics } = self;
         let Port { listener, address } = port;
         let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
-        let shown = has_moved.then(|| moved::show(address)).flatten();
+        let shown = has_moved.then(|| agent_discovery::show(address)).flatten();
         // Logged only now, because a reader of this line may send a signal at once.
         tracing::info!(%address, "listening");
         let closing = CancellationToken::new();

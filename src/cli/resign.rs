@@ -6,6 +6,8 @@ mod agent;
 mod find;
 mod hand_over;
 mod several;
+mod status;
+mod waiting;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -6,15 +6,12 @@ use std::io;
 use std::net::Ipv6Addr;
 use std::os::unix::fs::FileExt;
 use std::os::unix::process::CommandExt;
-use std::pin::pin;
 use std::process::{Command, Stdio};
 use std::str::FromStr;
 use std::time::Duration;
 
-use hyper::client::conn::http1;
 use hyper::header::HOST;
 use hyper::{Request, StatusCode, Uri};
-use hyper_util::rt::TokioIo;
 use nix::sys::signal::{Signal, killpg};
 use rustix::fs::{MemfdFlags, memfd_create};
 use serde::{Deserialize, Serialize};
@@ -22,6 +19,7 @@ use tokio::net::TcpStream;
 use tokio::sync::oneshot::error::TryRecvError;
 
 use super::children::{Child, Starter};
+use super::http_client;
 use crate::clock;
 
 /// How much of a command's last line is logged, in bytes.
@@ -158,20 +156,7 @@ impl HealthTarget {
 
     async fn get(&self) -> io::Result<StatusCode> {
         let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
-        let (mut sender, connection) =
-            http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-        let request = Request::get(&self.path)
-            .header(HOST, &self.authority)
-            .body(String::new())
-            .map_err(io::Error::other)?;
-        let mut asking = pin!(sender.send_request(request));
-        let response = tokio::select! {
-            biased;
-            response = &mut asking => response,
-            // The response may have arrived together with the end of the connection.
-            _ = connection => asking.await,
-        };
-        Ok(response.map_err(io::Error::other)?.status())
+        Ok(http_client::send(stream, Request::get(&self.path).header(HOST, &self.authority)).await?.status())
     }
 }
 

@@ -1,17 +1,17 @@
-//! The HTTP client for an agent: one connection for each request, everything bounded.
+//! Requests to an agent: one connection for each request, everything bounded.
 
 use std::time::Duration;
 
 use anyhow::Context;
 use axum::body::{Body, to_bytes};
-use hyper::client::conn::http1;
 use hyper::header::{AUTHORIZATION, HOST, HeaderValue};
 use hyper::{Method, Request, StatusCode};
-use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use url::form_urlencoded;
 
+use super::status::AgentStatus;
 use crate::election::printable;
+use crate::gate::http_client;
 
 /// Longer than an agent waits for its work to stop before it says that it is still waiting.
 const RESIGN_LIMIT: Duration = Duration::from_secs(70);
@@ -27,7 +27,7 @@ const BODY_LIMIT: usize = 32 * 1024 * 1024;
 pub(super) struct Answer {
     pub(super) outcome: Outcome,
     /// The agent's own explanation.
-    pub(super) said: String,
+    pub(super) explanation: String,
     /// The term that it led when it was asked.
     pub(super) term: Option<u64>,
 }
@@ -81,18 +81,15 @@ impl Agent {
                 ));
             }
         };
-        Ok(Answer { outcome, said: printable(body.lines().next().unwrap_or_default()), term })
+        Ok(Answer { outcome, explanation: printable(body.lines().next().unwrap_or_default()), term })
     }
 
     /// # Errors
     ///
     /// As [`Self::resign`].
-    pub(super) async fn status(&self) -> Result<serde_json::Value, String> {
+    pub(super) async fn status(&self) -> Result<AgentStatus, String> {
         let AgentResponse { body, .. } = self.ask(Method::GET, "/status", STATUS_LIMIT).await?;
-        let status: Option<serde_json::Value> = serde_json::from_str(&body).ok();
-        let is_agent =
-            |status: &serde_json::Value| status["election"].is_string() || status["elections"].is_array();
-        status.filter(is_agent).ok_or_else(|| format!("the server at {} is not an agent", self.address))
+        AgentStatus::parse(&body).ok_or_else(|| format!("the server at {} is not an agent", self.address))
     }
 
     async fn ask(&self, method: Method, path: &str, limit: Duration) -> Result<AgentResponse, String> {
@@ -110,14 +107,11 @@ impl Agent {
     async fn converse(&self, method: Method, path: &str) -> anyhow::Result<AgentResponse> {
         let connecting = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(&self.address));
         let stream = connecting.await.context("no connection in time")??;
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
-        // It ends with the sender, which reports its errors.
-        tokio::spawn(connection);
         let mut request = Request::builder().method(method).uri(path).header(HOST, &self.address);
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, token);
         }
-        let response = sender.send_request(request.body(Body::empty())?).await?;
+        let response = http_client::send(stream, request).await?;
         let code = response.status();
         let term = response.headers().get("quorate-term").and_then(|term| term.to_str().ok()?.parse().ok());
         let body = to_bytes(Body::new(response.into_body()), BODY_LIMIT).await?;

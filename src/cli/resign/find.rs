@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 use std::iter;
 
-use serde_json::Value;
-
 use super::agent::Agent;
+use super::status::AgentStatus;
+use crate::cli::agent_discovery;
 use crate::cli::exec::reachable;
-use crate::cli::moved;
 use crate::cli::style::some_of;
 use crate::election::printable;
 
@@ -31,20 +30,14 @@ pub(super) struct ResignTarget {
 pub(super) struct Found {
     pub(super) agent: Agent,
     /// Its response to `/status`.
-    pub(super) status: Value,
-}
-
-/// The names of the elections that an agent takes part in, from its status.
-pub(super) fn elections(status: &Value) -> impl Iterator<Item = &str> {
-    let each = status["elections"].as_array().into_iter().flatten();
-    each.chain([status]).filter_map(|status| status["election"].as_str())
+    pub(super) status: AgentStatus,
 }
 
 impl AgentFilter {
-    fn accepts(&self, status: &Value) -> bool {
+    fn accepts(&self, status: &AgentStatus) -> bool {
         let takes_part =
-            self.elections.is_empty() || elections(status).any(|name| self.elections.contains(name));
-        let is_it = |wanted: &String| status["identity"].as_str() == Some(wanted);
+            self.elections.is_empty() || status.names().any(|name| self.elections.contains(name));
+        let is_it = |wanted: &String| status.identity == *wanted;
         takes_part && self.identity.as_ref().is_none_or(is_it)
     }
 }
@@ -55,7 +48,7 @@ impl ResignTarget {
     /// A sentence, if there is no such agent, or more than one.
     pub(super) async fn find(self) -> Result<Found, String> {
         let Self { agent, wanted, named, may_have_moved } = self;
-        let moved = if may_have_moved { moved::agents() } else { Vec::new() };
+        let moved = if may_have_moved { agent_discovery::agents() } else { Vec::new() };
         // The token is for the configured address alone, because any process can show another one.
         let moved = moved.into_iter().map(|address| Agent::new(reachable(address).to_string(), None));
         let (mut found, mut refusal) = (Vec::new(), None);
@@ -71,7 +64,7 @@ impl ResignTarget {
             refusal.get_or_insert(why);
         }
         let is_one_election = found.iter().all(|other| what(&other.status) == what(&found[0].status));
-        let leads = |found: &Found| found.status["role"] == "leader";
+        let leads = |found: &Found| found.status.term.is_some();
         if is_one_election && found.iter().filter(|one| leads(one)).count() == 1 {
             found.retain(leads);
         }
@@ -83,7 +76,7 @@ impl ResignTarget {
             return Err(format!("several agents run on this host ({names}); name one by {how}"));
         }
         let found = found.pop().ok_or_else(|| refusal.unwrap_or_default())?;
-        let known: BTreeSet<_> = elections(&found.status).collect();
+        let known: BTreeSet<_> = found.status.names().collect();
         match named.iter().find(|name| !known.contains(name.as_str())) {
             None => Ok(found),
             Some(name) => Err(format!(
@@ -95,7 +88,7 @@ impl ResignTarget {
     }
 }
 
-fn other(agent: &Agent, status: &Value, wanted: &AgentFilter) -> String {
+fn other(agent: &Agent, status: &AgentStatus, wanted: &AgentFilter) -> String {
     let AgentFilter { elections, identity } = wanted;
     let names: Vec<_> = elections.iter().map(String::as_str).collect();
     let election = (!names.is_empty()).then(|| format!("election {}", some_of(&names)));
@@ -105,17 +98,13 @@ fn other(agent: &Agent, status: &Value, wanted: &AgentFilter) -> String {
          right one, or give its --address, which its log has in the line \"listening\"",
         agent.address,
         what(status),
-        text(status, "identity"),
+        printable(&status.identity),
         election.into_iter().chain(identity).collect::<Vec<_>>().join(" and the ")
     )
 }
 
 /// The names of an agent's elections, for people.
-fn what(status: &Value) -> String {
-    let names: Vec<_> = elections(status).map(printable).collect();
+fn what(status: &AgentStatus) -> String {
+    let names: Vec<_> = status.names().map(printable).collect();
     some_of(&names.iter().map(String::as_str).collect::<Vec<_>>())
-}
-
-fn text(status: &Value, key: &str) -> String {
-    printable(status[key].as_str().unwrap_or_default())
 }

@@ -6,17 +6,16 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use serde::Serialize;
-use serde_json::Value;
-use tokio::time::{sleep, timeout};
 
 use super::agent::{Agent, Answer, Outcome};
-use super::hand_over::{LOOK_INTERVAL, Next, STOP_LIMIT, failed, leader_of, limit, patiently};
+use super::hand_over::failed;
+use super::status::{AgentStatus, SeenLeader};
+use super::waiting::{Terms, next_leaders, patiently, stopped};
 use crate::cli::output::OutputFormat;
 use crate::cli::style::some_of;
 use crate::cli::{Exit, output};
 use crate::clock;
 use crate::core::whole_ms;
-use crate::election::printable;
 
 /// How many names go into one request: its first line has room for the longest ones, encoded.
 const NAMES_AT_ONCE: usize = 20;
@@ -37,12 +36,12 @@ struct Handover {
     election: String,
     released: u64,
     /// Null if nobody leads yet, as far as the agent sees.
-    leader: Option<Next>,
+    leader: Option<SeenLeader>,
 }
 
 pub(super) async fn resign(
     agent: &Agent,
-    status: &Value,
+    status: &AgentStatus,
     named: &[String],
     stand_back: Duration,
     shape: OutputFormat,
@@ -56,23 +55,24 @@ pub(super) async fn resign(
         Ok(responses) => responses,
         Err(sentence) => return Ok(failed(&sentence)),
     };
-    for Answer { outcome, said, .. } in responses {
+    for Answer { outcome, explanation, .. } in responses {
         match outcome {
-            Outcome::Refused => return Ok(failed(&format!("{} refuses: {said}", agent.address))),
-            Outcome::Done if shape == OutputFormat::Text => output::print(&format!("{said}\n"))?,
+            Outcome::Refused => return Ok(failed(&format!("{} refuses: {explanation}", agent.address))),
+            Outcome::Done if shape == OutputFormat::Text => output::print(&format!("{explanation}\n"))?,
             Outcome::Done => {}
-            Outcome::Stopping => output::print_error(&said),
+            Outcome::Stopping => output::print_error(&explanation),
         }
     }
-    let stopped = async {
-        while agent.status().await.is_ok_and(|status| !self::led(&status, named).is_disjoint(&led)) {
-            sleep(LOOK_INTERVAL).await;
-        }
+    if let Err(sentence) = stopped(agent, &led).await {
+        return Ok(failed(&sentence));
+    }
+    let mut leaders = next_leaders(agent, &led).await;
+    let handover = |(name, released): (&str, u64)| Handover {
+        election: name.to_owned(),
+        released,
+        leader: leaders.remove(name),
     };
-    if timeout(STOP_LIMIT, stopped).await.is_err() {
-        return Ok(failed("its work has still not stopped; look at it there"));
-    }
-    let elections = next_leaders(agent, &led, limit(status)).await;
+    let elections: Vec<_> = led.into_iter().map(handover).collect();
     let is_done = elections.iter().all(|election| election.leader.is_some());
     let took_ms = is_done.then(|| whole_ms(clock::now().at.observer_elapsed(asked)));
     let report = SetResignReport { agent: agent.address.clone(), elections, took_ms };
@@ -84,41 +84,17 @@ pub(super) async fn resign(
 }
 
 /// Which of these elections, or of all, an agent leads, and in which terms.
-fn led(status: &Value, named: &[String]) -> BTreeSet<(String, u64)> {
-    let named: BTreeSet<&String> = named.iter().collect();
-    let led =
-        status["elections"].as_array().into_iter().flatten().filter_map(|election| {
-            Some((election["election"].as_str()?.to_owned(), election["term"].as_u64()?))
-        });
-    led.filter(|(name, _)| named.is_empty() || named.contains(name)).collect()
-}
-
-/// The next leader of each, as far as the agent sees it within the limit.
-async fn next_leaders(agent: &Agent, led: &BTreeSet<(String, u64)>, limit: Duration) -> Vec<Handover> {
-    let begun = clock::now().at;
-    loop {
-        let status = agent.status().await.unwrap_or_default();
-        let seen = status["elections"].as_array().into_iter().flatten();
-        let leaders: BTreeMap<_, _> =
-            seen.filter_map(|one| Some((one["election"].as_str()?, leader_of(one)?))).collect();
-        let next = led.iter().map(|(election, released)| {
-            let leader = leaders.get(election.as_str()).filter(|next| next.term > *released).cloned();
-            Handover { election: election.clone(), released: *released, leader }
-        });
-        let next: Vec<_> = next.collect();
-        if next.iter().all(|one| one.leader.is_some()) || clock::now().at.observer_elapsed(begun) >= limit {
-            return next;
-        }
-        sleep(LOOK_INTERVAL).await;
-    }
+fn led<'a>(status: &'a AgentStatus, named: &[String]) -> Terms<'a> {
+    let named: BTreeSet<&str> = named.iter().map(String::as_str).collect();
+    let meant = status.elections().filter(|(name, _)| named.is_empty() || named.contains(name));
+    meant.filter_map(|(name, election)| Some((name, election.term?))).collect()
 }
 
 impl SetResignReport {
     fn text(&self) -> String {
         let mut shares: BTreeMap<String, usize> = BTreeMap::new();
         for leader in self.elections.iter().filter_map(|one| one.leader.as_ref()) {
-            let name = leader.identity.as_deref().map_or_else(|| "somebody".to_owned(), printable);
-            *shares.entry(name).or_default() += 1;
+            *shares.entry(leader.name()).or_default() += 1;
         }
         let mut text = String::new();
         // Writing to a string cannot fail.

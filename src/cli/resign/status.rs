@@ -1,0 +1,75 @@
+//! What `quorate resign` reads of an agent's `/status`. The agent may be of another version, so every field may be missing.
+
+use serde::{Deserialize, Serialize};
+
+use crate::core::Term;
+use crate::election::printable;
+
+/// The status of an agent, or of one election in the status of a set.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
+pub(super) struct AgentStatus {
+    /// `None` for a set.
+    pub(super) election: Option<String>,
+    /// `None` unless it is a set.
+    elections: Option<Vec<AgentStatus>>,
+    pub(super) identity: String,
+    pub(super) ttl_ms: u64,
+    /// The agent's own term, while it leads.
+    pub(super) term: Option<Term>,
+    pub(super) leader: Option<SeenLeader>,
+}
+
+/// Who leads, as far as the agent sees.
+#[derive(Clone, Debug, Deserialize, Serialize)]
+pub(super) struct SeenLeader {
+    identity: Option<String>,
+    pub(super) term: Term,
+}
+
+impl AgentStatus {
+    /// `None` if this is not the status of an agent.
+    pub(super) fn parse(body: &str) -> Option<Self> {
+        // serde would also read the fields from an array.
+        let status: Self = serde_json::from_str(body).ok().filter(|_| body.starts_with('{'))?;
+        (status.election.is_some() || status.is_set()).then_some(status)
+    }
+
+    pub(super) fn is_set(&self) -> bool {
+        self.elections.is_some()
+    }
+
+    /// The agent's one election, or all of its set, each with its name.
+    pub(super) fn elections(&self) -> impl Iterator<Item = (&str, &Self)> {
+        let all = self.elections.iter().flatten().chain([self]);
+        all.filter_map(|status| Some((status.election.as_deref()?, status)))
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &str> {
+        self.elections().map(|(name, _)| name)
+    }
+}
+
+impl SeenLeader {
+    /// For people.
+    pub(super) fn name(&self) -> String {
+        self.identity.as_deref().map_or_else(|| "somebody".to_owned(), printable)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_status_of_an_election_or_a_set_is_that_of_an_agent() {
+        let names =
+            |body| AgentStatus::parse(body).map(|status| status.names().collect::<Vec<_>>().join(" "));
+        assert_eq!(names(r#"{"election":"a","term":null,"leader":null,"new":1}"#).as_deref(), Some("a"));
+        assert_eq!(names(r#"{"elections":[{"election":"a"},{"election":"b"}]}"#).as_deref(), Some("a b"));
+        assert_eq!(names(r#"{"elections":[]}"#).as_deref(), Some(""));
+        for other in ["", "ok", "{}", r#"["up"]"#, r#"{"status":"up"}"#, r#"{"election":7}"#] {
+            assert_eq!(names(other), None, "{other}");
+        }
+    }
+}

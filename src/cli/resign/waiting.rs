@@ -1,0 +1,79 @@
+//! Follows a handover by polling the agent: until its work has stopped, and until others lead.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::time::Duration;
+
+use tokio::time::{sleep, timeout};
+
+use super::agent::Agent;
+use super::status::{AgentStatus, SeenLeader};
+use crate::cli::output;
+use crate::clock;
+use crate::core::Term;
+
+/// Time between two polls of the agent.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// How long to wait for the next leader. The handover takes a few round trips; the agent sees its result when it next
+/// polls the voters.
+const NEXT_LEADER_LIMIT: Duration = Duration::from_secs(2);
+/// An agent with the default `timing.observeInterval` polls the voters twice in this part of its ttl.
+const OBSERVATIONS: u32 = 10;
+/// How long the command waits before it says so.
+const SILENCE: Duration = Duration::from_secs(2);
+/// The longest `timing.drainTimeout` plus a ttl.
+const STOP_LIMIT: Duration = Duration::from_mins(70);
+
+/// The terms that the agent hands over, by election.
+pub(super) type Terms<'a> = BTreeMap<&'a str, Term>;
+
+/// Prints a message if the response takes long.
+pub(super) async fn patiently<T>(response: impl Future<Output = T>) -> T {
+    let mut response = pin!(response);
+    if let Ok(response) = timeout(SILENCE, &mut response).await {
+        return response;
+    }
+    output::print_error(
+        "no answer yet: it comes when the work has stopped and the lease is released; waiting for it",
+    );
+    response.await
+}
+
+/// Returns when the agent leads none of these terms any more, or does not respond.
+///
+/// # Errors
+///
+/// A sentence, if that takes longer than work may take to stop.
+pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), String> {
+    let is_led = |(name, status): (&str, &AgentStatus)| {
+        status.term.is_some() && status.term.as_ref() == terms.get(name)
+    };
+    let polling = async {
+        while agent.status().await.is_ok_and(|status| status.elections().any(is_led)) {
+            sleep(POLL_INTERVAL).await;
+        }
+    };
+    timeout(STOP_LIMIT, polling)
+        .await
+        .map_err(|_| "its work has still not stopped; look at it there".to_owned())
+}
+
+/// The leaders of later terms, by election, as far as the agent sees them in time.
+pub(super) async fn next_leaders(agent: &Agent, terms: &Terms<'_>) -> BTreeMap<String, SeenLeader> {
+    let (begun, mut leaders) = (clock::now().at, BTreeMap::new());
+    // An agent that does not respond has ended with its leadership.
+    while let Ok(status) = agent.status().await {
+        for (name, election) in status.elections() {
+            let is_later = |leader: &&SeenLeader| terms.get(name).is_some_and(|&term| leader.term > term);
+            leaders.extend(
+                election.leader.as_ref().filter(is_later).map(|leader| (name.to_owned(), leader.clone())),
+            );
+        }
+        let limit = NEXT_LEADER_LIMIT + Duration::from_millis(status.ttl_ms) / OBSERVATIONS;
+        if leaders.len() == terms.len() || clock::now().at.observer_elapsed(begun) >= limit {
+            break;
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    leaders
+}
