@@ -75,7 +75,7 @@ impl Cluster {
         let (info, metrics_sink) = (directory.candidate_info().clone(), directory.metrics_sink());
         let single =
             directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.leadership.clone());
-        let (recorder, recorded) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
+        let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(ORDERS_WAITING);
         // The objects are hints: an outdated one is no reason to keep the lease.
         let close_limit = Some((info.ttl / CLOSE_SHARE).min(LONGEST_CLOSE));
@@ -91,7 +91,7 @@ impl Cluster {
             // No part is a task of its own, so a panic in any of them ends the thread.
             LocalSet::new().block_on(&runtime, async {
                 let publishing = end.run_until_cancelled(OptionFuture::from(publishing));
-                tokio::join!(publishing, write_events(&context, recorded, &end));
+                tokio::join!(publishing, write_events(&context, queue, &end));
             });
             // Does not wait for a file that takes for ever to read.
             runtime.shutdown_background();

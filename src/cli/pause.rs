@@ -139,16 +139,16 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
         arguments;
     let client = AdminClient::new(config);
     let before = client.poll().await;
-    let wishes = match client.read_from_quorum().await {
-        Ok(wishes) => wishes,
+    let requests = match client.read_from_quorum().await {
+        Ok(requests) => requests,
         Err(exit) => return Ok(exit),
     };
     let (now, election) = (clock::now(), (!all).then_some(client.election.as_str()));
-    if wishes.is_full(now.at) && !all {
+    if requests.is_full(now.at) && !all {
         output::print_error("too many elections are paused one by one: give --all, or resume some of them");
         return Ok(Exit::Failed);
     }
-    if !all && !may_be_led(&before) && wishes.pause(&client.election, now.at).is_none() {
+    if !all && !may_be_led(&before) && requests.pause(&client.election, now.at).is_none() {
         output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",
         );
@@ -156,7 +156,7 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
     let pause = Pause::new(myself(), reason.clone(), now.wall_us, *lasts);
     let led = leader(&before).filter(|_| !all);
     let awaited = if *dry_run { None } else { waiting::awaited(&client, *all).await };
-    let note = wishes.to_pause(now, election, &pause, *lasts);
+    let note = requests.to_pause(now, election, &pause, *lasts);
     if !*dry_run
         && let Err(exit) = client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await
     {
@@ -200,10 +200,10 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
 
 /// Whether the pause has ended, perhaps by another operator.
 async fn is_over(client: &AdminClient, all: bool) -> bool {
-    let mut wishes = OperatorRequests::default();
-    let is_read = client.note_store.read(&mut wishes).await;
+    let mut requests = OperatorRequests::default();
+    let is_read = client.note_store.read(&mut requests).await;
     let now = clock::now().at;
-    let pause = if all { wishes.pause_of_all(now) } else { wishes.pause(&client.election, now) };
+    let pause = if all { requests.pause_of_all(now) } else { requests.pause(&client.election, now) };
     is_read && pause.is_none()
 }
 
@@ -218,12 +218,12 @@ pub(super) fn resume(loaded: Loaded, arguments: &ResumeArguments) -> anyhow::Res
 async fn end_pause(config: &Config, arguments: &CommonArguments) -> anyhow::Result<Exit> {
     let CommonArguments { all, dry_run, output: shape, config: _ } = arguments;
     let client = AdminClient::new(config);
-    let wishes = match client.read_from_quorum().await {
-        Ok(wishes) => wishes,
+    let requests = match client.read_from_quorum().await {
+        Ok(requests) => requests,
         Err(exit) => return Ok(exit),
     };
     let (now, election) = (clock::now().at, (!all).then_some(client.election.as_str()));
-    let of_all = wishes.pause_of_all(now).map(|(pause, _)| pause);
+    let of_all = requests.pause_of_all(now).map(|(pause, _)| pause);
     if let Some(pause) = of_all.as_ref().filter(|_| !all) {
         output::print_error(&format!(
             "all elections of this key prefix are {}; give --all",
@@ -231,14 +231,15 @@ async fn end_pause(config: &Config, arguments: &CommonArguments) -> anyhow::Resu
         ));
         return Ok(Exit::Failed);
     }
-    let pause = if *all { of_all } else { wishes.pause_of_one(&client.election, now) };
+    let pause = if *all { of_all } else { requests.pause_of_one(&client.election, now) };
     let ends = pause.is_some() && !*dry_run;
-    if ends && let Err(exit) = client.write_to_quorum(&wishes.to_resume(clock::now(), election), None).await {
+    if ends && let Err(exit) = client.write_to_quorum(&requests.to_resume(clock::now(), election), None).await
+    {
         return Ok(exit);
     }
     let next = if ends && !*all { next_leader(&client, now).await } else { None };
     if *all {
-        let own = wishes.paused_elections(now);
+        let own = requests.paused_elections(now);
         if !own.is_empty() {
             let names: Vec<_> = own.iter().map(String::as_str).collect();
             output::print_error(&format!(
@@ -253,12 +254,12 @@ async fn end_pause(config: &Config, arguments: &CommonArguments) -> anyhow::Resu
         output::print_json(&PauseReport { election, is_dry_run: *dry_run, pause, leader, took_ms })?;
         return Ok(Exit::Success);
     }
-    let told = match &pause {
+    let state = match &pause {
         None => "not paused".to_owned(),
         Some(pause) if *dry_run => format!("would no longer be {}", pause.sentence()),
         Some(pause) => format!("no longer {}", pause.sentence()),
     };
-    output::print(&format!("{}: {told}\n", subject(election)))?;
+    output::print(&format!("{}: {state}\n", subject(election)))?;
     match (leader, took_ms) {
         (Some(leader), Some(took)) => {
             output::print(&format!("{} leads, seen after {took} ms\n", named(&leader)))?;

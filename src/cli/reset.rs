@@ -92,7 +92,7 @@ async fn reset(config: &Config, gone: &[String], is_asked: bool) -> anyhow::Resu
         output::print("nothing was removed\n")?;
         return Ok(Exit::Failed);
     }
-    if let Err(refusal) = watch::stand_still(&client, &plan, &first).await {
+    if let Err(refusal) = watch::stays_unchanged(&client, &plan, &first).await {
         return Ok(refuse(&refusal));
     }
     remove(config, &client, &plan, &first).await

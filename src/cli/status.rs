@@ -4,8 +4,8 @@
 
 mod lease_holders;
 mod notes;
+pub(super) mod poller;
 pub(super) mod report;
-pub(super) mod seen;
 pub(super) mod table;
 #[cfg(test)]
 mod tests;
@@ -18,7 +18,7 @@ use clap::Args;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 
-use self::seen::{ElectionPoller, StatusReport};
+use self::poller::{ElectionPoller, StatusReport};
 use super::flags::{ConfigFlags, of_asking};
 use super::output::{Reader, TableFormat};
 use super::style::Paint;
@@ -70,53 +70,53 @@ const REDRAW: &str = "\x1b[H\x1b[2J";
 pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Result<Exit> {
     let StatusArguments { output, watch, config: _ } = arguments;
     let config = warned(loaded);
-    if *watch { block_on(keep_telling(&config, *output))? } else { block_on(tell(&config, *output))? }
+    if *watch { block_on(keep_printing(&config, *output))? } else { block_on(print_once(&config, *output))? }
 }
 
-async fn tell(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
-    let seen = ElectionPoller::new(config).poll().await;
+async fn print_once(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
+    let report = ElectionPoller::new(config).poll().await;
     output::print(&match output {
-        TableFormat::Table => seen.table(clock::now().wall_us, Paint::of_stdout()),
-        TableFormat::Json => serde_json::to_string_pretty(&seen)? + "\n",
+        TableFormat::Table => report.table(clock::now().wall_us, Paint::of_stdout()),
+        TableFormat::Json => serde_json::to_string_pretty(&report)? + "\n",
     })?;
-    Ok(exit(&seen))
+    Ok(exit(&report))
 }
 
 /// Runs until it is interrupted, or has no reader any more.
-async fn keep_telling(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
+async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
     let elections = ElectionPoller::new(config);
     let mut interrupt = signal(SignalKind::interrupt()).context("cannot listen for SIGINT")?;
     let mut terminate = signal(SignalKind::terminate()).context("cannot listen for SIGTERM")?;
     let is_redrawn = output == TableFormat::Table && std::io::stdout().is_terminal();
     let mut ticks = tokio::time::interval(WATCH_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut told: Option<StatusReport> = None;
+    let mut last: Option<StatusReport> = None;
     loop {
-        let seen = tokio::select! {
+        let report = tokio::select! {
             _ = interrupt.recv() => break,
             _ = terminate.recv() => break,
-            seen = async { ticks.tick().await; elections.poll().await } => seen,
+            report = async { ticks.tick().await; elections.poll().await } => report,
         };
         let wall_us = clock::now().wall_us;
         let text = if is_redrawn {
-            Some(REDRAW.to_owned() + &seen.table(wall_us, Paint::of_stdout()))
-        } else if told.as_ref().is_none_or(|told| told.at_rest() != seen.at_rest()) {
+            Some(REDRAW.to_owned() + &report.table(wall_us, Paint::of_stdout()))
+        } else if last.as_ref().is_none_or(|last| last.at_rest() != report.at_rest()) {
             Some(match output {
-                TableFormat::Table => seen.line(wall_us),
-                TableFormat::Json => serde_json::to_string(&seen)? + "\n",
+                TableFormat::Table => report.line(wall_us),
+                TableFormat::Json => serde_json::to_string(&report)? + "\n",
             })
         } else {
             None
         };
-        told = Some(seen);
+        last = Some(report);
         let reader = text.map_or_else(|| Ok(output::reader()), |text| output::print_to_reader(&text))?;
         if reader == Reader::Gone {
             break;
         }
     }
-    Ok(told.as_ref().map_or(Exit::Success, exit))
+    Ok(last.as_ref().map_or(Exit::Success, exit))
 }
 
-fn exit(seen: &StatusReport) -> Exit {
-    if seen.has_quorum() { Exit::Success } else { Exit::NoQuorum }
+fn exit(report: &StatusReport) -> Exit {
+    if report.has_quorum() { Exit::Success } else { Exit::NoQuorum }
 }

@@ -6,18 +6,17 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::status::report::{PollResult, Report};
-use super::status::seen::AT_ONCE;
 use crate::clock;
 use crate::config::Config;
-use crate::core::{
-    Moment, Now, Observation, Operation, RecordLocation, Standing, VoterRequest, VoterResponse,
-};
+use crate::core::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
 use crate::election::ScopedVoter;
 use crate::election::steering::NoteStore;
 use crate::voter::{Reply, Scope, Voter, VoterError};
 
 /// A resolver repeats a lost request after 5 s, unless it is configured otherwise.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(6);
+/// How many elections are polled at a time: each voter gets them in a few requests, well within its timeout.
+pub(super) const AT_ONCE: usize = 200;
 
 /// The voters of an election. Their connections are kept from one request to the next.
 pub(super) struct VoterClients {
@@ -50,6 +49,16 @@ fn scope(config: &Config, election: &str, voter: Voter) -> ScopedVoter {
     let names = config.voters.iter().map(|voter| voter.name.as_str());
     let scope = Scope::new(&config.key_prefix, election, names, voter.name());
     ScopedVoter { voter, scope }
+}
+
+/// The other voters that have the same identifier as this one, such as that of the server's process: then they are two
+/// names of one server. Each voter comes with its identifier, if that is known.
+pub(super) fn twins<'a, Id: PartialEq>(
+    name: &str,
+    all: impl Iterator<Item = (&'a str, Option<Id>)> + Clone,
+) -> Vec<&'a str> {
+    let own = all.clone().find(|(other, _)| *other == name).and_then(|(_, id)| id);
+    all.filter(|(other, id)| *other != name && own.is_some() && *id == own).map(|(other, _)| other).collect()
 }
 
 impl VoterClients {
@@ -155,11 +164,9 @@ impl VoterClients {
 fn as_a_candidate_sees(response: VoterResponse, ttl: Duration) -> VoterResponse {
     let VoterResponse::Observed(observation) = response else { return response };
     let Observation { mut memory, location: place, standing, .. } = observation;
-    let may_vote = memory.has_floor && memory.missing_age(ttl).is_zero();
     memory.lost_ttl = memory.lost_ttl.max(ttl).min(2 * ttl);
     let standing = match place {
-        RecordLocation::Nowhere if may_vote => Standing::Member,
-        RecordLocation::Nowhere => Standing::Joining,
+        RecordLocation::Nowhere => memory.standing(place),
         RecordLocation::Memory => standing,
     };
     VoterResponse::Observed(Observation { standing, memory, ..observation })
@@ -177,10 +184,10 @@ async fn poll(voter: &Voter, scope: &Scope, timeout: Duration, is_fresh: bool) -
         let again = clock::now();
         let second = ask(voter, scope, left).await;
         if second.response != VoterResponse::Silent {
-            return sight(voter, again, second);
+            return poll_result(voter, again, second);
         }
     }
-    sight(voter, begun, first)
+    poll_result(voter, begun, first)
 }
 
 async fn ask(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
@@ -188,7 +195,7 @@ async fn ask(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
     voter.ask(scope, &request, "", timeout).await
 }
 
-fn sight(voter: &Voter, sent: Now, reply: Reply) -> PollResult {
+fn poll_result(voter: &Voter, sent: Now, reply: Reply) -> PollResult {
     let Reply { response, received, details, error: failure } = reply;
     let round_trip = received.leader_elapsed(sent.at);
     let clock_offset_us = match &response {

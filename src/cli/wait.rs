@@ -10,8 +10,8 @@ use tokio::time::MissedTickBehavior;
 
 use super::flags::time;
 use super::flags::{ConfigFlags, of_asking};
+use super::status::poller::{ElectionPoller, SetReport, StatusReport};
 use super::status::report::{LeaderReport, Report};
-use super::status::seen::{ElectionPoller, SetReport, StatusReport};
 use super::{Exit, block_on, output, warned};
 use crate::config::{Config, Loaded};
 

@@ -90,6 +90,12 @@ impl Scope {
         &self.keys.electorate
     }
 
+    /// The names in a list of voters as [`Self::electorate`] writes it; `None` if it is of another generation.
+    #[must_use]
+    pub fn voters_of(electorate: &str) -> Option<impl Iterator<Item = &str>> {
+        Some(electorate.strip_prefix(&format!("{GENERATION} "))?.split(','))
+    }
+
     /// The key of the memory, which all elections of the key prefix share.
     #[must_use]
     pub fn memory_key(&self) -> &str {

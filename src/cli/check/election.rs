@@ -8,6 +8,7 @@ use super::finding::{Findings, Severity, Topic};
 use super::server;
 use crate::cli::status::report::{Condition, Report, State, VoterReport};
 use crate::cli::style::some_of;
+use crate::cli::voters::twins;
 use crate::config::duration;
 use crate::core::{Observation, VoterResponse, whole_ms};
 use crate::voter::{VoterError, VoterErrorKind};
@@ -16,9 +17,9 @@ use crate::voter::{VoterError, VoterErrorKind};
 const TTL_FACTOR: u64 = 2;
 
 /// Findings about one voter; `is_first` if no voter has kept data for long enough to vote, as at a first start.
-pub(super) fn look_at(
+pub(super) fn judge(
     voter: &Examined,
-    told: &VoterReport,
+    report: &VoterReport,
     electorate: &str,
     is_first: bool,
     ttl: Duration,
@@ -28,19 +29,19 @@ pub(super) fn look_at(
     let has_cause = voter.inspection.as_ref().map_or(true, |inspection| {
         !inspection.lacking_to_vote().is_empty() || inspection.failing.iter().any(is_unsuitable)
     });
-    match told.state {
+    match report.state {
         // Replicas, duplicates and errors of the connection have findings of their own.
         Condition::Member | Condition::Duplicate | Condition::Replica => {}
         Condition::Silent if has_cause => {}
         Condition::Silent => {
             let unknown = || ("does not answer about the election".to_owned(), None);
-            let (what, remedy) = voter.sight.advice.clone().unwrap_or_else(unknown);
+            let (what, remedy) = voter.poll.advice.clone().unwrap_or_else(unknown);
             let remedy = remedy.as_deref().unwrap_or("see what the server's log says");
             findings.failure(Topic::Standing, what, "candidates treat it as unreachable", remedy);
         }
         Condition::Mismatch => findings.failure(
             Topic::Electorate,
-            voter.sight.error.clone().unwrap_or_else(|| "stores data of other voters".to_owned()),
+            voter.poll.error.clone().unwrap_or_else(|| "stores data of other voters".to_owned()),
             "it does not vote for this configuration, and no new epoch begins next to it. Candidates are inert while it shows a \
              holder of their election, or while no majority stores their list of voters",
             "if both lists of voters are in use: stop all candidates of one list, give them a `keyPrefix` of their own, start \
@@ -51,7 +52,7 @@ pub(super) fn look_at(
             if is_first { Severity::Note } else { Severity::Warning },
             Topic::Standing,
             "has not joined yet: it is new, or lost its data".to_owned(),
-            why_joining(&voter.sight.response, ttl),
+            why_joining(&voter.poll.response, ttl),
             "run a candidate and wait for about one ttl; do not restart other voters meanwhile",
         ),
         Condition::Amnesia if is_first => findings.note(
@@ -69,7 +70,7 @@ pub(super) fn look_at(
         ),
     }
     other_lists(voter, electorate, findings);
-    let Some(foreign) = told.foreign_key else { return };
+    let Some(foreign) = report.foreign_key else { return };
     match foreign.ttl_ms {
         None => findings.failure(
             Topic::ForeignKey,
@@ -157,7 +158,7 @@ fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) 
 }
 
 /// Findings about all voters together.
-pub(super) fn look_at_all(
+pub(super) fn judge_all(
     voters: &[Examined],
     report: &Report,
     ttl: Duration,
@@ -188,10 +189,11 @@ pub(super) fn look_at_all(
 
 /// Another voter with the same process (`true`) or the same replication history (`false`).
 fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str, bool)> {
-    let shares = |other: &Examined, name: &str| {
-        other.name != voter.name && voter.fact(name).is_some() && voter.fact(name) == other.fact(name)
+    let other = |fact: &str| {
+        twins(&voter.name, voters.iter().map(|other| (other.name.as_str(), other.fact(fact))))
+            .first()
+            .copied()
     };
-    let other = |name: &str| voters.iter().find(|other| shares(other, name)).map(|other| other.name.as_str());
     let process = other("run_id").map(|name| (name, true));
     process.or_else(|| other("master_replid").map(|name| (name, false)))
 }

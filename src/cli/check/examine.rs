@@ -26,7 +26,7 @@ pub(super) struct Examined {
     /// What it stores for the configured election, if the user may not look for others.
     pub(super) narrow_survey: Option<Survey>,
     /// Its response about the election.
-    pub(super) sight: PollResult,
+    pub(super) poll: PollResult,
     /// The median of a few.
     pub(super) round_trip: Option<Duration>,
     /// How long the look-up of its host name took.
@@ -67,8 +67,8 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let surveys = surveying.await;
     let info: Vec<_> = voters.all().iter().zip(look_ups).map(info).collect();
     // A voter that has not responded in this time is not asked again.
-    let answering = first.iter().filter(|sight| sight.round_trip.is_some());
-    voters.retain(&answering.map(|sight| sight.name.as_str()).collect::<Vec<_>>());
+    let answering = first.iter().filter(|poll| poll.round_trip.is_some());
+    voters.retain(&answering.map(|poll| poll.name.as_str()).collect::<Vec<_>>());
     voters.timeout = voter_timeout.max(SHORTEST_LOOK);
     let mut looks = Vec::with_capacity(LOOKS);
     for _ in 0..LOOKS {
@@ -76,20 +76,20 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     }
     let examined = first.into_iter().zip(inspections).zip(surveys).zip(info);
     examined
-        .map(|(((sight, inspection), survey), info)| {
-            let of_it = looks.iter().filter(|look| look.name == sight.name);
+        .map(|(((poll, inspection), survey), info)| {
+            let of_it = looks.iter().filter(|look| look.name == poll.name);
             let round_trip = middle(of_it.filter_map(|look| look.round_trip).collect());
             let inspection = inspection.result;
             let (survey, narrow_survey) = survey.result.unwrap_or_else(|error| (Err(error), None));
             let About { host, username, prefix, look_up } = info;
-            let name = sight.name.clone();
+            let name = poll.name.clone();
             Examined {
                 name,
                 host,
                 inspection,
                 survey,
                 narrow_survey,
-                sight,
+                poll,
                 round_trip,
                 look_up,
                 username,

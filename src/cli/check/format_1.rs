@@ -6,7 +6,7 @@ use super::finding::{Findings, Topic};
 use crate::cli::style::some_of;
 
 /// Records with another list of voters have findings of their own.
-pub(super) fn look_at(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
+pub(super) fn judge(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
     let Some(survey) = voter.survey.as_ref().ok().or(voter.narrow_survey.as_ref()) else { return };
     let ours =
         survey.owners.iter().filter(|(owner, _)| owner.voters.is_empty() || owner.voters == electorate);

@@ -66,8 +66,8 @@ pub(super) struct CheckReport {
 impl CheckReport {
     pub(super) fn new(loaded: &Loaded, electorate: &str, voters: &[Examined]) -> Self {
         let Loaded { config, file: _, warnings, shows_password: _ } = loaded;
-        let sights: Vec<_> = voters.iter().map(|voter| voter.sight.clone()).collect();
-        let report = Report::new(&config.election, &sights);
+        let polls: Vec<_> = voters.iter().map(|voter| voter.poll.clone()).collect();
+        let report = Report::new(&config.election, &polls);
         let mut findings = Vec::new();
         for warning in warnings {
             let why = "the setting may not do what is meant";
@@ -85,13 +85,13 @@ impl CheckReport {
             found.note(Topic::Configuration, what, why, "`quorate status` shows who leads each");
         }
         let is_first = report.voter.iter().all(|voter| voter.state != Condition::Member);
-        for (voter, told) in voters.iter().zip(&report.voter) {
+        for (voter, polled) in voters.iter().zip(&report.voter) {
             let found = &mut Findings::info(Some(&voter.name), &mut findings);
-            server::look_at(voter, &config.timing.core, found);
-            election::look_at(voter, told, electorate, is_first, config.timing.core.ttl, found);
-            format_1::look_at(voter, electorate, found);
+            server::judge(voter, &config.timing.core, found);
+            election::judge(voter, polled, electorate, is_first, config.timing.core.ttl, found);
+            format_1::judge(voter, electorate, found);
         }
-        election::look_at_all(voters, &report, config.timing.core.ttl, &mut findings);
+        election::judge_all(voters, &report, config.timing.core.ttl, &mut findings);
         // The worst first. The sort is stable, so equally bad findings keep their order.
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
         let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
@@ -106,21 +106,21 @@ impl CheckReport {
             seen: seen(voters),
             failures: count(Severity::Failure),
             warnings: count(Severity::Warning),
-            voter: voters.iter().zip(&report.voter).map(|(voter, told)| facts(voter, told)).collect(),
+            voter: voters.iter().zip(&report.voter).map(|(voter, polled)| facts(voter, polled)).collect(),
             findings,
             report,
         }
     }
 }
 
-fn facts(voter: &Examined, told: &crate::cli::status::report::VoterReport) -> VoterFacts {
+fn facts(voter: &Examined, polled: &crate::cli::status::report::VoterReport) -> VoterFacts {
     let inspection = voter.inspection.as_ref().ok();
     let ms = |took: std::time::Duration| (took.as_secs_f64() * 1e5).round() / 1e2;
     let shown = |name: &str| voter.fact(name).map(printable);
     VoterFacts {
         name: voter.name.clone(),
         reachable: inspection.is_some(),
-        state: told.state,
+        state: polled.state,
         server: server::server(voter).map(|server| printable(&server)),
         role: shown("role"),
         round_trip_ms: voter.round_trip.map(ms),
@@ -134,11 +134,11 @@ fn facts(voter: &Examined, told: &crate::cli::status::report::VoterReport) -> Vo
         replicas: voter.number("connected_slaves"),
         lacking_rights: inspection.map(|inspection| inspection.lacking.clone()).unwrap_or_default(),
         electorate: voter
-            .sight
+            .poll
             .details
             .as_ref()
             .and_then(|details| details.electorate.as_deref().map(printable)),
-        foreign_key: told.foreign_key,
+        foreign_key: polled.foreign_key,
         listening: inspection.and_then(|inspection| inspection.listeners),
     }
 }
@@ -156,7 +156,7 @@ fn persistence(voter: &Examined) -> Option<&'static str> {
 fn seen(voters: &[Examined]) -> Vec<RecordedHolder> {
     let mut seen: Vec<RecordedHolder> = Vec::new();
     for voter in voters {
-        let Some(details) = voter.sight.details.as_ref().filter(|details| !details.who.is_empty()) else {
+        let Some(details) = voter.poll.details.as_ref().filter(|details| !details.who.is_empty()) else {
             continue;
         };
         let HolderInfo { identity, cluster, address, .. } = HolderInfo::parse(&details.who);

@@ -27,7 +27,7 @@ const ROUND_TRIPS_IN_A_TIMEOUT: u32 = 3;
 
 const LOOK_INTO_LOG: &str = "read the server's log";
 
-pub(super) fn look_at(voter: &Examined, timing: &Timing, findings: &mut Findings<'_>) {
+pub(super) fn judge(voter: &Examined, timing: &Timing, findings: &mut Findings<'_>) {
     let inspection = match &voter.inspection {
         Ok(inspection) => inspection,
         Err(error) => return unreachable(error, findings),

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::finding::{Finding, Severity};
 use super::report::{CheckReport, RecordedHolder, VoterFacts};
 use crate::cli::status::report::Condition;
-use crate::cli::status::table::verdict;
+use crate::cli::status::table::{holder_name, verdict};
 use crate::cli::style::{Mark, Paint};
 use crate::election::printable;
 
@@ -14,57 +14,56 @@ const HEADINGS: [&str; 9] =
 /// The indentation of a finding's further lines.
 const INDENT: &str = "         ";
 
-pub(super) fn table(told: &CheckReport, paint: Paint) -> String {
+pub(super) fn table(check: &CheckReport, paint: Paint) -> String {
     let mut text = String::new();
     let mut fact = |name: &str, value: &str, mark: Mark| {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<10}{}", paint.on(value, mark));
     };
-    let CheckReport { voters, voters_answering: answering, quorum, .. } = told;
-    if let Some(election) = &told.election {
+    let CheckReport { voters, voters_answering: answering, quorum, .. } = check;
+    if let Some(election) = &check.election {
         fact("election", election, Mark::Bold);
     }
     let mark = if answering < quorum { Mark::Bad } else { Mark::None };
     fact("voters", &format!("{answering} of {voters} answer, quorum {quorum}"), mark);
-    let term = told.leader.as_ref().map_or_else(String::new, |told| format!(", term {}", told.leader.term));
-    if told.election.is_some() {
-        fact("leader", &(verdict(&told.report) + &term), Mark::None);
+    let term =
+        check.leader.as_ref().map_or_else(String::new, |leader| format!(", term {}", leader.leader.term));
+    if check.election.is_some() {
+        fact("leader", &(verdict(&check.report) + &term), Mark::None);
     }
-    if !told.seen.is_empty() {
-        fact("seen", &told.seen.iter().map(seen).collect::<Vec<_>>().join("; "), Mark::None);
+    if !check.seen.is_empty() {
+        fact("seen", &check.seen.iter().map(seen).collect::<Vec<_>>().join("; "), Mark::None);
     }
     text.push('\n');
-    let rows = told.voter.iter().map(|voter| (mark_of(voter, &told.findings), row(voter)));
+    let rows = check.voter.iter().map(|voter| (mark_of(voter, &check.findings), row(voter)));
     text.push_str(&paint.table(HEADINGS, rows));
     text.push('\n');
-    let told = alike(&told.findings);
-    for (finding, voters) in &told {
+    let merged = alike(&check.findings);
+    for (finding, voters) in &merged {
         text.push_str(&one(finding, voters, paint));
     }
-    text.push_str(&conclusion(&told, paint));
+    text.push_str(&conclusion(&merged, paint));
     text
 }
 
 /// A holder, and the voters whose records name it.
 fn seen(seen: &RecordedHolder) -> String {
-    let name = seen.identity.as_deref().unwrap_or("(without a name)");
-    let place: Vec<&str> = [&seen.cluster, &seen.address].into_iter().flatten().map(String::as_str).collect();
-    let place = if place.is_empty() { String::new() } else { format!(" ({})", place.join(", ")) };
-    format!("{name}{place} at {}", seen.voters.join(", "))
+    let name = holder_name(seen.identity.as_deref(), [seen.cluster.as_deref(), seen.address.as_deref()]);
+    format!("{name} at {}", seen.voters.join(", "))
 }
 
 /// Merges equal findings about several voters.
 fn alike(findings: &[Finding]) -> Vec<(&Finding, Vec<&str>)> {
-    let mut told: Vec<(&Finding, Vec<&str>)> = Vec::new();
+    let mut merged: Vec<(&Finding, Vec<&str>)> = Vec::new();
     for finding in findings {
         let what = |finding: &Finding| (finding.voter.is_some(), Finding { voter: None, ..finding.clone() });
         let is_same = |(first, _): &&mut (&Finding, Vec<&str>)| what(first) == what(finding);
-        match told.iter_mut().find(is_same) {
+        match merged.iter_mut().find(is_same) {
             Some((_, voters)) => voters.extend(finding.voter.as_deref()),
-            None => told.push((finding, finding.voter.as_deref().into_iter().collect())),
+            None => merged.push((finding, finding.voter.as_deref().into_iter().collect())),
         }
     }
-    told
+    merged
 }
 
 fn one(finding: &Finding, voters: &[&str], paint: Paint) -> String {
@@ -83,8 +82,8 @@ fn printable_whole(text: &str) -> String {
 }
 
 /// The numbers of failures and warnings.
-fn conclusion(told: &[(&Finding, Vec<&str>)], paint: Paint) -> String {
-    let count = |severity| told.iter().filter(|(finding, _)| finding.severity == severity).count();
+fn conclusion(merged: &[(&Finding, Vec<&str>)], paint: Paint) -> String {
+    let count = |severity| merged.iter().filter(|(finding, _)| finding.severity == severity).count();
     let (failures, warnings) = (count(Severity::Failure), count(Severity::Warning));
     let plural = |count: usize, word: &str| match count {
         0 => format!("no {word}"),
@@ -97,7 +96,7 @@ fn conclusion(told: &[(&Finding, Vec<&str>)], paint: Paint) -> String {
         _ => Mark::Bad,
     };
     let said = format!("{}, {}", plural(failures, "failure"), plural(warnings, "warning"));
-    let gap = if told.is_empty() { "" } else { "\n" };
+    let gap = if merged.is_empty() { "" } else { "\n" };
     format!("{gap}{}\n", paint.on(&said, mark))
 }
 

@@ -56,7 +56,7 @@ pub(super) async fn nobody_leads(
     patience: Duration,
     is_over: impl AsyncFn() -> bool,
 ) -> Result<Duration, String> {
-    let mut is_told = false;
+    let mut is_printed = false;
     loop {
         let polled = clock::now().at;
         let elections: Vec<&str> = awaited.iter().map(|one| one.election.as_str()).collect();
@@ -75,7 +75,7 @@ pub(super) async fn nobody_leads(
         if (took >= patience || is_over) && awaited.iter().any(|one| !one.was_free) {
             return Err(still_led(&reports));
         }
-        if took >= SILENCE && !std::mem::replace(&mut is_told, true) {
+        if took >= SILENCE && !std::mem::replace(&mut is_printed, true) {
             output::print_error("waiting until the others know, and the work has stopped");
         }
         tokio::time::sleep(LOOK_INTERVAL.max(now.observer_elapsed(polled))).await;

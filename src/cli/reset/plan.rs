@@ -6,8 +6,10 @@ use std::time::Duration;
 
 use super::survey::Surveyed;
 use super::text::{self, names};
-use crate::core::{FORMAT, FORMAT_1, LONGEST_TTL, Term, observer_wait};
-use crate::voter::{Survey, VoterError};
+use crate::cli::voters::twins;
+use crate::core::{FORMAT, FORMAT_1, LONGEST_TTL, Term, observer_wait, quorum_of};
+use crate::election::printable;
+use crate::voter::{Scope, Survey, VoterError};
 
 #[derive(Debug)]
 pub(super) struct Plan {
@@ -46,37 +48,34 @@ impl fmt::Display for ResetRefusal {
 /// # Errors
 ///
 /// Why nothing may be removed.
-pub(super) fn judge(
-    gone: &[String],
-    own_ttl: Duration,
-    sightings: &[Surveyed],
-) -> Result<Plan, ResetRefusal> {
-    let read: Vec<(&str, &Survey)> = sightings
+pub(super) fn judge(gone: &[String], own_ttl: Duration, surveys: &[Surveyed]) -> Result<Plan, ResetRefusal> {
+    let read: Vec<(&str, &Survey)> = surveys
         .iter()
-        .filter_map(|sighting| Some((sighting.name.as_str(), sighting.result.as_ref().ok()?)))
+        .filter_map(|surveyed| Some((surveyed.name.as_str(), surveyed.result.as_ref().ok()?)))
         .collect();
-    let unread: Vec<(String, VoterError)> = sightings
+    let unread: Vec<(String, VoterError)> = surveys
         .iter()
-        .filter_map(|sighting| Some((sighting.name.clone(), sighting.result.as_ref().err()?.clone())))
+        .filter_map(|surveyed| Some((surveyed.name.clone(), surveyed.result.as_ref().err()?.clone())))
         .collect();
-    let quorum = sightings.len() / 2 + 1;
+    let quorum = quorum_of(surveys.len());
     if read.len() < quorum {
-        return Err(ResetRefusal::NoQuorum(text::too_few(read.len(), sightings.len(), quorum, &unread)));
+        return Err(ResetRefusal::NoQuorum(text::too_few(read.len(), surveys.len(), quorum, &unread)));
     }
     refuse_twins(&read)?;
     refuse_other_formats(&read)?;
     let remembered = remembered(&read)?;
-    refuse_wrong_gone(gone, &read, sightings, &remembered)?;
+    refuse_wrong_gone(gone, &read, surveys, &remembered)?;
     for (electorate, at) in &remembered {
         refuse_hidden_leader(electorate, at, gone, &read)?;
     }
     let records = || read.iter().flat_map(|(_, survey)| survey.records());
     let largest_term = read.iter().map(|(_, survey)| largest_term(survey)).max().unwrap_or(0);
     refuse_terms_ahead_of_clocks(largest_term, &read)?;
-    let told = read.iter().filter_map(|(_, survey)| survey.longest_ttl);
-    let longest_ttl = records().filter_map(|(_, record)| record.ttl).chain(told).fold(own_ttl, Duration::max);
+    let in_memories = read.iter().filter_map(|(_, survey)| survey.longest_ttl);
+    let longest_ttl =
+        records().filter_map(|(_, record)| record.ttl).chain(in_memories).fold(own_ttl, Duration::max);
     let wait = observer_wait(longest_ttl.min(LONGEST_TTL));
-    let held = records().filter(|(_, record)| !record.is_released).map(|(election, _)| text::shown(election));
+    let held = records().filter(|(_, record)| !record.is_released).map(|(election, _)| printable(election));
     let removable: Vec<String> =
         read.iter().filter(|(_, survey)| !survey.is_clean()).map(|(name, _)| (*name).to_owned()).collect();
     let held = held.collect();
@@ -89,9 +88,10 @@ fn largest_term(survey: &Survey) -> Term {
 }
 
 fn refuse_twins(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
-    for (index, (name, survey)) in read.iter().enumerate() {
-        let same = |(_, other): &&(&str, &Survey)| other.run.process == survey.run.process;
-        if let Some((other, _)) = read[index + 1..].iter().find(same) {
+    for (name, _) in read {
+        if let Some(other) =
+            twins(name, read.iter().map(|(name, survey)| (*name, Some(survey.run.process)))).first()
+        {
             return Err(ResetRefusal::Unsafe(format!(
                 "{name} and {other} are the same server; give each voter a server of its own"
             )));
@@ -109,7 +109,7 @@ fn refuse_other_formats(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
                 return Err(ResetRefusal::Unsafe(format!(
                     "what {name} stores has format {}, and this version of Quorate knows format {ours}; reset with the \
                      version that wrote it",
-                    text::shown(&owner.format)
+                    printable(&owner.format)
                 )));
             }
         }
@@ -122,14 +122,14 @@ fn remembered(read: &[(&str, &Survey)]) -> Result<BTreeMap<Vec<String>, Vec<Stri
     let mut remembered: BTreeMap<Vec<String>, Vec<String>> = BTreeMap::new();
     for (name, survey) in read {
         for owner in survey.owners.keys().filter(|owner| !owner.voters.is_empty()) {
-            let Some(list) = owner.voters.strip_prefix("1 ") else {
+            let Some(list) = Scope::voters_of(&owner.voters) else {
                 return Err(ResetRefusal::Unsafe(format!(
                     "what {name} stores belongs to the voters {}, written in a way that this version of Quorate does not \
                      know; reset with the version that wrote it",
-                    text::shown(&owner.voters)
+                    printable(&owner.voters)
                 )));
             };
-            let list = list.split(',').map(text::shown).collect();
+            let list = list.map(printable).collect();
             let at = remembered.entry(list).or_default();
             if at.last().is_none_or(|last| last != name) {
                 at.push((*name).to_owned());
@@ -142,7 +142,7 @@ fn remembered(read: &[(&str, &Survey)]) -> Result<BTreeMap<Vec<String>, Vec<Stri
 fn refuse_wrong_gone(
     gone: &[String],
     read: &[(&str, &Survey)],
-    sightings: &[Surveyed],
+    surveys: &[Surveyed],
     remembered: &BTreeMap<Vec<String>, Vec<String>>,
 ) -> Result<(), ResetRefusal> {
     for name in gone {
@@ -152,11 +152,11 @@ fn refuse_wrong_gone(
             )));
         }
         let is_known = remembered.keys().any(|list| list.contains(name))
-            || sightings.iter().any(|sighting| sighting.name == *name);
+            || surveys.iter().any(|surveyed| surveyed.name == *name);
         if !is_known {
             return Err(ResetRefusal::Unsafe(format!(
                 "--gone {}: no voter stores such a name",
-                text::shown(name)
+                printable(name)
             )));
         }
     }
@@ -187,7 +187,7 @@ fn refuse_hidden_leader(
         .filter(|name| !watched.contains(*name) && !gone.contains(name))
         .map(String::as_str)
         .collect();
-    let quorum = electorate.len() / 2 + 1;
+    let quorum = quorum_of(electorate.len());
     if hidden.len() < quorum {
         return Ok(());
     }

@@ -54,7 +54,7 @@ impl ResetClient {
 
     pub(super) async fn survey(&self) -> Vec<Surveyed> {
         let asking = self.voters.ask(async |voter, scope| {
-            Some(voter.survey(scope, said(&self.old, voter), self.timeout()).await)
+            Some(voter.survey(scope, response_of(&self.old, voter), self.timeout()).await)
         });
         asking.await
     }
@@ -62,7 +62,7 @@ impl ResetClient {
     /// How many candidates listen at each readable voter: for the elections that it names, and for the configured one.
     pub(super) async fn listeners(&self, surveyed: &[Surveyed]) -> Vec<Response<u64>> {
         let asking = self.voters.ask(async |voter, scope| {
-            let named = said(surveyed, voter)?.records().map(|(election, _)| election);
+            let named = response_of(surveyed, voter)?.records().map(|(election, _)| election);
             let elections = named.take(ELECTIONS_LISTENED_TO).chain([scope.election()]);
             Some(voter.listeners(scope, elections, self.timeout()).await)
         });
@@ -72,7 +72,8 @@ impl ResetClient {
     /// Removes from these voters the data that was surveyed.
     pub(super) async fn remove(&self, at: &[String], surveyed: &[Surveyed]) -> Vec<Response<Removal>> {
         let asking = self.voters.ask(async |voter, scope| {
-            let survey = said(surveyed, voter).filter(|_| at.iter().any(|name| name == voter.name()))?;
+            let survey =
+                response_of(surveyed, voter).filter(|_| at.iter().any(|name| name == voter.name()))?;
             Some(voter.remove(scope, survey.stamp(), self.timeout()).await)
         });
         asking.await
@@ -97,6 +98,6 @@ impl ResetClient {
 }
 
 /// This voter's response, if it could be read.
-fn said<'a, T>(responses: &'a [Response<T>], voter: &Voter) -> Option<&'a T> {
+fn response_of<'a, T>(responses: &'a [Response<T>], voter: &Voter) -> Option<&'a T> {
     responses.iter().find(|response| response.name == voter.name())?.result.as_ref().ok()
 }

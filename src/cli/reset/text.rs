@@ -6,16 +6,12 @@ use std::time::Duration;
 
 use super::plan::Plan;
 use super::survey::Surveyed;
+use crate::cli::status::table::holder_name;
 use crate::cli::voters::Response;
 use crate::config::Config;
 use crate::core::Term;
 use crate::election::{HolderInfo, printable};
 use crate::voter::{Survey, SurveyedKey, VoterError, VoterErrorKind};
-
-/// For text that anybody may have written.
-pub(super) fn shown(text: &str) -> String {
-    printable(text)
-}
 
 /// `a, b and c`.
 pub(super) fn names<T: AsRef<str>>(list: &[T]) -> String {
@@ -66,7 +62,7 @@ pub(super) fn still_listening(listening: &[Response<u64>]) -> Option<String> {
 pub(super) fn plan(
     config: &Config,
     plan: &Plan,
-    sightings: &[Surveyed],
+    surveys: &[Surveyed],
     listening: &[Response<u64>],
 ) -> String {
     let mut text = String::new();
@@ -89,10 +85,10 @@ pub(super) fn plan(
         fact("not released", &some_of(&plan.held));
     }
     if plan.largest_term > 0 {
-        fact("last term", &last_term(plan.largest_term, sightings));
+        fact("last term", &last_term(plan.largest_term, surveys));
     }
-    for sighting in sightings {
-        fact(&format!("at {}", sighting.name), &at_one(sighting));
+    for surveyed in surveys {
+        fact(&format!("at {}", surveyed.name), &at_one(surveyed));
     }
     let ours = listening
         .iter()
@@ -107,9 +103,9 @@ pub(super) fn plan(
         config.key_prefix
     );
     let is_incomplete =
-        |sighting: &&Surveyed| sighting.result.as_ref().is_ok_and(|survey| !survey.is_complete);
+        |surveyed: &&Surveyed| surveyed.result.as_ref().is_ok_and(|survey| !survey.is_complete);
     let incomplete: Vec<&str> =
-        sightings.iter().filter(is_incomplete).map(|sighting| sighting.name.as_str()).collect();
+        surveys.iter().filter(is_incomplete).map(|surveyed| surveyed.name.as_str()).collect();
     if !incomplete.is_empty() {
         let _ = writeln!(
             text,
@@ -129,21 +125,18 @@ pub(super) fn plan(
     text
 }
 
-fn last_term(largest: Term, sightings: &[Surveyed]) -> String {
-    let records = sightings.iter().filter_map(|sighting| sighting.result.as_ref().ok());
+fn last_term(largest: Term, surveys: &[Surveyed]) -> String {
+    let records = surveys.iter().filter_map(|surveyed| surveyed.result.as_ref().ok());
     let mut records = records.flat_map(Survey::records);
     let record = records.find(|(_, record)| record.term == Some(largest) && !record.who.is_empty());
     let who = record.map(|(_, record)| HolderInfo::parse(&record.who)).unwrap_or_default();
-    let place: Vec<String> = [who.cluster, who.address].into_iter().flatten().collect();
-    match (who.identity, place.as_slice()) {
-        (None, _) => largest.to_string(),
-        (Some(name), []) => format!("{largest}, of {name}"),
-        (Some(name), place) => format!("{largest}, of {name} ({})", place.join(", ")),
-    }
+    let place = [who.cluster.as_deref(), who.address.as_deref()];
+    let holder = who.identity.as_deref().map(|name| format!(", of {}", holder_name(Some(name), place)));
+    format!("{largest}{}", holder.unwrap_or_default())
 }
 
-fn at_one(sighting: &Surveyed) -> String {
-    let survey = match &sighting.result {
+fn at_one(surveyed: &Surveyed) -> String {
+    let survey = match &surveyed.result {
         Ok(survey) => survey,
         Err(error) => return error.to_string(),
     };
@@ -198,7 +191,7 @@ pub(super) fn changed(name: &str, before: &Survey, now: &Survey) -> String {
         Some((election, record)) => format!(
             "the record of {} at {name} changes, so {} leads or is being elected; stop all candidates of every election with \
              this key prefix and reset again",
-            shown(election),
+            printable(election),
             HolderInfo::parse(&record.who).identity.unwrap_or_else(|| "somebody".to_owned())
         ),
         None if now.is_complete => format!(

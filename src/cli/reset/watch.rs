@@ -16,30 +16,30 @@ const TIMEOUTS_OF_PATIENCE: u32 = 4;
 /// # Errors
 ///
 /// If a voter shows other data, or does not respond any more.
-pub(super) async fn stand_still(
+pub(super) async fn stays_unchanged(
     client: &ResetClient,
     plan: &Plan,
     first: &[Surveyed],
 ) -> Result<(), ResetRefusal> {
     let mut progress = Progress::new();
-    let begun: Vec<_> = first.iter().filter(|sighting| sighting.result.is_ok()).collect();
+    let begun: Vec<_> = first.iter().filter(|surveyed| surveyed.result.is_ok()).collect();
     let mut waiting = begun.clone();
     let mut took = Duration::ZERO;
     loop {
         let now = crate::clock::now().at;
         let still: Vec<Duration> =
-            waiting.iter().map(|sighting| now.observer_elapsed(sighting.received)).collect();
+            waiting.iter().map(|surveyed| now.observer_elapsed(surveyed.received)).collect();
         let shortest = still.iter().min().copied().unwrap_or_default();
         progress.show(plan.wait.saturating_sub(shortest));
         // At the end the pause is shorter, so that the last poll is not late.
         let pause = client.interval().max(took).min(plan.wait.saturating_sub(shortest)).max(MOMENT);
         tokio::time::sleep(pause).await;
         let asked = crate::clock::now().at;
-        let sightings = client.survey().await;
+        let surveys = client.survey().await;
         // The next pause is at least as long, so that large memories are not read all the time.
         took = crate::clock::now().at.observer_elapsed(asked);
         for before in &begun {
-            let Some(now) = sightings.iter().find(|sighting| sighting.name == before.name) else { continue };
+            let Some(now) = surveys.iter().find(|surveyed| surveyed.name == before.name) else { continue };
             if let (Ok(before), Ok(survey)) = (&before.result, &now.result)
                 && before.stamp() != survey.stamp()
             {
@@ -48,7 +48,7 @@ pub(super) async fn stand_still(
             }
         }
         waiting.retain(|before| {
-            let stood = sightings.iter().find(|sighting| sighting.name == before.name).is_some_and(|now| {
+            let stood = surveys.iter().find(|surveyed| surveyed.name == before.name).is_some_and(|now| {
                 now.result.is_ok() && now.sent.observer_elapsed(before.received) >= plan.wait
             });
             !stood
@@ -73,12 +73,12 @@ const MOMENT: Duration = Duration::from_millis(2);
 /// A line that counts down on a terminal, and one line elsewhere.
 struct Progress {
     is_terminal: bool,
-    is_told: bool,
+    is_printed: bool,
 }
 
 impl Progress {
     fn new() -> Self {
-        Self { is_terminal: std::io::stderr().is_terminal(), is_told: false }
+        Self { is_terminal: std::io::stderr().is_terminal(), is_printed: false }
     }
 
     fn show(&mut self, left: Duration) {
@@ -87,12 +87,12 @@ impl Progress {
         // If it fails, there is no other place to report it.
         let _ = if self.is_terminal {
             write!(err, "\rwatching that nothing changes: {}.{} s left \x1b[K", seconds / 10, seconds % 10)
-        } else if self.is_told {
+        } else if self.is_printed {
             Ok(())
         } else {
             writeln!(err, "watching that nothing changes for {}.{} s", seconds / 10, seconds % 10)
         };
-        self.is_told = true;
+        self.is_printed = true;
     }
 
     fn end(&self) {

@@ -36,10 +36,10 @@ impl LeaseHolder {
 }
 
 /// The ballots in the members' records.
-pub(super) fn holdings(sights: &[PollResult], conditions: &[Condition]) -> Vec<LeaseHolder> {
+pub(super) fn holdings(polls: &[PollResult], conditions: &[Condition]) -> Vec<LeaseHolder> {
     let mut holdings: Vec<LeaseHolder> = Vec::new();
-    for (sight, condition) in sights.iter().zip(conditions) {
-        let (VoterResponse::Observed(observation), Condition::Member) = (&sight.response, condition) else {
+    for (poll, condition) in polls.iter().zip(conditions) {
+        let (VoterResponse::Observed(observation), Condition::Member) = (&poll.response, condition) else {
             continue;
         };
         // Without a record, the voter reports the last holder of any name whose record was removed.
@@ -74,7 +74,7 @@ pub(super) fn holdings(sights: &[PollResult], conditions: &[Condition]) -> Vec<L
             LeaseKey::Foreign { .. } => holding.hidden += 1,
             LeaseKey::Free => {}
         }
-        if let (Some(details), None) = (&sight.details, &holding.who.identity) {
+        if let (Some(details), None) = (&poll.details, &holding.who.identity) {
             holding.who = HolderInfo::parse(&details.who);
         }
     }

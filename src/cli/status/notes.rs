@@ -1,29 +1,29 @@
 //! Sentences about voters that need attention, and what to do.
 
 use super::report::{Condition, PollResult, same_server};
-use crate::core::{LeaseKey, VoterResponse, whole_ms};
+use crate::core::{LeaseKey, whole_ms};
 
 /// Each sentence begins with the voter's name.
-pub(super) fn notes(sights: &[PollResult], conditions: &[Condition]) -> Vec<String> {
-    let notes_of = |(sight, condition): (&PollResult, &Condition)| {
+pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {
+    let notes_of = |(poll, condition): (&PollResult, &Condition)| {
         let mut notes = Vec::new();
-        notes.extend(standing(sight, *condition, sights));
-        notes.extend(foreign_key(sight));
-        notes.extend(eviction(sight));
-        notes.extend(single_voter_warning(sights));
-        notes.into_iter().map(|note| format!("{}: {note}", sight.name)).collect::<Vec<_>>()
+        notes.extend(standing(poll, *condition, polls));
+        notes.extend(foreign_key(poll));
+        notes.extend(eviction(poll));
+        notes.extend(single_voter_warning(polls));
+        notes.into_iter().map(|note| format!("{}: {note}", poll.name)).collect::<Vec<_>>()
     };
-    sights.iter().zip(conditions).flat_map(notes_of).collect()
+    polls.iter().zip(conditions).flat_map(notes_of).collect()
 }
 
 /// The limits of a single voter, which the configuration has allowed.
-fn single_voter_warning(sights: &[PollResult]) -> Option<String> {
-    let told = "is the only voter: nobody leads while it is down, and for about one ttl after it restarts, is \
+fn single_voter_warning(polls: &[PollResult]) -> Option<String> {
+    let warning = "is the only voter: nobody leads while it is down, and for about one ttl after it restarts, is \
                 flushed or fails over. Terms still grow if the clocks are right";
-    (sights.len() == 1).then(|| told.to_owned())
+    (polls.len() == 1).then(|| warning.to_owned())
 }
 
-fn standing(sight: &PollResult, condition: Condition, sights: &[PollResult]) -> Option<String> {
+fn standing(poll: &PollResult, condition: Condition, polls: &[PollResult]) -> Option<String> {
     match condition {
         Condition::Member => None,
         Condition::Joining => Some(
@@ -34,24 +34,18 @@ fn standing(sight: &PollResult, condition: Condition, sights: &[PollResult]) -> 
         Condition::Amnesia => {
             Some("stores nothing yet, or lost its data; a running candidate lets it join".to_owned())
         }
-        Condition::Duplicate => {
-            let VoterResponse::Observed(observation) = &sight.response else { return None };
-            let others: Vec<_> =
-                same_server(sight, observation, sights).map(|other| other.name.as_str()).collect();
-            Some(format!(
-                "is the same server as {}, so neither counts; give each voter a server of its own",
-                others.join(" and ")
-            ))
-        }
+        Condition::Duplicate => Some(format!(
+            "is the same server as {}, so neither counts; give each voter a server of its own",
+            same_server(poll, polls).join(" and ")
+        )),
         Condition::Mismatch | Condition::Replica | Condition::Silent => {
-            sight.error.clone().or_else(|| Some("did not answer as a voter".to_owned()))
+            poll.error.clone().or_else(|| Some("did not answer as a voter".to_owned()))
         }
     }
 }
 
-fn foreign_key(sight: &PollResult) -> Option<String> {
-    let VoterResponse::Observed(observation) = &sight.response else { return None };
-    let LeaseKey::Foreign { left } = observation.key else { return None };
+fn foreign_key(poll: &PollResult) -> Option<String> {
+    let LeaseKey::Foreign { left } = poll.observation()?.key else { return None };
     Some(match left {
         Some(left) => format!(
             "the lease key belongs to a client that is not Quorate, for {} ms more; until then it cannot vote",
@@ -66,8 +60,8 @@ fn foreign_key(sight: &PollResult) -> Option<String> {
 }
 
 /// An empty policy is unknown, and gets no note.
-fn eviction(sight: &PollResult) -> Option<String> {
-    let policy = sight.details.as_ref().map(|details| details.eviction_policy.as_str())?;
+fn eviction(poll: &PollResult) -> Option<String> {
+    let policy = poll.details.as_ref().map(|details| details.eviction_policy.as_str())?;
     let risk = match policy.split('-').next()? {
         "allkeys" => "may evict what the voter remembers",
         "volatile" => "may evict the lease key",

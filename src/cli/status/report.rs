@@ -9,8 +9,10 @@ use serde::Serialize;
 
 use super::lease_holders::{LeaseHolder, holdings};
 use super::notes;
+use crate::cli::voters::twins;
 use crate::core::{
-    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, VoterResponse, observer_wait, whole_ms,
+    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, VoterResponse, observer_wait, quorum_of,
+    whole_ms,
 };
 use crate::election::steering::CandidateStatus;
 use crate::election::{ForeignKey, Leader, Pause, printable};
@@ -30,6 +32,12 @@ pub(in crate::cli) struct PollResult {
     pub(in crate::cli) round_trip: Option<Duration>,
     /// Its wall clock minus this host's.
     pub(in crate::cli) clock_offset_us: Option<i64>,
+}
+
+impl PollResult {
+    pub(super) fn observation(&self) -> Option<&Observation> {
+        if let VoterResponse::Observed(observation) = &self.response { Some(observation) } else { None }
+    }
 }
 
 /// What the voters' records say together.
@@ -217,15 +225,15 @@ pub(in crate::cli) struct Report {
 
 impl Report {
     /// From the voters' responses, in the order of the configuration.
-    pub(in crate::cli) fn new(election: &str, sights: &[PollResult]) -> Self {
-        let quorum = sights.len() / 2 + 1;
-        let conditions: Vec<_> = sights.iter().map(|sight| condition(sight, sights)).collect();
+    pub(in crate::cli) fn new(election: &str, polls: &[PollResult]) -> Self {
+        let quorum = quorum_of(polls.len());
+        let conditions: Vec<_> = polls.iter().map(|poll| condition(poll, polls)).collect();
         let count = |is: fn(Condition) -> bool| conditions.iter().filter(|&&one| is(one)).count();
         let answering = count(Condition::is_answering);
         let members = count(|one| one == Condition::Member);
         // A voter that cannot be read, or has a replica in its place, may still hold the lease.
         let unread = count(|one| matches!(one, Condition::Silent | Condition::Replica));
-        let holding = holdings(sights, &conditions).into_iter().max_by_key(|holding| {
+        let holding = holdings(polls, &conditions).into_iter().max_by_key(|holding| {
             (holding.left.len() >= quorum, holding.term, holding.left.len() + holding.hidden)
         });
         let state = state(holding.as_ref(), quorum, answering, unread);
@@ -234,7 +242,7 @@ impl Report {
         let last = holding.as_ref().map(LeaseHolder::leader);
         let leader = last.clone().filter(|_| is_leading);
         let ballot = holding.as_ref().map(|holding| holding.ballot).filter(|_| is_leading);
-        let voter = sights.iter().zip(&conditions).map(|(sight, &one)| voter(sight, one, ballot)).collect();
+        let voter = polls.iter().zip(&conditions).map(|(poll, &one)| voter(poll, one, ballot)).collect();
         Self {
             election: election.to_owned(),
             identity: (),
@@ -246,7 +254,7 @@ impl Report {
             validity_remaining_ms: holding.as_ref().and_then(|one| one.validity(quorum)).map_or(0, whole_ms),
             ttl_ms: holding.as_ref().and_then(|holding| holding.ttl).map(whole_ms),
             quorum,
-            voters: sights.len(),
+            voters: polls.len(),
             voters_answering: answering,
             voters_held: held,
             margin: Margin {
@@ -256,7 +264,7 @@ impl Report {
             last_holder: last.filter(|_| !is_leading && state != State::Vacant),
             leader,
             voter,
-            notes: notes::notes(sights, &conditions),
+            notes: notes::notes(polls, &conditions),
             candidates: Vec::new(),
             pause: None,
             last_transitions: (),
@@ -290,10 +298,10 @@ impl Report {
     }
 }
 
-fn condition(sight: &PollResult, sights: &[PollResult]) -> Condition {
-    match &sight.response {
+fn condition(poll: &PollResult, polls: &[PollResult]) -> Condition {
+    match &poll.response {
         VoterResponse::Observed(observation) => {
-            if same_server(sight, observation, sights).next().is_some() {
+            if !same_server(poll, polls).is_empty() {
                 return Condition::Duplicate;
             }
             match observation.standing {
@@ -308,16 +316,12 @@ fn condition(sight: &PollResult, sights: &[PollResult]) -> Condition {
     }
 }
 
-/// The other voters whose response came from the same server.
-pub(in crate::cli) fn same_server<'a>(
-    sight: &'a PollResult,
-    observation: &'a Observation,
-    sights: &'a [PollResult],
-) -> impl Iterator<Item = &'a PollResult> {
-    sights.iter().filter(move |other| {
-        other.name != sight.name
-            && matches!(&other.response, VoterResponse::Observed(seen) if seen.run == observation.run)
-    })
+/// The other voters whose response came from the same server process, as candidates judge it.
+pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
+    twins(
+        &poll.name,
+        polls.iter().map(|other| (other.name.as_str(), other.observation().map(|seen| seen.run.process))),
+    )
 }
 
 fn state(holding: Option<&LeaseHolder>, quorum: usize, answering: usize, unread: usize) -> State {
@@ -342,13 +346,9 @@ fn state(holding: Option<&LeaseHolder>, quorum: usize, answering: usize, unread:
     }
 }
 
-fn voter(sight: &PollResult, condition: Condition, leader: Option<Ballot>) -> VoterReport {
-    let PollResult { name, response, details, error: failure, advice: _, round_trip, clock_offset_us } =
-        sight;
-    let observation = match response {
-        VoterResponse::Observed(observation) => Some(observation),
-        _ => None,
-    };
+fn voter(poll: &PollResult, condition: Condition, leader: Option<Ballot>) -> VoterReport {
+    let PollResult { name, details, error: failure, round_trip, clock_offset_us, .. } = poll;
+    let observation = poll.observation();
     let key = observation.map(|observation| observation.key);
     let holds_leader = condition == Condition::Member
         && matches!(key, Some(LeaseKey::Holders { .. }))

@@ -98,9 +98,13 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
 }
 
 pub(super) fn named(LeaderReport { leader, .. }: &LeaderReport) -> String {
-    let name = leader.identity.as_deref().unwrap_or("(without a name)");
-    let place: Vec<&str> =
-        [&leader.cluster, &leader.address].into_iter().flatten().map(String::as_str).collect();
+    holder_name(leader.identity.as_deref(), [leader.cluster.as_deref(), leader.address.as_deref()])
+}
+
+/// `orders-1 (eu, 10.1.2.3:9797)`, from its identity, cluster and address.
+pub(in crate::cli) fn holder_name(identity: Option<&str>, place: [Option<&str>; 2]) -> String {
+    let name = identity.unwrap_or("(without a name)");
+    let place: Vec<&str> = place.into_iter().flatten().collect();
     if place.is_empty() { name.to_owned() } else { format!("{name} ({})", place.join(", ")) }
 }
 

@@ -48,7 +48,7 @@ fn released(n: u8, ballot: u128) -> Observation {
     Observation { seen: RecordVersion { released: true, ..before.seen }, ..before }
 }
 
-fn sight(name: &str, response: VoterResponse) -> PollResult {
+fn poll(name: &str, response: VoterResponse) -> PollResult {
     let details = Details {
         who: WHO.to_owned(),
         electorate: None,
@@ -69,8 +69,8 @@ fn sight(name: &str, response: VoterResponse) -> PollResult {
 }
 
 fn report(responses: &[VoterResponse]) -> Report {
-    let sights: Vec<_> = ["a", "b", "c", "d", "e"].iter().zip(responses).map(|(n, a)| sight(n, *a)).collect();
-    Report::new("orders", &sights)
+    let polls: Vec<_> = ["a", "b", "c", "d", "e"].iter().zip(responses).map(|(n, a)| poll(n, *a)).collect();
+    Report::new("orders", &polls)
 }
 
 fn observed(observations: &[Observation]) -> Report {
@@ -136,6 +136,9 @@ fn one_server_under_two_names_counts_as_none() {
     let report = observed(&[held(1, 1, 9_000), held(1, 1, 9_000), held(3, 1, 9_000)]);
     assert_eq!((report.state, report.voter[0].state), (State::NoQuorum, Condition::Duplicate));
     assert!(report.notes[0].starts_with("a: is the same server as b"), "{:?}", report.notes);
+    // Candidates compare the process alone: the history of writes may change between two polls.
+    let later = Observation { run: ServerLife { history: [2; 20], ..run(1) }, ..held(1, 1, 9_000) };
+    assert_eq!(observed(&[held(1, 1, 9_000), later, held(3, 1, 9_000)]).state, State::NoQuorum);
 }
 
 #[test]
@@ -159,7 +162,7 @@ fn only_what_does_not_move_by_itself_is_a_change() {
 
 #[test]
 fn colours_are_for_terminals_and_names_cannot_bring_their_own() {
-    let mut one = sight("a", VoterResponse::Observed(held(1, 1, 9_000)));
+    let mut one = poll("a", VoterResponse::Observed(held(1, 1, 9_000)));
     one.details.as_mut().unwrap().who = r#"{"identity":"\u001b[31mred"}"#.to_owned();
     let report = Report::new("orders", &[one]);
     assert!(!table(&report, WALL_US, Paint::Plain).contains('\x1b'));

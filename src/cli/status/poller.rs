@@ -14,8 +14,6 @@ use crate::config::Config;
 use crate::election::steering::OperatorRequests;
 use crate::election::{Leader, Pause};
 
-/// How many elections are polled at a time: each voter gets them in a few requests, well within its timeout.
-pub(in crate::cli) const AT_ONCE: usize = 200;
 /// How many elections without a leader are listed for people.
 const LISTED: usize = 20;
 
