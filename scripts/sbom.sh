@@ -16,7 +16,7 @@ export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
 mkdir -p "$(dirname "$1")"
 # It also lists optional dependencies of dependencies that cargo leaves out.
 cargo tree --locked --edges normal --prefix none --format '{p}' >"$scratch/built"
-sed "s|path+file://$scratch#|cargo:|" "$scratch/quorate_bin.cdx.json" | python3 -c '
+sed "s|path+file://${scratch}[^#]*#|cargo:|" "$scratch/quorate_bin.cdx.json" | python3 -c '
 import json, sys
 
 built = {tuple(line.split()[:2]) for line in open(sys.argv[1])}

@@ -1,11 +1,9 @@
 //! The command line: one file per command. This file has what the commands share.
 //!
-//! clap parses the flags; [`crate::config`] checks their values together with the configuration file and the
+//! clap parses the flags; [`quorate_config`] checks their values together with the configuration file and the
 //! environment, so that precedence and error messages have one place. For the exit codes see [`Exit`].
 
 mod admin_client;
-mod agent;
-mod agent_discovery;
 mod check;
 mod completion;
 #[cfg(feature = "demo")]
@@ -14,13 +12,9 @@ mod exec;
 mod flags;
 mod health_flags;
 mod history;
-mod http_server;
 mod install;
 mod interpreter;
 mod man;
-mod name_file;
-#[cfg(not(feature = "kubernetes"))]
-mod no_cluster;
 mod output;
 mod pause;
 mod reset;
@@ -35,57 +29,21 @@ mod wait;
 
 use std::borrow::Cow;
 use std::ffi::OsString;
-use std::process::ExitCode;
 
 use anyhow::Context;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
+use quorate_agent::Exit;
 use quorate_host::style;
 use tokio::runtime;
 
-use crate::config::masking::masked;
-use crate::config::{Config, ElectionName, Environment, Loaded, load_with};
-use crate::files;
-use crate::guardian::ProcessRole;
 use flags::ConfigFlags;
+use quorate_config::masking::masked;
+use quorate_config::{Config, ElectionName, Environment, Loaded, load_with};
+use quorate_host::files;
+use quorate_supervisor::guardian::ProcessRole;
 use supervision::Supervision;
-
-/// How a command ended, as an exit code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Exit {
-    /// Success: 0.
-    Success,
-    /// Failure: 1.
-    Failed,
-    /// The command line is invalid: 2.
-    Usage,
-    /// The configuration is invalid: 64 (`EX_CONFIG` would be 78; linkerd uses 64).
-    Configuration,
-    /// No quorum of voters where one is needed: 69.
-    NoQuorum,
-    /// A bug: 70.
-    Bug,
-    /// Not elected in time, or leadership lost: 75.
-    NotElected,
-    /// The code of the command that `exec` ran.
-    Command(u8),
-}
-
-impl From<Exit> for ExitCode {
-    fn from(exit: Exit) -> Self {
-        Self::from(match exit {
-            Exit::Success => 0,
-            Exit::Failed => 1,
-            Exit::Usage => 2,
-            Exit::Configuration => 64,
-            Exit::NoQuorum => 69,
-            Exit::Bug => 70,
-            Exit::NotElected => 75,
-            Exit::Command(code) => code,
-        })
-    }
-}
 
 /// Leader election by a majority of independent Redis servers.
 #[derive(Debug, Parser)]

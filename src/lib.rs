@@ -77,59 +77,9 @@
 //!
 //! Without default features (`default-features = false`) this is the library alone, without the binary's command line,
 //! HTTP and configuration. Add the feature `metrics` for `Metrics`. Needs Linux, and Rust 1.95 or later.
-//!
-//! # Inside
-//!
-//! The layers and their dependencies, which point inwards only:
-//!
-//! ```text
-//! cli ──▶ gate, http, metrics ──▶ election ──▶ voter ──▶ core
-//!     config ─────────────────────────────────▶ voter ──▶ files
-//!     gate ──▶ guardian ──▶ processes
-//!     kubernetes ──▶ gate, election
-//!                       library ──▶ election ──▶ voter
-//! ```
-//!
-//! Items that are public but hidden from this documentation are for the binary, the benchmarks and the tests of the
-//! repository. They may change at any time.
 
-#[macro_use]
-extern crate quorate_proto as _;
-
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub mod cli;
-#[doc(hidden)]
-pub mod election;
-#[cfg(feature = "cli")]
-mod gate;
-#[cfg(feature = "cli")]
-mod guardian;
-#[cfg(feature = "cli")]
-mod http;
-#[cfg(feature = "kubernetes")]
-mod kubernetes;
 mod library;
-#[cfg(feature = "metrics")]
-mod metrics;
-#[cfg(feature = "cli")]
-mod processes;
-#[cfg(feature = "cli")]
-mod telemetry;
 
-#[cfg(feature = "cli")]
-#[doc(hidden)]
-pub use quorate_config as config;
-#[doc(hidden)]
-pub use quorate_host::{clock, files};
-#[doc(hidden)]
-pub use quorate_proto::{self as core, balance};
-#[doc(hidden)]
-pub use quorate_redis as voter;
-
-pub use election::{
-    ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterStatus,
-};
 #[cfg(feature = "metrics")]
 pub use library::Metrics;
 pub use library::{
@@ -137,3 +87,6 @@ pub use library::{
     Events, Leadership, Lock, LockBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };
 pub use quorate_proto::{EndReason, ResetPolicy, Term};
+pub use quorate_runtime::{
+    ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterStatus,
+};

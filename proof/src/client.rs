@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use crate::redlock::{RedlockClient, RedlockStore};
-use crate::rng::Rng;
 use quorate_model::{Caller, ModelReply, Server, VoterModel};
 use quorate_proto::{
     Action, Candidate, CandidateSettings, Event, Instance, KnownVoter, Moment, Now, VoterRequest,
 };
+
+use crate::redlock::{RedlockClient, RedlockStore};
+use crate::rng::Rng;
 
 /// Which protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

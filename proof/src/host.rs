@@ -4,10 +4,11 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Ballot, ClockId, KnownVoter, MOST_VOTERS, Moment, Now, Randomness, Term, Timing, nanos};
+
 use crate::client::Client;
 use crate::clock::{Clock, STOPPED_PPM, WallClock};
 use crate::rng::Rng;
-use quorate_proto::{Ballot, ClockId, KnownVoter, MOST_VOTERS, Moment, Now, Randomness, Term, Timing, nanos};
 
 /// What the simulation sees of a leadership.
 #[derive(Clone, Copy, Debug)]

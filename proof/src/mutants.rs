@@ -5,11 +5,12 @@
 
 use std::ops::ControlFlow;
 
+use quorate_proto::{Bug, Mutation};
+
 use crate::runner::for_each_seed;
 use crate::search::{SearchResult, Variant, search};
 use crate::simulation::{Scenario, Simulation};
 use crate::simulations::SIZES;
-use quorate_proto::{Bug, Mutation};
 
 /// How many simulations it takes until one breaks a promise with this bug planted; sizes take turns. `None`: no simulation of
 /// these seeds does.

@@ -1,8 +1,9 @@
 //! The elections of a simulation: several names may share a voter's memory, with ttls of their own.
 
+use quorate_proto::{Term, group_of};
+
 use crate::invariants::{CompletedElections, Resource};
 use crate::rng::Rng;
-use quorate_proto::{Term, group_of};
 
 /// The most elections of a simulation.
 pub const MOST_ELECTIONS: usize = 3;

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use quorate_model::Server;
+use quorate_proto::{Ballot, Instance, Randomness, ServerLife};
+
 use crate::client::VoterStore;
 use crate::clock::WallClock;
 use crate::names::MOST_ELECTIONS;
 use crate::rng::Rng;
-use quorate_model::Server;
-use quorate_proto::{Ballot, Instance, Randomness, ServerLife};
 
 /// A voter's server.
 #[expect(clippy::struct_excessive_bools, reason = "what has happened to it: none follows from another")]

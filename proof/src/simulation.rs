@@ -25,6 +25,12 @@ mod wishes;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use quorate_model::VoterModel;
+use quorate_proto::{
+    CandidateSettings, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term, Timing,
+    VoterRequest, VoterResponse, observer_wait,
+};
+
 use crate::client::{Client, Protocol, VoterStore};
 use crate::coverage::{Coverage, Reached};
 use crate::event_queue::EventQueue;
@@ -35,11 +41,6 @@ use crate::names::{BUSY_NAME, SimulatedElection};
 use crate::redlock::RedlockStore;
 use crate::rng::Rng;
 use crate::server::VoterServer;
-use quorate_model::VoterModel;
-use quorate_proto::{
-    CandidateSettings, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term, Timing,
-    VoterRequest, VoterResponse, observer_wait,
-};
 
 use self::balance::Group;
 pub use self::limits::Limit;

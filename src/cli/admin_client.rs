@@ -4,15 +4,15 @@ use std::env;
 use std::time::Duration;
 
 use nix::unistd::gethostname;
+use quorate_config::Config;
+use quorate_redis::{Note, VoterError};
+use quorate_runtime::steering::{NoteStore, OperatorRequests};
+use quorate_runtime::{Leader, printable};
 use rustix::process::geteuid;
 
 use super::status::report::{Report, State};
 use super::voters::VoterClients;
 use super::{Exit, output};
-use crate::config::Config;
-use crate::election::steering::{NoteStore, OperatorRequests};
-use crate::election::{Leader, printable};
-use crate::voter::{Note, VoterError};
 
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
 const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);

@@ -12,6 +12,7 @@ mod server;
 mod table;
 
 use clap::Args;
+use quorate_config::Loaded;
 
 use self::report::CheckReport;
 use super::flags::{ConfigFlags, of_asking};
@@ -19,7 +20,6 @@ use super::output::TableFormat;
 use super::style::Paint;
 use super::voters::VoterClients;
 use super::{Exit, block_on, output};
-use crate::config::Loaded;
 
 /// Test whether these voters can hold an election, before anything depends on them
 #[derive(Debug, Args)]

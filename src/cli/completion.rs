@@ -3,9 +3,9 @@
 use clap::Args;
 use clap::builder::PossibleValuesParser;
 use clap_complete::Shell;
+use quorate_config::keys;
 
 use super::{Exit, output};
-use crate::config::keys;
 
 /// Print the completions of a shell
 #[derive(Debug, Args)]
@@ -50,7 +50,7 @@ fn with_values(argument: clap::Arg) -> clap::Arg {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::{Environment, Flags, load};
+    use quorate_config::{Environment, Flags, load};
 
     #[test]
     fn shells_offer_what_the_configuration_takes() {

@@ -16,18 +16,18 @@ use std::time::Duration;
 use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use nix::sys::signal::Signal;
-
-use super::agent::{self, AgentContext, AgentExtension};
-use super::flags::{ConfigFlags, time};
-use super::health_flags::HealthFlags;
-use super::http_server::TakenPort;
-use super::{Exit, Supervision, interpreter, output, supervision};
-use crate::config::{Config, Loaded, Watchdog};
-use crate::gate::runner::{
+use quorate_agent::TakenPort;
+use quorate_agent::{AgentContext, AgentExtension};
+use quorate_config::{Config, Loaded, Watchdog};
+use quorate_supervisor::gate::runner::{
     self, Acquire, Backoffs, CommandPlan, ExecOutcome, FORWARDED, Obstacle, OnExit, OnLost,
 };
-use crate::guardian::{DeadlineSender, Isolation, Task};
-use crate::processes;
+use quorate_supervisor::guardian::{DeadlineSender, Isolation, Task};
+use quorate_supervisor::processes;
+
+use super::flags::{ConfigFlags, time};
+use super::health_flags::HealthFlags;
+use super::{Exit, Supervision, interpreter, output, supervision};
 
 pub(super) use follow::ChildArguments;
 
@@ -168,10 +168,10 @@ pub(super) fn execute(
     // The command must not inherit an ignored stop signal.
     processes::unignore(arguments.stop_signal).context("--stop-signal cannot be used")?;
     let isolation = choose_isolation(arguments.pid_namespace)?;
-    let (config, _written_at_the_end) = agent::begin(loaded)?;
+    let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
     supervision::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
     let is_lock = arguments.acquire_timeout.is_some();
-    agent::campaign(
+    quorate_agent::campaign(
         &config,
         TakenPort::Replace,
         stops,

@@ -1,14 +1,13 @@
 //! The flags that set keys of the configuration, made from the table of keys. All values are texts, which
-//! [`crate::config`] checks.
+//! [`quorate_config`] checks.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
-
-use crate::config::keys::{CONFIG_ENVIRONMENT, ELECTION, HARD_FENCE, KEYS, Key, VOTERS, WATCHDOG};
-use crate::config::{Flags, LIST, duration};
-use crate::files;
+use quorate_config::keys::{CONFIG_ENVIRONMENT, ELECTION, HARD_FENCE, KEYS, Key, VOTERS, WATCHDOG};
+use quorate_config::{Flags, LIST, duration};
+use quorate_host::files;
 
 /// Flags of all commands that need a configuration.
 #[derive(Debug)]

@@ -4,9 +4,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
+use quorate_supervisor::gate::health::{Check, HealthTarget, Probe};
 
 use super::flags::{positive, time};
-use crate::gate::health::{Check, HealthTarget, Probe};
 
 /// Unhealthy work makes its leader hand over.
 #[derive(Debug, Args)]

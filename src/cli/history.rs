@@ -5,6 +5,11 @@ use std::time::Duration;
 use clap::Args;
 use futures_util::stream::{self, StreamExt};
 use jiff::Timestamp;
+use quorate_config::{Config, Loaded, duration};
+use quorate_proto::Term;
+use quorate_redis::MOST_NOTES;
+use quorate_runtime::Tenure;
+use quorate_runtime::steering::{gap_text, read_settled_history};
 
 use super::admin_client::{AdminClient, leader};
 use super::flags::{ConfigFlags, of_asking};
@@ -13,11 +18,6 @@ use super::status::report::Report;
 use super::style::{Mark, Paint};
 use super::voters::AT_ONCE;
 use super::{Exit, block_on, output, warned};
-use crate::config::{Config, Loaded, duration};
-use crate::core::Term;
-use crate::election::Tenure;
-use crate::election::steering::{gap_text, read_settled_history};
-use crate::voter::MOST_NOTES;
 
 /// Show who led, from when to when, and why it ended
 #[derive(Debug, Args)]

@@ -7,9 +7,9 @@ use std::path::PathBuf;
 
 use anyhow::{Context, bail};
 use clap::Args;
+use quorate_host::files;
 
 use super::{Exit, interpreter, output};
-use crate::files;
 
 /// Copy this program into a directory, so that it can wrap a command of another image
 #[derive(Debug, Args)]

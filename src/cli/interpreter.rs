@@ -10,7 +10,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use crate::guardian::code;
+use quorate_supervisor::guardian::code;
 
 /// How much of a script the kernel reads (`BINPRM_BUF_SIZE`); longer than the header of a program.
 const BEGINNING: u64 = 256;

@@ -5,6 +5,11 @@ mod waiting;
 use std::time::Duration;
 
 use clap::Args;
+use quorate_config::{Config, Loaded, duration};
+use quorate_host::clock;
+use quorate_proto::{Moment, whole_ms};
+use quorate_runtime::steering::OperatorRequests;
+use quorate_runtime::{Leader, Pause, printable};
 use serde::Serialize;
 
 use self::waiting::Cause;
@@ -13,11 +18,6 @@ use super::flags::{ConfigFlags, of_asking};
 use super::output::OutputFormat;
 use super::style::some_of;
 use super::{Exit, block_on, output, warned};
-use crate::clock;
-use crate::config::{Config, Loaded, duration};
-use crate::core::{Moment, whole_ms};
-use crate::election::steering::OperatorRequests;
-use crate::election::{Leader, Pause, printable};
 
 /// Let nobody lead for a while: the work stops everywhere, and goes on by itself afterwards
 #[derive(Debug, Args)]

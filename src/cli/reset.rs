@@ -13,6 +13,8 @@ mod watch;
 use std::io::{BufRead, IsTerminal, Write};
 
 use clap::Args;
+use quorate_config::{Config, Loaded};
+use quorate_redis::Removal;
 
 use self::plan::{Plan, ResetRefusal};
 use self::survey::{ResetClient, Surveyed};
@@ -20,8 +22,6 @@ use self::text::names;
 use super::flags::{ConfigFlags, of_asking};
 use super::voters::Response;
 use super::{Exit, block_on, output, warned};
-use crate::config::{Config, Loaded};
-use crate::voter::Removal;
 
 /// Remove what the voters store for all elections of a key prefix, when nobody leads; the way to change the voters
 #[derive(Debug, Args)]

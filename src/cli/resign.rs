@@ -15,16 +15,16 @@ use std::time::Duration;
 
 use clap::Args;
 use hyper::header::HeaderValue;
+use quorate_config::{
+    Environment, Flags, Http, LIST, OwnAgent, duration, election_names, keys, load_own_agent,
+};
+use quorate_host::files;
 
 use self::agent::Agent;
 use self::find::{AgentFilter, ResignTarget};
 use super::exec::reachable;
 use super::output::OutputFormat;
 use super::{Exit, block_on, output};
-use crate::config::{
-    Environment, Flags, Http, LIST, OwnAgent, duration, election_names, keys, load_own_agent,
-};
-use crate::files;
 
 /// Ask an agent to hand over leadership, and not to campaign for a while
 #[derive(Debug, Args)]

@@ -7,17 +7,17 @@ use anyhow::Context;
 use clap::Args;
 use futures_util::future::OptionFuture;
 use nix::sys::signal::Signal;
+use quorate_agent::TakenPort;
+use quorate_agent::{AgentContext, AgentExtension};
+use quorate_config::{Config, Loaded, Watchdog};
+use quorate_supervisor::gate::fence;
+use quorate_supervisor::gate::worker_health::WorkerHealth;
+use quorate_supervisor::guardian::Task;
+use quorate_supervisor::processes;
 
-use super::agent::{self, AgentContext, AgentExtension};
 use super::flags::ConfigFlags;
 use super::health_flags::HealthFlags;
-use super::http_server::TakenPort;
 use super::{Exit, Supervision, interpreter, output, supervision};
-use crate::config::{Config, Loaded, Watchdog};
-use crate::gate::fence;
-use crate::gate::worker_health::WorkerHealth;
-use crate::guardian::Task;
-use crate::processes;
 
 /// Campaign for leadership, and answer over HTTP who leads
 #[derive(Debug, Args)]
@@ -89,8 +89,8 @@ pub(super) fn execute(
         return supervision::guard(&loaded.config, &stops());
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
-    let (config, _written_at_the_end) = agent::begin(loaded)?;
-    agent::campaign(&config, TakenPort::Refuse, stops, false, |AgentContext { directory, .. }| {
+    let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
+    quorate_agent::campaign(&config, TakenPort::Refuse, stops, false, |AgentContext { directory, .. }| {
         let only = directory.all().pop().filter(|_| !is_set);
         let watchdog = async move {
             let Some(only) = only else { return pending().await };

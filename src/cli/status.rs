@@ -15,6 +15,8 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use quorate_config::{Config, Loaded};
+use quorate_host::clock;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 
@@ -23,8 +25,6 @@ use super::flags::{ConfigFlags, of_asking};
 use super::output::{Reader, TableFormat};
 use super::style::Paint;
 use super::{Exit, block_on, output, warned};
-use crate::clock;
-use crate::config::{Config, Loaded};
 
 /// Ask the voters who leads; needs no running agent
 #[derive(Debug, Args)]

@@ -7,12 +7,16 @@ use std::time::Duration;
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
+use quorate_agent::telemetry;
+use quorate_config::{Config, Log, Watchdog};
+use quorate_host::files;
+use quorate_supervisor::guardian::{
+    self, DeadlineSender, Guarded, Input, Isolation, Stops, Task, work_command,
+};
+use quorate_supervisor::processes;
 use serde_json::Value;
 
 use super::Exit;
-use crate::config::{Config, Log, Watchdog};
-use crate::guardian::{self, DeadlineSender, Guarded, Input, Isolation, Stops, Task, work_command};
-use crate::{files, processes, telemetry};
 
 /// The role in which this process runs its command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

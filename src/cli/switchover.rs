@@ -3,19 +3,19 @@
 use std::time::Duration;
 
 use clap::Args;
+use quorate_config::{Config, Loaded};
+use quorate_host::clock;
+use quorate_runtime::steering::{
+    OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest,
+    begin_switchover, gap_before, read_history,
+};
+use quorate_runtime::{Leader, Tenure};
 use serde::Serialize;
 
 use super::admin_client::{AdminClient, LOOK_INTERVAL, leader, may_be_led, myself};
 use super::flags::{ConfigFlags, of_asking};
 use super::output::OutputFormat;
 use super::{Exit, block_on, output, warned};
-use crate::clock;
-use crate::config::{Config, Loaded};
-use crate::election::steering::{
-    OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest,
-    begin_switchover, gap_before, read_history,
-};
-use crate::election::{Leader, Tenure};
 
 /// Hand leadership over to a certain candidate
 #[derive(Debug, Args)]

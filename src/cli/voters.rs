@@ -4,14 +4,14 @@ use std::cell::Cell;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_proto::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
+use quorate_redis::{Reply, Scope, Voter, VoterError};
+use quorate_runtime::ScopedVoter;
+use quorate_runtime::steering::NoteStore;
 
 use super::status::report::{PollResult, Report};
-use crate::clock;
-use crate::config::Config;
-use crate::core::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
-use crate::election::ScopedVoter;
-use crate::election::steering::NoteStore;
-use crate::voter::{Reply, Scope, Voter, VoterError};
 
 /// A resolver repeats a lost request after 5 s, unless it is configured otherwise.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(6);

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use quorate_config::{Config, Loaded};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
 use tokio::time::MissedTickBehavior;
@@ -13,7 +14,6 @@ use super::flags::{ConfigFlags, of_asking};
 use super::status::poller::{ElectionPoller, SetReport, StatusReport};
 use super::status::report::{LeaderReport, Report};
 use super::{Exit, block_on, output, warned};
-use crate::config::{Config, Loaded};
 
 /// Wait until somebody leads, as the voters see it; the answer is true for an instant only
 #[derive(Debug, Args)]

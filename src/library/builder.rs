@@ -4,6 +4,14 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
+use quorate_proto::{
+    DEFAULT_TTL, LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
+    required_ttl,
+};
+use quorate_redis::{DEFAULT_KEY_PREFIX, check_election, check_key_prefix, check_text_for_people};
+use quorate_runtime::{
+    self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
+};
 use tokio::runtime::Handle;
 use tracing::Dispatch;
 use tracing::instrument::WithSubscriber;
@@ -14,14 +22,7 @@ use super::error::Error;
 #[cfg(feature = "metrics")]
 use super::metrics::Metrics;
 use super::voters::Voters;
-use crate::core::{LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, required_ttl};
-use crate::election::{
-    self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
-};
-use crate::voter::{check_election, check_key_prefix, check_text_for_people};
 
-const DEFAULT_TTL: Duration = Duration::from_secs(10);
-const DEFAULT_KEY_PREFIX: &str = "quorate";
 /// Shorter timeouts do not cover a round trip over a wide-area network.
 const SHORTEST_TIMEOUT: Duration = Duration::from_millis(10);
 const HIGHEST_PRIORITY: u16 = 1000;
@@ -297,7 +298,10 @@ impl ElectionBuilder {
                 "leave it out: it derives from the ttl",
             );
         }
-        let margins = Margins { stop_grace: self.stop_grace.unwrap_or(ttl * 3 / 10), fence_margin: ttl / 20 };
+        let margins = Margins {
+            stop_grace: self.stop_grace.unwrap_or(default_stop_grace(ttl)),
+            fence_margin: default_fence_margin(ttl),
+        };
         let fixed = required_ttl(&timing, Duration::ZERO, margins.fence_margin);
         if required_ttl(&timing, margins.stop_grace, margins.fence_margin) >= ttl {
             let longest = ttl.saturating_sub(fixed);

@@ -5,6 +5,11 @@ use std::pin::pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_runtime::{
+    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader,
+    ReleaseListener, Snapshot, StandingWord, Verifier, VoterStatus,
+};
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
@@ -13,11 +18,6 @@ use super::error::{Error, NotAcquired};
 use super::holding::{LeadershipSlot, SlotState};
 use super::leadership::Leadership;
 use super::onlooker::Onlooker;
-use crate::clock;
-use crate::election::{
-    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader,
-    ReleaseListener, Snapshot, StandingWord, Verifier, VoterStatus,
-};
 
 /// How long a lock is waited for before the log says that voters are missing.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -284,8 +284,10 @@ impl SharedElection {
         let Snapshot { election: lock, quorum, leader, voter: voters, .. } = self.handle.snapshot(now);
         let retry_in = wait.as_ref().map(|wait| wait.left(now.at));
         let renewed_ago = wait.as_ref().and_then(|wait| wait.renewed_ago(now.at));
-        let holder = leader.map(Box::new).or_else(|| wait?.holder);
-        let holder = holder.map(|holder| Box::new(Leader { renewed_ago, retry_in, ..*holder }));
+        let mut holder = leader.map(Box::new).or_else(|| wait?.holder);
+        if let Some(holder) = &mut holder {
+            (holder.renewed_ago, holder.retry_in) = (renewed_ago, retry_in);
+        }
         let (answering, silent): (Vec<_>, Vec<_>) = voters.into_iter().partition(|voter| voter.reachable);
         let joining = answering.iter().filter(|voter| voter.standing == Some(StandingWord::Joining)).count();
         let has_no_news = answering.is_empty() && silent.iter().all(|voter| voter.error.is_none());

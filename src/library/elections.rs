@@ -1,6 +1,6 @@
 //! Many elections at once, spread over the programs that take part in them.
 //!
-//! The node decides when each election is asked for, and what is handed over (`crate::election::steering`). Here each
+//! The node decides when each election is asked for, and what is handed over (`quorate_runtime::steering`). Here each
 //! has a task that campaigns and passes its leaderships to the program.
 
 mod worker;
@@ -8,6 +8,8 @@ mod worker;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use quorate_proto::{EndReason, Term, Timing};
+use quorate_runtime::{Directory, ElectionSet};
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -19,8 +21,6 @@ use super::events::Events;
 use super::leadership::Leadership;
 use super::onlooker::Onlooker;
 use super::voters::Voters;
-use crate::core::{EndReason, Term, Timing};
-use crate::election::{Directory, ElectionSet};
 
 /// What a set is called in metrics, as in the agent.
 const DEFAULT_NAME: &str = "several";
@@ -247,7 +247,7 @@ async fn take_part(
 /// The normalized names without duplicates.
 fn checked(names: impl Iterator<Item = String>) -> Result<BTreeSet<String>, Error> {
     let check = |name: String| {
-        crate::voter::check_election(&name).map_err(|unfit| Error::unfit("election", &name, unfit))
+        quorate_redis::check_election(&name).map_err(|unfit| Error::unfit("election", &name, unfit))
     };
     names.map(check).collect()
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
-use crate::election::{ElectionError, Leader, seconds};
-use crate::voter::InvalidText;
+use quorate_redis::InvalidText;
+use quorate_runtime::{ElectionError, Leader, seconds};
 
 /// Why there is no [`Voters`](crate::Voters), [`Election`](crate::Election), [`Leadership`](crate::Leadership) or
 /// [`Lock`](crate::Lock).

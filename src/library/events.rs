@@ -4,15 +4,14 @@ use std::fmt;
 use std::future::ready;
 
 use futures_util::stream::{self, BoxStream, StreamExt};
+use quorate_host::clock;
+use quorate_proto::Term;
+use quorate_runtime::{
+    Directory, ElectionEvent, ElectionEventKind, ElectionHandle, ElectionProgress, Leader,
+};
 use serde::Serialize;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::{broadcast, watch};
-
-use crate::clock;
-use crate::core::Term;
-use crate::election::{
-    Directory, ElectionEvent, ElectionEventKind, ElectionHandle, ElectionProgress, Leader,
-};
 
 /// The events of an election or a set, as the agent has them on `/watch`.
 ///

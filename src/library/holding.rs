@@ -7,11 +7,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{BoxFuture, Work};
 use tokio::sync::watch;
-
-use crate::clock;
-use crate::core::{EndReason, Moment, Term};
-use crate::election::{BoxFuture, Work};
 
 /// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
 const SHORTEST_SLEEP: Duration = Duration::from_millis(1);

@@ -5,11 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{Claim, ElectionProgress};
+
 use super::election::SharedElection;
 use super::holding::SlotState;
-use crate::clock;
-use crate::core::{EndReason, Moment, Term};
-use crate::election::{Claim, ElectionProgress};
 
 /// Proof that this program was elected. Keep it as long as the work runs, and check it before every act.
 ///

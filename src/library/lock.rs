@@ -8,11 +8,12 @@ use std::fmt;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use quorate_proto::EndReason;
+
 use super::builder::{ElectionBuilder, SILENCE};
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
 use super::voters::Voters;
-use crate::core::EndReason;
 
 impl Voters {
     /// Describes a lock on `name`: an invoice, a tenant, tonight's job. Nothing has to be set up for a name, and

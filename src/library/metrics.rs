@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use quorate_host::clock;
+use quorate_runtime::metrics;
+use quorate_runtime::{CandidateInfo, Directory, ElectionHandle, MetricsSink};
+
 use super::error::Error;
-use crate::clock;
-use crate::election::{CandidateInfo, Directory, ElectionHandle, MetricsSink};
-use crate::metrics;
 
 /// In a set with more elections than this, none has series of its own. The agent has the same default.
 const MOST_NAMED: usize = 100;

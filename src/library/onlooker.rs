@@ -2,11 +2,12 @@
 
 use std::fmt;
 
+use quorate_host::clock;
+use quorate_runtime as driver;
+use quorate_runtime::{ElectionProgress, Leader, Snapshot};
 use tokio::sync::watch;
 
 use super::events::Events;
-use crate::clock;
-use crate::election::{self as driver, ElectionProgress, Leader, Snapshot};
 
 /// Reads what a candidate sees of its election. It keeps neither the candidate nor a leadership alive.
 #[derive(Clone)]

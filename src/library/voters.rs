@@ -5,14 +5,15 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use super::error::Error;
-use crate::core::MOST_VOTERS;
-use crate::election::Node;
-use crate::files::{self, FileError};
-use crate::voter::{
+use quorate_host::files::{self, FileError};
+use quorate_proto::MOST_VOTERS;
+use quorate_redis::{
     Address, Credentials, Endpoint, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterSettings,
     check_voter,
 };
+use quorate_runtime::Node;
+
+use super::error::Error;
 
 /// The independent Redis servers that grant leases, and one connection to each.
 ///

@@ -15,12 +15,12 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::PATIENT;
-use crate::common::candidate::{boot, since};
-use crate::common::onlookers::{Asked, Yes, never_two_leaders};
 use faults::{Count, Dice, storm};
 use observer::Observer;
-use quorate::core::observer_wait;
+use quorate_proto::observer_wait;
+use quorate_testkit::PATIENT;
+use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::onlookers::{Asked, Yes, never_two_leaders};
 use resource::Resource;
 use world::{CANDIDATES, TTL, World};
 

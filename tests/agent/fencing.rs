@@ -6,7 +6,7 @@ mod resource;
 
 use std::time::Duration;
 
-use crate::common::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use resource::{File, Postgres, Redis, Resource, Service, example};
 
 /// Long enough for a busy machine to renew in.

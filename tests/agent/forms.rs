@@ -7,15 +7,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate::{Assignment, Election, ElectionBuilder, Elections, Leadership};
+use quorate_testkit::candidate::{
+    Agent, Launch, Voters, boot, eventually, lines, since, throughout, voter_timeout,
+};
+use quorate_testkit::process;
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
-
-use crate::common::candidate::{
-    Agent, Launch, Voters, boot, eventually, lines, since, throughout, voter_timeout,
-};
-use crate::common::process;
 
 /// Long enough for a busy machine to renew in, short enough to wait for the balance.
 const TTL: Duration = Duration::from_secs(3);

@@ -5,7 +5,7 @@ mod configuration;
 mod http;
 mod voters;
 
-use crate::common::candidate::Agent;
+use quorate_testkit::candidate::Agent;
 
 /// More than a candidate ever needs: it takes 6 to 12 MB.
 const MOST_MEMORY_KB: u64 = 64 * 1024;

@@ -3,10 +3,10 @@
 use std::process::Output;
 use std::time::Duration;
 
-use crate::common::candidate::{Agent, Launch, Voters as Servers, eventually};
-use crate::common::process;
 use quorate::{Election, Voters};
 use quorate_local::LocalServer;
+use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, eventually};
+use quorate_testkit::process;
 use serde_json::{Value, json};
 
 /// Long enough for a busy machine to renew in.

@@ -6,15 +6,15 @@
 
 use std::time::Duration;
 
-use crate::common::candidate::{
+use quorate_local::{LocalServer, RestartData};
+use quorate_proto::observer_wait;
+use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, count, eventually, field, is_held, leader_and_standby,
 };
-use crate::common::failover::{World, version};
-use crate::common::forwarder::Forwarder;
-use crate::common::onlookers::{Onlookers, Yes};
-use crate::common::process::quorate;
-use quorate::core::observer_wait;
-use quorate_local::{LocalServer, RestartData};
+use quorate_testkit::failover::{World, version};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::onlookers::{Onlookers, Yes};
+use quorate_testkit::process::quorate;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a quarantine.
 const TTL: Duration = Duration::from_secs(2);

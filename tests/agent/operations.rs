@@ -10,9 +10,9 @@ mod switchover;
 use std::process::Command;
 use std::time::Duration;
 
-use crate::common::candidate::{Agent, Launch, Voters, eventually};
-use crate::common::process;
 use quorate_local::LocalServer;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::process;
 use serde_json::Value;
 
 /// Long enough for a busy machine to renew in, short enough to wait for.

@@ -7,10 +7,10 @@ mod lock;
 
 use std::time::Duration;
 
-use crate::common::candidate::{Agent, Launch, Voters, boot, count, eventually, field, has_lease, since};
-use crate::common::process::quorate;
 use lock::{Kind, Lock};
 use quorate_local::RestartData;
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot, count, eventually, field, has_lease, since};
+use quorate_testkit::process::quorate;
 
 /// Long enough for a busy machine to renew in.
 const TTL: Duration = Duration::from_secs(2);
@@ -66,10 +66,10 @@ beside_every_lock! {
         assert!(lock.take(Some(Duration::from_mins(10))));
         let agent = start_and_see_the_lock(&voters);
         let term = field(&voters.servers[0], ":highest");
-        assert_eq!(term, crate::common::candidate::FORMER_TERM.to_string(), "nothing was granted");
+        assert_eq!(term, quorate_testkit::candidate::FORMER_TERM.to_string(), "nothing was granted");
         assert!(lock.give_back());
         eventually("it leads", || agent.leads());
-        assert!(agent.term().unwrap() > crate::common::candidate::FORMER_TERM);
+        assert!(agent.term().unwrap() > quorate_testkit::candidate::FORMER_TERM);
     }
 }
 

@@ -44,7 +44,7 @@ mod voter_errors;
 use std::fmt::Display;
 use std::time::Duration;
 
-use crate::common::candidate::{Agent, Launch};
+use quorate_testkit::candidate::{Agent, Launch};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);

@@ -5,11 +5,11 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 use std::time::Duration;
 
-use crate::common::PATIENT;
-use crate::common::candidate::{
+use quorate_testkit::PATIENT;
+use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, count, eventually, leader_and_standby, response, since, throughout,
 };
-use crate::common::onlookers::Onlookers;
+use quorate_testkit::onlookers::Onlookers;
 
 /// No lease lapses, however busy the machine is, and waiting for one would be seen.
 const TTL: Duration = Duration::from_secs(10);

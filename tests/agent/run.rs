@@ -6,20 +6,20 @@ use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::common::candidate::{
+use nix::sys::signal::Signal;
+use quorate_local::RestartData;
+use quorate_testkit::candidate::{
     Agent, Launch, NOWHERE, Voters, ask, boot, count, eventually, has_lease, is_held, leader_and_standby,
     lines, since, throughout,
 };
-use crate::common::process::{Process, quorate};
-use crate::common::{RIGHTS, Version, start};
-use nix::sys::signal::Signal;
-use quorate_local::RestartData;
+use quorate_testkit::process::{Process, quorate};
+use quorate_testkit::{RIGHTS, Version, start};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(2);
 
 /// To preload where host names have to take long.
-static SLOW_NAMES: LazyLock<PathBuf> = LazyLock::new(|| crate::common::wall_clock::compiled("slow_names"));
+static SLOW_NAMES: LazyLock<PathBuf> = LazyLock::new(|| quorate_testkit::wall_clock::compiled("slow_names"));
 
 fn candidate(identity: &str, voters: &Voters) -> Agent {
     Launch::new(identity, voters.urls(), TTL).start()
@@ -190,7 +190,7 @@ fn a_first_start_says_what_it_waits_for_and_a_voter_that_lost_its_data_when_it_h
 
 #[test]
 fn on_a_host_without_ipv6_all_addresses_are_those_of_ipv4() {
-    let library = crate::common::wall_clock::compiled("no_ipv6");
+    let library = quorate_testkit::wall_clock::compiled("no_ipv6");
     let voters = Voters::experienced(3, TTL);
     let launch = Launch::new("one", voters.urls(), TTL).listen("[::]:0");
     let agent = launch.environment("LD_PRELOAD", library.to_str().unwrap()).start();

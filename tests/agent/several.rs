@@ -3,11 +3,11 @@
 use std::io::{BufRead, BufReader};
 use std::time::Duration;
 
-use crate::common::candidate::{
+use quorate_host::clock;
+use quorate_testkit::candidate::{
     Agent, Launch, Voters, body, boot, eventually, lines, logged_us, send, since,
 };
-use crate::common::process;
-use quorate::clock;
+use quorate_testkit::process;
 use serde_json::Value;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.

@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use quorate_testkit::candidate::{Launch, Voters, eventually};
+use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::harness::{in_the_box, object, package, tool};
-use crate::common::candidate::{Launch, Voters, eventually};
-use crate::common::process::said;
 
 /// The rules of an election `l`, with what else is set.
 pub fn spec(more: &[&str]) -> Value {
@@ -127,8 +127,8 @@ pub fn series(expression: &str) -> BTreeSet<String> {
 
 /// The names of series that a real candidate exports once it has led; with a gate, whether or not the cluster is there.
 pub fn exported() -> BTreeSet<String> {
-    let voters = Voters::experienced(3, crate::common::TTL);
-    let launch = Launch::new("candidate", voters.urls(), crate::common::TTL);
+    let voters = Voters::experienced(3, quorate_testkit::TTL);
+    let launch = Launch::new("candidate", voters.urls(), quorate_testkit::TTL);
     let place = [
         ("QUORATE_GATES_POD_LABEL_ENABLED", "true"),
         ("POD_NAME", "candidate"),

@@ -1,7 +1,8 @@
 //! What workers learn that ask who leads, and what the notes say of it.
 
+use quorate_testkit::process::said;
+
 use super::harness::{chart, in_the_box, tool, values};
-use crate::common::process::said;
 
 /// Workers that ask the leader alone would all get a yes.
 #[test]

@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 
+use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::alerts::{exported, series};
 use super::harness::{chart, object, objects, rendered_with, tool, values};
-use crate::common::process::said;
 
 fn dashboard() -> Value {
     serde_json::from_str(&fs::read_to_string(chart().join("files/dashboard.json")).unwrap()).unwrap()

@@ -3,10 +3,10 @@
 use std::fs;
 use std::process::Command;
 
+use quorate_testkit::process::said;
 use serde_json::Value;
 
 use super::harness::{HELMS, chart, copied, library, package, tool};
-use crate::common::process::said;
 
 #[test]
 fn the_tables_of_values_are_those_that_are_generated() {

@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_testkit::Version;
+use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, since};
 use serde_json::Value;
 
 use super::configuration::{assert_mounted, assert_taken};
 use super::harness::{assert_restricted, containers, object, objects, package, pods, tool, validate};
-use crate::common::Version;
-use crate::common::candidate::{Launch, Voters, boot, children, eventually, since};
 
 const TTL: Duration = Duration::from_secs(3);
 

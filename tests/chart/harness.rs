@@ -7,9 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::{LazyLock, Mutex};
 
+use quorate_testkit::process::outcome;
 use serde_json::{Value, json};
-
-use crate::common::process::outcome;
 
 /// What is promised: the oldest with native sidecars, one between, the newest.
 pub const VERSIONS: [&str; 3] = ["1.29", "1.33", "1.36"];

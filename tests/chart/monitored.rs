@@ -5,11 +5,12 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, since};
+use quorate_testkit::process::said;
+
 use super::alerts::spec;
 use super::harness::{chart, package};
 use super::monitoring::{Monitoring, SCRAPE};
-use crate::common::candidate::{Agent, Launch, Voters, boot, eventually, since};
-use crate::common::process::said;
 
 /// Long enough for a machine that is busy with other tests.
 const TTL: Duration = Duration::from_secs(4);

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 
+use quorate_testkit::candidate::eventually;
+use quorate_testkit::process::Process;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::harness::tool;
-use crate::common::candidate::eventually;
-use crate::common::process::Process;
 
 /// Both are scraped and evaluated so often; the dashboard's rates take four of these.
 pub const SCRAPE: &str = "1s";

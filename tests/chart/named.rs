@@ -2,12 +2,12 @@
 
 use std::fs;
 
-use quorate::voter::object_name;
+use quorate_redis::object_name;
+use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::configuration::assert_taken;
 use super::harness::{HELMS, IN_THE_BOX, chart, object, objects, rendered_with, template, tool, validate};
-use crate::common::process::said;
 
 const NAMES: [&str; 8] = [
     "orders-writer",
@@ -76,7 +76,7 @@ fn what_the_binary_would_refuse_is_refused_before_there_is_a_pod() {
         ("a\u{200b}b", r#"election is "a\u200bb" and must be one line"#),
         ("a\u{fe0f}", r#"election is "a\ufe0f" and has an invisible character"#),
     ] {
-        assert!(quorate::voter::check_election(name).is_err());
+        assert!(quorate_redis::check_election(name).is_err());
         for helm in HELMS {
             let set = format!("election={}", json!(name));
             let arguments = [IN_THE_BOX[0], IN_THE_BOX[1], "--set-json", &set];

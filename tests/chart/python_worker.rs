@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+
 use super::examples::{Running, example};
 use super::harness::object;
-use crate::common::candidate::{Agent, Launch, Voters, eventually};
 
 const TTL: Duration = Duration::from_secs(2);
 

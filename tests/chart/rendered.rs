@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::harness::{
     HELMS, IN_THE_BOX, assert_restricted, chart, copied, in_the_box, object, objects, package, pods,
     rendered, rendered_with, tool, validate, values, values_files,
 };
-use crate::common::process::said;
 
 #[test]
 fn both_helms_lint_it_strictly() {

@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use quorate_testkit::process::said;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -13,7 +14,6 @@ use super::harness::{
     validate,
 };
 use super::platforms::with;
-use crate::common::process::said;
 
 /// Example and library as they lie in the repository, with the dependency fetched as a user does it.
 pub struct Consumer {

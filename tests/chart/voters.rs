@@ -8,13 +8,13 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_testkit::Version;
+use quorate_testkit::candidate::{Launch, NOWHERE, eventually};
 use serde_json::Value;
 use tempfile::TempDir;
 
 use super::examples::Running;
 use super::harness::{chart, in_the_box, object};
-use crate::common::Version;
-use crate::common::candidate::{Launch, NOWHERE, eventually};
 
 /// Long enough to see that voters are joining, on a busy machine.
 const TTL: Duration = Duration::from_secs(5);

@@ -4,13 +4,12 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Voters, eventually};
+use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::examples::Running;
 use super::harness::{in_the_box, object, objects, rendered_with, values};
-
-use crate::common::candidate::{Voters, eventually};
-use crate::common::process::said;
 
 const TTL: Duration = Duration::from_secs(2);
 const WRAPPED: &str = "mode=exec,work.image.repository=orders,work.image.tag=v1,work.command={orders,--all}";

@@ -3,11 +3,11 @@
 use std::process::Command;
 use std::time::Duration;
 
-use crate::common::candidate::{LETTERS, Launch, Voters, eventually};
-use crate::common::mock::{Mock, like_redis};
-use crate::common::process::quorate;
-use crate::common::{FORMER_RIGHTS, RIGHTS, Version, back_up, start};
 use quorate_local::{LocalServer, RestartData, ServerOptions};
+use quorate_testkit::candidate::{LETTERS, Launch, Voters, eventually};
+use quorate_testkit::mock::{Mock, like_redis};
+use quorate_testkit::process::quorate;
+use quorate_testkit::{FORMER_RIGHTS, RIGHTS, Version, back_up, start};
 use serde_json::Value;
 
 const TTL: Duration = Duration::from_secs(10);
@@ -392,7 +392,8 @@ fn servers_that_do_not_let_us_in_or_do_not_answer_are_found_and_a_lost_quorum_is
 fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
     let voters = Voters::experienced(3, TTL);
     let mut urls: Vec<_> = voters.urls().into_iter().map(|(_, url)| url).collect();
-    let slow = crate::common::forwarder::Forwarder::slow(voters.servers[1].port(), Duration::from_millis(60));
+    let slow =
+        quorate_testkit::forwarder::Forwarder::slow(voters.servers[1].port(), Duration::from_millis(60));
     urls[1] = slow.url();
     let mut command = command(&urls, &["-o", "json"]);
     let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", "100ms").output().unwrap();

@@ -2,8 +2,6 @@
 #![cfg(feature = "cli")]
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
-use quorate_testkit as common;
-
 mod check;
 mod config;
 mod demo;

@@ -4,13 +4,13 @@ use std::fmt::Display;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use crate::common::candidate::{Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since};
-use crate::common::forwarder::Forwarder;
-use crate::common::onlookers::Onlookers;
-use crate::common::process::quorate;
-use crate::common::{FORMER_RIGHTS, PATIENT, Version};
-use quorate::core::{LONGEST_TTL, observer_wait};
 use quorate_local::{LocalServer, RestartData};
+use quorate_proto::{LONGEST_TTL, observer_wait};
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::process::quorate;
+use quorate_testkit::{FORMER_RIGHTS, PATIENT, Version};
 
 const TTL: Duration = Duration::from_secs(1);
 const MEMORY: &str = "quorate:memory";
@@ -18,7 +18,7 @@ const MEMORY: &str = "quorate:memory";
 /// A user who cannot see who listens: only the watch is left to find candidates.
 fn with_modest_user(count: usize) -> Voters {
     let options = || Version::Redis70.options().line(format!("user quorate on >secret {FORMER_RIGHTS}"));
-    Voters { servers: (0..count).map(|_| crate::common::start(options())).collect() }
+    Voters { servers: (0..count).map(|_| quorate_testkit::start(options())).collect() }
 }
 
 fn modest(urls: Vec<(&'static str, String)>) -> Vec<(&'static str, String)> {

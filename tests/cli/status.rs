@@ -3,12 +3,12 @@
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Output, Stdio};
 
-use crate::common::process::{Process, quorate};
-use crate::common::{PATIENT, TTL, Version, eventually, observation, settings};
 use nix::sys::signal::Signal;
-use quorate::core::{Ballot, GrantTerm, Operation, VoterRequest, VoterResponse};
-use quorate::voter::{Scope, Voter};
 use quorate_local::{LocalServer, RestartData};
+use quorate_proto::{Ballot, GrantTerm, Operation, VoterRequest, VoterResponse};
+use quorate_redis::{Scope, Voter};
+use quorate_testkit::process::{Process, quorate};
+use quorate_testkit::{PATIENT, TTL, Version, eventually, observation, settings};
 use serde_json::{Value, json};
 
 const VOTERS: [&str; 3] = ["a", "b", "c"];
@@ -43,15 +43,15 @@ impl Trio {
         Voter::new(settings(&self.urls[index])).ask(&scope, &request, WHO, PATIENT).await.response
     }
 
-    async fn propose(&self, index: usize) -> quorate::core::Observation {
+    async fn propose(&self, index: usize) -> quorate_proto::Observation {
         observation(self.ask(index, Operation::observe(Some(1))).await)
     }
 
     async fn take(&self, index: usize) {
         let instance = self.propose(index).await.memory.instance;
-        assert_eq!(self.ask(index, crate::common::ripen(instance, 100, TTL)).await, VoterResponse::Joined);
+        assert_eq!(self.ask(index, quorate_testkit::ripen(instance, 100, TTL)).await, VoterResponse::Joined);
         let seen = self.propose(index).await.seen;
-        let taken = self.ask(index, crate::common::grant(1, GrantTerm::Proposed(101), seen)).await;
+        let taken = self.ask(index, quorate_testkit::grant(1, GrantTerm::Proposed(101), seen)).await;
         assert_eq!(taken, VoterResponse::Granted { term: 101, version: 1 });
     }
 

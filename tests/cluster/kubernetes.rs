@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::common::alone::Share;
-use crate::common::candidate::{boot, since};
-pub use crate::common::process::said;
+use quorate_testkit::alone::Share;
+use quorate_testkit::candidate::{boot, since};
+pub use quorate_testkit::process::said;
 
 /// For what takes a cluster a moment: a pod that starts, a name that spreads.
 pub const PATIENT: Duration = Duration::from_mins(3);

@@ -4,8 +4,6 @@
 //! cluster they report that they did nothing.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-use quorate_testkit as common;
-
 mod documented;
 mod faults;
 mod gates;

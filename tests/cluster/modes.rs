@@ -3,13 +3,13 @@
 use std::fs;
 use std::process::Command;
 
+use quorate_testkit::candidate::{boot, since};
 use serde_json::Value;
 
 use super::kubernetes::{PATIENT, Space, eventually, is_ready, name, package, said, words};
 use super::release::{HELMS, Release};
 use super::watch::CANDIDATES;
 use super::work::{Team, with_voters};
-use crate::common::candidate::{boot, since};
 
 #[test]
 fn wrapped_work_of_an_old_pod_ends_before_that_of_a_new_one_begins() {

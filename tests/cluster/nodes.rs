@@ -1,7 +1,8 @@
 //! The cluster itself: what the other tests rely on.
 
+use quorate_testkit::alone::Share;
+
 use super::kubernetes::{PATIENT, Space, eventually, name, said};
-use crate::common::alone::Share;
 
 /// Servers on both nodes behind a Service, and a pod that asks it by its name.
 const SERVERS: &str = r#"

@@ -5,8 +5,9 @@ use std::ffi::OsString;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 
+use quorate_testkit::alone::Alone;
+
 use super::kubernetes::{package, said};
-use crate::common::alone::Alone;
 
 /// What `scripts/cluster.sh` does, where the cluster is one of ours.
 pub struct Ours {

@@ -3,9 +3,10 @@
 use std::path::Path;
 use std::process::Command;
 
+use quorate_testkit::candidate::{boot, since};
+
 use super::kubernetes::{PATIENT, Space, eventually, package, said, words};
 use super::watch::CANDIDATES;
-use crate::common::candidate::{boot, since};
 
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
 /// Voters in the box, from the image that the cluster has. A voter may take as long as the ttl has room for: the nodes share

@@ -2,13 +2,13 @@
 
 use std::process::Command;
 
+use quorate_testkit::alone::Alone;
+use quorate_testkit::candidate::{boot, since};
 use tempfile::TempDir;
 
 use super::kubernetes::{PATIENT, Space, eventually, is_ready, kubectl, name, package, said, words};
 use super::release::{HELMS, Release};
 use super::watch::Watch;
-use crate::common::alone::Alone;
-use crate::common::candidate::{boot, since};
 
 fn installed(space: &Space) -> Release<'_> {
     Release::install(space, HELMS[1], &[])

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use quorate_testkit::candidate::{LETTERS, Voters, boot, since};
+
 use super::gates::routed;
 use super::kubernetes::{PATIENT, Space, eventually};
 use super::onlookers::Onlookers;
 use super::ours::{Beside, Ours, Reached};
 use super::release::{HELMS, Release};
 use super::watch::CANDIDATES;
-use crate::common::candidate::{LETTERS, Voters, boot, since};
 
 /// Of the preset `fast`.
 const TTL: Duration = Duration::from_secs(5);

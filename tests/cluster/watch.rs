@@ -9,11 +9,11 @@ use std::sync::{Arc, Mutex};
 use std::thread::{JoinHandle, sleep, spawn};
 use std::time::Duration;
 
+use quorate_testkit::candidate::boot;
+use quorate_testkit::process::Process;
 use serde_json::Value;
 
 use super::kubernetes::{Space, kubectl, name};
-use crate::common::candidate::boot;
-use crate::common::process::Process;
 
 pub const CANDIDATES: &str = "app.kubernetes.io/component=candidate";
 /// Between two questions to the same candidate.

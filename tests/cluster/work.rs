@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{boot, since};
 
 use super::kubernetes::{PATIENT, Space, eventually, name};
 use super::ours::Ours;
 use super::watch::elected_for;
-use crate::common::candidate::{boot, since};
 
 /// Where the freezer of control groups of version 1 is mounted.
 const FREEZER_V1: &str = "/sys/fs/cgroup/freezer";

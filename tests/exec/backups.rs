@@ -4,10 +4,10 @@
 use std::process::Command;
 
 use quorate_local::LocalServer;
+use quorate_testkit::back_up;
+use quorate_testkit::candidate::{Agent, count, eventually, record};
 
 use crate::TTL;
-use crate::common::back_up;
-use crate::common::candidate::{Agent, count, eventually, record};
 use crate::harness::Stage;
 
 /// Backs all of them up at the same time, and waits until the leader has renewed its lease at each.

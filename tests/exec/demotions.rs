@@ -3,9 +3,9 @@
 use std::fs;
 
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Agent, Launch, count, eventually, throughout};
 
 use crate::TTL;
-use crate::common::candidate::{Agent, Launch, count, eventually, throughout};
 use crate::harness::{Stage, elector, send, shelters};
 
 /// Notes a step of this candidate in the file `steps`.

@@ -5,11 +5,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
 use nix::sys::signal::Signal;
-
-use crate::common::candidate::{
+use quorate_testkit::candidate::{
     LETTERS, Launch, boot, count, eventually, has_lease, is_held, lines, since, throughout,
 };
-use crate::common::process::quorate;
+use quorate_testkit::process::quorate;
+
 use crate::harness::{Stage, shelters};
 use crate::{ENDLESS, STEADY, TTL};
 
@@ -98,7 +98,7 @@ fn a_job_that_would_rather_not_run_than_wait_gives_up() {
         let why = lines(&log, "not elected: another candidate leads");
         assert_eq!((code, why.len()), (Some(75), 1), "{timeout}: {log}");
         let until: jiff::Timestamp = why[0]["until"].as_str().unwrap().parse().unwrap();
-        let left_us = until.as_microsecond() - i64::try_from(quorate::clock::now().wall_us).unwrap();
+        let left_us = until.as_microsecond() - i64::try_from(quorate_host::clock::now().wall_us).unwrap();
         let ttl_us = i64::try_from(ENDLESS.as_micros()).unwrap();
         assert!(why[0]["leader"] == "leader" && left_us > 0 && left_us <= ttl_us, "{why:?}");
     }

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{Agent, Launch, boot, children, count, eventually};
 
 use crate::TTL;
-use crate::common::candidate::{Agent, Launch, boot, children, count, eventually};
 use crate::freezer::Freezer;
 use crate::freezer::Version::{self, V1, V2};
 use crate::harness::{FAMILY, GROUP, NAMESPACE, Process, Stage, beater, elector, measured, send, shelters};
@@ -129,7 +129,7 @@ fn an_elector_whose_guardian_is_killed_stops_its_work_and_releases() {
         send(family.agent.pid(), Signal::SIGKILL);
         eventually("nothing is left", || family.stage.work("one").is_empty());
         let server = &family.stage.voters.servers[0];
-        eventually("released", || !crate::common::candidate::is_held(server));
+        eventually("released", || !quorate_testkit::candidate::is_held(server));
     }
 }
 

@@ -7,10 +7,10 @@ use std::thread;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Launch, NOWHERE, boot, eventually, is_held};
 use serde_json::Value;
 
 use crate::TTL;
-use crate::common::candidate::{Launch, NOWHERE, boot, eventually, is_held};
 use crate::harness::Stage;
 
 fn status(stage: &Stage) -> Value {

@@ -4,9 +4,9 @@ use std::fs;
 use std::path::PathBuf;
 
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{boot, eventually, since};
 
 use crate::TTL;
-use crate::common::candidate::{boot, eventually, since};
 use crate::harness::not_tested;
 
 /// Version 1 delivers a SIGKILL at the thaw only.

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{children, count, eventually, lines};
+use quorate_testkit::process::Process;
 
-use crate::common::candidate::{children, count, eventually, lines};
-use crate::common::process::Process;
 use crate::harness::{GROUP, Stage, send, shelters};
 use crate::{STEADY, TTL};
 

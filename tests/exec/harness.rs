@@ -9,10 +9,9 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{Agent, Launch, Voters, children, eventually, voter_timeout};
 use serde_json::Value;
 use tempfile::TempDir;
-
-use crate::common::candidate::{Agent, Launch, Voters, children, eventually, voter_timeout};
 
 /// What keeps the descendants together.
 pub const GROUP: [&str; 2] = ["--pid-namespace", "never"];

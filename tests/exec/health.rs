@@ -7,8 +7,9 @@ use std::path::PathBuf;
 use std::thread;
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Agent, count, eventually, lines, logged_us};
+
 use crate::STEADY;
-use crate::common::candidate::{Agent, count, eventually, lines, logged_us};
 use crate::harness::Stage;
 
 const EAGER: [&str; 6] =

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::RestartData;
+use quorate_testkit::candidate::{Agent, Voters, count, eventually};
+use quorate_testkit::process::{quorate, said};
 use serde_json::Value;
 
-use crate::common::candidate::{Agent, Voters, count, eventually};
-use crate::common::process::{quorate, said};
 use crate::harness::Stage;
 use crate::{ENDLESS, STEADY, TTL};
 

@@ -1,8 +1,6 @@
 //! `quorate exec` as a process: real servers, real children, real signals.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-use quorate_testkit as common;
-
 mod backups;
 mod demotions;
 mod ends;

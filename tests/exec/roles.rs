@@ -4,10 +4,10 @@ use std::fs;
 use std::time::{Duration, UNIX_EPOCH};
 
 use nix::sys::signal::Signal;
-use quorate::clock;
+use quorate_host::clock;
+use quorate_testkit::candidate::{Agent, boot, count, eventually, is_held, lines, since};
 
 use crate::TTL;
-use crate::common::candidate::{Agent, boot, count, eventually, is_held, lines, since};
 use crate::freezer::Freezer;
 use crate::freezer::Version::{V1, V2};
 use crate::harness::{DRAIN, FAMILY, Stage, beater, elector, send, shelters};

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{Agent, boot, children, count, eventually, lines, since, throughout};
+use quorate_testkit::process::{Process, quorate, said};
 use serde_json::Value;
 
-use crate::common::candidate::{Agent, boot, children, count, eventually, lines, since, throughout};
-use crate::common::process::{Process, quorate, said};
 use crate::harness::{GROUP, Stage, elector, send};
 use crate::{STEADY, TTL};
 

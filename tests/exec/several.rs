@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, is_held, since, throughout};
+use quorate_testkit::process::{Process, quorate};
 use tempfile::TempDir;
 
-use crate::common::candidate::{Launch, Voters, boot, children, eventually, is_held, since, throughout};
-use crate::common::process::{Process, quorate};
 use crate::harness::{GRACE, MARGIN};
 
 /// Longer than in the other tests: each election has two more processes, which get the deadline from the one that renews.

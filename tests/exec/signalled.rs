@@ -2,8 +2,8 @@
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use quorate_testkit::candidate::{Agent, children, count, eventually, lines};
 
-use crate::common::candidate::{Agent, children, count, eventually, lines};
 use crate::harness::{GROUP, Stage, elector, send, shelters};
 use crate::{STEADY, TTL};
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Launch, boot, count, eventually, is_held, lines, since};
 
-use crate::common::candidate::{Launch, boot, count, eventually, is_held, lines, since};
 use crate::harness::{DRAIN, FAMILY, GRACE, MARGIN, Stage, beater, send, shelters};
 use crate::{STEADY, TTL};
 

@@ -6,10 +6,10 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Agent, Launch, boot, count, eventually, lines, throughout};
+use quorate_testkit::wall_clock::compiled;
 
 use crate::TTL;
-use crate::common::candidate::{Agent, Launch, boot, count, eventually, lines, throughout};
-use crate::common::wall_clock::compiled;
 use crate::freezer::{Freezer, Version};
 use crate::harness::{GROUP, NAMESPACE, Stage, not_tested, send, shelters};
 

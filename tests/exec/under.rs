@@ -3,9 +3,9 @@
 use std::process::{Command, Output};
 
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{children, count, eventually, lines};
 
 use crate::STEADY;
-use crate::common::candidate::{children, count, eventually, lines};
 use crate::harness::{GROUP, NAMESPACE, Stage, send, shelters};
 
 /// In a PID namespace as its process 1, without a terminal: as the entry point of a container.

@@ -5,9 +5,10 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Launch, Voters, boot, eventually, since};
+use quorate_testkit::process::quorate;
+
 use crate::TTL;
-use crate::common::candidate::{Launch, Voters, boot, eventually, since};
-use crate::common::process::quorate;
 
 fn wait(voters: &Voters, arguments: &[&str]) -> Command {
     let line = ["wait", "--election=orders", "--identity=me", "--ttl=3s"];

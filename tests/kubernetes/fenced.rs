@@ -7,9 +7,9 @@ use k8s_openapi::api::admissionregistration::v1::{
 };
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{Api, DeleteParams, Patch, PatchParams, PostParams};
+use quorate_testkit::candidate::eventually;
 use serde_json::{Value, json};
 
-use crate::common::candidate::eventually;
 use crate::space::{Space, object};
 
 /// Cluster-wide, gone however the test ends.

@@ -3,8 +3,6 @@
 #![expect(clippy::float_cmp, reason = "what is counted is whole")]
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
-use quorate_testkit as common;
-
 mod fenced;
 mod outage;
 mod repair;

@@ -2,8 +2,9 @@
 
 use std::process::Command;
 
-use crate::common::alone::Alone;
-use crate::common::candidate::{Voters, count, eventually};
+use quorate_testkit::alone::Alone;
+use quorate_testkit::candidate::{Voters, count, eventually};
+
 use crate::space::{Space, TTL};
 
 /// Starts it again, however the test ends.

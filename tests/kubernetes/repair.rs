@@ -5,9 +5,9 @@ use std::time::Duration;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{Patch, PatchParams};
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::json;
 
-use crate::common::candidate::{Voters, eventually};
 use crate::space::{ALL, ROLE, Space, TTL, annotation};
 
 /// Newer than any term of a test.

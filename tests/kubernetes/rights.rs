@@ -8,9 +8,9 @@ use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::api::events::v1::Event;
 use kube::Client;
 use kube::api::{Api, DeleteParams, ListParams, Patch, PatchParams, PostParams};
+use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
-use crate::common::candidate::{Voters, eventually};
 use crate::space::{ALL, Space, TTL, annotation, object};
 
 /// What somebody with a token might try, and whether the API server let it.

@@ -6,11 +6,11 @@ use futures_util::StreamExt;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{WatchEvent, WatchParams};
+use quorate_testkit::PATIENT;
+use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::common::PATIENT;
-use crate::common::candidate::{Voters, eventually};
 use crate::space::{ALL, Space, TTL, address, annotation, label, named};
 
 const COST: &str = "controller.kubernetes.io/pod-deletion-cost";

@@ -12,14 +12,13 @@ use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::api::{Api, DeleteParams, PostParams};
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
+use quorate_testkit::alone::Share;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
-
-use crate::common::alone::Share;
-use crate::common::candidate::{Agent, Launch, Voters, eventually};
 
 pub const TTL: Duration = Duration::from_secs(2);
 pub const ROLE: &str = "quorate.dev/role";

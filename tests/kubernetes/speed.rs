@@ -8,9 +8,9 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{WatchEvent, WatchParams};
+use quorate_testkit::PATIENT;
+use quorate_testkit::candidate::{Agent, Voters, boot, eventually, lines, since};
 
-use crate::common::PATIENT;
-use crate::common::candidate::{Agent, Voters, boot, eventually, lines, since};
 use crate::space::{ALL, Space, TTL, label, named};
 
 /// Enough to see that every change arrives; `ROUNDS=60` measures (docs/benchmarks.md).
@@ -22,7 +22,7 @@ type Sight = (SystemTime, String);
 
 /// By the clock of the log.
 fn now() -> SystemTime {
-    SystemTime::UNIX_EPOCH + Duration::from_micros(quorate::clock::now().wall_us)
+    SystemTime::UNIX_EPOCH + Duration::from_micros(quorate_host::clock::now().wall_us)
 }
 
 /// Everybody who wears the label, and everybody whom the slice names, as a watcher sees them.

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use quorate::{EndReason, Error};
+use quorate_testkit::candidate::{Voters as Servers, eventually};
 
-use crate::common::candidate::{Voters as Servers, eventually};
 use crate::{TTL, block_on, candidate, connect, elected, soon};
 
 #[test]

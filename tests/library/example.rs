@@ -6,9 +6,9 @@ use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Voters as Servers, eventually, has_lease};
+use quorate_testkit::process::Process;
 
-use crate::common::candidate::{Voters as Servers, eventually, has_lease};
-use crate::common::process::Process;
 use crate::{PATIENCE, TTL};
 
 /// Built with the tests by `cargo test`; a test that is run alone does not build it.

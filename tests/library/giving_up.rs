@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use quorate::{EndReason, Error, Leadership, Phase};
+use quorate_testkit::candidate::{Voters as Servers, boot, eventually, is_held, since};
 
-use crate::common::candidate::{Voters as Servers, boot, eventually, is_held, since};
 use crate::{TTL, block_on, candidate, connect, elected, soon};
 
 /// Two programs, the first of which leads, and the campaign of the second.

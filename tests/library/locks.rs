@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use quorate::core::LONGEST_TTL;
 use quorate::{Election, EndReason, Error, Lock, LockBuilder, Voters};
 use quorate_local::LocalServer;
+use quorate_proto::LONGEST_TTL;
+use quorate_testkit::candidate::{LETTERS, Launch, NOWHERE, Voters as Servers, boot, eventually, since};
+use quorate_testkit::forwarder::Forwarder;
 
-use crate::common::candidate::{LETTERS, Launch, NOWHERE, Voters as Servers, boot, eventually, since};
-use crate::common::forwarder::Forwarder;
 use crate::{PATIENCE, TTL, block_on, connect, soon};
 
 const NAME: &str = "Rechnung 42/März";

@@ -1,8 +1,6 @@
 //! The library as a program uses it: through its public surface, against real servers.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
-use quorate_testkit as common;
-
 mod asking;
 mod example;
 mod giving_up;
@@ -20,8 +18,8 @@ mod stream;
 use std::future::Future;
 use std::time::Duration;
 
-use common::candidate::Voters as Servers;
 use quorate::{Election, ElectionBuilder, Leadership, Voters};
+use quorate_testkit::candidate::Voters as Servers;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);

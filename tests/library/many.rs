@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use quorate::{Election, ElectionBuilder, Leadership, Voters};
 use quorate_local::{LocalServer, RestartData};
+use quorate_testkit::candidate::{Voters as Servers, boot, eventually, field};
 
-use crate::common::candidate::{Voters as Servers, boot, eventually, field};
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
 
 const ELECTIONS: usize = 12;

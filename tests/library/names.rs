@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use quorate::Election;
-use quorate::core::{
+use quorate_local::LocalServer;
+use quorate_proto::{
     Ballot, GrantTerm, Instance, LONGEST_TTL, Operation, RecordVersion, TERM_LIMIT, VoterRequest,
     VoterResponse,
 };
-use quorate::voter::{Scope, Voter};
-use quorate_local::LocalServer;
+use quorate_redis::{Scope, Voter};
+use quorate_testkit::candidate::{Launch, Voters as Servers, boot, eventually};
+use quorate_testkit::{PATIENT, Version, WHO, grant, observation, ripen, settings};
 use tokio::task::JoinSet;
 
-use crate::common::candidate::{Launch, Voters as Servers, boot, eventually};
-use crate::common::{PATIENT, Version, WHO, grant, observation, ripen, settings};
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
 
 /// What is left of released names: no key and no field but those that they share, once their notes have expired.

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use quorate::{Assignment, Elections, Error, Event, EventKind, Events, Leadership, Metrics, Voters};
+use quorate_testkit::candidate::{Launch, Voters as Servers, eventually};
 
-use crate::common::candidate::{Launch, Voters as Servers, eventually};
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
 
 fn set(name: &str, names: &[&str], metrics: &Metrics, voters: &Voters) -> Elections {

@@ -2,8 +2,8 @@
 
 use quorate::{Assignment, Elections, Error};
 use quorate_local::LocalServer;
+use quorate_testkit::candidate::{Launch, Voters as Servers, count, eventually, lines};
 
-use crate::common::candidate::{Launch, Voters as Servers, count, eventually, lines};
 use crate::{PATIENCE, TTL, VOTER_TIMEOUT, block_on, candidate, connect, soon};
 
 fn store_list(server: &LocalServer, list: &str) {

@@ -67,12 +67,10 @@ fn identifiers(tokens: TokenStream) -> BTreeSet<String> {
 }
 
 #[test]
-fn what_is_public_without_being_meant_for_programs_is_hidden() {
+fn the_library_has_no_public_module() {
     for item in parse("src/lib.rs").items {
-        if let Item::Mod(module) = item
-            && matches!(module.vis, Visibility::Public(_))
-        {
-            assert!(module.attrs.iter().any(is_hidden), "mod {} is neither private nor hidden", module.ident);
+        if let Item::Mod(module) = item {
+            assert!(!is_public(&module.vis), "mod {} is public", module.ident);
         }
     }
 }
@@ -142,10 +140,8 @@ fn the_oldest_rust_is_the_one_that_we_build_with_and_told_the_same_everywhere() 
 fn exported() -> BTreeMap<String, BTreeSet<String>> {
     let mut found: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
     for item in parse("src/lib.rs").items {
-        let Item::Use(ItemUse { vis: Visibility::Public(_), tree, attrs, .. }) = item else { continue };
-        if !attrs.iter().any(is_hidden) {
-            follow(&tree, &mut Vec::new(), &mut found);
-        }
+        let Item::Use(ItemUse { vis: Visibility::Public(_), tree, .. }) = item else { continue };
+        follow(&tree, &mut Vec::new(), &mut found);
     }
     found
 }
@@ -242,7 +238,7 @@ fn implementation(item: &Item, name: &str) -> Option<Item> {
 
 fn signature(item: &ImplItem) -> Option<ImplItem> {
     match item {
-        ImplItem::Fn(function) if is_public(&function.vis) => {
+        ImplItem::Fn(function) if is_public(&function.vis) && !function.attrs.iter().any(is_hidden) => {
             let mut function = function.clone();
             function.attrs = visible(function.attrs);
             function.block = parse_quote!({});

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use quorate::{Error, NotAcquired, Voters};
 use quorate_local::{LocalServer, RestartData};
-
-use crate::common::candidate::{
+use quorate_testkit::candidate::{
     Agent, Launch, Voters as Servers, boot, count, eventually, has_lease, lines, since,
 };
-use crate::common::process::quorate;
-use crate::common::{RIGHTS, Version, start};
+use quorate_testkit::process::quorate;
+use quorate_testkit::{RIGHTS, Version, start};
+
 use crate::{PATIENCE, TTL, block_on, connect, soon};
 
 const OTHER_HOST: [&str; 7] =
@@ -114,7 +114,7 @@ fn a_lock_that_is_cancelled_leaves_its_marks() {
     let servers = Servers::experienced(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL).under("unshare", &OTHER_HOST), &servers);
     let marks = |server: &LocalServer| server.command(&["HGET", "quorate:memory", "~orders"]).unwrap();
-    let own = format!("{:016x}", quorate::clock::now().clock.0);
+    let own = format!("{:016x}", quorate_host::clock::now().clock.0);
     block_on(async {
         let taking = tokio::spawn(connect(&servers).lock("orders").ttl(TTL).take());
         eventually("it waits", || servers.servers.iter().all(is_heard));
@@ -135,7 +135,7 @@ fn a_voter_that_has_just_fallen_silent_does_not_delay_the_error() {
         let begun = boot();
         let taking =
             tokio::spawn(connect(&servers).lock("young").ttl(TTL).wait(Duration::from_secs(3)).take());
-        let has_floor = |server| !crate::common::candidate::field(server, ":floor").is_empty();
+        let has_floor = |server| !quorate_testkit::candidate::field(server, ":floor").is_empty();
         eventually("it has read them", || servers.servers.iter().all(has_floor));
         servers.stop(2..3);
         assert_eq!(
@@ -195,13 +195,13 @@ fn a_longer_ttl_than_any_before_costs_no_wait_on_a_memory_of_that_age_and_delays
 
 #[test]
 fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
-    let group = quorate::core::group_of("busy");
+    let group = quorate_proto::group_of("busy");
     let name = (0..1_000_000)
         .map(|number| format!("free-{number}"))
-        .find(|name| quorate::core::group_of(name) == group);
+        .find(|name| quorate_proto::group_of(name) == group);
     let servers = Servers::experienced(3, TTL);
     // The busy name changes several times within each round trip of the other.
-    let slow = |server: &LocalServer| crate::common::forwarder::Forwarder::slow(server.port(), TTL / 100);
+    let slow = |server: &LocalServer| quorate_testkit::forwarder::Forwarder::slow(server.port(), TTL / 100);
     let links: Vec<_> = servers.servers.iter().map(slow).collect();
     block_on(async {
         let near = connect(&servers);
@@ -211,7 +211,7 @@ fn a_free_name_is_not_starved_by_a_busy_one_of_its_group() {
             }
         });
         let far = Voters::new(
-            ["a", "b", "c"].into_iter().zip(links.iter().map(crate::common::forwarder::Forwarder::url)),
+            ["a", "b", "c"].into_iter().zip(links.iter().map(quorate_testkit::forwarder::Forwarder::url)),
         )
         .unwrap();
         soon(far.lock(name.unwrap()).ttl(10 * TTL).try_take()).await.unwrap().release().await;
@@ -251,7 +251,7 @@ fn the_first_lock_on_five_unused_servers_needs_no_ttl() {
 /// Run by the next test, in other namespaces.
 #[test]
 fn this_process_shows_its_clock_id() {
-    println!("clock id {:016x}", quorate::clock::now().clock.0);
+    println!("clock id {:016x}", quorate_host::clock::now().clock.0);
 }
 
 #[test]
@@ -263,7 +263,7 @@ fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unkn
         let said = String::from_utf8_lossy(&output.stdout);
         said.split_once("clock id ").unwrap_or_else(|| panic!("{output:?}")).1[..16].to_owned()
     };
-    let own = format!("{:016x}", quorate::clock::now().clock.0);
+    let own = format!("{:016x}", quorate_host::clock::now().clock.0);
     assert_eq!(id_under("env", &[]), own);
     let container = ["--user", "--map-root-user", "--pid", "--fork", "--mount-proc"];
     assert_eq!(id_under("unshare", &container), own);

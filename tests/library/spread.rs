@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate::{Assignment, Balance, Elections, ElectionsBuilder, Leadership};
+use quorate_testkit::candidate::{Voters as Servers, boot, eventually, since};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
 
-use crate::common::candidate::{Voters as Servers, boot, eventually, since};
 use crate::{block_on, connect, soon};
 
 /// Longer than in the other tests: these count every stop, and a dozen leases must not lapse on a busy machine.

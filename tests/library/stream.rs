@@ -2,11 +2,11 @@
 
 use nix::sys::signal::Signal;
 use quorate_local::LocalServer;
+use quorate_testkit::Version;
+use quorate_testkit::candidate::{Voters as Servers, eventually};
+use quorate_testkit::forwarder::Forwarder;
 
 use crate::TTL;
-use crate::common::Version;
-use crate::common::candidate::{Voters as Servers, eventually};
-use crate::common::forwarder::Forwarder;
 use crate::example::Program;
 
 const SHARDS: usize = 16;

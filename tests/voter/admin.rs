@@ -1,10 +1,10 @@
 //! What `quorate reset` and `quorate check` do at a voter, script by script.
 
-use crate::common::{FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, Version, WHO, settings, start};
-use quorate::core::{Ballot, Operation, VoterRequest, VoterResponse};
-use quorate::voter::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
 use quorate_local::RestartData;
+use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
+use quorate_redis::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
+use quorate_testkit::{FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, Version, WHO, settings, start};
 
 trait Administer {
     async fn survey(&self) -> Survey;
@@ -217,7 +217,7 @@ on_every_server! {
 async fn inspected(version: Version, rights: &str) -> Inspection {
     let server = start(version.options().line(format!("user quorate on >secret {rights}")));
     let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
-    voter.inspect(&crate::common::scope(), PATIENT).await.unwrap()
+    voter.inspect(&quorate_testkit::scope(), PATIENT).await.unwrap()
 }
 
 on_every_server! {

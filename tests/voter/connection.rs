@@ -12,15 +12,15 @@ mod tls;
 
 use std::time::{Duration, Instant};
 
-use crate::common::{PATIENT, WHO};
-use quorate::core::{Operation, VoterRequest, VoterResponse};
-use quorate::voter::{Reply, Voter, VoterError, VoterErrorKind};
+use quorate_proto::{Operation, VoterRequest, VoterResponse};
+use quorate_redis::{Reply, Voter, VoterError, VoterErrorKind};
+use quorate_testkit::{PATIENT, WHO};
 
 const SHORT: Duration = Duration::from_millis(200);
 
 async fn look(voter: &Voter, timeout: Duration) -> Reply {
     let request = VoterRequest::from(Operation::observe(Some(1)));
-    voter.ask(&crate::common::scope(), &request, WHO, timeout).await
+    voter.ask(&quorate_testkit::scope(), &request, WHO, timeout).await
 }
 
 async fn error(voter: &Voter) -> VoterError {

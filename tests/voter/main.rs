@@ -1,8 +1,6 @@
 //! What a voter does and how it is reached, on every supported server version.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
-use quorate_testkit as common;
-
 mod admin;
 mod connection;
 mod model;

@@ -8,18 +8,18 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::common::wall_clock::WallClock;
-use crate::common::{PATIENT, Rig, Version, WHO};
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use quorate::core::{
+use quorate_local::{RestartData, ServerOptions};
+use quorate_model::{Caller, Server, VoterModel};
+use quorate_proto::{
     Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, Memory as Remembered, Mutation,
     Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, VoterRequest,
     VoterResponse, group_of,
 };
-use quorate::voter::Scope;
-use quorate_local::{RestartData, ServerOptions};
-use quorate_model::{Caller, Server, VoterModel};
+use quorate_redis::Scope;
+use quorate_testkit::wall_clock::WallClock;
+use quorate_testkit::{PATIENT, Rig, Version, WHO};
 
 /// So long that no key ends during a test.
 const TTLS: [Duration; 3] = [Duration::from_secs(200), Duration::from_mins(5), Duration::from_mins(10)];
@@ -76,7 +76,7 @@ impl Pair {
         let run = run_of(&rig);
         let neighbour =
             (0..100_000).map(|tail| format!("n{tail}")).find(|name| group_of(name) == group_of("orders"));
-        let scope = |election: &str| Scope::new("quorate", election, crate::common::NAMES, "a");
+        let scope = |election: &str| Scope::new("quorate", election, quorate_testkit::NAMES, "a");
         Self {
             rig,
             wall_clock,
@@ -376,7 +376,7 @@ fn timeless(response: VoterResponse) -> VoterResponse {
     (observation.time_us, observation.unchanged, observation.renewed_us) = (0, None, None);
     observation.seen.instance.time_us = 0;
     observation.memory = Remembered {
-        instance: quorate::core::Instance { time_us: 0, ..observation.memory.instance },
+        instance: quorate_proto::Instance { time_us: 0, ..observation.memory.instance },
         age: Duration::ZERO,
         ..observation.memory
     };

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use crate::common::{PATIENT, Rig, eventually};
-use quorate::voter::{
-    LONGEST_MEMBER, LONGEST_NOTE, MOST_NOTES, Note, NotesAbout, VoterError, VoterErrorKind,
-};
+use quorate_redis::{LONGEST_MEMBER, LONGEST_NOTE, MOST_NOTES, Note, NotesAbout, VoterError, VoterErrorKind};
 use quorate_testkit::on_every_server;
+use quorate_testkit::{PATIENT, Rig, eventually};
 
 fn note(name: &str, text: &str, left: Duration) -> Note {
     Note { name: name.to_owned(), text: text.to_owned(), left }
@@ -67,7 +65,7 @@ on_every_server! {
         let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
         let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, PATIENT).await;
         // Each request reads and returns all members, so most of them are put there directly: name, text and end in ms.
-        let end_ms = quorate::clock::now().wall_us / 1000 + 3_600_000;
+        let end_ms = quorate_host::clock::now().wall_us / 1000 + 3_600_000;
         let earlier: Vec<_> = (10..1000).map(|number| (member(number, "1").name, "1", end_ms)).collect();
         rig.redis(&["SET", "quorate:memory:members:shards", &serde_json::to_string(&earlier).unwrap()]);
         for number in 0..10 {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use nix::sys::signal::Signal;
-use quorate::core::{leader_validity, observer_wait};
+use quorate_proto::{leader_validity, observer_wait};
 
 use crate::figure::{Figure, samples};
 use crate::team::Team;

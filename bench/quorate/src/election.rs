@@ -13,12 +13,12 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate::core::{Operation, ResetPolicy, Timing, VoterRequest};
-use quorate::election::{
+use quorate_proto::{Operation, ResetPolicy, Timing, VoterRequest, quorum_of};
+use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
+use quorate_runtime::{
     BoxFuture, CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Fact, Margins, MetricsSink,
     NoWork, ScopedVoter, VoterPort,
 };
-use quorate::voter::{Endpoint, Reply, Scope, Voter, VoterSettings};
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
 use tokio::runtime::Builder;
@@ -125,7 +125,7 @@ impl Bench {
 
     /// The time until a quorum has responded. The others are awaited after that, for at most the voter timeout.
     async fn bare_round(&self, round: usize) -> Result<Duration> {
-        let quorum = self.connections.len() / 2 + 1;
+        let quorum = quorum_of(self.connections.len());
         let began = Instant::now();
         let mut responses: FuturesUnordered<_> = self
             .connections

@@ -13,8 +13,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use quorate::core::leader_validity;
 use quorate_local::{LocalServer, RestartData, ServerOptions};
+use quorate_proto::leader_validity;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::agent::Answer;

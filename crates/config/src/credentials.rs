@@ -6,12 +6,13 @@
 
 use std::path::{Path, PathBuf};
 
+use quorate_host::files::{self, FileError};
+use quorate_redis::{Credentials, PasswordSource, TlsIdentity, TlsSettings};
+
 use super::environment::Environment;
 use super::judge::checked_file;
 use super::problem::{Problem, ProblemNoted, Problems};
 use super::values::{SourcedValue, SourcedValues};
-use quorate_host::files::{self, FileError};
-use quorate_redis::{Credentials, PasswordSource, TlsIdentity, TlsSettings};
 
 /// A voter's own credentials, completed by the common ones.
 pub(super) fn credentials_or(own: Credentials, common: &Credentials) -> Credentials {

@@ -11,12 +11,13 @@ mod tests;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use quorate_host::files;
+use quorate_redis::{InvalidText, check_election};
+
 use self::pattern::Pattern;
 use super::judge::Judge;
 use super::problem::shown;
 use super::values::LIST;
-use quorate_host::files;
-use quorate_redis::{InvalidText, check_election};
 
 /// More elections are a typing error in a range.
 const MOST_ELECTIONS: usize = 10_000;

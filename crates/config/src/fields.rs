@@ -3,16 +3,17 @@
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
+use quorate_host::files;
+use quorate_redis::{
+    DEFAULT_KEY_PREFIX, InvalidText, check_election, check_key_prefix, check_text_for_people,
+};
+
 use super::judge::{Judge, checked_file};
 use super::keys::{HARD_FENCE, WATCHDOG};
 use super::log::{Log, LogFormat, LogLevel};
 use super::problem::ProblemNoted;
 use super::values::SourcedValue;
 use super::{Http, MetricsConfig, Watchdog};
-use quorate_host::files;
-use quorate_redis::{
-    DEFAULT_KEY_PREFIX, InvalidText, check_election, check_key_prefix, check_text_for_people,
-};
 
 const DEFAULT_LISTEN: &str = "[::]:9797";
 const DEFAULT_SET_NAME: &str = "several";

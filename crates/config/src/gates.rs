@@ -2,11 +2,12 @@
 
 use std::net::IpAddr;
 
+use quorate_redis::{is_dns_label, object_name};
+
 use super::judge::Judge;
 use super::keys::{KEYS, Key, find};
 use super::problem::{ConfigError, Problem, ProblemNoted};
 use super::{Config, Environment};
-use quorate_redis::{is_dns_label, object_name};
 
 /// What Kubernetes shows of leadership; all off by default.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -5,10 +5,11 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use quorate_host::files::FileError;
+
 use super::duration;
 use super::problem::{Problem, Problems};
 use super::values::{SourcedValue, Values};
-use quorate_host::files::FileError;
 
 pub(super) struct Judge<'a> {
     values: &'a Values,

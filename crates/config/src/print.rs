@@ -5,11 +5,11 @@
 
 use std::path::Path;
 
+use quorate_redis::{Address, Credentials, MASK, PasswordSource, TlsSettings, VoterSettings};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::Config;
 use super::keys::KEYS;
-use quorate_redis::{Address, Credentials, MASK, PasswordSource, TlsSettings, VoterSettings};
 
 /// The value of a key.
 #[derive(Clone, Debug, serde::Serialize)]

@@ -5,14 +5,15 @@
 
 use std::time::Duration;
 
-use super::duration;
-use super::judge::Judge;
-use super::problem::Problem;
-use super::values::SourcedValue;
 use quorate_proto::{
     DEFAULT_TTL, LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
     leader_validity, required_ttl,
 };
+
+use super::duration;
+use super::judge::Judge;
+use super::problem::Problem;
+use super::values::SourcedValue;
 
 /// Presets are names for a ttl.
 const PRESETS: [(&str, Duration); 3] =

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use quorate_redis::{Address, Credentials, Endpoint, InvalidText, TlsSettings, VoterSettings, check_voter};
+
 use super::credentials::{AuthSection, credentials_or, tls_or};
 use super::environment::Environment;
 use super::keys::VOTERS;
 use super::masking::masked_url;
 use super::problem::{Origin, Problem, Problems};
 use super::values::{Values, WrittenVoter};
-use quorate_redis::{Address, Credentials, Endpoint, InvalidText, TlsSettings, VoterSettings, check_voter};
 
 /// More voters make every election slower, and nine tolerate four failures already.
 const MOST_VOTERS: usize = 9;

@@ -4,8 +4,9 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::Duration;
 
-use super::times::ASK_LIMIT;
 use quorate_proto::Term;
+
+use super::times::ASK_LIMIT;
 
 /// The limit of a response. The longest one read here, `/status`, has about 2 KiB.
 const ANSWER_LIMIT: u64 = 64 * 1024;

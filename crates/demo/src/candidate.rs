@@ -8,11 +8,11 @@ use std::process::{Command, ExitStatus, Stdio};
 
 use anyhow::{Context, bail};
 use nix::sys::signal::Signal;
+use quorate_local::Process;
 
 use super::ask::HttpConnection;
 use super::interrupt::Interrupt;
 use super::times::{LOOK_INTERVAL, START_LIMIT, now};
-use quorate_local::Process;
 
 /// A running candidate, killed when this is dropped.
 #[derive(Debug)]

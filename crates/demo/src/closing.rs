@@ -3,10 +3,11 @@
 use std::io;
 use std::time::Duration;
 
+use quorate_host::style::Mark;
+
 use super::cluster::NAMES;
 use super::leadership_log::{Incarnation, LeadershipLog, Reign};
 use super::printer::{Printer, Row, WIDTH};
-use quorate_host::style::Mark;
 
 /// What the names leave of a line.
 const BAR_WIDTH: usize = WIDTH - 10;

@@ -7,13 +7,13 @@ use std::process::ExitStatus;
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
+use quorate_config::duration;
+use quorate_local::{LocalServer, RestartData, ServerOptions, TemporaryDirectory};
 
 use super::candidate::{Candidate, log_in, tail};
 use super::interrupt::Interrupt;
 use super::poller::Poller;
 use super::times::{TTL, VOTER_TIMEOUT};
-use quorate_config::duration;
-use quorate_local::{LocalServer, RestartData, ServerOptions, TemporaryDirectory};
 
 /// The candidates.
 pub(super) const NAMES: [&str; 3] = ["ann", "ben", "cat"];

@@ -6,10 +6,11 @@
 
 use std::time::Duration;
 
+use quorate_proto::Term;
+
 use super::ask::LeaderzResponse;
 use super::cluster::NAMES;
 use super::times::SAMPLE_INTERVAL;
-use quorate_proto::Term;
 
 /// One response of one candidate; instants on `CLOCK_MONOTONIC`.
 #[derive(Clone, Copy, Debug)]

@@ -20,6 +20,9 @@ use std::sync::mpsc::{Receiver, TryRecvError, channel};
 use std::time::Duration;
 
 use anyhow::bail;
+use quorate_host::output;
+use quorate_host::style::Paint;
+use quorate_local::ServerOptions;
 
 use self::draw::{Palette, draw};
 use self::facts::{Act, Actor, DemoEvent, ProcessCommand};
@@ -32,9 +35,6 @@ use super::interrupt::Interrupt;
 use super::printer::is_dumb;
 use super::times::{Times, now};
 use crate::Outcome;
-use quorate_host::output;
-use quorate_host::style::Paint;
-use quorate_local::ServerOptions;
 
 /// Short enough for bars that move smoothly. Keys do not wait for it.
 const FRAME: Duration = Duration::from_millis(50);

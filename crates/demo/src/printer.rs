@@ -5,9 +5,10 @@
 use std::io::{self, IsTerminal};
 use std::time::Duration;
 
-use super::times::shown;
 use quorate_host::output;
 use quorate_host::style::{Mark, Paint};
+
+use super::times::shown;
 
 /// Fits the narrowest common terminal.
 pub(super) const WIDTH: usize = 80;

@@ -2,6 +2,10 @@
 
 use std::path::Path;
 
+use quorate_config::duration;
+use quorate_host::output;
+use quorate_host::style::Mark;
+
 use super::closing;
 use super::cluster::{NAMES, Stop, VOTERS};
 use super::interrupt::Interrupt;
@@ -10,9 +14,6 @@ use super::scenario;
 use super::scripted::ScriptedDemo;
 use super::times::{SAMPLE_INTERVAL, TTL, Times, now, shown};
 use crate::Outcome;
-use quorate_config::duration;
-use quorate_host::output;
-use quorate_host::style::Mark;
 
 /// Ends with 0 only if everything that was seen is as the protocol promises.
 pub(super) fn execute(binary: &Path) -> anyhow::Result<Outcome> {

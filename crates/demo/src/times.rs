@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use nix::sys::time::TimeValLike;
 use nix::time::{ClockId, clock_gettime};
-
-use super::printer::UNBROKEN;
 use quorate_config::ElectionTiming;
 use quorate_proto::{leader_validity, observer_wait};
+
+use super::printer::UNBROKEN;
 
 /// The shortest ttl in whole seconds that was stable on two cores with four busy loops next to the demo. At 2 s one run
 /// of four lost a leader because no voter got the processor in time.

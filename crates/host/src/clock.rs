@@ -6,7 +6,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use nix::sys::time::TimeValLike;
 use nix::time::{self, clock_gettime};
-
 use quorate_proto::{ClockId, Moment, Now};
 
 /// If the wall clock and the boot clock diverge by more, the process may have been restored from a checkpoint.

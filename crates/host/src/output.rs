@@ -23,11 +23,11 @@ pub enum Reader {
     Gone,
 }
 
-/// As [`print`], for commands that write until there is no reader.
+/// As [`print()`], for commands that write until there is no reader.
 ///
 /// # Errors
 ///
-/// As [`print`].
+/// As [`print()`].
 pub fn print_to_reader(text: &str) -> io::Result<Reader> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {

@@ -4,9 +4,10 @@
 
 use std::time::Duration;
 
-use super::{Record, RequestContext};
 use quorate_proto::Bug;
 use quorate_proto::{LONGEST_TTL, SHORTEST_TTL, observer_wait};
+
+use super::{Record, RequestContext};
 
 /// What is noted about a version: mostly what `waited` was then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::{RequestContext, Server};
 use quorate_proto::whole_ms;
 use quorate_proto::{Ballot, LeaseKey};
+
+use super::{RequestContext, Server};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct StoredKey {

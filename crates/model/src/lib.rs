@@ -17,8 +17,6 @@ mod records;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use self::lease_key::StoredKey;
-use self::marks::{Marks, RecordMarks};
 use quorate_proto::HostReading;
 use quorate_proto::ReleasedRecord;
 use quorate_proto::{
@@ -27,6 +25,9 @@ use quorate_proto::{
 };
 use quorate_proto::{Bug, Mutation};
 use quorate_proto::{LONGEST_TTL, observer_wait};
+
+use self::lease_key::StoredKey;
+use self::marks::{Marks, RecordMarks};
 
 /// The server under the voter at the instant of a call.
 #[derive(Clone, Copy, Debug)]

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::clearing::Note;
-use super::{RequestContext, StoredMemory};
 use quorate_proto::HostReading;
 use quorate_proto::whole_ms;
 use quorate_proto::{Bug, Mutation};
 use quorate_proto::{LONGEST_TTL, observer_wait};
+
+use super::clearing::Note;
+use super::{RequestContext, StoredMemory};
 
 /// How many hosts may have a mark on one memory or record.
 const MOST_HOSTS: usize = 16;

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use super::clearing::Note;
-use super::{ModelReply, Record, RequestContext, quietly};
 use quorate_proto::Bug;
 use quorate_proto::LONGEST_TTL;
 use quorate_proto::PollOptions;
@@ -12,6 +10,9 @@ use quorate_proto::{
     Ballot, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
     ServerUse, Term, VoterResponse,
 };
+
+use super::clearing::Note;
+use super::{ModelReply, Record, RequestContext, quietly};
 
 /// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
 /// lost its data grants nothing. Clocks that agree so well give equal terms at all voters.

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Record, RequestContext, StoredMemory, VoterListBinding, group_of};
 use quorate_proto::Ballot;
 use quorate_proto::LONGEST_TTL;
 use quorate_proto::{Bug, Mutation};
+
+use super::{Record, RequestContext, StoredMemory, VoterListBinding, group_of};
 
 impl RequestContext<'_> {
     /// The memory belongs to the caller's voters from now on.

@@ -22,6 +22,8 @@ use std::task::Poll;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate_host::clock;
+use quorate_proto::{Ballot, Moment, Operation};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::unconstrained;
@@ -30,8 +32,6 @@ use super::error::{VoterError, VoterErrorKind};
 use super::lanes::{Lane, PerLane};
 use super::redis::VoterConnection;
 use super::{ScopedRequest, lock};
-use quorate_host::clock;
-use quorate_proto::{Ballot, Moment, Operation};
 
 /// Commands of one lane under way at a time. One election has at most a poll, a renewal and an extra poll.
 const REQUESTS_AT_ONCE: usize = 4;

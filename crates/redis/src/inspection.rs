@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::{Moment, Now};
+
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::{PROBE, VoterConnection};
 use super::{Scope, Voter, products};
-use quorate_host::clock;
-use quorate_proto::{Moment, Now};
 
 /// The result of an inspection.
 #[derive(Clone, Debug)]

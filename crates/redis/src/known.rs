@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::Scope;
 use quorate_host::clock;
 use quorate_proto::{ClockReading, Instance, KnownVoter, Moment, Operation, SharedPolls, VoterResponse};
+
+use super::Scope;
 
 #[derive(Default)]
 pub(super) struct VoterCache {

@@ -32,14 +32,15 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use self::known::VoterCache;
-use self::shared_connection::ConnectionState;
-use self::subscriptions::Listener;
-use self::transport::Route;
 use quorate_host::clock;
 use quorate_proto::{
     ClockReading, Instance, KnownVoter, Moment, Operation, ServerUse, VoterRequest, VoterResponse,
 };
+
+use self::known::VoterCache;
+use self::shared_connection::ConnectionState;
+use self::subscriptions::Listener;
+use self::transport::Route;
 
 pub use self::admin::{Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};

@@ -7,11 +7,11 @@ use std::pin::pin;
 use std::sync::Mutex;
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::Moment;
 use tokio::sync::Notify;
 
 use super::lock;
-use quorate_host::clock;
-use quorate_proto::Moment;
 
 /// A timeout that is too short ends within one round trip, and the `PING` that follows takes another. One more is margin.
 const SILENT_ROUND_TRIPS: u32 = 3;

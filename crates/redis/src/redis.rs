@@ -12,6 +12,8 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future;
+use quorate_host::clock;
+use quorate_proto::{Instance, Moment};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, ErrorKind, ProtocolVersion, PushInfo, PushKind, RedisConnectionInfo,
@@ -25,8 +27,6 @@ use super::liveness::Liveness;
 use super::secret::Secret;
 use super::transport::Stream;
 use super::{ScopedRequest, products, wire};
-use quorate_host::clock;
-use quorate_proto::{Instance, Moment};
 
 /// Commands that may be queued for the connection; more wait for their turn within their own timeouts.
 pub(super) const QUESTIONS_IN_FLIGHT: usize = 256;

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use super::naming;
 use quorate_proto::group_of;
+
+use super::naming;
 
 /// The key prefix unless one is configured.
 pub const DEFAULT_KEY_PREFIX: &str = "quorate";

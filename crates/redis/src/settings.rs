@@ -4,10 +4,11 @@
 
 use std::path::{Path, PathBuf};
 
+use quorate_host::files;
+
 use super::error::{VoterError, VoterErrorKind};
 use super::reading::read;
 use super::secret::Secret;
-use quorate_host::files;
 
 /// One configured server.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -14,6 +14,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::Moment;
 use tokio::sync::watch;
 
 use super::error::{VoterError, VoterErrorKind};
@@ -22,8 +24,6 @@ use super::redis::{Login, VoterConnection};
 use super::secret::Secret;
 use super::settings::{Passwords, VoterSettings};
 use super::{ConnectedVoter, Voter, lock, transport};
-use quorate_host::clock;
-use quorate_proto::Moment;
 
 /// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round trips
 /// that is too slow for one request is finished for the next one, and an attempt that began during an outage soon makes

@@ -9,13 +9,13 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use quorate_proto::ReleasedRecord;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::VoterConnection;
 use super::{ConnectedVoter, Scope, Voter, lock};
-use quorate_proto::ReleasedRecord;
 
 /// The most channels in one command. Requests wait for its confirmations, which take up to 500 bytes each.
 const MOST_TOGETHER: usize = 500;

@@ -10,6 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
+use quorate_host::clock;
+use quorate_host::files::{self, FileError};
+use quorate_proto::Moment;
 use rustls::client::WebPkiServerVerifier;
 use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::{AlertDescription, CertificateError, ClientConfig, Error, RootCertStore};
@@ -18,9 +21,6 @@ use self::pinned::Pinned;
 
 use super::error::{VoterError, VoterErrorKind};
 use super::settings::TlsSettings;
-use quorate_host::clock;
-use quorate_host::files::{self, FileError};
-use quorate_proto::Moment;
 
 /// Reading the system's store takes longer than a request may, and an unreachable voter is dialled repeatedly.
 const SYSTEM_ROOTS_KEPT: Duration = Duration::from_mins(1);

@@ -4,12 +4,13 @@ use std::fmt::{Display, Write as _};
 use std::str::FromStr;
 use std::time::Duration;
 
-use super::error::{VoterError, VoterErrorKind};
-use super::{Details, Scope};
 use quorate_proto::{
     GrantTerm, LONGEST_TTL, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
     SHORTEST_TTL, ServerUse, TERM_LIMIT, VoterRequest, VoterResponse,
 };
+
+use super::error::{VoterError, VoterErrorKind};
+use super::{Details, Scope};
 
 /// Passes the arguments of one request to `push`, in order.
 pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: impl FnMut(&str)) {

@@ -1,8 +1,9 @@
 //! Rules that a search can leave out.
 
+use quorate_proto::{Bug, Mutation};
+
 use super::{Bounds, Ttl};
 use crate::invariants::Invariant;
-use quorate_proto::{Bug, Mutation};
 
 /// Which rule is left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

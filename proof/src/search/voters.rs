@@ -4,14 +4,15 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use super::Ttl;
-use super::rules::{AttemptIndex, Term};
-use super::state::{MOST_ATTEMPTS, VOTER_BITS};
 use quorate_model::{Caller, Server, VoterModel};
 use quorate_proto::{
     Ballot, GrantTerm, Mutation, Observation, Operation, RecordVersion, ServerLife, VoterResponse,
     observer_wait,
 };
+
+use super::Ttl;
+use super::rules::{AttemptIndex, Term};
+use super::state::{MOST_ATTEMPTS, VOTER_BITS};
 
 const CALLER: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "n" };
 const SERVER: Server =

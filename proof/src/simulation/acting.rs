@@ -1,13 +1,14 @@
 //! The effects of a candidate's actions: the work that follows its leadership, and the checks of the invariants.
 
+use quorate_proto::{
+    Action, Ballot, EndReason, GrantTerm, Moment, Operation, ResetKind, Term, VoterRequest, nanos,
+};
+
 use super::{Fault, Simulation, SimulationEvent, Trace};
 use crate::client::Protocol;
 use crate::coverage::Reached;
 use crate::host::{Belief, ObservedAttempt};
 use crate::invariants::Invariant;
-use quorate_proto::{
-    Action, Ballot, EndReason, GrantTerm, Moment, Operation, ResetKind, Term, VoterRequest, nanos,
-};
 
 impl Simulation {
     /// Carries out an action. `shown_holder` is the holder in the observation just handled, if it was one.

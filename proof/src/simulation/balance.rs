@@ -6,11 +6,12 @@
 
 use std::time::Duration;
 
+use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
+use quorate_proto::{Cooldown, Event};
+
 use super::{Simulation, SimulationEvent};
 use crate::names::MOST_ELECTIONS;
 use crate::rng::Rng;
-use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
-use quorate_proto::{Cooldown, Event};
 
 /// In how many of 1000 cases a member's knowledge is right.
 const KNOWN: u64 = 500;

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_proto::{GrantTerm, Operation, Refusal, VoterResponse};
+
 use super::delivery::ballot_of;
 use super::{RequestInTransit, Simulation};
 use crate::coverage::Reached;
-use quorate_proto::{GrantTerm, Operation, Refusal, VoterResponse};
 
 impl Simulation {
     pub(super) fn count_reply(&mut self, asked: &RequestInTransit, server: usize, response: &VoterResponse) {

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use super::{RequestInTransit, ResponseInTransit, Simulation, SimulationEvent, Trace};
-use crate::client::Client;
-use crate::coverage::Reached;
 use quorate_model::Caller;
 use quorate_proto::{
     Action, Ballot, Event, GrantTerm, KnownVoter, Moment, Operation, RequestId, VoterRequest, VoterResponse,
 };
+
+use super::{RequestInTransit, ResponseInTransit, Simulation, SimulationEvent, Trace};
+use crate::client::Client;
+use crate::coverage::Reached;
 
 /// The way to a voter, and the way back.
 const THERE: usize = 0;

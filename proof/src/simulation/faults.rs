@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Ballot, Cooldown, Event, Operation, Randomness, ReleasedRecord, VoterResponse};
+
 use super::{FAULTS_NS, LULL_NS, MS, Simulation, SimulationEvent, Trace};
 use crate::fault_rates::FaultKind;
 use crate::rng::Rng;
-use quorate_proto::{Ballot, Cooldown, Event, Operation, Randomness, ReleasedRecord, VoterResponse};
 
 impl Simulation {
     pub(super) fn on_fault(&mut self) {

@@ -1,8 +1,9 @@
 //! How all faults end, and what is left to operators then.
 
+use quorate_proto::{Event, Operation, VoterResponse};
+
 use super::{Simulation, Trace};
 use crate::fault_rates::FaultRates;
-use quorate_proto::{Event, Operation, VoterResponse};
 
 impl Simulation {
     /// Ends all faults, except that some voters stay dead, and that one may keep another list of voters.

@@ -1,10 +1,11 @@
 //! Machines: hosts that share their clocks, clones that only share the name of their clocks, and faults of whole machines.
 
+use quorate_proto::{ClockId, Randomness};
+
 use super::{Simulation, SimulationEvent};
 use crate::clock::Clock;
 use crate::fault_rates::FaultKind;
 use crate::host::Try;
-use quorate_proto::{ClockId, Randomness};
 
 /// How far the wall clock of one machine may be ahead for a whole simulation: an hour.
 const FAR_AHEAD_US: i64 = 3_600_000_000;

@@ -3,11 +3,12 @@
 
 use std::time::Duration;
 
-use super::Simulation;
 use quorate_model::Caller;
 use quorate_proto::{
     Ballot, GrantTerm, KnownVoter, Operation, Randomness, RecordVersion, VoterRequest, VoterResponse,
 };
+
+use super::Simulation;
 
 const EARLIER: &str = "earlier lock";
 

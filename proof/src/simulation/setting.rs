@@ -1,9 +1,10 @@
 //! The parameters of a simulation.
 
+use quorate_proto::Mutation;
+
 use super::Limit;
 use crate::client::Protocol;
 use crate::fault_rates::{FaultKind, PerMille};
-use quorate_proto::Mutation;
 
 /// What goes wrong in a simulation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,12 +3,13 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Cooldown, Event, nanos, observer_wait};
+
 use super::{MS, Simulation, SimulationEvent, Trace};
 use crate::client::Client;
 use crate::coverage::Reached;
 use crate::host::Try;
 use crate::invariants::{Invariant, seconds};
-use quorate_proto::{Cooldown, Event, nanos, observer_wait};
 
 /// The usual short `wait`. It is longer than a lock needs to take a silent voter for unreadable.
 const SHORT_WAIT_NS: u64 = 300 * MS;

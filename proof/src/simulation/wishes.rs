@@ -3,11 +3,12 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Cooldown, Event};
+
 use super::{Fault, Scenario, Simulation, SimulationEvent, Trace};
 use crate::client::Protocol;
 use crate::coverage::Reached;
 use crate::rng::Rng;
-use quorate_proto::{Cooldown, Event};
 
 /// How many of 1000 simulations have wishes.
 const SIMULATIONS_WITH_WISHES: u64 = 400;

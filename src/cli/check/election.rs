@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use quorate_config::duration;
+use quorate_proto::{Observation, VoterResponse, whole_ms};
+use quorate_redis::{VoterError, VoterErrorKind};
+
 use super::examine::Examined;
 use super::finding::{Findings, Severity, Topic};
 use super::server;
 use crate::cli::status::report::{Condition, Report, State, VoterReport};
 use crate::cli::style::some_of;
 use crate::cli::voters::twins;
-use crate::config::duration;
-use crate::core::{Observation, VoterResponse, whole_ms};
-use crate::voter::{VoterError, VoterErrorKind};
 
 /// A leader and a candidate may differ in ttl by this factor at most.
 const TTL_FACTOR: u64 = 2;

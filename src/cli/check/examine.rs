@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_redis::{Address, Inspection, Scope, Survey, Voter, VoterError, VoterErrorKind};
+use quorate_runtime::ScopedVoter;
+
 use crate::cli::status::report::PollResult;
 use crate::cli::voters::VoterClients;
-use crate::election::ScopedVoter;
-use crate::voter::{Address, Inspection, Scope, Survey, Voter, VoterError, VoterErrorKind};
 
 /// How many round trips are measured at each voter; the median counts.
 const LOOKS: usize = 5;

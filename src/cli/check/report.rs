@@ -1,13 +1,13 @@
 //! The report of a check, for people and programs.
 
+use quorate_config::Loaded;
+use quorate_runtime::{ForeignKey, HolderInfo, printable};
 use serde::Serialize;
 
 use super::examine::Examined;
 use super::finding::{Finding, Findings, Severity, Topic};
 use super::{election, format_1, server};
 use crate::cli::status::report::{Condition, LeaderReport, Report, State};
-use crate::config::Loaded;
-use crate::election::{ForeignKey, HolderInfo, printable};
 
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]

@@ -3,11 +3,12 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use quorate_config::duration;
+use quorate_proto::Timing;
+use quorate_redis::{Inspection, VoterError, VoterErrorKind};
+
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
-use crate::config::duration;
-use crate::core::Timing;
-use crate::voter::{Inspection, VoterError, VoterErrorKind};
 
 /// A release series, such as 7.0.
 type Series = (u32, u32);

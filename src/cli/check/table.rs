@@ -2,12 +2,13 @@
 
 use std::fmt::Write as _;
 
+use quorate_runtime::printable;
+
 use super::finding::{Finding, Severity};
 use super::report::{CheckReport, RecordedHolder, VoterFacts};
 use crate::cli::status::report::Condition;
 use crate::cli::status::table::{holder_name, verdict};
 use crate::cli::style::{Mark, Paint};
-use crate::election::printable;
 
 const HEADINGS: [&str; 9] =
     ["VOTER", "STANDING", "ROLE", "ROUND TRIP", "CONNECT", "CLOCK", "EVICTION", "LISTEN", "SERVER"];

@@ -14,17 +14,17 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use quorate_host::clock;
+use quorate_proto::{Moment, Term};
+use quorate_runtime::WorkEnd;
+use quorate_supervisor::gate::runner::{Backoffs, OnExit, OnLost, Report, RunnerContext};
+use quorate_supervisor::gate::{Gate, GateCommand, GateKind, ORDERS_WAITING, threaded};
 use tokio::sync::{mpsc, oneshot};
 
 use super::commands::Commands;
 use super::follow::ChildArguments;
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
 use crate::cli::Exit;
-use crate::clock;
-use crate::core::{Moment, Term};
-use crate::election::WorkEnd;
-use crate::gate::runner::{Backoffs, OnExit, OnLost, Report, RunnerContext};
-use crate::gate::{Gate, GateCommand, GateKind, ORDERS_WAITING, threaded};
 
 /// The code of a command that was killed.
 const KILLED: u8 = 128 + Signal::SIGKILL as u8;

@@ -9,6 +9,12 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use anyhow::Context;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_agent::AgentExtension;
+use quorate_config::Log;
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_supervisor::gate::runner::{CommandPlan, RunnerContext};
+use quorate_supervisor::gate::{Forwards, may_stop_command, stops_standby};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -16,12 +22,6 @@ use tokio_util::sync::CancellationToken;
 use super::ExecArguments;
 use super::child::ElectionCommand;
 use crate::cli::Exit;
-use crate::cli::agent::AgentExtension;
-use crate::clock;
-use crate::config::Log;
-use crate::core::Moment;
-use crate::gate::runner::{CommandPlan, RunnerContext};
-use crate::gate::{Forwards, may_stop_command, stops_standby};
 
 /// What has no meaning for a set, as a sentence.
 pub(super) fn refusal(arguments: &ExecArguments) -> Option<&'static str> {

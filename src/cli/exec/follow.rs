@@ -12,19 +12,21 @@ use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use futures_util::future::OptionFuture;
+use quorate_agent::telemetry;
+use quorate_config::{Log, LogFormat, LogLevel};
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{BoxFuture, CandidateInfo, ElectionHandle, ElectionReason, Margins};
+use quorate_supervisor::gate::Gate;
+use quorate_supervisor::gate::runner::{self, ElectionLink, ExecOutcome, FORWARDED, Report};
+use quorate_supervisor::guardian::{self, DeadlineSender, Input, StopListener};
+use quorate_supervisor::processes;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
 use super::{WhenExited, exit, stops};
 use crate::cli::{Exit, Supervision, supervision};
-use crate::config::{Log, LogFormat, LogLevel};
-use crate::core::{EndReason, Moment, Term};
-use crate::election::{BoxFuture, CandidateInfo, ElectionHandle, ElectionReason, Margins};
-use crate::gate::Gate;
-use crate::gate::runner::{self, ElectionLink, ExecOutcome, FORWARDED, Report};
-use crate::guardian::{self, DeadlineSender, Input, StopListener};
-use crate::{clock, processes, telemetry};
 
 /// The hidden subcommand of a child.
 const SUBCOMMAND: &str = "__command";

@@ -8,13 +8,12 @@ use std::io;
 use std::marker::PhantomData;
 use std::os::unix::net::UnixStream;
 
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_supervisor::gate::runner::{CommandPlan, Report};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
-
-use crate::core::{EndReason, Moment, Term};
-use crate::gate::runner::{CommandPlan, Report};
 
 /// If more bytes than this wait behind the kernel's buffer, the other side has not read for hundreds of messages.
 const LONGEST_BACKLOG: usize = 4096;
@@ -133,7 +132,7 @@ impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
 mod moment {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-    use crate::core::Moment;
+    use quorate_proto::Moment;
 
     pub(super) fn serialize<S: Serializer>(moment: &Moment, to: S) -> Result<S::Ok, S::Error> {
         (moment.boot_ns(), moment.raw_ns()).serialize(to)
@@ -148,8 +147,8 @@ mod end_reason {
     use serde::de::Error;
     use serde::{Deserialize, Deserializer, Serializer};
 
-    use crate::core::EndReason;
-    use crate::election::{ENDS, end_word};
+    use quorate_proto::EndReason;
+    use quorate_runtime::{ENDS, end_word};
 
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
     pub(super) fn serialize<S: Serializer>(reason: &EndReason, to: S) -> Result<S::Ok, S::Error> {
@@ -166,7 +165,7 @@ mod end_reason {
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
-    use crate::election::ENDS;
+    use quorate_runtime::ENDS;
 
     #[tokio::test]
     async fn a_message_that_is_larger_than_the_kernels_buffer_arrives_whole_and_then_the_end() {

@@ -7,9 +7,9 @@ use std::io;
 use std::path::Path;
 
 use nix::unistd::{AccessFlags, eaccess};
+use quorate_supervisor::guardian::code;
 
 use crate::cli::interpreter;
-use crate::guardian::code;
 
 /// Looks for the command where execvp(3) will. A file for another architecture is noticed only when it is run.
 pub(super) fn can_be_run(name: &OsStr) -> Result<(), (u8, String)> {

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use clap::Args;
+use quorate_supervisor::gate::runner::Roles;
 
 use super::{ExecArguments, WhenExited};
 use crate::cli::flags::positive;
-use crate::gate::runner::Roles;
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Roles (the command runs on every candidate, and the leader's is promoted)")]

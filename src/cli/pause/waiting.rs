@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_redis::Survey;
+
 use super::named;
 use crate::cli::admin_client::{AdminClient, LOOK_INTERVAL, leader, may_be_led};
 use crate::cli::output;
 use crate::cli::status::report::Report;
 use crate::cli::style::some_of;
-use crate::clock;
-use crate::config::Config;
-use crate::core::Moment;
-use crate::voter::Survey;
 
 /// How long the command waits before it says so.
 const SILENCE: Duration = Duration::from_secs(2);

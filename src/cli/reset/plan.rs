@@ -4,12 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
+use quorate_proto::{FORMAT, FORMAT_1, LONGEST_TTL, Term, observer_wait, quorum_of};
+use quorate_redis::{Scope, Survey, VoterError};
+use quorate_runtime::printable;
+
 use super::survey::Surveyed;
 use super::text::{self, names};
 use crate::cli::voters::twins;
-use crate::core::{FORMAT, FORMAT_1, LONGEST_TTL, Term, observer_wait, quorum_of};
-use crate::election::printable;
-use crate::voter::{Scope, Survey, VoterError};
 
 #[derive(Debug)]
 pub(super) struct Plan {

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_redis::{Removal, Survey, Voter};
+
 use crate::cli::voters::{Response, VoterClients};
-use crate::clock;
-use crate::config::Config;
-use crate::voter::{Removal, Survey, Voter};
 
 /// How many of a voter's elections are checked for listeners.
 const ELECTIONS_LISTENED_TO: usize = 1000;

@@ -4,14 +4,15 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use quorate_config::Config;
+use quorate_proto::Term;
+use quorate_redis::{Survey, SurveyedKey, VoterError, VoterErrorKind};
+use quorate_runtime::{HolderInfo, printable};
+
 use super::plan::Plan;
 use super::survey::Surveyed;
 use crate::cli::status::table::holder_name;
 use crate::cli::voters::Response;
-use crate::config::Config;
-use crate::core::Term;
-use crate::election::{HolderInfo, printable};
-use crate::voter::{Survey, SurveyedKey, VoterError, VoterErrorKind};
 
 /// `a, b and c`.
 pub(super) fn names<T: AsRef<str>>(list: &[T]) -> String {

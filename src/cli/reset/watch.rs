@@ -26,7 +26,7 @@ pub(super) async fn stays_unchanged(
     let mut waiting = begun.clone();
     let mut took = Duration::ZERO;
     loop {
-        let now = crate::clock::now().at;
+        let now = quorate_host::clock::now().at;
         let still: Vec<Duration> =
             waiting.iter().map(|surveyed| now.observer_elapsed(surveyed.received)).collect();
         let shortest = still.iter().min().copied().unwrap_or_default();
@@ -34,10 +34,10 @@ pub(super) async fn stays_unchanged(
         // At the end the pause is shorter, so that the last poll is not late.
         let pause = client.interval().max(took).min(plan.wait.saturating_sub(shortest)).max(MOMENT);
         tokio::time::sleep(pause).await;
-        let asked = crate::clock::now().at;
+        let asked = quorate_host::clock::now().at;
         let surveys = client.survey().await;
         // The next pause is at least as long, so that large memories are not read all the time.
-        took = crate::clock::now().at.observer_elapsed(asked);
+        took = quorate_host::clock::now().at.observer_elapsed(asked);
         for before in &begun {
             let Some(now) = surveys.iter().find(|surveyed| surveyed.name == before.name) else { continue };
             if let (Ok(before), Ok(survey)) = (&before.result, &now.result)
@@ -58,8 +58,9 @@ pub(super) async fn stays_unchanged(
             return Ok(());
         }
         let longest = plan.wait + client.timeout() * TIMEOUTS_OF_PATIENCE;
-        if let Some(silent) =
-            waiting.iter().find(|before| crate::clock::now().at.observer_elapsed(before.received) >= longest)
+        if let Some(silent) = waiting
+            .iter()
+            .find(|before| quorate_host::clock::now().at.observer_elapsed(before.received) >= longest)
         {
             progress.end();
             return Err(ResetRefusal::Unsafe(text::fell_silent(&silent.name)));

@@ -6,12 +6,12 @@ use anyhow::Context;
 use axum::body::{Body, to_bytes};
 use hyper::header::{AUTHORIZATION, HOST, HeaderValue};
 use hyper::{Method, Request, StatusCode};
+use quorate_runtime::printable;
+use quorate_supervisor::gate::http_client;
 use tokio::net::TcpStream;
 use url::form_urlencoded;
 
 use super::status::AgentStatus;
-use crate::election::printable;
-use crate::gate::http_client;
 
 /// Longer than an agent waits for its work to stop before it says that it is still waiting.
 const RESIGN_LIMIT: Duration = Duration::from_secs(70);

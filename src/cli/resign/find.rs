@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::iter;
 
+use quorate_agent::agent_discovery;
+use quorate_runtime::printable;
+
 use super::agent::Agent;
 use super::status::AgentStatus;
-use crate::cli::agent_discovery;
 use crate::cli::exec::reachable;
 use crate::cli::style::some_of;
-use crate::election::printable;
 
 /// What the agent must be. Empty fields accept any.
 pub(super) struct AgentFilter {

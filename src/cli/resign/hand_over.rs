@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::whole_ms;
+use quorate_runtime::printable;
 use serde::Serialize;
 
 use super::agent::{Agent, Answer, Outcome};
@@ -11,9 +14,6 @@ use super::status::{AgentStatus, SeenLeader};
 use super::waiting::{Terms, next_leaders, patiently, stopped};
 use crate::cli::output::OutputFormat;
 use crate::cli::{Exit, output};
-use crate::clock;
-use crate::core::whole_ms;
-use crate::election::printable;
 
 /// The JSON output.
 #[derive(Serialize)]

@@ -5,6 +5,8 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use quorate_host::clock;
+use quorate_proto::whole_ms;
 use serde::Serialize;
 
 use super::agent::{Agent, Answer, Outcome};
@@ -14,8 +16,6 @@ use super::waiting::{Terms, next_leaders, patiently, stopped};
 use crate::cli::output::OutputFormat;
 use crate::cli::style::some_of;
 use crate::cli::{Exit, output};
-use crate::clock;
-use crate::core::whole_ms;
 
 /// How many names go into one request: its first line has room for the longest ones, encoded.
 const NAMES_AT_ONCE: usize = 20;

@@ -1,9 +1,8 @@
 //! What `quorate resign` reads of an agent's `/status`. The agent may be of another version, so every field may be missing.
 
+use quorate_proto::Term;
+use quorate_runtime::printable;
 use serde::{Deserialize, Serialize};
-
-use crate::core::Term;
-use crate::election::printable;
 
 /// The status of an agent, or of one election in the status of a set.
 #[derive(Debug, Default, Deserialize)]

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::pin::pin;
 use std::time::Duration;
 
+use quorate_host::clock;
+use quorate_proto::Term;
 use tokio::time::{sleep, timeout};
 
 use super::agent::Agent;
 use super::status::{AgentStatus, SeenLeader};
 use crate::cli::output;
-use crate::clock;
-use crate::core::Term;
 
 /// Time between two polls of the agent.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

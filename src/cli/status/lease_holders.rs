@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Ballot, LeaseKey, RecordLocation, Term, VoterResponse};
+use quorate_runtime::HolderInfo;
+
 use super::report::{Condition, LeaderReport, PollResult};
-use crate::core::{Ballot, LeaseKey, RecordLocation, Term, VoterResponse};
-use crate::election::HolderInfo;
 
 /// A ballot, and what it holds.
 pub(super) struct LeaseHolder {

@@ -1,7 +1,8 @@
 //! Sentences about voters that need attention, and what to do.
 
+use quorate_proto::{LeaseKey, whole_ms};
+
 use super::report::{Condition, PollResult, same_server};
-use crate::core::{LeaseKey, whole_ms};
 
 /// Each sentence begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {

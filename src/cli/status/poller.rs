@@ -3,16 +3,16 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_runtime::steering::OperatorRequests;
+use quorate_runtime::{Leader, Pause};
 use serde::Serialize;
 
 use super::report::{CandidateReport, Report};
 use super::table;
 use crate::cli::style::{Mark, Paint, some_of};
 use crate::cli::voters::VoterClients;
-use crate::clock;
-use crate::config::Config;
-use crate::election::steering::OperatorRequests;
-use crate::election::{Leader, Pause};
 
 /// How many elections without a leader are listed for people.
 const LISTED: usize = 20;

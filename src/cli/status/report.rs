@@ -5,18 +5,18 @@
 
 use std::time::Duration;
 
+use quorate_proto::{
+    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, VoterResponse, observer_wait, quorum_of,
+    whole_ms,
+};
+use quorate_redis::Details;
+use quorate_runtime::steering::CandidateStatus;
+use quorate_runtime::{ForeignKey, Leader, Pause, printable};
 use serde::Serialize;
 
 use super::lease_holders::{LeaseHolder, holdings};
 use super::notes;
 use crate::cli::voters::twins;
-use crate::core::{
-    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, VoterResponse, observer_wait, quorum_of,
-    whole_ms,
-};
-use crate::election::steering::CandidateStatus;
-use crate::election::{ForeignKey, Leader, Pause, printable};
-use crate::voter::Details;
 
 /// The response of one voter.
 #[derive(Clone, Debug)]

@@ -114,7 +114,7 @@ fn since(leader: &LeaderReport, wall_us: u64) -> String {
     match then_us.and_then(|then_us| wall_us.checked_sub(then_us)) {
         Some(us) => {
             let whole = Duration::from_secs(us / 1_000_000);
-            format!("{since} ({} ago)", crate::config::duration::format(whole))
+            format!("{since} ({} ago)", quorate_config::duration::format(whole))
         }
         None => since.clone(),
     }

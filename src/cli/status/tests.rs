@@ -3,14 +3,15 @@
 
 use std::time::Duration;
 
-use super::report::{Condition, PollResult, Report, State};
-use super::table::{line, table};
-use crate::cli::style::Paint;
-use crate::core::{
+use quorate_proto::{
     Ballot, Instance, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife, Standing,
     VoterResponse, observer_wait,
 };
-use crate::voter::Details;
+use quorate_redis::Details;
+
+use super::report::{Condition, PollResult, Report, State};
+use super::table::{line, table};
+use crate::cli::style::Paint;
 
 const TTL: Duration = Duration::from_secs(10);
 /// 2026-01-02T03:04:05Z

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_proto::{EndReason, Term};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::Assignment;
-use crate::core::{EndReason, Term};
 use crate::library::election::{Election, SharedElection};
 use crate::library::error::Error;
 

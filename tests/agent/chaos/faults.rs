@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::RestartData;
+use quorate_testkit::candidate::{boot, eventually};
 
 use crate::chaos::world::{CANDIDATES, TTL, VOTERS, World};
-use crate::common::candidate::{boot, eventually};
 
 /// A fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,8 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use nix::sched::{CloneFlags, setns};
-
-use crate::common::process::{Process, said};
+use quorate_testkit::process::{Process, said};
 
 const NOBODY: &str = "02:00:00:00:00:01";
 
@@ -46,7 +45,7 @@ impl Host {
     fn wait_until_apart(&self) {
         let namespace = |process: &str| std::fs::read_link(format!("/proc/{process}/ns/net")).unwrap();
         let (ours, theirs) = (namespace("self"), self.holder.id().to_string());
-        crate::common::candidate::eventually("a namespace of its own", || namespace(&theirs) != ours);
+        quorate_testkit::candidate::eventually("a namespace of its own", || namespace(&theirs) != ours);
     }
 
     /// Over which candidates and voters speak.
@@ -69,7 +68,7 @@ impl Host {
         let (enter, [namespace, end]) = self.entrance();
         let path = directory.join(format!("on-host-{}", self.number));
         let script = format!("#!/bin/sh\nexec {enter} {namespace} {end} '{}' \"$@\"\n", program.display());
-        crate::common::wall_clock::write_program(&path, &script);
+        quorate_testkit::wall_clock::write_program(&path, &script);
         path
     }
 

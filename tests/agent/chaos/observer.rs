@@ -8,10 +8,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use quorate_testkit::candidate::{ask, boot, send, since};
+use quorate_testkit::onlookers::{Asked, Onlookers, Yes, never_two_leaders};
+
 use crate::chaos::resource::{Act, Resource};
 use crate::chaos::world::TTL;
-use crate::common::candidate::{ask, boot, send, since};
-use crate::common::onlookers::{Asked, Onlookers, Yes, never_two_leaders};
 
 /// A watch is begun anew after so long: its first event is computed between question and answer.
 const WATCH: Duration = Duration::from_millis(500);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use crate::common::candidate::boot;
+use quorate_testkit::candidate::boot;
 
 /// Something that a candidate does because it was said to lead.
 #[derive(Clone, Debug)]

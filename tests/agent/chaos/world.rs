@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::{LocalServer, RestartData, ServerOptions};
+use quorate_testkit::Version;
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, eventually, field};
+use quorate_testkit::failover::follow;
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::wall_clock::WallClock;
 
 use crate::chaos::network::Host;
-use crate::common::Version;
-use crate::common::candidate::{Agent, LETTERS, Launch, eventually, field};
-use crate::common::failover::follow;
-use crate::common::forwarder::Forwarder;
-use crate::common::wall_clock::WallClock;
 
 pub const VOTERS: usize = 5;
 pub const CANDIDATES: usize = 3;
@@ -39,8 +39,8 @@ impl Voter {
             (Host::new(index + 1), WallClock::new(), tempfile::tempdir().unwrap());
         let binary = wall_clock.program(&VERSIONS[index % VERSIONS.len()].binary());
         let options = ServerOptions::new(host.program(directory.path(), &binary));
-        let server = crate::common::start(options.clone());
-        let replica = crate::common::start(options);
+        let server = quorate_testkit::start(options.clone());
+        let replica = quorate_testkit::start(options);
         replica.replicate(Some(&server)).unwrap();
         let address = host.on_thread(|| Forwarder::at(host.address().parse().unwrap(), server.port()));
         Self { server, replica, address, wall_clock, host, _directory: directory }

@@ -9,12 +9,11 @@ use std::process::{Child, Command, Output, Stdio};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_local::LocalServer;
+use quorate_testkit::Version;
+use quorate_testkit::candidate::eventually;
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::process::Process;
 use tempfile::TempDir;
-
-use crate::common::Version;
-use crate::common::candidate::eventually;
-use crate::common::forwarder::Forwarder;
-use crate::common::process::Process;
 
 /// A file of the examples.
 pub fn example(name: &str) -> String {

@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Launch, Voters, boot, count, eventually, lines, logged_us};
 use serde_json::{Value, json};
 
-use crate::common::candidate::{Launch, Voters, boot, count, eventually, lines, logged_us};
 use crate::gates::stand_in::{Request, StandIn, kubeconfig, obedient, refusal};
 
 const LABEL: [(&str, &str); 1] = [("QUORATE_GATES_POD_LABEL_ENABLED", "true")];

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Launch, Voters, count, eventually};
 use rcgen::{BasicConstraints, CertificateParams, IsCa, Issuer, KeyPair};
 use rustls::ServerConfig;
 use rustls::pki_types::PrivatePkcs8KeyDer;
@@ -14,7 +15,6 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio_rustls::TlsAcceptor;
 
-use crate::common::candidate::{Launch, Voters, count, eventually};
 use crate::gates::stand_in::{StandIn, obedient};
 
 const TTL: Duration = Duration::from_secs(2);

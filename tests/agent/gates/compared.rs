@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::{Value, json};
 
-use crate::common::candidate::{Voters, eventually};
 use crate::gates::stand_in::{Answer, Request, StandIn, no_pods, pod, refusal};
 
 const TTL: Duration = Duration::from_secs(2);

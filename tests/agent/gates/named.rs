@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Launch, Voters, eventually};
 use serde_json::{Value, json};
 
-use crate::common::candidate::{Launch, Voters, eventually};
 use crate::gates::stand_in::{Request, StandIn, obedient, refusal};
 
 const TTL: Duration = Duration::from_secs(2);

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Launch, Voters, eventually};
 use serde_json::Value;
 
 use super::stand_in::{StandIn, obedient};
-use crate::common::candidate::{Launch, Voters, eventually};
 
 const TTL: Duration = Duration::from_secs(4);
 const EVENTS: [(&str, &str); 1] = [("QUORATE_GATES_EVENTS_ENABLED", "true")];

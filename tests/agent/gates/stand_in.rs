@@ -9,10 +9,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot};
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use crate::common::candidate::{Agent, Launch, Voters, boot};
 
 /// What was asked, and when on `CLOCK_BOOTTIME`.
 #[derive(Clone, Debug)]

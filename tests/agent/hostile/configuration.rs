@@ -6,9 +6,8 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
-use quorate::config::{Environment, Flags, load};
-
-use crate::common::candidate::{boot, since};
+use quorate_config::{Environment, Flags, load};
+use quorate_testkit::candidate::{boot, since};
 
 const CASES: u32 = 2_000;
 /// On a busy machine; it takes well under a millisecond, and what grows without bound takes for ever.

@@ -6,9 +6,9 @@ use std::thread;
 use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
+use quorate_testkit::PATIENT;
+use quorate_testkit::candidate::{Agent, Launch, Voters, ask, boot, eventually, since};
 
-use crate::common::PATIENT;
-use crate::common::candidate::{Agent, Launch, Voters, ask, boot, eventually, since};
 use crate::hostile::is_unharmed;
 
 const TTL: Duration = Duration::from_secs(2);

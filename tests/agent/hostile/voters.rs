@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, TestRunner};
-use quorate::core::{Ballot, Operation, VoterRequest, VoterResponse};
-use quorate::voter::Voter;
+use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
+use quorate_redis::Voter;
+use quorate_testkit::candidate::{LETTERS, Launch, Voters, boot, eventually, since};
+use quorate_testkit::{PATIENT, WHO, scope, settings};
 
-use crate::common::candidate::{LETTERS, Launch, Voters, boot, eventually, since};
-use crate::common::{PATIENT, WHO, scope, settings};
 use crate::hostile::is_unharmed;
 
 const CASES: u32 = 300;

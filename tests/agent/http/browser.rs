@@ -10,10 +10,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::stat::Mode;
 use nix::unistd::{Pid, mkfifo};
+use quorate_testkit::candidate::eventually;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-
-use crate::common::candidate::eventually;
 
 /// Each browser has some hundred threads.
 static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use quorate_local::RestartData;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::process::{quorate, said};
 use serde_json::Value;
 
-use crate::common::candidate::{Agent, Launch, Voters, eventually};
-use crate::common::process::{quorate, said};
 use crate::http::browser::Browser;
 
 /// Long enough that nobody loses the lease on a busy machine: each hands it over.

@@ -2,7 +2,8 @@
 
 use std::process::Command;
 
-use crate::common::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+
 use crate::http::TTL;
 
 /// A worker beside the leader-elector sidecar of Kubernetes: it acts if the sidecar gives the name of its own pod.

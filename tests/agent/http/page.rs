@@ -3,10 +3,10 @@
 use std::fs;
 use std::path::Path;
 
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::process::{quorate, said};
 use serde_json::{Value, json};
 
-use crate::common::candidate::{Agent, Launch, Voters, eventually};
-use crate::common::process::{quorate, said};
 use crate::http::TTL;
 use crate::http::browser::Browser;
 

@@ -2,10 +2,10 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::RestartData;
+use quorate_testkit::PATIENT;
+use quorate_testkit::candidate::{Agent, Voters, eventually};
 
 use super::{ANN, LONG_TTL, TTL, candidate, led_by, quorate};
-use crate::common::PATIENT;
-use crate::common::candidate::{Agent, Voters, eventually};
 
 /// Waits for the present leader to be written down, and ends it.
 fn leads_and(voters: &Voters, agent: &Agent) {

@@ -2,14 +2,14 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::{LocalServer, RestartData};
-
-use super::{ANN, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate, quorate_without};
-use crate::common::candidate::{
+use quorate_testkit::candidate::{
     Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since, throughout,
 };
-use crate::common::forwarder::Forwarder;
-use crate::common::onlookers::Onlookers;
-use crate::common::process;
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::process;
+
+use super::{ANN, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate, quorate_without};
 
 #[test]
 fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_ends_by_itself() {

@@ -1,14 +1,14 @@
 use std::time::Duration;
 
-use quorate::clock;
+use quorate_host::clock;
+use quorate_testkit::candidate::{
+    Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since, throughout,
+};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::onlookers::Onlookers;
 use serde_json::{Value, json};
 
 use super::{LONG_TTL, TTL, knows, quorate};
-use crate::common::candidate::{
-    Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since, throughout,
-};
-use crate::common::forwarder::Forwarder;
-use crate::common::onlookers::Onlookers;
 
 fn preferred(launch: Launch, failback: &str) -> Agent {
     launch.flag("--priority", "100").environment("QUORATE_FAILBACK", failback).start()

@@ -4,14 +4,14 @@ use std::fs;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::clock;
+use quorate_host::clock;
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, eventually, throughout};
+use quorate_testkit::forwarder::Forwarder;
 use serde_json::{Value, json};
 
 use super::{
     LONG_TTL, NOTES, TTL, candidate, has_wishes, knows, led_by, quorate, quorate_with, quorate_without,
 };
-use crate::common::candidate::{Agent, LETTERS, Launch, Voters, eventually, throughout};
-use crate::common::forwarder::Forwarder;
 
 /// Once a dry run gives one of these reasons, a switchover to this candidate is refused, too.
 fn refuses(voters: &Voters, leader: &Agent, to: &str, reasons: &[&str]) {

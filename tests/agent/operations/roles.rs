@@ -1,7 +1,7 @@
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
-use crate::common::process::Process;
+use quorate_testkit::process::Process;
 
 /// examples/roles/signer.py: `exec` kills a promotion that takes too long, and what that has sent may arrive later.
 #[test]

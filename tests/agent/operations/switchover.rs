@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::LocalServer;
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, lines, since, throughout};
+use quorate_testkit::onlookers::Onlookers;
 
 use super::{ANN, LONG_TTL, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate};
-use crate::common::candidate::{Agent, Launch, Voters, boot, eventually, lines, since, throughout};
-use crate::common::onlookers::Onlookers;
 
 #[test]
 fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
@@ -103,12 +103,12 @@ fn a_leader_whose_chosen_successor_has_dropped_out_stays_and_the_command_says_so
 
 /// The code, and the whole answer.
 fn post(agent: &Agent, path: &str) -> (u16, String) {
-    crate::common::candidate::response(posted(agent, path)).unwrap()
+    quorate_testkit::candidate::response(posted(agent, path)).unwrap()
 }
 
 fn posted(agent: &Agent, path: &str) -> TcpStream {
     let mut stream = TcpStream::connect(agent.address).unwrap();
-    stream.set_read_timeout(Some(crate::common::PATIENT * 2)).unwrap();
+    stream.set_read_timeout(Some(quorate_testkit::PATIENT * 2)).unwrap();
     write!(stream, "POST {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").unwrap();
     stream
 }

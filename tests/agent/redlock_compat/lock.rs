@@ -6,8 +6,8 @@ use std::process::{ChildStdin, Command, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use crate::common::candidate::Voters;
-use crate::common::process::Process;
+use quorate_testkit::candidate::Voters;
+use quorate_testkit::process::Process;
 
 /// As scripts/tools.sh installs them.
 const PACKAGES: &str = ".tools/python";

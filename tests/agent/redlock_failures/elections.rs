@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::LocalServer;
-
-use super::{TTL, candidate};
-use crate::common::candidate::{
+use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, since,
 };
-use crate::common::onlookers::Onlookers;
+use quorate_testkit::onlookers::Onlookers;
+
+use super::{TTL, candidate};
 
 /// A split vote waits out the ttl: with node-redlock 12 of 120 rounds took over 1 s at ttl 3 s.
 #[test]

@@ -1,11 +1,12 @@
 //! A voter that is a primary with a replica behind one address, failed over to a replica that lost the last writes.
 
-use super::TTL;
-use crate::common::candidate::{
+use quorate_testkit::candidate::{
     FORMER_TERM, count, eventually, field, has_lease, is_held, leader_and_standby, record,
 };
-use crate::common::failover::{World, version};
-use crate::common::onlookers::Onlookers;
+use quorate_testkit::failover::{World, version};
+use quorate_testkit::onlookers::Onlookers;
+
+use super::TTL;
 
 /// A replica that lost the last writes forgot the lease, and would give it to somebody else in plain Redlock.
 #[test]

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::{TTL, candidate};
-use crate::common::candidate::{
+use quorate_testkit::candidate::{
     Launch, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, since, voter_timeout,
 };
-use crate::common::onlookers::{Asked, Onlookers};
-use crate::common::{PATIENT, poll_interval};
+use quorate_testkit::onlookers::{Asked, Onlookers};
+use quorate_testkit::{PATIENT, poll_interval};
+
+use super::{TTL, candidate};
 
 /// redsync with go-redis's 5 s read timeout and redlock-universal lose a lease that is being renewed.
 #[test]

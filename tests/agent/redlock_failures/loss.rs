@@ -4,16 +4,16 @@ use std::io::{BufRead, BufReader};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate::core::leader_validity;
-
-use super::{TTL, candidate};
-use crate::common::PATIENT;
-use crate::common::candidate::{
+use quorate_proto::leader_validity;
+use quorate_testkit::PATIENT;
+use quorate_testkit::candidate::{
     LETTERS, Launch, Voters, body, boot, count, eventually, has_lease, is_held, leader_and_standby, response,
     send, since,
 };
-use crate::common::forwarder::Forwarder;
-use crate::common::onlookers::{Asked, Onlookers, Yes, last_yes};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::onlookers::{Asked, Onlookers, Yes, last_yes};
+
+use super::{TTL, candidate};
 
 /// `stopGrace` + `fenceMargin`, as derived from the ttl: `soft` is this long before `until`.
 fn soft_margin() -> Duration {

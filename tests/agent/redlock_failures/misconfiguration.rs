@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use quorate_testkit::Version;
+use quorate_testkit::candidate::{Launch, Voters, count, eventually, field, lines};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::onlookers::Onlookers;
+
 use super::{TTL, candidate};
-use crate::common::Version;
-use crate::common::candidate::{Launch, Voters, count, eventually, field, lines};
-use crate::common::forwarder::Forwarder;
-use crate::common::onlookers::Onlookers;
 
 /// A server listed twice has two votes in every Redlock library tried.
 #[test]

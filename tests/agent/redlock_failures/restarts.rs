@@ -1,13 +1,13 @@
 //! Voters and candidates that are restarted.
 
-use quorate::core::leader_validity;
 use quorate_local::{LocalServer, RestartData};
-
-use super::{TTL, candidate};
-use crate::common::candidate::{
+use quorate_proto::leader_validity;
+use quorate_testkit::candidate::{
     LETTERS, Launch, Voters, boot, count, eventually, has_lease, leader_and_standby, lines, since,
 };
-use crate::common::onlookers::Onlookers;
+use quorate_testkit::onlookers::Onlookers;
+
+use super::{TTL, candidate};
 
 /// Every Redlock library tried: the quorum silently gone at the third restart, told 2 to 46 s later or never.
 #[test]

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use quorate_testkit::candidate::{Agent, Launch, Voters, leader_and_standby};
+
 use super::TTL;
-use crate::common::candidate::{Agent, Launch, Voters, leader_and_standby};
 
 fn series(agent: &Agent) -> BTreeSet<String> {
     let text = agent.ask("/metrics").1;

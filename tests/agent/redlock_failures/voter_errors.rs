@@ -4,10 +4,10 @@ use std::io::Write;
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-use crate::common::candidate::{Agent, LETTERS, Launch, Voters, boot, eventually, lines, since};
-use crate::common::forwarder::Forwarder;
-use crate::common::{Version, port_that_says, start};
 use quorate_local::{LocalServer, RestartData};
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, eventually, lines, since};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::{Version, port_that_says, start};
 
 /// So long that nobody takes a voter for silent that is only slow, because the machine is busy.
 const TTL: Duration = Duration::from_secs(5);

@@ -1,8 +1,8 @@
 //! `status`, `check` and `reset` on what another program stored.
 
+use quorate_testkit::candidate::eventually;
 use serde_json::Value;
 
-use crate::common::candidate::eventually;
 use crate::upgrade::harness::Program::{Format1, Present, Previous};
 use crate::upgrade::harness::{MEMORY, Program, RECORD, Rollout, TTL};
 

@@ -6,11 +6,12 @@ use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use quorate_testkit::Version;
+use quorate_testkit::candidate::{
+    Agent, Launch, Voters, boot, count, eventually, lines, since, voter_timeout,
+};
+use quorate_testkit::onlookers::Onlookers;
 use serde_json::Value;
-
-use crate::common::Version;
-use crate::common::candidate::{Agent, Launch, Voters, boot, count, eventually, lines, since, voter_timeout};
-use crate::common::onlookers::Onlookers;
 
 pub const TTL: Duration = Duration::from_secs(4);
 /// Where each leader hands over: waiting for a lease to expire would take seconds also on a busy machine.

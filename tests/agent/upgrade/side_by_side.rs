@@ -1,8 +1,8 @@
 //! This version and the one before, in any mixture.
 
 use quorate_local::RestartData;
+use quorate_testkit::candidate::{Launch, eventually, field, record, throughout};
 
-use crate::common::candidate::{Launch, eventually, field, record, throughout};
 use crate::upgrade::harness::Program::{Format1, Present, Previous};
 use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, Rollout, TTL};
 

@@ -2,8 +2,9 @@
 
 use std::process::Command;
 
-use crate::common::candidate::{Agent, Launch, Voters, eventually, lines};
-use crate::common::process;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, lines};
+use quorate_testkit::process;
+
 use crate::upgrade::harness::Program::{Present, Previous};
 use crate::upgrade::harness::{Program, Rollout, TTL};
 

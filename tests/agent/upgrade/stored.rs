@@ -1,8 +1,8 @@
 //! What the released programs stored opens whole.
 
 use quorate_local::RestartData;
+use quorate_testkit::candidate::{boot, eventually, field, record, since};
 
-use crate::common::candidate::{boot, eventually, field, record, since};
 use crate::upgrade::harness::Program::{Format1, Present, Previous};
 use crate::upgrade::harness::{LONG_TTL, MEMORY, Program, RECORD, Rollout, TTL};
 

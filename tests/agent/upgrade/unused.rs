@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use quorate::core::{Operation, PollOptions};
-
-use crate::common::candidate::{Launch, eventually};
-use crate::common::{Rig, Version, above, observation};
-use crate::upgrade::harness::{MEMORY, Program, RECORD};
+use quorate_proto::{Operation, PollOptions};
+use quorate_testkit::candidate::{Launch, eventually};
 use quorate_testkit::on_every_server;
+use quorate_testkit::{Rig, Version, above, observation};
+
+use crate::upgrade::harness::{MEMORY, Program, RECORD};
 
 async fn is_unused(rig: &Rig) -> Option<bool> {
     let instance = rig.propose(1).await.memory.instance;
@@ -15,7 +15,7 @@ async fn is_unused(rig: &Rig) -> Option<bool> {
     let poll = Operation::Observe { proposal: Some(2), options };
     observation(rig.put(poll, Some(above(instance, 0))).await.response)
         .server_use
-        .map(|shown| shown != quorate::core::ServerUse::Used)
+        .map(|shown| shown != quorate_proto::ServerUse::Used)
 }
 
 /// How many of the scripts that this version looks for the server knows.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use quorate::config::keys::{KEYS, Key, VOTER_KEYS, environment_name};
+use quorate_config::keys::{KEYS, Key, VOTER_KEYS, environment_name};
 
 const PAGE: &str = include_str!("../../../docs/configuration.md");
 

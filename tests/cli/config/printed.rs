@@ -77,7 +77,7 @@ fn names_of_elections_are_printed_as_they_were_given() {
         ];
         let setting = in_a_pod.iter().fold(setting, |setting, (name, value)| setting.variable(name, value));
         let printed: serde_json::Value = serde_yaml::from_str(&setting.accepted()).unwrap();
-        assert_eq!(printed["gates"]["leaseMirror"]["name"], *quorate::voter::object_name(name));
+        assert_eq!(printed["gates"]["leaseMirror"]["name"], *quorate_redis::object_name(name));
     }
 }
 

@@ -477,9 +477,9 @@ proptest! {
 /// In this process, because a panic of the loader fails the test here as well, a thousand times faster.
 fn load(bytes: &[u8]) {
     let setting = Setting::bytes(bytes);
-    let flags = quorate::config::Flags {
+    let flags = quorate_config::Flags {
         file: Some(setting.directory().join("quorate.yaml")),
-        ..quorate::config::Flags::default()
+        ..quorate_config::Flags::default()
     };
-    let _ = quorate::config::load(&flags, &quorate::config::Environment::default());
+    let _ = quorate_config::load(&flags, &quorate_config::Environment::default());
 }

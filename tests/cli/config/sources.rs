@@ -1,6 +1,6 @@
 //! Which source takes precedence, and which environment variables are read.
 
-use quorate::config::{Config, Environment, Flags, load};
+use quorate_config::{Config, Environment, Flags, load};
 
 use super::harness::{PASSWORD, Setting, VOTERS, line};
 

@@ -1,15 +1,15 @@
 //! Permissions and passwords.
 
 use futures_util::future::join_all;
-use quorate::core::{Operation, VoterRequest, VoterResponse};
-use quorate::voter::{
+use quorate_proto::{Operation, VoterRequest, VoterResponse};
+use quorate_redis::{
     Credentials, PasswordSource, Reply, Scope, Voter, VoterErrorKind, VoterSettings, Warnings,
 };
+use quorate_testkit::on_every_server;
+use quorate_testkit::{FORMER_RIGHTS, PATIENT, RIGHTS, Rig, WHO, eventually, scope, settings, start};
 use tokio::sync::mpsc;
 
 use super::{answered, error, kind, look};
-use crate::common::{FORMER_RIGHTS, PATIENT, RIGHTS, Rig, WHO, eventually, scope, settings, start};
-use quorate_testkit::on_every_server;
 
 fn with(settings: VoterSettings, credentials: Credentials) -> Voter {
     Voter::new(VoterSettings { credentials, ..settings })
@@ -208,7 +208,7 @@ on_every_server! {
 
 #[tokio::test]
 async fn a_blank_at_the_end_of_a_refused_password_is_named() {
-    let server = start(crate::common::Version::Redis70.options().line("requirepass tops3cret"));
+    let server = start(quorate_testkit::Version::Redis70.options().line("requirepass tops3cret"));
     let file = tempfile::NamedTempFile::new().unwrap();
     for (text, has_blank) in [("tops3cret \n", true), ("tops3cret\n\n", true), ("wr0ng\n", false)] {
         std::fs::write(file.path(), text).unwrap();

@@ -3,12 +3,12 @@
 use std::io::Write as _;
 use std::os::unix::net::UnixStream;
 
-use quorate::voter::{Voter, VoterErrorKind};
 use quorate_local::{LocalError, LocalServer, RestartData};
+use quorate_redis::{Voter, VoterErrorKind};
+use quorate_testkit::on_every_server;
+use quorate_testkit::{PATIENT, eventually, settings, start};
 
 use super::{answered, error, look};
-use crate::common::{PATIENT, eventually, settings, start};
-use quorate_testkit::on_every_server;
 
 /// Sends a command that takes for ever, and waits until the server says so.
 async fn keep_busy(server: &LocalServer, command: &str) -> UnixStream {

@@ -3,15 +3,15 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use quorate::core::{
+use quorate_proto::{
     Ballot, GrantTerm, Instance, Operation, RecordVersion, ServerLife, VoterRequest, VoterResponse,
 };
-use quorate::voter::{Reply, Scope, Voter, VoterErrorKind, Warnings};
+use quorate_redis::{Reply, Scope, Voter, VoterErrorKind, Warnings};
+use quorate_testkit::mock::{Mock, bulk, like_redis};
+use quorate_testkit::{PATIENT, WHO, eventually, grant, scope, settings};
 use tokio::sync::mpsc;
 
 use super::{SHORT, error, look};
-use crate::common::mock::{Mock, bulk, like_redis};
-use crate::common::{PATIENT, WHO, eventually, grant, scope, settings};
 
 /// The answers are those of the products' sources and documentation; none of them runs here.
 #[tokio::test]

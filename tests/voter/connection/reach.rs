@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use quorate::core::VoterResponse;
-use quorate::voter::{Voter, VoterErrorKind};
 use quorate_local::{LocalServer, RestartData};
+use quorate_proto::VoterResponse;
+use quorate_redis::{Voter, VoterErrorKind};
+use quorate_testkit::on_every_server;
+use quorate_testkit::{PATIENT, Rig, eventually, settings};
 use tokio::sync::mpsc;
 
 use super::{SHORT, answered, kind, look};
-use crate::common::{PATIENT, Rig, eventually, settings};
-use quorate_testkit::on_every_server;
 
 on_every_server! {
     async fn a_unix_socket_and_a_database_number_are_used(version) {

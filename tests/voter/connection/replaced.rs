@@ -3,17 +3,17 @@
 
 use std::time::{Duration, Instant};
 
-use quorate::core::{GrantTerm, Operation, VoterRequest, VoterResponse};
-use quorate::voter::{Scope, Voter, VoterErrorKind};
 use quorate_local::LocalServer;
+use quorate_proto::{GrantTerm, Operation, VoterRequest, VoterResponse};
+use quorate_redis::{Scope, Voter, VoterErrorKind};
+use quorate_testkit::candidate;
+use quorate_testkit::failover::{World, follow};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::on_every_server;
+use quorate_testkit::{PATIENT, RIGHTS, Rig, Version, WHO, eventually, grant, scope, settings, start};
 use tokio::sync::mpsc;
 
 use super::{answered, look, repeat_until};
-use crate::common::candidate;
-use crate::common::failover::{World, follow};
-use crate::common::forwarder::Forwarder;
-use crate::common::{PATIENT, RIGHTS, Rig, Version, WHO, eventually, grant, scope, settings, start};
-use quorate_testkit::on_every_server;
 
 fn subscribers(server: &LocalServer) -> usize {
     let counted = server.command(&["PUBSUB", "NUMSUB", scope().hint_channel()]).unwrap();

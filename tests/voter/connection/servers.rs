@@ -4,13 +4,13 @@ use std::io::{Read as _, Write as _};
 use std::os::unix::net::UnixStream;
 use std::time::Duration;
 
-use quorate::core::{GrantTerm, VoterResponse};
-use quorate::voter::{Voter, VoterErrorKind};
 use quorate_local::RestartData;
+use quorate_proto::{GrantTerm, VoterResponse};
+use quorate_redis::{Voter, VoterErrorKind};
+use quorate_testkit::on_every_server;
+use quorate_testkit::{PATIENT, Rig, Version, eventually, grant, port_that_says, settings, start};
 
 use super::{answered, error, kind, look};
-use crate::common::{PATIENT, Rig, Version, eventually, grant, port_that_says, settings, start};
-use quorate_testkit::on_every_server;
 
 on_every_server! {
     async fn scripts_are_loaded_before_the_first_question_and_again_when_the_server_lost_them(version) {
@@ -167,7 +167,7 @@ on_every_server! {
         let seen = rig.observe().await.seen;
         rig.redis(&["CONFIG", "SET", "min-replicas-to-write", "1"]);
         let reply = rig.put(grant(1, GrantTerm::Proposed(0), seen), None).await;
-        if matches!(version, crate::common::Version::Redis62) {
+        if matches!(version, quorate_testkit::Version::Redis62) {
             assert!(reply.error.is_none(), "it wants replicas for commands, not for scripts");
         } else {
             let error = reply.error.unwrap();

@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate::Voters;
-use quorate::core::{Ballot, LONGEST_TTL, Operation, VoterRequest, VoterResponse};
-use quorate::voter::{NotesAbout, Scope, Voter, VoterErrorKind};
 use quorate_local::LocalServer;
+use quorate_proto::{Ballot, LONGEST_TTL, Operation, VoterRequest, VoterResponse};
+use quorate_redis::{NotesAbout, Scope, Voter, VoterErrorKind};
+use quorate_testkit::candidate::{LETTERS, Voters as Servers};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::{PATIENT, Rig, TTL, Version, WHO, eventually, scope, settings};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
 use super::{answered, look, repeat_until};
-use crate::common::candidate::{LETTERS, Voters as Servers};
-use crate::common::forwarder::Forwarder;
-use crate::common::{PATIENT, Rig, TTL, Version, WHO, eventually, scope, settings};
 
 /// One way to a distant voter.
 const FAR: Duration = Duration::from_millis(100);

@@ -1,10 +1,10 @@
 //! The certificates of the server and of the client.
 
-use quorate::voter::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
 use quorate_local::LocalServer;
+use quorate_redis::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
+use quorate_testkit::{PATIENT, Version, settings, start};
 
 use super::{SHORT, answered, error, kind, look};
-use crate::common::{PATIENT, Version, settings, start};
 
 /// Certificates of one authority: PEM files for a server, for us, and of another authority.
 struct Certificates {

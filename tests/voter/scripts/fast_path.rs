@@ -1,6 +1,6 @@
 //! The usual requests are handled without the rules, which take twice as long.
 
-use crate::common::Rig;
+use quorate_testkit::Rig;
 use quorate_testkit::on_every_server;
 
 /// The script as the program sends it, but for rules that refuse everything.

@@ -2,16 +2,15 @@
 
 use std::time::Duration;
 
-use quorate::core::{
+use quorate_local::ServerOptions;
+use quorate_proto::{
     Ballot, ClockId, GrantTerm, HostReading, LONGEST_TTL, Observation, Operation, PollOptions,
     RecordLocation, RecordVersion, Refusal, VoterRequest, VoterResponse,
 };
-use quorate::voter::Scope;
-use quorate_local::ServerOptions;
-
-use crate::common::wall_clock::WallClock;
-use crate::common::{NAMES, PATIENT, Rig, TTL, Version, WHO, above, grant, observation};
+use quorate_redis::Scope;
 use quorate_testkit::on_every_server;
+use quorate_testkit::wall_clock::WallClock;
+use quorate_testkit::{NAMES, PATIENT, Rig, TTL, Version, WHO, above, grant, observation};
 
 /// More than a test takes, so that the server's clock never limits what a mark proves after such a step.
 const HOUR_US: i64 = 3_600_000_000;
@@ -137,7 +136,7 @@ on_every_server! {
     async fn a_name_that_its_group_keeps_from_being_granted_gets_a_version_of_its_own(version) {
         let test = Stepped::new(version);
         let seen = test.rig.join(100).await.seen;
-        let group = format!(":rest:{:03x}", quorate::core::group_of("orders"));
+        let group = format!(":rest:{:03x}", quorate_proto::group_of("orders"));
         let release_another = |version: u64| {
             test.rig.redis(&["HSET", test.rig.scope.memory_key(), &group, &format!("{version} 1 700 10000 - ")]);
         };

@@ -3,14 +3,13 @@
 
 use std::time::Duration;
 
-use quorate::core::{
+use quorate_local::RestartData;
+use quorate_proto::{
     Ballot, GrantTerm, LONGEST_TTL, LeaseKey, Operation, RecordLocation, Refusal, Standing, VoterResponse,
 };
-use quorate::voter::Voter;
-use quorate_local::RestartData;
-
-use crate::common::{FORMER_RIGHTS, Rig, TTL, above, grant, observation, settings};
+use quorate_redis::Voter;
 use quorate_testkit::on_every_server;
+use quorate_testkit::{FORMER_RIGHTS, Rig, TTL, above, grant, observation, settings};
 
 const RECORD: &str = "quorate:{orders}:record";
 const HOLDER: Ballot = Ballot(7);

@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use quorate::core::{
+use quorate_proto::{
     Ballot, GrantTerm, Instance, LONGEST_TTL, LeaseKey, Memory, Observation, Operation, RecordLocation,
     RecordVersion, Refusal, Standing, VoterResponse, group_of,
 };
-
-use crate::common::candidate::{boot, since};
-use crate::common::{Rig, TTL, WHO, grant, ripen};
+use quorate_testkit::candidate::{boot, since};
 use quorate_testkit::on_every_server;
+use quorate_testkit::{Rig, TTL, WHO, grant, ripen};
 
 /// A join that gives a floor, or adds to the time that was counted.
 fn join(instance: Instance, floor: Option<u64>, waited: u64, add: u64) -> Operation {

@@ -2,18 +2,17 @@
 
 use std::time::Duration;
 
-use quorate::core::{
+use quorate_local::RestartData;
+use quorate_proto::{
     Ballot, GrantTerm, LONGEST_TTL, LeaseKey, Operation, RecordLocation, Refusal, Standing, TERM_LIMIT,
     VoterRequest, VoterResponse,
 };
-use quorate::voter::{Scope, Voter, VoterErrorKind};
-use quorate_local::RestartData;
-
-use crate::common::{
+use quorate_redis::{Scope, Voter, VoterErrorKind};
+use quorate_testkit::on_every_server;
+use quorate_testkit::{
     FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, WHO, above, eventually, grant, observation, ripen,
     settings,
 };
-use quorate_testkit::on_every_server;
 
 fn another_election() -> Scope {
     Scope::new("quorate", "billing", NAMES, "a")

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use quorate::core::{Operation, PollOptions, ServerUse, VoterResponse};
-use quorate::voter::Voter;
 use quorate_local::{RestartData, ServerOptions};
-
-use crate::common::wall_clock::WallClock;
-use crate::common::{RIGHTS, Rig, TTL, above, observation, settings};
+use quorate_proto::{Operation, PollOptions, ServerUse, VoterResponse};
+use quorate_redis::Voter;
 use quorate_testkit::on_every_server;
+use quorate_testkit::wall_clock::WallClock;
+use quorate_testkit::{RIGHTS, Rig, TTL, above, observation, settings};
 
 /// What a new process finds.
 async fn is_unused(rig: &mut Rig, login: &str) -> bool {
@@ -81,7 +80,7 @@ on_every_server! {
             let info = rig.redis(&["INFO", "server"]);
             info.split("uptime_in_seconds:").nth(1).unwrap().split('\r').next().unwrap().parse::<u64>().unwrap()
         };
-        crate::common::eventually("the server has read its clock", || uptime() >= 1100).await;
+        quorate_testkit::eventually("the server has read its clock", || uptime() >= 1100).await;
         let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
         let reply = rig.put(Operation::Observe { proposal: Some(1), options }, Some(above(instance, 0))).await;
         let Some(ServerUse::Unused(unused_for)) = observation(reply.response).server_use else { panic!("used") };

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use quorate_proto::Term;
 use serde::Deserialize;
 
 pub(super) use crate::cluster::{Act, Actor, ProcessCommand};
-use quorate_proto::Term;
 
 /// Something that happened; the instant is on `CLOCK_MONOTONIC`.
 #[derive(Clone, Debug)]

@@ -7,14 +7,14 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use anyhow::Context;
+use quorate_local::{Control, LocalError};
+use quorate_proto::observer_wait;
 
 use super::facts::{DemoEvent, DemoEventKind, News, Recollection, SeenStanding};
 use crate::ask::HttpConnection;
 use crate::cluster::{LEASE, MEMORY, RECORD};
 use crate::poller::Poller;
 use crate::times::{ASK_LIMIT, now};
-use quorate_local::{Control, LocalError};
-use quorate_proto::observer_wait;
 
 /// Time between two requests to a candidate: as often as the screen is redrawn.
 const STATUS_INTERVAL: Duration = Duration::from_millis(50);

@@ -6,6 +6,7 @@ mod pressing;
 
 use std::time::Duration;
 
+use quorate_proto::Term;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
@@ -18,7 +19,6 @@ use super::facts::{
 use super::model::{Model, Reaction};
 use crate::cluster::{NAMES, VOTERS};
 use crate::times::Times;
-use quorate_proto::Term;
 
 const TERM: Term = 1_767_323_045_678;
 const ANN: usize = 0;

@@ -1,8 +1,9 @@
 //! Two clocks that diverge: a leader uses the faster one, an observer the slower.
 
-use super::lab::{Lab, Link, TTL};
 use quorate_model::VoterModel;
 use quorate_proto::{EndReason, Mutation};
+
+use super::lab::{Lab, Link, TTL};
 
 /// Its `CLOCK_BOOTTIME` advances by a ttl, and `CLOCK_MONOTONIC_RAW` does not.
 fn suspend(lab: &mut Lab, participant: usize) {

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, TTL};
 use quorate_proto::{Cooldown, Event, Mutation, observer_wait};
+
+use super::lab::{Lab, TTL};
 
 fn defer(lab: &mut Lab, participant: usize, by: Duration) {
     lab.tell(participant, Event::Defer { by });

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::{only_with, only_without};
 use quorate_proto::{
     Action, Ballot, Bug, Cooldown, Event, GrantTerm, LeaseKey, Mutation, Operation, ReleasedRecord,
     VoterResponse, leader_validity, observer_wait,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
+use super::{only_with, only_without};
 
 #[test]
 fn a_first_start_waits_out_the_quarantine_and_then_elects() {

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Action, Bug, Cooldown, EndReason, Event, Mutation, Operation, leader_validity};
+
 use super::lab::{Lab, Link, TTL};
 use super::only_with;
-use quorate_proto::{Action, Bug, Cooldown, EndReason, Event, Mutation, Operation, leader_validity};
 
 #[test]
 fn without_a_quorum_of_renewals_the_leadership_ends_at_its_until_and_not_later() {

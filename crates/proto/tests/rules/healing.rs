@@ -1,8 +1,9 @@
 //! Rule 7.
 
+use quorate_proto::{Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing};
+
 use super::lab::{Lab, Link, ONE_WAY, TTL};
 use super::only_with;
-use quorate_proto::{Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, Standing};
 
 #[test]
 fn a_voter_restarted_empty_is_adopted_within_two_renewals_without_a_change_of_term() {

@@ -4,13 +4,14 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-pub use super::messages::{Link, ONE_WAY};
-use super::messages::{Message, Process, UnderWay};
 use quorate_model::{Server, VoterModel};
 use quorate_proto::{
     Action, Candidate, CandidateSettings, ClockId, Cooldown, Event, KnownVoter, Moment, Mutation, Now,
     Operation, RequestId, ResetPolicy, ServerLife, Timing, VoterResponse,
 };
+
+pub use super::messages::{Link, ONE_WAY};
+use super::messages::{Message, Process, UnderWay};
 
 pub const TTL: Duration = Duration::from_secs(10);
 pub const ELECTION: &str = "e";

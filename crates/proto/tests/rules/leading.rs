@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
 use quorate_proto::{
     Action, Bug, CandidateSettings, Cooldown, EndReason, Event, Mutation, Operation, leader_validity,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
 
 #[test]
 fn a_leader_with_its_voters_leads_on_and_on() {

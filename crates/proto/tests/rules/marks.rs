@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use super::lab::{ELECTION, Lab, Link, ONE_WAY, TTL};
-use super::names::grant;
-use super::{only_with, only_without};
 use quorate_model::VoterModel;
 use quorate_proto::{
     Ballot, Bug, ClockId, GrantTerm, HighWater, HostReading, Mutation, Operation, PollOptions, VoterRequest,
     VoterResponse, observer_wait,
 };
+
+use super::lab::{ELECTION, Lab, Link, ONE_WAY, TTL};
+use super::names::grant;
+use super::{only_with, only_without};
 
 const ONE_TRY: Duration = Duration::from_millis(3);
 

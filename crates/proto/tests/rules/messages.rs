@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::lab::{ELECTION, Lab, TTL};
 use quorate_model::{Caller, ModelReply};
 use quorate_proto::{
     Event, Observation, Operation, ReleasedRecord, RequestId, Term, VoterIndex, VoterRequest, VoterResponse,
 };
+
+use super::lab::{ELECTION, Lab, TTL};
 
 /// How long every message takes.
 pub const ONE_WAY: Duration = Duration::from_micros(100);

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::only_with;
 use quorate_model::VoterModel;
 use quorate_proto::{
     Ballot, Bug, CandidateSettings, Cooldown, GrantTerm, Mutation, Operation, RecordVersion, ResetKind,
     ResetPolicy, VoterResponse, group_of, observer_wait,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
+use super::only_with;
 
 /// Another name in the group of the laboratory's election, and one in another group.
 pub(super) fn other_names() -> [String; 2] {

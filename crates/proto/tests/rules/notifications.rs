@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::only_with;
 use quorate_proto::{
     Ballot, Bug, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, VoterResponse,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
+use super::only_with;
 
 /// The notification that the voter would publish if its holder released it now.
 fn invented(lab: &mut Lab, voter: usize) -> Event {

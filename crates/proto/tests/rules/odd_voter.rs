@@ -1,8 +1,9 @@
 //! One voter that stores another list of voters.
 
+use quorate_proto::{Action, Bug, CandidateSettings, Cooldown, Mutation};
+
 use super::lab::{Lab, Link, TTL};
 use super::{only_with, only_without};
-use quorate_proto::{Action, Bug, CandidateSettings, Cooldown, Mutation};
 
 /// Candidate 0 leads and 1 stands by. Voter 0 was restarted, and candidate 2, which has it as its only voter, leads
 /// `election` there.

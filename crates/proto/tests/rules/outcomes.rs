@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use super::lab::Lab;
 use quorate_proto::{Action, Candidate, EndReason, Operation, ResetKind, Term};
+
+use super::lab::Lab;
 
 impl Lab {
     pub fn leads(&self, participant: usize) -> bool {

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
 use quorate_proto::{
     Action, CandidateSettings, Cooldown, Event, GrantTerm, Mutation, Operation, ResetKind, ResetPolicy,
     observer_wait,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
 
 const MS: Duration = Duration::from_millis(1);
 

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
 use quorate_proto::{
     Action, Ballot, Cooldown, Event, GrantTerm, Mutation, Operation, ReleasedRecord, VoterResponse,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
 
 fn is_grant(operation: &Operation) -> bool {
     matches!(operation, Operation::Grant { .. })

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, TTL};
-use super::{only_with, only_without};
 use quorate_proto::{
     Ballot, Bug, Cooldown, GrantTerm, Mutation, Operation, RecordVersion, Standing, Term, observer_wait,
 };
+
+use super::lab::{Lab, Link, TTL};
+use super::{only_with, only_without};
 
 #[test]
 fn a_voter_that_lost_its_data_gets_a_floor_at_once_above_the_terms_of_all_elections() {

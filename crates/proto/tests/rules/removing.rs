@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Bug, Cooldown, GrantTerm, Mutation, Operation, VoterResponse};
+
 use super::lab::{Lab, Link, ONE_WAY, TTL};
 use super::names::{come_and_go, grant, other_names};
 use super::{only_with, only_without};
-use quorate_proto::{Bug, Cooldown, GrantTerm, Mutation, Operation, VoterResponse};
 
 #[test]
 fn a_released_name_leaves_no_record_and_is_no_loss_of_data() {

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Action, Bug, CandidateSettings, Mutation, ResetKind, ResetPolicy, observer_wait};
+
 use super::lab::{Lab, Link, TTL};
 use super::only_with;
-use quorate_proto::{Action, Bug, CandidateSettings, Mutation, ResetKind, ResetPolicy, observer_wait};
 
 #[test]
 fn a_quorum_that_forgot_at_once_begins_a_new_epoch_with_larger_terms() {

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::names::{come_and_go, grant, other_names};
-use super::{only_with, only_without};
 use quorate_proto::{
     Action, Bug, Cooldown, GrantTerm, LONGEST_TTL, Mutation, Operation, Refusal, ResetKind, Standing,
     VoterResponse, observer_wait,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
+use super::names::{come_and_go, grant, other_names};
+use super::{only_with, only_without};
 
 const ONE_TRY: Duration = Duration::from_millis(3);
 

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, ONE_WAY, Participant, TTL};
 use quorate_proto::{
     Candidate, CandidateSettings, Cooldown, Event, KnownVoter, Moment, Mutation, Observation, Randomness,
     Timing, observer_wait,
 };
+
+use super::lab::{Lab, ONE_WAY, Participant, TTL};
 
 struct Counter(u64);
 

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Bug, Cooldown, GrantTerm, Mutation, Term, observer_wait};
+
 use super::lab::{Lab, Link, ONE_WAY, TTL};
 use super::names::grant;
 use super::only_without;
-use quorate_proto::{Bug, Cooldown, GrantTerm, Mutation, Term, observer_wait};
 
 const SHORT: Duration = Duration::from_secs(1);
 

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use quorate_proto::{Bug, Mutation, ResetKind, observer_wait};
+
 use super::lab::{Lab, Link, TTL};
 use super::only_with;
-use quorate_proto::{Bug, Mutation, ResetKind, observer_wait};
 
 const ONE_TRY: Duration = Duration::from_millis(3);
 const LONG_ENOUGH: Duration = Duration::from_secs(13);

@@ -1,14 +1,14 @@
 //! A voter's rules (protocol.md §3) on the model, each with the planted bug that breaks it. `tests/` checks the same
 //! rules on real servers.
 
-use super::only_without;
-use std::time::Duration;
-
 use quorate_model::{Caller, ModelReply, Server, VoterModel};
 use quorate_proto::{
     Ballot, Bug, GrantTerm, Instance, LeaseKey, Mutation, Observation, Operation, RecordVersion, Refusal,
     ReleasedRecord, ServerLife, Standing, Term, VoterRequest, VoterResponse, observer_wait,
 };
+
+use super::only_without;
+use std::time::Duration;
 
 const TTL: Duration = Duration::from_secs(10);
 const OURS: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "e" };

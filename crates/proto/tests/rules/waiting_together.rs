@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, ONE_WAY, TTL};
 use quorate_proto::{Ballot, Bug, Cooldown, Mutation, Operation, Standing, observer_wait};
+
+use super::lab::{Lab, ONE_WAY, TTL};
 
 #[test]
 fn candidates_that_count_the_age_of_a_memory_together_count_no_time_twice() {

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::only_with;
 use quorate_model::VoterModel;
 use quorate_proto::{
     Action, Ballot, Bug, CandidateSettings, Cooldown, GrantTerm, Mismatch, Mutation, Operation, Timing,
     VoterResponse, observer_wait,
 };
+
+use super::lab::{Lab, Link, ONE_WAY, TTL};
+use super::only_with;
 
 #[test]
 fn a_crashed_leader_is_succeeded_after_o_and_not_before() {

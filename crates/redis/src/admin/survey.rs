@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::wire::stored_ttl;
 use quorate_proto::{ServerLife, Term};
+
+use crate::wire::stored_ttl;
 
 /// What a voter stores for a key prefix.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,11 +4,11 @@
 use std::sync::LazyLock;
 
 use futures_util::future::join_all;
+use quorate_proto::{GrantTerm, Operation, RecordVersion};
 use redis::{ServerErrorKind, Value, cmd};
 
 use super::{Script, ScriptText, VoterConnection};
 use crate::error::VoterError;
-use quorate_proto::{GrantTerm, Operation, RecordVersion};
 
 /// Never change this text: later versions look for it.
 const MARKER_TEXT: &str = "return 'Quorate has used this server'";

@@ -1,0 +1,390 @@
+//! What `quorate run` and `quorate exec` have in common, for one election or a set: bind the port, connect, campaign,
+//! serve HTTP; then hand over and end.
+//!
+//! The elections and their voters run on one thread, HTTP and each gate on threads with a runtime of their own. So a
+//! thousand HTTP requests do not queue before a renewal: the host's scheduler shares the processor. If a part ends
+//! unexpectedly, the process releases its leases and exits with that part's error.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use futures_util::future::OptionFuture;
+use quorate_config::{Advertise, Config, Loaded, Log};
+use quorate_host::output;
+use quorate_redis::Voter;
+use quorate_runtime::{
+    CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
+    Node, Preference,
+};
+use quorate_supervisor::gate::runner::RunnerContext;
+use quorate_supervisor::gate::{Gate, Gates};
+use quorate_supervisor::guardian::Stops;
+use quorate_supervisor::processes;
+use tokio::runtime::{self, Handle};
+use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
+
+use super::http_server::{DEFAULT_PORT, HttpServer, Port, RunningHttpServer, TakenPort};
+use super::name_file::NameFile;
+#[cfg(not(feature = "kubernetes"))]
+use super::no_cluster::Cluster;
+use crate::Exit;
+#[cfg(feature = "kubernetes")]
+use crate::kubernetes::Cluster;
+use crate::status_file::StatusFile;
+use crate::telemetry;
+
+/// How long to wait for the removal of the status file.
+const FILE_PATIENCE: Duration = Duration::from_secs(1);
+
+/// Starts the log of a process that campaigns. The process may have several threads from here on.
+///
+/// # Errors
+///
+/// If logging was started before.
+pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
+    let Loaded { config, file, warnings, shows_password } = loaded;
+    let written_at_the_end = telemetry::begin(config.log)?;
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+    if shows_password {
+        tracing::warn!(
+            "--voter has a password that everybody on this host can read; give --password-file instead"
+        );
+    }
+    let file = file.map_or_else(|| "none".to_owned(), |path| path.display().to_string());
+    let pod = config.pod.as_ref();
+    let namespace = pod.map(|pod| pod.namespace.as_str());
+    let node = pod.and_then(|pod| pod.node.as_deref());
+    let (identity, cluster) = (&config.identity, config.cluster.as_deref());
+    let elections = config.election_set.as_ref().map(|set| set.names.len());
+    let election = elections.is_none().then_some(&config.election);
+    tracing::info!(file, election, elections, identity, cluster, namespace, node, "configuration loaded");
+    Ok((config, written_at_the_end))
+}
+
+/// What a command needs to extend the agent.
+pub struct AgentContext {
+    /// The address on which HTTP listens.
+    pub address: SocketAddr,
+    /// The elections of this process. A single election is there already.
+    pub directory: Directory,
+    /// Cancelled to end the process; the command may do so, too.
+    pub shutdown: CancellationToken,
+}
+
+/// Runs on the main thread. The process ends with it: after a handover if it returns `Ok`, else at once.
+pub type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
+
+/// Makes the gates of an election, on the main thread. They have to close before its lease is released.
+pub type GateMaker<'a> = Box<dyn FnMut(RunnerContext) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
+
+/// What a command adds to the agent.
+pub struct AgentExtension<'a> {
+    /// Called for each election.
+    pub gates: GateMaker<'a>,
+    /// Runs next to the elections.
+    pub companion: CompanionTask,
+    /// Whether `companion` ends by itself after the elections, and then decides the exit code.
+    pub outlasts: bool,
+}
+
+/// Campaigns until the process ends. `extend` is called once, within the runtime. `is_lock`: see
+/// [`ElectionSettings::is_lock`].
+///
+/// # Errors
+///
+/// If the port cannot be bound, or a part of the agent cannot start or ends unexpectedly.
+pub fn campaign<'a>(
+    config: &Config,
+    taken_port: TakenPort,
+    stops: Stops,
+    is_lock: bool,
+    extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
+) -> anyhow::Result<Exit> {
+    let port = Port::bind(config, taken_port)?;
+    let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
+    // The main thread of a set starts commands, so its elections get a thread of their own, with a higher priority.
+    let separate = config.election_set.as_ref().map(|_| {
+        runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .thread_name("quorate-renew")
+            .on_thread_start(|| {
+                // The previous nice value is needed only to start commands.
+                let _ = processes::raise_priority();
+            })
+            .enable_all()
+            .build()
+    });
+    let separate = separate.transpose().context("no runtime")?;
+    let elections = separate.as_ref().unwrap_or(&main).handle().clone();
+    let exit = main.block_on(async {
+        let shutdown = CancellationToken::new();
+        end_on_signals(shutdown.clone(), stops, config.log)?;
+        run(config, port, elections, shutdown, is_lock, extend).await
+    });
+    // A look-up of a host name that hangs must not delay the exit.
+    separate.into_iter().chain([main]).for_each(runtime::Runtime::shutdown_background);
+    exit
+}
+
+async fn run<'a>(
+    config: &Config,
+    port: Port,
+    runtime: Handle,
+    shutdown: CancellationToken,
+    is_lock: bool,
+    extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
+) -> anyhow::Result<Exit> {
+    let (address, several) = (port.address, config.election_set.as_ref());
+    let mut settings = ElectionSettings { is_lock, ..settings(config, address) };
+    let names = several.map_or_else(|| BTreeSet::from([config.election.clone()]), |set| set.names.clone());
+    let mode = several.map_or(Mode::One, |set| Mode::Set { weight: set.is_balanced.then_some(set.weight) });
+    if several.is_some() {
+        settings.candidate_info.election.clone_from(&config.metrics.set_name);
+    }
+    let server = HttpServer::new(config, settings.candidate_info.clone(), mode)?;
+    let directory = server.directory.clone();
+    let mut set = {
+        let _inside = runtime.enter();
+        let node = Node::new(config.voters.iter().cloned().map(Voter::new).collect(), &config.key_prefix);
+        let preference = Preference { priority: config.priority, failback: config.failback };
+        node.join_set(names.clone(), settings, preference, directory.clone())?
+    };
+    // Requests about a single election find it from the first one on.
+    let only = if several.is_none() { Some(set.next().await) } else { None };
+    let http = server.begin(config, port)?;
+    let cluster = Cluster::start(config, &directory).context("cannot start the thread for Kubernetes")?;
+    let context = AgentContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
+    let AgentExtension { gates, companion, outlasts } = extend(context)?;
+    let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
+    let (drain_timeout, running) = (config.timing.drain_timeout, JoinSet::new());
+    let mut agent = Agent { runtime, shutdown, gates, file, cluster, drain_timeout, running, http };
+    match only {
+        Some((joined, removed)) => agent.start(joined, removed)?,
+        None => tracing::info!(elections = names.len(), "taking part in several elections"),
+    }
+    let name_file = NameFile::new(several.and_then(|set| set.file.clone()), names);
+    agent.run(set, name_file, companion, outlasts).await
+}
+
+struct Agent<'a> {
+    /// Where the elections run.
+    runtime: Handle,
+    shutdown: CancellationToken,
+    gates: GateMaker<'a>,
+    file: StatusFileHandle,
+    cluster: Option<Cluster>,
+    drain_timeout: Duration,
+    running: JoinSet<Result<(), ElectionError>>,
+    http: RunningHttpServer,
+}
+
+impl Agent<'_> {
+    /// Runs an election with its gates until `removed` is cancelled.
+    fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
+        let leadership = joined.task.leadership.clone();
+        if let Some(cluster) = &self.cluster {
+            joined.metrics_sink = cluster.metrics_sink(leadership.clone(), Arc::clone(&joined.metrics_sink));
+        }
+        let mut all = (self.gates)(RunnerContext {
+            leadership: leadership.clone(),
+            resigner: joined.task.resigner.clone(),
+            control: joined.task.control.clone(),
+            metrics_sink: Arc::clone(&joined.metrics_sink),
+            shutdown: self.shutdown.clone(),
+        })?;
+        all.extend(self.file.gate(&leadership.candidate_info().election));
+        all.extend(self.cluster.as_mut().and_then(Cluster::take_gate));
+        let gates = Gates { all, leadership, drain_timeout: self.drain_timeout };
+        // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.
+        self.running.spawn_on(async move { joined.run(gates, removed).await }, &self.runtime);
+        Ok(())
+    }
+
+    /// Starts and ends elections as the names change, until the process has to end. Then hands all of them over.
+    async fn run(
+        mut self,
+        mut set: ElectionSet,
+        mut name_file: NameFile,
+        mut companion: CompanionTask,
+        outlasts: bool,
+    ) -> anyhow::Result<Exit> {
+        let (mut exit, mut failure) = (None, None);
+        while exit.is_none() && failure.is_none() {
+            tokio::select! {
+                biased;
+                ended = &mut companion => exit = Some(ended?),
+                () = self.shutdown.cancelled() => break,
+                broken = self.http.broken() => {
+                    tracing::error!("the HTTP server has ended: handing over");
+                    failure = Some(broken);
+                }
+                Some(()) = OptionFuture::from(self.cluster.as_mut().map(Cluster::broken)) => {
+                    tracing::error!("the thread for Kubernetes has ended: handing over");
+                    failure = Some(anyhow::anyhow!("the thread for Kubernetes failed"));
+                }
+                () = self.file.broken() => {
+                    tracing::error!("the thread of the status file has ended: handing over");
+                    failure = Some(anyhow::anyhow!("the thread of the status file broke"));
+                }
+                Some(ended) = self.running.join_next() => failure = election_failure(ended),
+                names = name_file.changed() => set.set_names(names),
+                (joined, removed) = set.next() => {
+                    failure = self.start(joined, removed).err();
+                    // Thousands start in a row, and the commands of the first ones need this thread.
+                    tokio::task::consume_budget().await;
+                }
+            }
+        }
+        let Self { shutdown, gates, file, cluster, mut running, http, .. } = self;
+        shutdown.cancel();
+        let (has_left, file_removed) = (set.end(), file.leave());
+        drop(gates);
+        while !running.is_empty() {
+            tokio::select! {
+                biased;
+                ended = &mut companion, if exit.is_none() => exit = Some(ended?),
+                Some(ended) = running.join_next() => failure = failure.or(election_failure(ended)),
+            }
+        }
+        if let Some(failure) = failure {
+            return Err(failure);
+        }
+        if outlasts && exit.is_none() {
+            exit = Some(companion.await?);
+        }
+        // It has a limit of its own, and the process does not fail if the last notes cannot be written.
+        has_left.await;
+        http.end().await?;
+        file_removed.await;
+        if let Some(cluster) = cluster {
+            cluster.end().await;
+        }
+        tracing::info!("ended");
+        Ok(exit.unwrap_or(Exit::Success))
+    }
+}
+
+fn election_failure(
+    ended: Result<Result<(), ElectionError>, tokio::task::JoinError>,
+) -> Option<anyhow::Error> {
+    ended.context("the election's task failed").and_then(|ended| Ok(ended?)).err()
+}
+
+/// The status file, if one is configured.
+struct StatusFileHandle(Option<(StatusFile, oneshot::Receiver<()>)>);
+
+/// The error has already been printed.
+struct AlreadyReported;
+
+impl StatusFileHandle {
+    fn start(config: &Config, directory: &Directory) -> Result<Self, AlreadyReported> {
+        let Some(path) = &config.status_file else { return Ok(Self(None)) };
+        StatusFile::start(path.clone(), directory.clone()).map(|started| Self(Some(started))).map_err(|error| {
+            let path = path.display();
+            output::print_error(&format!(
+                "statusFile: {path} cannot be written, {error}: give a path in a directory that this process may write to"
+            ));
+            AlreadyReported
+        })
+    }
+
+    /// The gate that writes the leadership of an election to the file.
+    fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
+        self.0.as_ref().map(|(file, _)| file.gate(election))
+    }
+
+    /// Returns if the file's thread has ended, which it must not before [`leave`](Self::leave). Cancel-safe.
+    async fn broken(&mut self) {
+        let Some((_, ended)) = &mut self.0 else { return std::future::pending().await };
+        // A thread that has panicked sends nothing.
+        let _ = ended.await;
+        self.0 = None;
+    }
+
+    /// Waits until the file is removed, which happens with its last gate. No gate can be added any more.
+    fn leave(self) -> impl Future<Output = ()> {
+        let removed = self.0.map(|(_, removed)| removed);
+        async move {
+            if let Some(removed) = removed {
+                // A file system that hangs must not delay the exit.
+                let _ = tokio::time::timeout(FILE_PATIENCE, removed).await;
+            }
+        }
+    }
+}
+
+/// The settings of an election, from the configuration and the address of the HTTP server.
+#[must_use]
+pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
+    let timing = config.timing;
+    ElectionSettings {
+        candidate_info: CandidateInfo {
+            election: config.election.clone(),
+            identity: config.identity.clone(),
+            cluster: config.cluster.clone(),
+            namespace: config.pod.as_ref().map(|pod| pod.namespace.clone()),
+            node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
+            address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
+            voters: config.voters.iter().map(|voter| voter.name.as_str().into()).collect(),
+            ttl: timing.core.ttl,
+            margins: Margins { stop_grace: timing.stop_grace, fence_margin: timing.fence_margin },
+        },
+        timing: timing.core,
+        on_epoch_reset: config.on_epoch_reset,
+        drain_timeout: timing.drain_timeout,
+        is_lock: false,
+    }
+}
+
+/// The address to advertise. If no port is configured it has the one in use: another agent may have the default.
+fn advertised(advertise: &Advertise, port: u16, is_listen_given: bool) -> String {
+    let address = advertise.address(port);
+    match address.strip_suffix(&format!(":{DEFAULT_PORT}")) {
+        Some(host) if !is_listen_given => format!("{host}:{port}"),
+        _ => address,
+    }
+}
+
+/// The first signal asks for a clean end. The second ends the process at once, with 128 + its number.
+fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
+    let mut stops = stops.listen().context("cannot listen for signals")?;
+    tokio::spawn(async move {
+        let first = stops.next().await;
+        tracing::info!(
+            signal = first.as_str(),
+            "shutting down; a second signal exits at once, without releasing the lease"
+        );
+        shutdown.cancel();
+        let second = stops.next().await;
+        telemetry::log_at_once(log, || {
+            tracing::warn!(
+                signal = second.as_str(),
+                "second signal: exiting without releasing the lease; it may have to expire"
+            );
+        });
+        std::process::exit(128 + second as i32);
+    });
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_agent_that_took_another_port_advertises_that_one() {
+        let given = |address: &str| Advertise::Given(address.to_owned());
+        assert_eq!(advertised(&given("10.1.2.3:9797"), 40_000, false), "10.1.2.3:40000");
+        assert_eq!(advertised(&given("10.1.2.3:9797"), 8080, true), "10.1.2.3:9797", "behind a port mapping");
+        assert_eq!(advertised(&given("orders.example"), 40_000, false), "orders.example");
+        assert_eq!(advertised(&Advertise::Host("vm".to_owned()), 40_000, false), "vm:40000");
+    }
+}

@@ -1,0 +1,116 @@
+//! The HTTP endpoints: `/livez /readyz /leaderz /status /watch /verify /metrics`, `POST /resign`, `POST /switchover`,
+//! and a page for browsers.
+//!
+//! Every response is computed when it is requested. No client can cost this process its leadership: headers,
+//! connections, watchers and waits are limited, and the program runs this module on a thread of its own.
+
+mod answers;
+mod choice;
+mod resign;
+mod root;
+mod server;
+mod switchover;
+mod watch;
+
+use std::io;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use quorate_config::Readiness;
+use quorate_runtime::Directory;
+use tokio::sync::Semaphore;
+use tokio_util::sync::CancellationToken;
+
+use resign::Refusals;
+pub use server::serve;
+
+/// The most watchers at a time; each keeps a connection open.
+const WATCHERS_LIMIT: usize = 128;
+
+/// Writes all series of `/metrics` as of now, in the text format of Prometheus.
+pub type Scrape = Arc<dyn Fn() -> Result<String, String> + Send + Sync>;
+
+/// What the endpoints need to answer requests.
+#[derive(Clone)]
+pub struct Endpoints {
+    directory: Directory,
+    resign_token_file: Option<PathBuf>,
+    refusals: Refusals,
+    scrape: Scrape,
+    readiness: Readiness,
+    watchers: Arc<Semaphore>,
+    /// Cancelled when the server closes.
+    closing: CancellationToken,
+}
+
+impl Endpoints {
+    /// The endpoints of all elections of a process. With the token in `resign_token_file`, other hosts may ask for a
+    /// handover, too. `closing` also ends [`serve`].
+    #[must_use]
+    pub fn new(
+        directory: Directory,
+        scrape: Scrape,
+        readiness: Readiness,
+        resign_token_file: Option<PathBuf>,
+        closing: CancellationToken,
+    ) -> Self {
+        Self {
+            directory,
+            resign_token_file,
+            refusals: Refusals::default(),
+            scrape,
+            readiness,
+            watchers: Arc::new(Semaphore::new(WATCHERS_LIMIT)),
+            closing,
+        }
+    }
+}
+
+/// The address cannot be bound.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "http.listen: {address} cannot be bound; another candidate may have this port: give a free one, or port 0, and an address of this host"
+)]
+pub struct BindError {
+    address: SocketAddr,
+    #[source]
+    source: io::Error,
+}
+
+impl BindError {
+    /// Whether another process listens there.
+    #[must_use]
+    pub fn is_taken(&self) -> bool {
+        self.source.kind() == io::ErrorKind::AddrInUse
+    }
+}
+
+/// Binds the address before anything else begins, and returns the one that was bound. On a host without IPv6, `[::]`
+/// means all addresses of IPv4.
+///
+/// # Errors
+///
+/// If the address is in use, or not one of this host.
+pub fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), BindError> {
+    let refused = |source| BindError { address, source };
+    let listener = match TcpListener::bind(address) {
+        Err(error) if address.ip() == Ipv6Addr::UNSPECIFIED && lacks_family(&error) => {
+            TcpListener::bind((Ipv4Addr::UNSPECIFIED, address.port()))
+        }
+        bound => bound,
+    };
+    let listener = listener.map_err(refused)?;
+    listener.set_nonblocking(true).map_err(refused)?;
+    let bound = listener.local_addr().map_err(refused)?;
+    Ok((listener, bound))
+}
+
+/// No IPv6 in the kernel (`EAFNOSUPPORT`), or none on any interface (`EADDRNOTAVAIL`).
+fn lacks_family(error: &io::Error) -> bool {
+    error.kind() == io::ErrorKind::AddrNotAvailable
+        || error.raw_os_error() == Some(nix::errno::Errno::EAFNOSUPPORT as i32)
+}
+
+#[cfg(test)]
+mod tests;

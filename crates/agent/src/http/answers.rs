@@ -1,0 +1,275 @@
+//! One function for each path.
+//!
+//! Load balancers check in many ways, and each gets the response of GET: by OPTIONS (`haproxy`, Apache httpd), by HEAD,
+//! by HTTP/1.0 without a Host, and mostly at `/` unless another path is configured.
+
+use axum::extract::{RawQuery, Request, State};
+use axum::http::header::{ALLOW, CACHE_CONTROL, CONTENT_TYPE};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode};
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodFilter, MethodRouter, get, on, post};
+use axum::{Json, Router};
+use quorate_host::clock;
+use quorate_proto::Term;
+use quorate_runtime::{ElectionHandle, InertReason, Phase, SetStatus};
+
+use super::choice::{ErrorResponse, parameter};
+use super::{Endpoints, Readiness, resign, root, switchover, watch};
+
+/// The text of `/readyz` for a leader.
+const LEADING: &str = "leading";
+
+const PATHS: &str = "/ /livez /readyz /leaderz /status /watch /verify /metrics, or POST /resign /switchover";
+
+/// The content type of the text format of Prometheus.
+const EXPOSITION: &str = "text/plain; version=0.0.4";
+
+pub(super) const TERM: HeaderName = HeaderName::from_static("quorate-term");
+const VALIDITY: HeaderName = HeaderName::from_static("quorate-validity-ms");
+const LEADER: HeaderName = HeaderName::from_static("quorate-leader");
+
+/// GET includes HEAD.
+const READS: MethodFilter = MethodFilter::GET.or(MethodFilter::OPTIONS);
+const READ_METHODS: HeaderValue = HeaderValue::from_static("GET, HEAD, OPTIONS");
+
+pub(super) fn router(endpoints: Endpoints) -> Router {
+    // Only GET returns the endless stream.
+    let no_stream = async || text_response(StatusCode::OK, "GET this path for a stream of changes");
+    Router::new()
+        .route("/", only(on(READS, root::root)))
+        .route("/page.css", only(on(READS, root::style)))
+        .route("/page.js", only(on(READS, root::script)))
+        .route("/livez", only(on(READS, livez)))
+        // The usual name in programs for Kubernetes.
+        .route("/healthz", only(on(READS, livez)))
+        .route("/readyz", only(on(READS, readyz)))
+        .route("/leaderz", only(on(READS, leaderz)))
+        .route("/status", only(on(READS, status)))
+        .route("/watch", only(get(watch::watch).head(no_stream).options(no_stream)))
+        .route("/verify", only(on(READS, verify)))
+        .route("/metrics", only(on(READS, scrape)))
+        .route_layer(middleware::from_fn(name_methods))
+        .route(
+            "/resign",
+            post(resign::resign).fallback(async || {
+                text_response(StatusCode::METHOD_NOT_ALLOWED, "this path gives leadership up: use POST")
+            }),
+        )
+        .route(
+            "/switchover",
+            post(switchover::switchover).fallback(async || {
+                text_response(StatusCode::METHOD_NOT_ALLOWED, "this path hands leadership over: use POST")
+            }),
+        )
+        .fallback(async || {
+            text_response(StatusCode::NOT_FOUND, format!("nothing is here; ask for one of {PATHS}"))
+        })
+        .with_state(endpoints)
+}
+
+fn only(route: MethodRouter<Endpoints>) -> MethodRouter<Endpoints> {
+    route.fallback(async || text_response(StatusCode::METHOD_NOT_ALLOWED, "this path is only read: use GET"))
+}
+
+/// Adds the allowed methods to responses to OPTIONS.
+async fn name_methods(request: Request, next: Next) -> Response {
+    let is_asked = request.method() == Method::OPTIONS;
+    let mut answer = next.run(request).await;
+    if is_asked {
+        answer.headers_mut().entry(ALLOW).or_insert(READ_METHODS);
+    }
+    answer
+}
+
+/// A response with a sentence for people.
+pub(super) fn text_response(code: StatusCode, sentence: impl Into<String>) -> Response {
+    (code, [(CACHE_CONTROL, "no-store")], sentence.into() + "\n").into_response()
+}
+
+async fn livez(State(endpoints): State<Endpoints>) -> Response {
+    let now = clock::now().at;
+    let entries = endpoints.directory.all();
+    if entries.iter().any(|entry| entry.leadership.is_stuck()) {
+        let sentence = "stuck: a leadership has not ended in time; the log has the cause";
+        text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
+    } else if entries.iter().all(|entry| entry.leadership.is_alive(now)) {
+        text_response(StatusCode::OK, "alive")
+    } else {
+        let sentence = "the election has not run for a ttl, or still leads when it must have stopped";
+        text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
+    }
+}
+
+async fn readyz(
+    State(endpoints): State<Endpoints>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    let (code, sentence) = ready(&endpoints, query.as_deref(), true)?;
+    Ok(text_response(code, sentence))
+}
+
+/// Of several elections, it is enough if one can take part, or leads. With `waits_for_work`, a new `exec` is not ready
+/// while its command may still crash at start.
+pub(super) fn ready(
+    endpoints: &Endpoints,
+    query: Option<&str>,
+    waits_for_work: bool,
+) -> Result<(StatusCode, String), ErrorResponse> {
+    let entries = endpoints.named(query)?;
+    let leaderships = || entries.iter().map(|entry| &entry.leadership);
+    let now = clock::now().at;
+    let is_able = leaderships().any(ElectionHandle::is_able);
+    let is_untried =
+        || waits_for_work && is_able && leaderships().all(|leadership| leadership.has_untried_work(now));
+    // One broken shard must not stop the rollouts of all.
+    let has_failed =
+        || !entries.is_empty() && leaderships().all(|leadership| leadership.has_failed_work(now));
+    let (is_ready, role) = match (parameter(query, "role").next().as_deref(), endpoints.readiness) {
+        (Some("leader"), _) | (None, Readiness::Leader) => {
+            (leaderships().any(|leadership| leadership.leads_before_soft(now)), LEADING)
+        }
+        (Some("standby"), _) => {
+            (is_able && !leaderships().any(|leadership| leadership.holds(now)), "standing by")
+        }
+        (Some("any"), _) | (None, Readiness::Candidate)
+            if leaderships().any(ElectionHandle::is_unhealthy) =>
+        {
+            let sentence =
+                "the worker is not healthy, or the pause after a handover for that is not over".to_owned();
+            return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
+        }
+        // Only until the command is tried again: a rollout that brings the fix must be able to continue.
+        (Some("any"), _) | (None, Readiness::Candidate)
+            if has_failed() && !(entries.len() > 1 && is_untried()) =>
+        {
+            let sentence = "the command failed here: waiting before it is tried again".to_owned();
+            return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
+        }
+        (Some("any"), _) | (None, Readiness::Candidate) if is_untried() => {
+            let sentence =
+                "the command may still crash at start: no leader has been there for a few seconds yet"
+                    .to_owned();
+            return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
+        }
+        (Some("any"), _) | (None, Readiness::Candidate) => (is_able, "able to take part"),
+        (Some(other), _) => {
+            let sentence = format!("role={other:?} is none; ask for role=leader, role=standby or role=any");
+            return Ok((StatusCode::BAD_REQUEST, sentence));
+        }
+    };
+    let mut standbys = leaderships().filter(|leadership| !leadership.leads_before_soft(now));
+    let inert_reason = standbys.find_map(ElectionHandle::inert_reason);
+    Ok(if let Some(inert_reason) = inert_reason.filter(|_| is_ready && role != LEADING) {
+        // These reasons do not end with the leader: a rollout of such candidates must stop while the old ones still lead.
+        let needs_repair = matches!(inert_reason, InertReason::Electorate | InertReason::Format);
+        let code = if needs_repair { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
+        (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.sentence()))
+    } else if is_ready {
+        (StatusCode::OK, role.to_owned())
+    } else {
+        (StatusCode::SERVICE_UNAVAILABLE, format!("not {role}"))
+    })
+}
+
+async fn leaderz(
+    State(endpoints): State<Endpoints>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    let entry = endpoints.one(query.as_deref())?;
+    let leadership = &entry.leadership;
+    let now = clock::now().at;
+    // The claim is read once, so that headers and status code agree.
+    let claim = leadership.claim().filter(|claim| claim.holds(now));
+    let remaining_ms = claim.as_ref().map_or(0, |claim| claim.remaining(now).as_millis());
+    let leader = match &claim {
+        Some(claim) => Some(leadership.candidate_info().leading(claim.term)),
+        None => leadership.leader(now),
+    };
+    let mut headers = HeaderMap::new();
+    headers.insert(VALIDITY, number(remaining_ms));
+    if let Some(leader) = &leader {
+        headers.insert(TERM, number(u128::from(leader.term)));
+        let identity = leader.identity.as_deref().unwrap_or_default();
+        headers.extend(HeaderValue::from_bytes(identity.as_bytes()).map(|name| (LEADER, name)));
+    }
+    let other = leader.as_ref().and_then(|leader| leader.identity.as_deref());
+    let (code, sentence) = match (&claim, other) {
+        // Anyone may ask, also through a Service that leads to any candidate: the answer is about this one.
+        (Some(claim), name) if claim.leads_before_soft(now) => {
+            let name = name.unwrap_or("unknown");
+            let term = claim.term;
+            (
+                StatusCode::OK,
+                format!("leading term {term}, valid for {remaining_ms} ms; the leader is {name}"),
+            )
+        }
+        (Some(claim), _) => {
+            (StatusCode::SERVICE_UNAVAILABLE, format!("term {} is being given up", claim.term))
+        }
+        (None, Some(name)) => (StatusCode::SERVICE_UNAVAILABLE, format!("not leading; the leader is {name}")),
+        (None, None) => {
+            let why =
+                leadership.pause().map_or_else(|| "no leader is known".to_owned(), |pause| pause.sentence());
+            (StatusCode::SERVICE_UNAVAILABLE, format!("not leading; {why}"))
+        }
+    };
+    Ok((headers, text_response(code, sentence)).into_response())
+}
+
+async fn status(
+    State(endpoints): State<Endpoints>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    let (query, now) = (query.as_deref(), clock::now());
+    let document = if endpoints.is_about_set(query) {
+        Json(SetStatus::new(&endpoints.directory, now)).into_response()
+    } else {
+        Json(endpoints.one(query)?.leadership.snapshot(now)).into_response()
+    };
+    Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
+}
+
+async fn verify(
+    State(endpoints): State<Endpoints>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    let entry = endpoints.one(query.as_deref())?;
+    let Some(term) = parameter(query.as_deref(), "term").next().and_then(|text| text.parse::<Term>().ok())
+    else {
+        let sentence = "say which term is to be verified: /verify?term=N, N a whole number";
+        return Ok(text_response(StatusCode::BAD_REQUEST, sentence));
+    };
+    Ok(match entry.verifier.verify().await {
+        Some(confirmed) if confirmed == term => {
+            text_response(StatusCode::OK, format!("a quorum confirmed term {term} after you asked"))
+        }
+        Some(confirmed) => {
+            text_response(StatusCode::CONFLICT, format!("a quorum confirmed term {confirmed}, not {term}"))
+        }
+        None => {
+            let why = why_unknown(entry.leadership.phase(clock::now().at));
+            text_response(StatusCode::SERVICE_UNAVAILABLE, format!("unknown: {why}"))
+        }
+    })
+}
+
+fn why_unknown(phase: Phase) -> &'static str {
+    match phase {
+        Phase::Leading | Phase::Jeopardy | Phase::Stopping => "no quorum of voters confirmed in time",
+        _ => "this candidate does not lead",
+    }
+}
+
+async fn scrape(State(endpoints): State<Endpoints>) -> Response {
+    match (endpoints.scrape)() {
+        Ok(text) => ([(CONTENT_TYPE, EXPOSITION)], text).into_response(),
+        Err(error) => {
+            text_response(StatusCode::INTERNAL_SERVER_ERROR, format!("metrics cannot be written: {error}"))
+        }
+    }
+}
+
+pub(super) fn number(value: u128) -> HeaderValue {
+    HeaderValue::from(u64::try_from(value).unwrap_or(u64::MAX))
+}

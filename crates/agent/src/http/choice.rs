@@ -1,0 +1,60 @@
+//! Finds the elections that a request is about.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use quorate_runtime::ElectionEntry;
+use url::form_urlencoded;
+
+use super::Endpoints;
+use super::answers::text_response;
+
+/// A status code and a sentence, in place of the requested response.
+pub(super) struct ErrorResponse(StatusCode, String);
+
+impl IntoResponse for ErrorResponse {
+    fn into_response(self) -> Response {
+        text_response(self.0, self.1)
+    }
+}
+
+/// The decoded values of a parameter in a query.
+pub(super) fn parameter<'a>(query: Option<&'a str>, name: &'a str) -> impl Iterator<Item = Cow<'a, str>> {
+    let pairs = form_urlencoded::parse(query.unwrap_or_default().as_bytes());
+    pairs.filter(move |(key, _)| key == name).map(|(_, value)| value)
+}
+
+impl Endpoints {
+    /// Whether a request is about all elections of a set.
+    pub(super) fn is_about_set(&self, query: Option<&str>) -> bool {
+        self.directory.is_set() && parameter(query, "election").next().is_none()
+    }
+
+    /// The elections that a request names, or all if it names none. An error if one of them is not here.
+    pub(super) fn named(&self, query: Option<&str>) -> Result<Vec<Arc<ElectionEntry>>, ErrorResponse> {
+        let names: Vec<_> = parameter(query, "election").collect();
+        if names.is_empty() {
+            return Ok(self.directory.all());
+        }
+        let find = |name: &Cow<'_, str>| {
+            let absent = || format!("this candidate takes no part in the election {name:?}");
+            self.directory.find(name).ok_or_else(|| ErrorResponse(StatusCode::NOT_FOUND, absent()))
+        };
+        names.iter().map(find).collect()
+    }
+
+    /// The election that a request is about. An error if there is none, or several and it does not name one.
+    pub(super) fn one(&self, query: Option<&str>) -> Result<Arc<ElectionEntry>, ErrorResponse> {
+        let several = || {
+            let sentence = "this candidate takes part in several elections: name one, by ?election=NAME";
+            ErrorResponse(StatusCode::BAD_REQUEST, sentence.to_owned())
+        };
+        if self.is_about_set(query) {
+            return Err(several());
+        }
+        let mut named = self.named(query)?;
+        if named.len() > 1 { Err(several()) } else { named.pop().ok_or_else(several) }
+    }
+}

@@ -1,0 +1,252 @@
+//! `POST /resign`: hands leadership over, and does not campaign for a while.
+//!
+//! Processes of this host may ask, because they could also end this one, and everybody who has the token of
+//! `http.resignTokenFile`. Browsers may not: any web page can make them send requests, also to this host, without the
+//! user's knowledge. Such requests have an `Origin` header.
+
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use axum::Extension;
+use axum::extract::{RawQuery, State};
+use axum::http::header::{AUTHORIZATION, ORIGIN};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use futures_util::future::join_all;
+use quorate_host::clock;
+use quorate_host::files;
+use quorate_proto::{Moment, Term, whole_ms};
+use quorate_runtime::ElectionEntry;
+use subtle::ConstantTimeEq;
+
+use super::Endpoints;
+use super::answers::{TERM, number, text_response};
+use super::choice::ErrorResponse;
+use super::server::Connection;
+
+/// How long this candidate does not campaign if the request does not say.
+const STAND_BACK: Duration = Duration::from_secs(30);
+/// With less, this candidate would be the first to be elected again; for longer, it should be stopped.
+const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
+/// How long a request waits for the work to stop, before the response says that it is still running.
+const PATIENCE: Duration = Duration::from_mins(1);
+/// Time between two checks whether the lease of a stuck candidate has expired.
+const STUCK_PAUSE: Duration = Duration::from_millis(100);
+/// The limit for reading the token's file: the file system may hang.
+const READING_LIMIT: Duration = Duration::from_secs(5);
+/// The time between two refusals that are logged.
+const REFUSAL_INTERVAL: Duration = Duration::from_secs(10);
+/// The scheme before a token.
+const BEARER: &[u8] = b"Bearer ";
+/// Headers that show that a proxy forwarded the request.
+const FORWARDED: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
+
+/// When a refusal was last logged: repeated requests must not fill the log.
+#[derive(Clone, Default)]
+pub(super) struct Refusals(Arc<Mutex<Option<Moment>>>);
+
+impl Refusals {
+    fn is_worth_telling(&self, now: Moment) -> bool {
+        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_due = told.is_none_or(|last| now.observer_elapsed(last) >= REFUSAL_INTERVAL);
+        if is_due {
+            *told = Some(now);
+        }
+        is_due
+    }
+}
+
+pub(super) async fn resign(
+    State(endpoints): State<Endpoints>,
+    Extension(connection): Extension<Arc<Connection>>,
+    headers: HeaderMap,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    if let Some(refused) = refusal(&endpoints, &connection, &headers, "resign").await {
+        return Ok(refused);
+    }
+    let query = query.as_deref();
+    let stand_back = match stand_back(query) {
+        Ok(stand_back) => stand_back,
+        Err(sentence) => return Ok(text_response(StatusCode::BAD_REQUEST, sentence)),
+    };
+    let entries = endpoints.named(query)?;
+    let is_set = endpoints.directory.is_set();
+    let for_ms = whole_ms(stand_back);
+    tracing::info!(peer = %connection.peer, for_ms, elections = is_set.then_some(entries.len()), "asked to resign");
+    let now = clock::now().at;
+    let led = entries.iter().filter_map(|entry| Some((Arc::clone(entry), entry.leadership.term(now)?)));
+    let led: Vec<_> = led.collect();
+    let away = endpoints.directory.resign(&entries, endpoints.is_about_set(query), stand_back);
+    let seconds = away.as_secs_f64();
+    if let [(_, term), more @ ..] = &led[..] {
+        let term = more.is_empty().then_some(*term);
+        let answer = hand_over(led, term, seconds).await;
+        let header = term.map(|term| [(TERM, number(term.into()))]);
+        return Ok((header.map(HeaderMap::from_iter).unwrap_or_default(), answer).into_response());
+    }
+    let who = match &entries[..] {
+        [entry] => match entry.leadership.leader(now).and_then(|leader| leader.identity) {
+            Some(name) => format!("this candidate does not lead, {name} does"),
+            None => "this candidate does not lead, nobody is known to".to_owned(),
+        },
+        entries => format!("this candidate leads none of {} elections", entries.len()),
+    };
+    Ok(text_response(StatusCode::OK, format!("{who}; it does not campaign for {seconds} s")))
+}
+
+/// How long this candidate is not to campaign, or a sentence about what is wrong with the query.
+fn stand_back(query: Option<&str>) -> Result<Duration, String> {
+    let pairs = || query.into_iter().flat_map(|query| query.split('&')).filter(|pair| !pair.is_empty());
+    let times = || pairs().filter_map(|pair| pair.strip_prefix("forMs="));
+    let is_known = |pair: &str| pair.starts_with("forMs=") || pair.starts_with("election=");
+    if times().count() > 1 || !pairs().all(is_known) {
+        let sentence = "give forMs=MILLISECONDS once, or nothing; and election=NAME for some of several";
+        return Err(sentence.to_owned());
+    }
+    let Some(asked) = times().next() else { return Ok(STAND_BACK) };
+    let (shortest, longest) = STAND_BACK_RANGE;
+    let stand_back = asked.parse().ok().map(Duration::from_millis);
+    stand_back.filter(|asked| (shortest..=longest).contains(asked)).ok_or_else(|| {
+        format!(
+            "forMs={asked:?} is no time to stand back for; give whole milliseconds from {} to {}",
+            shortest.as_millis(),
+            longest.as_millis()
+        )
+    })
+}
+
+/// How a leadership that was resigned has ended.
+#[derive(PartialEq, Eq)]
+enum Ending {
+    Released,
+    /// This candidate is stuck.
+    Expired,
+    /// The election's task is gone.
+    WithAgent,
+}
+
+async fn ending(entry: &ElectionEntry, term: Term) -> Ending {
+    let (mut progress, leadership) = (entry.progress.clone(), &entry.leadership);
+    let expired = async {
+        while !leadership.is_stuck() || leadership.term(clock::now().at) == Some(term) {
+            tokio::time::sleep(STUCK_PAUSE).await;
+        }
+    };
+    tokio::select! {
+        biased;
+        settled = progress.wait_for(|progress| progress.settled >= term) => {
+            if settled.is_ok() { Ending::Released } else { Ending::WithAgent }
+        }
+        () = expired => Ending::Expired,
+    }
+}
+
+/// Responds when the work has stopped and the voters have acknowledged the release, when the lease of a stuck candidate
+/// has expired, or after [`PATIENCE`].
+async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, seconds: f64) -> Response {
+    let (what, whose) = match term {
+        Some(term) => (format!("term {term} is"), "its"),
+        None => (format!("{} elections are", led.len()), "their"),
+    };
+    let endings = led.into_iter().map(async |(entry, term)| ending(&entry, term).await);
+    match tokio::time::timeout(PATIENCE, join_all(endings)).await {
+        Ok(endings) if endings.contains(&Ending::Expired) => {
+            let sentence = format!(
+                "{what} over: this candidate is stuck, so {whose} lease had to expire; the log has the cause"
+            );
+            text_response(StatusCode::OK, sentence)
+        }
+        Ok(endings) if endings.contains(&Ending::WithAgent) => {
+            text_response(StatusCode::OK, format!("{what} over, because this agent is ending"))
+        }
+        Ok(_) => {
+            let sentence = format!("{what} released; this candidate does not campaign for {seconds} s");
+            text_response(StatusCode::OK, sentence)
+        }
+        Err(_) => {
+            let sentence =
+                format!("{what} being handed over: {whose} work was asked to stop and is still running");
+            text_response(StatusCode::ACCEPTED, sentence)
+        }
+    }
+}
+
+/// The response to clients that may not take leadership away.
+pub(super) async fn refusal(
+    endpoints: &Endpoints,
+    connection: &Connection,
+    headers: &HeaderMap,
+    wanted: &str,
+) -> Option<Response> {
+    let sentence = allowed(endpoints, connection, headers).await.err()?;
+    if endpoints.refusals.is_worth_telling(clock::now().at) {
+        tracing::warn!(peer = %connection.peer, "asked to {wanted}, and refused: {sentence}");
+    }
+    Some(text_response(StatusCode::FORBIDDEN, sentence))
+}
+
+/// An error is a sentence that says why the request is not allowed.
+async fn allowed(
+    endpoints: &Endpoints,
+    connection: &Connection,
+    headers: &HeaderMap,
+) -> Result<(), &'static str> {
+    if headers.contains_key(ORIGIN) {
+        return Err("requests of browsers are refused, because any web page could send them");
+    }
+    match (headers.get(AUTHORIZATION), &endpoints.resign_token_file) {
+        (Some(given), Some(file)) => {
+            let token = token(file.clone()).await.ok_or("http.resignTokenFile cannot be read")?;
+            // The name of the scheme is not case-sensitive; the token is.
+            let (scheme, given) = given.as_bytes().split_at_checked(BEARER.len()).unwrap_or_default();
+            let is_it = given.ct_eq(token.as_bytes());
+            if scheme.eq_ignore_ascii_case(BEARER) && is_it.into() {
+                Ok(())
+            } else {
+                Err("the token is not the one of http.resignTokenFile")
+            }
+        }
+        (Some(_), None) => Err("a token was sent, but http.resignTokenFile is not configured"),
+        (None, _) if FORWARDED.iter().any(|name| headers.contains_key(*name)) => {
+            Err("a request through a proxy needs the token of http.resignTokenFile; or ask directly")
+        }
+        (None, _) if is_here(connection.peer) => Ok(()),
+        (None, _) => {
+            Err("only this host may ask, over loopback, or anyone who has the token of http.resignTokenFile")
+        }
+    }
+}
+
+/// Reads the token at each request, so that it can be rotated.
+async fn token(file: PathBuf) -> Option<String> {
+    let reading = tokio::task::spawn_blocking(move || files::read_password(&file));
+    tokio::time::timeout(READING_LIMIT, reading).await.ok()?.ok()?.ok()
+}
+
+/// Whether the client is a process of this host. Only the usual loopback addresses prove that: other addresses of this
+/// host may come from address translation, and a service mesh forwards requests of others from 127.0.0.6.
+fn is_here(peer: SocketAddr) -> bool {
+    let peer = peer.ip().to_canonical();
+    peer == Ipv4Addr::LOCALHOST || peer == Ipv6Addr::LOCALHOST
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn only_the_loopback_addresses_that_everybody_uses_are_this_host() {
+        for here in ["127.0.0.1:5", "[::ffff:127.0.0.1]:5", "[::1]:5"] {
+            assert!(is_here(here.parse().unwrap()), "{here}");
+        }
+        for elsewhere in
+            ["127.0.0.6:5", "10.1.2.3:5", "[::ffff:10.1.2.4]:5", "[fe80::2]:5", "0.0.0.0:5", "[::]:5"]
+        {
+            assert!(!is_here(elsewhere.parse().unwrap()), "{elsewhere}");
+        }
+    }
+}

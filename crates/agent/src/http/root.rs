@@ -1,0 +1,118 @@
+//! `GET /`: a page for browsers. Programs get the leader's name, as from the leader-elector sidecar of Kubernetes.
+//!
+//! Load balancers without a configured path also use `/`, so the status code is that of `/readyz`. But it does not
+//! wait for the command of `exec` to have worked, because that may ask here as it starts.
+
+use axum::Json;
+use axum::extract::{RawQuery, State};
+use axum::http::header::{ACCEPT, CACHE_CONTROL, CONTENT_TYPE, USER_AGENT, VARY};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::response::{IntoResponse, Response};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_runtime::ElectionHandle;
+use serde::Serialize;
+
+use super::Endpoints;
+use super::answers::{ready, text_response};
+use super::choice::ErrorResponse;
+
+const PAGE: &str = include_str!("page/page.html");
+const STYLE: &str = include_str!("page/page.css");
+const SCRIPT: &str = include_str!("page/page.js");
+
+/// The page loads its own style and script, sends requests to this agent, and can do nothing else.
+const POLICY: &str = "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; \
+                      base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
+
+/// The response of the sidecar.
+#[derive(Serialize)]
+struct LeaderName {
+    name: String,
+}
+
+pub(super) async fn root(
+    State(endpoints): State<Endpoints>,
+    headers: HeaderMap,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    let (code, sentence) = ready(&endpoints, query.as_deref(), false)?;
+    if code == StatusCode::BAD_REQUEST {
+        return Ok(text_response(code, sentence));
+    }
+    let mut answer = if is_browser(&headers) {
+        file("text/html; charset=utf-8", PAGE)
+    } else {
+        // With several elections, the name is empty unless the request names one.
+        let entry = endpoints.one(query.as_deref());
+        let name =
+            entry.map_or_else(|_| String::new(), |entry| leader_name(&entry.leadership, clock::now().at));
+        ([(CACHE_CONTROL, "no-store")], Json(LeaderName { name })).into_response()
+    };
+    *answer.status_mut() = code;
+    answer.headers_mut().insert(VARY, HeaderValue::from_static("accept, user-agent"));
+    Ok(answer)
+}
+
+pub(super) async fn style() -> Response {
+    file("text/css; charset=utf-8", STYLE)
+}
+
+pub(super) async fn script() -> Response {
+    file("text/javascript; charset=utf-8", SCRIPT)
+}
+
+fn file(kind: &'static str, text: &'static str) -> Response {
+    let headers = [
+        (CONTENT_TYPE, kind),
+        // The next response may come from another version of this program.
+        (CACHE_CONTROL, "no-store"),
+        (HeaderName::from_static("content-security-policy"), POLICY),
+        (HeaderName::from_static("x-content-type-options"), "nosniff"),
+        (HeaderName::from_static("referrer-policy"), "no-referrer"),
+    ];
+    (headers, text).into_response()
+}
+
+/// Java's HTTP client accepts HTML unless it is configured otherwise.
+fn is_browser(headers: &HeaderMap) -> bool {
+    let text =
+        |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok()).unwrap_or_default();
+    text(ACCEPT).contains("text/html") && !text(USER_AGENT).starts_with("Java/")
+}
+
+/// The leader's name, empty if none is known. Programs act if it is their own. So this candidate's name is given only
+/// while `/leaderz` says yes, not for an earlier run of it, nor for a candidate of the same name in another cluster.
+fn leader_name(leadership: &ElectionHandle, now: Moment) -> String {
+    let own = &leadership.candidate_info().identity;
+    if leadership.leads_before_soft(now) {
+        return own.clone();
+    }
+    let other = leadership.leader(now).and_then(|leader| leader.identity);
+    other.filter(|name| name != own).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+    use super::*;
+
+    #[test]
+    fn a_browser_is_told_from_programs_that_say_nothing_or_ask_for_everything() {
+        let headers = |accept: &str, agent: &str| {
+            let value = |text: &str| text.parse::<HeaderValue>().unwrap();
+            HeaderMap::from_iter([(ACCEPT, value(accept)), (USER_AGENT, value(agent))])
+        };
+        let firefox = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
+        assert!(is_browser(&headers(
+            firefox,
+            "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0"
+        )));
+        assert!(!is_browser(&headers("*/*", "curl/7.88.1")));
+        assert!(!is_browser(&headers(
+            "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2",
+            "Java/17.0.12"
+        )));
+        assert!(!is_browser(&HeaderMap::new()));
+    }
+}

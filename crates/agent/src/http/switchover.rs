@@ -1,0 +1,121 @@
+//! `POST /switchover?to=NAME`, at any candidate: hands over to NAME. `&election=` names one of a set. Allowed to the same clients as `POST /resign`.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Extension;
+use axum::extract::{RawQuery, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use quorate_host::clock;
+use quorate_runtime::ElectionEntry;
+use quorate_runtime::steering::{Succession, SwitchoverError, SwitchoverRequest, gap_before};
+use url::form_urlencoded;
+
+use super::Endpoints;
+use super::answers::text_response;
+use super::choice::ErrorResponse;
+use super::resign::refusal;
+use super::server::Connection;
+
+/// How long a request waits for the next leader, before the response says that the work still has to stop.
+const PATIENCE: Duration = Duration::from_mins(1);
+/// How long the next leader may take to note how long there was no leader.
+const GAP_PATIENCE: Duration = Duration::from_millis(2500);
+/// The time between two checks.
+const LOOK_INTERVAL: Duration = Duration::from_millis(20);
+
+pub(super) async fn switchover(
+    State(endpoints): State<Endpoints>,
+    Extension(connection): Extension<Arc<Connection>>,
+    headers: HeaderMap,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    if let Some(refused) = refusal(&endpoints, &connection, &headers, "switch over").await {
+        return Ok(refused);
+    }
+    let entry = endpoints.one(query.as_deref())?;
+    Ok(switch(&entry, connection.peer, &query.unwrap_or_default()).await)
+}
+
+async fn switch(entry: &ElectionEntry, peer: SocketAddr, query: &str) -> Response {
+    let Some((to, is_rehearsal)) = asked(query) else {
+        let sentence = "name the next leader: /switchover?to=IDENTITY, and &dryRun=true to change nothing";
+        return text_response(StatusCode::BAD_REQUEST, sentence);
+    };
+    tracing::info!(%peer, to, is_rehearsal, "asked to switch over");
+    let by = format!("{} over HTTP", peer.ip().to_canonical());
+    let plan = match entry
+        .switcher
+        .switch(&entry.leadership, SwitchoverRequest { to, by, is_dry_run: is_rehearsal })
+        .await
+    {
+        Ok(plan) => plan,
+        Err(told @ SwitchoverError::LeadsAlready(_)) => {
+            return text_response(StatusCode::OK, told.to_string());
+        }
+        Err(refusal) => return text_response(StatusCode::CONFLICT, refusal.to_string()),
+    };
+    if is_rehearsal {
+        return text_response(StatusCode::OK, plan.sentence());
+    }
+    let leadership = &entry.leadership;
+    let next = || leadership.leader(clock::now().at).filter(|leader| leader.term > plan.from.term);
+    let Some(next) = seen(PATIENCE, next).await else {
+        let sentence =
+            "the leader still leads: its work has not stopped yet, or the chosen candidate has dropped out";
+        return text_response(StatusCode::ACCEPTED, sentence);
+    };
+    let gap = || {
+        let status = leadership.snapshot(clock::now());
+        gap_before(&status.history, &status.election, next.term)
+    };
+    seen(GAP_PATIENCE, gap).await;
+    let (present, status) = (leadership.leader(clock::now().at), leadership.snapshot(clock::now()));
+    let (election, history) = (status.election.as_str(), &status.history[..]);
+    let outcome = Succession { election, next: &next, present: present.as_ref(), history }.outcome(&plan);
+    text_response(if outcome.is_done { StatusCode::OK } else { StatusCode::CONFLICT }, outcome.sentence)
+}
+
+/// The next leader, and whether this is a dry run.
+fn asked(query: &str) -> Option<(String, bool)> {
+    let (mut to, mut is_rehearsal) = (None, false);
+    for (name, value) in form_urlencoded::parse(query.as_bytes()) {
+        match (&*name, &*value) {
+            ("to", identity) if to.is_none() && !identity.is_empty() => to = Some(identity.to_owned()),
+            ("dryRun", "true") => is_rehearsal = true,
+            ("dryRun", "false") | ("election", _) => {}
+            _ => return None,
+        }
+    }
+    to.map(|to| (to, is_rehearsal))
+}
+
+/// Calls `look` until it returns something; `None` if that takes longer than `patience`.
+async fn seen<T>(patience: Duration, look: impl Fn() -> Option<T>) -> Option<T> {
+    let looking = async {
+        loop {
+            match look() {
+                Some(seen) => return seen,
+                None => tokio::time::sleep(LOOK_INTERVAL).await,
+            }
+        }
+    };
+    tokio::time::timeout(patience, looking).await.ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_may_have_any_characters_and_other_questions_are_refused() {
+        let to = |name: &str, is_rehearsal| Some((name.to_owned(), is_rehearsal));
+        assert_eq!(asked("to=orders-2"), to("orders-2", false));
+        assert_eq!(asked("dryRun=true&to=Z%C3%BCrich+%26+1"), to("Zürich & 1", true));
+        for wrong in ["", "to=", "to=a&to=b", "dryRun=true", "to=a&dryRun=yes", "to=a&force=true"] {
+            assert_eq!(asked(wrong), None, "{wrong}");
+        }
+    }
+}

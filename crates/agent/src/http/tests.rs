@@ -1,0 +1,352 @@
+#![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+//! Tests the endpoints with a leadership that the test itself begins and ends.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Now, VoterView};
+use quorate_runtime::{
+    CandidateInfo, ElectionHandle, ElectionReason, ElectionSettings, ElectionTask, Margins, Mode, VoterState,
+};
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpStream;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+use tokio_util::sync::DropGuard;
+
+use super::*;
+
+const TTL: Duration = Duration::from_secs(10);
+const PATIENCE: Duration = Duration::from_secs(30);
+/// Long enough for a busy machine to send a request between soft, hard and the end of validity.
+const MARGINS: Margins = Margins { stop_grace: Duration::from_secs(4), fence_margin: Duration::from_secs(2) };
+/// How long validity lasts after soft.
+const FROM_SOFT: Duration = Duration::from_secs(6);
+const MOMENT: Duration = Duration::from_millis(50);
+
+struct Agent {
+    leadership: ElectionHandle,
+    address: SocketAddr,
+    serving: JoinHandle<io::Result<()>>,
+    closing: CancellationToken,
+    _close: DropGuard,
+    _election: ElectionTask,
+}
+
+impl Agent {
+    fn start() -> Self {
+        Self::start_with(Readiness::Candidate)
+    }
+
+    fn start_with(readiness: Readiness) -> Self {
+        let info = CandidateInfo {
+            address: Some("127.0.0.1:9797".to_owned()),
+            margins: MARGINS,
+            ..CandidateInfo::example("orders", TTL)
+        };
+        let mut settings = ElectionSettings::example(info);
+        settings.timing.voter_timeout = Duration::from_millis(50);
+        let election = ElectionTask::new(settings);
+        let (listener, address) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let closing = CancellationToken::new();
+        let leadership = election.leadership.clone();
+        let scrape: Scrape = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
+        let directory = Directory::new(leadership.candidate_info().clone(), Mode::One, Arc::new(()));
+        let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
+        let endpoints = Endpoints::new(directory, scrape, readiness, None, closing.clone());
+        let serving = tokio::spawn(serve(listener, endpoints));
+        Self {
+            leadership,
+            address,
+            serving,
+            _close: closing.clone().drop_guard(),
+            closing,
+            _election: election,
+        }
+    }
+
+    fn lead_for(&self, validity: Duration) {
+        let now = clock::now();
+        self.leadership.elected(now, 7, now.at.plus(validity), ElectionReason::Vacant);
+    }
+
+    /// Leads, since so long ago.
+    fn lead_since(&self, time: Duration) {
+        let now = clock::now();
+        let began = Now { at: now.at.minus(time), ..now };
+        self.leadership.elected(began, 8, now.at.plus(TTL), ElectionReason::Vacant);
+    }
+
+    fn hear_from(&self, voters: &[usize], reachable: bool) {
+        for &voter in voters {
+            let view = VoterView { reachable, ..VoterView::default() };
+            self.leadership.set_voter(voter, VoterState { view, ..VoterState::default() });
+        }
+    }
+
+    /// The status code, and the whole response with its head.
+    async fn ask(&self, request: &str) -> (u16, String) {
+        let mut stream = TcpStream::connect(self.address).await.unwrap();
+        let request = format!("{request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut answer = String::new();
+        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+        (answer.split(' ').nth(1).unwrap().parse().unwrap(), answer)
+    }
+
+    async fn code(&self, path: &str) -> u16 {
+        self.ask(&format!("GET {path}")).await.0
+    }
+
+    async fn watch(&self) -> Watcher {
+        let mut stream = TcpStream::connect(self.address).await.unwrap();
+        stream.write_all(b"GET /watch HTTP/1.1\r\nhost: x\r\n\r\n").await.unwrap();
+        Watcher(BufReader::new(stream))
+    }
+}
+
+struct Watcher(BufReader<TcpStream>);
+
+impl Watcher {
+    /// The next event: its name and its data.
+    async fn next(&mut self) -> (String, serde_json::Value) {
+        let mut event = String::new();
+        loop {
+            let mut line = String::new();
+            let read = timeout(PATIENCE, self.0.read_line(&mut line)).await.unwrap().unwrap();
+            assert!(read > 0, "the stream ended");
+            if let Some(name) = line.strip_prefix("event: ") {
+                name.trim().clone_into(&mut event);
+            } else if let Some(data) = line.strip_prefix("data: ") {
+                return (event, serde_json::from_str(data).unwrap());
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_over() {
+    let agent = Agent::start();
+    assert_eq!(agent.code("/leaderz").await, 503);
+    agent.lead_for(TTL);
+    let (code, answer) = agent.ask("GET /leaderz").await;
+    assert_eq!(code, 200);
+    assert!(answer.contains("quorate-term: 7\r\n") && answer.contains("quorate-leader: me\r\n"), "{answer}");
+    assert!(
+        answer.ends_with("; the leader is me\n"),
+        "the one that answers, not the one that asks: {answer}"
+    );
+    agent.lead_for(FROM_SOFT + MOMENT);
+    let claim = agent.leadership.claim().unwrap();
+    while clock::now().at.is_before(claim.soft) {
+        tokio::task::yield_now().await;
+    }
+    let (code, answer) = agent.ask("GET /leaderz").await;
+    assert_eq!(code, 503, "in jeopardy");
+    assert!(
+        !answer.contains("quorate-validity-ms: 0\r\n"),
+        "still valid, but no longer to begin something: {answer}"
+    );
+    agent.lead_for(MOMENT);
+    let claim = agent.leadership.claim().unwrap();
+    while clock::now().at.is_before(claim.until) {
+        tokio::task::yield_now().await;
+    }
+    let (code, answer) = agent.ask("GET /leaderz").await;
+    assert_eq!(code, 503);
+    assert!(answer.contains("quorate-validity-ms: 0\r\n"), "{answer}");
+    assert!(agent.ask("GET /status").await.1.contains(r#""role":"standby""#));
+}
+
+#[tokio::test]
+async fn livez_does_not_fail_because_of_voters_but_because_work_must_have_stopped() {
+    let agent = Agent::start();
+    assert_eq!(agent.code("/livez").await, 200, "no voter has ever answered");
+    agent.lead_for(MARGINS.fence_margin);
+    assert_eq!(agent.code("/livez").await, 503, "past hard");
+    agent.leadership.withdraw(clock::now(), EndReason::Lapsed);
+    assert_eq!(agent.code("/livez").await, 200);
+}
+
+#[tokio::test]
+async fn readyz_of_a_candidate_holds_from_the_first_quorum_to_the_drain() {
+    let agent = Agent::start();
+    agent.hear_from(&[0], true);
+    assert_eq!(agent.code("/readyz").await, 503, "one of three");
+    agent.hear_from(&[2], true);
+    assert_eq!(agent.code("/readyz").await, 200);
+    agent.hear_from(&[0, 1, 2], false);
+    assert_eq!(agent.code("/readyz").await, 200, "voters lost later do not take it away");
+    assert_eq!(agent.code("/readyz?role=leader").await, 503);
+    assert_eq!(agent.code("/readyz?role=standby").await, 200);
+    agent.lead_for(TTL);
+    assert_eq!(agent.code("/readyz?role=leader").await, 200);
+    assert_eq!(agent.code("/readyz?role=standby").await, 503);
+    assert_eq!(agent.code("/readyz?role=any").await, 200);
+    assert_eq!(agent.code("/readyz?role=boss").await, 400);
+    agent.leadership.drain();
+    assert_eq!(agent.code("/readyz").await, 503);
+}
+
+#[tokio::test]
+async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
+    let agent = Agent::start();
+    agent.leadership.expect_work();
+    agent.hear_from(&[0, 1, 2], true);
+    assert_eq!(agent.code("/readyz").await, 503, "nobody has run it");
+    assert_eq!(agent.code("/readyz?role=standby").await, 200);
+    agent.lead_for(TTL);
+    assert_eq!(agent.code("/readyz").await, 503, "it may crash at once");
+    agent.leadership.withdraw(clock::now(), EndReason::Resigned);
+    agent.lead_since(Duration::from_secs(4));
+    assert_eq!(agent.code("/readyz").await, 200);
+    agent.leadership.withdraw(clock::now(), EndReason::Resigned);
+    assert_eq!(agent.code("/readyz").await, 200, "once is enough");
+}
+
+#[tokio::test]
+async fn readyz_follows_leadership_where_that_was_chosen() {
+    let agent = Agent::start_with(Readiness::Leader);
+    agent.hear_from(&[0, 1, 2], true);
+    assert_eq!(agent.code("/readyz").await, 503);
+    assert_eq!(agent.code("/readyz?role=any").await, 200);
+    agent.lead_for(TTL);
+    assert_eq!(agent.code("/readyz").await, 200);
+}
+
+#[tokio::test]
+async fn watchers_are_told_in_order_and_jeopardy_by_time_alone() {
+    let agent = Agent::start();
+    let mut watcher = agent.watch().await;
+    let (event, data) = watcher.next().await;
+    assert_eq!((event.as_str(), &data["leader"]), ("leader-changed", &serde_json::Value::Null));
+    agent.lead_for(FROM_SOFT + MOMENT);
+    let (event, data) = watcher.next().await;
+    assert_eq!((event.as_str(), &data["term"], &data["reason"]), ("elected", &7.into(), &"vacant".into()));
+    assert_eq!(data["leader"]["identity"], "me");
+    let claim = agent.leadership.claim().unwrap();
+    assert_eq!(watcher.next().await.0, "jeopardy");
+    let now = clock::now().at;
+    assert!(!now.is_before(claim.soft) && now.is_before(claim.hard), "told while there is time to stop");
+    let now = clock::now();
+    agent.leadership.extended(now, now.at.plus(TTL));
+    assert_eq!(watcher.next().await.0, "safe");
+    agent.leadership.withdraw(clock::now(), EndReason::Resigned);
+    let (event, data) = watcher.next().await;
+    assert_eq!((event.as_str(), &data["reason"]), ("released", &"resigned".into()));
+    let (event, _) = agent.watch().await.next().await;
+    assert_eq!(event, "leader-changed", "a new watcher is told what is so now");
+}
+
+#[tokio::test]
+async fn closing_ends_watchers_and_idle_connections_within_its_limit() {
+    let agent = Agent::start();
+    let mut watcher = agent.watch().await;
+    watcher.next().await;
+    let _idle = TcpStream::connect(agent.address).await.unwrap();
+    agent.closing.cancel();
+    // By itself, the idle connection would end after ten seconds.
+    timeout(Duration::from_secs(5), agent.serving).await.unwrap().unwrap().unwrap();
+}
+
+#[tokio::test]
+async fn what_is_not_there_is_answered_with_a_sentence() {
+    let agent = Agent::start();
+    let (code, answer) = agent.ask("GET /leader").await;
+    assert!(code == 404 && answer.contains("/leaderz"), "{answer}");
+    let (code, answer) = agent.ask("POST /leaderz").await;
+    assert!(code == 405 && answer.contains("use GET"), "{answer}");
+    let (code, answer) = agent.ask("GET /verify?term=x").await;
+    assert!(code == 400 && answer.contains("/verify?term=N"), "{answer}");
+    let (code, answer) = agent.ask("GET /verify?term=7").await;
+    assert!(code == 503 && answer.contains("unknown"), "nobody runs this election: {answer}");
+    let long = format!("GET /{}", "x".repeat(20_000));
+    assert!((414..=431).contains(&agent.ask(&long).await.0));
+    let (code, answer) = agent.ask("GET /metrics").await;
+    assert!(code == 200 && answer.contains("quorate_build_info"), "{answer}");
+}
+
+#[tokio::test]
+async fn a_port_that_is_taken_is_refused_with_a_sentence() {
+    let (_listener, taken) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let sentence = bind(taken).unwrap_err().to_string();
+    assert!(sentence.contains(&taken.to_string()) && sentence.contains("http.listen"), "{sentence}");
+}
+
+#[tokio::test]
+async fn ten_thousand_changes_do_not_wait_for_a_watcher_that_does_not_read() {
+    let agent = Agent::start();
+    let _stuck = agent.watch().await;
+    let mut reader = agent.watch().await;
+    reader.next().await;
+    for _ in 0..10_000 {
+        agent.leadership.elected(clock::now(), 7, clock::now().at.plus(TTL), ElectionReason::Vacant);
+        agent.leadership.withdraw(clock::now(), EndReason::Lost);
+    }
+    // The watcher that could not keep up, because this test gave it no time, was cut off.
+    assert_eq!(agent.code("/leaderz").await, 503);
+}
+
+#[tokio::test]
+async fn load_balancers_get_the_answer_of_get_however_they_ask() {
+    let agent = Agent::start_with(Readiness::Leader);
+    let ask = async |request: &str| {
+        let mut stream = TcpStream::connect(agent.address).await.unwrap();
+        stream.write_all(format!("{request}\r\n\r\n").as_bytes()).await.unwrap();
+        let mut answer = String::new();
+        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+        answer
+    };
+    let requests = [
+        // HAProxy, and Apache httpd, which names a Host.
+        "OPTIONS / HTTP/1.0",
+        "OPTIONS * HTTP/1.1\r\nHost: x\r\nConnection: close",
+        "OPTIONS /leaderz HTTP/1.0\r\nHost: x:9797",
+        "OPTIONS /leaderz HTTP/1.1\r\nConnection: close",
+        "HEAD /leaderz HTTP/1.0",
+        "HEAD / HTTP/1.1\r\nHost: x\r\nConnection: close",
+        "GET / HTTP/1.0",
+        "GET http://x:9797/leaderz HTTP/1.0",
+        "OPTIONS /readyz?role=leader HTTP/1.0",
+    ];
+    for request in requests {
+        let answer = ask(request).await;
+        assert_eq!(answer.split(' ').nth(1), Some("503"), "{request}: {answer}");
+    }
+    agent.lead_for(TTL);
+    for request in requests {
+        let answer = ask(request).await;
+        assert_eq!(answer.split(' ').nth(1), Some("200"), "{request}: {answer}");
+        assert_eq!(
+            answer.contains("allow: GET, HEAD, OPTIONS\r\n"),
+            request.starts_with("OPTIONS"),
+            "{answer}"
+        );
+    }
+    for endless in ["HEAD /watch HTTP/1.0", "OPTIONS /watch HTTP/1.0"] {
+        assert!(ask(endless).await.starts_with("HTTP/1.0 200 OK"), "{endless}");
+    }
+    assert!(ask("OPTIONS /resign HTTP/1.0").await.contains(" 405 "), "a browser is not told that it may");
+}
+
+#[tokio::test]
+async fn the_root_has_the_code_of_readyz_and_tells_a_browser_and_a_program_who_leads() {
+    let agent = Agent::start();
+    let program = async || {
+        let (code, answer) = agent.ask("GET /").await;
+        (code, answer.split_once("\r\n\r\n").unwrap().1.to_owned())
+    };
+    assert_eq!(program().await, (503, r#"{"name":""}"#.to_owned()), "no quorum yet");
+    agent.hear_from(&[0, 1], true);
+    assert_eq!(program().await, (200, r#"{"name":""}"#.to_owned()));
+    agent.lead_for(TTL);
+    assert_eq!(program().await, (200, r#"{"name":"me"}"#.to_owned()));
+    agent.lead_for(FROM_SOFT);
+    assert_eq!(program().await, (200, r#"{"name":""}"#.to_owned()), "work must not begin any more");
+    let (code, page) = agent.ask("GET / HTTP/1.1\r\naccept: text/html,*/*;q=0.8\r\nx: ").await;
+    assert!(code == 200 && page.contains("<!doctype html>"), "{page}");
+    assert!(page.contains("content-security-policy: default-src 'none'; "), "{page}");
+    assert_eq!(agent.code("/?role=boss").await, 400);
+    assert_eq!(agent.code("/healthz").await, agent.code("/livez").await);
+}

@@ -1,0 +1,140 @@
+//! `/watch`: the present state, then every change, as server-sent events.
+
+use std::convert::Infallible;
+use std::future::ready;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Extension;
+use axum::extract::{RawQuery, State};
+use axum::http::StatusCode;
+use axum::http::header::CACHE_CONTROL;
+use axum::response::sse::{Event, KeepAlive, Sse};
+use axum::response::{IntoResponse, Response};
+use futures_util::stream::{self, BoxStream, StreamExt};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_runtime::{Alarm, Directory, ElectionEntry, ElectionEvent};
+use serde::Serialize;
+use tokio::sync::{OwnedSemaphorePermit, broadcast, mpsc};
+use tokio_util::sync::CancellationToken;
+
+use super::Endpoints;
+use super::answers::text_response;
+use super::choice::ErrorResponse;
+use super::server::Connection;
+
+/// How many events may wait for the connection. Further ones wait at their elections, each of which keeps a few.
+const EVENTS_WAITING: usize = 16;
+/// A watcher that takes no event for this long is cut off. The kernel accepts more only when a third of the socket's
+/// buffer is free, which takes a slow reader seconds.
+const STALL_LIMIT: Duration = Duration::from_secs(15);
+/// A comment at this interval lets both sides notice a broken connection.
+const KEEP_ALIVE: Duration = Duration::from_secs(15);
+
+/// How often per ttl to check for new leaderships, whose deadlines pass without an event. Each lasts longer than this
+/// interval before its work must stop.
+const LOOKS_PER_TTL: u32 = 8;
+
+/// An event of an election, with its name if there are several; `None` if the watcher missed events.
+type NamedEvent = Option<(Option<Arc<str>>, ElectionEvent)>;
+
+pub(super) async fn watch(
+    State(endpoints): State<Endpoints>,
+    Extension(connection): Extension<Arc<Connection>>,
+    RawQuery(query): RawQuery,
+) -> Result<Response, ErrorResponse> {
+    let directory = endpoints.directory.clone();
+    let is_set = directory.is_set();
+    // The first events show the present state, one for each election.
+    let events = if endpoints.is_about_set(query.as_deref()) {
+        directory.follow(move |entry| events_of(entry, is_set)).boxed()
+    } else {
+        let entry = endpoints.one(query.as_deref())?;
+        events_of(&entry, is_set)
+    };
+    let Ok(place) = endpoints.watchers.try_acquire_owned() else {
+        let sentence = "too many are watching; try again later".to_owned();
+        return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, sentence));
+    };
+    let (sender, receiver) = mpsc::channel(EVENTS_WAITING);
+    tokio::spawn(forward(events, sender, connection.end.clone(), endpoints.closing, place));
+    let events = stream::unfold(receiver, async |mut receiver| {
+        let event = receiver.recv().await?;
+        Some((Ok::<_, Infallible>(event), receiver))
+    });
+    let answer = Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE));
+    Ok(([(CACHE_CONTROL, "no-store")], answer).into_response())
+}
+
+/// The present state of an election, then its changes.
+fn events_of(entry: &ElectionEntry, is_set: bool) -> BoxStream<'static, NamedEvent> {
+    let name: Option<Arc<str>> = is_set.then(|| entry.leadership.candidate_info().election.as_str().into());
+    let (current, events) = entry.leadership.watch(clock::now().at);
+    let later = stream::unfold(events, |mut events| async move {
+        match events.recv().await {
+            Ok(event) => Some((Some(event), events)),
+            Err(broadcast::error::RecvError::Lagged(_)) => Some((None, events)),
+            Err(broadcast::error::RecvError::Closed) => None,
+        }
+    });
+    let all = stream::once(ready(Some(current))).chain(later);
+    all.map(move |events| Some((name.clone(), events?))).boxed()
+}
+
+/// Forwards events until the watcher leaves, falls behind or the server closes. If it fell behind, ends its connection.
+async fn forward(
+    mut events: BoxStream<'static, NamedEvent>,
+    watcher: mpsc::Sender<Event>,
+    cut_off: CancellationToken,
+    closing: CancellationToken,
+    _place: OwnedSemaphorePermit,
+) {
+    loop {
+        let next = tokio::select! {
+            biased;
+            next = events.next() => next,
+            () = watcher.closed() => return,
+            () = closing.cancelled() => return,
+        };
+        let Some(next) = next else { return };
+        let Some((election, next)) = next else { return cut_off.cancel() };
+        // Thousands of elections may have an event at the same instant, which says nothing about the watcher.
+        if watcher.send_timeout(event(election.as_deref(), &next), STALL_LIMIT).await.is_err() {
+            return cut_off.cancel();
+        }
+    }
+}
+
+#[derive(Serialize)]
+struct Data<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    election: Option<&'a str>,
+    #[serde(flatten)]
+    events: &'a ElectionEvent,
+}
+
+fn event(election: Option<&str>, events: &ElectionEvent) -> Event {
+    let data = serde_json::to_string(&Data { election, events }).unwrap_or_default();
+    Event::default().event(events.kind.word()).id(events.id.to_string()).data(data)
+}
+
+/// Notifies watchers of changes that are due to time alone, also if the election's own task hangs. Ends only with an
+/// error, if the kernel refuses a timer.
+pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = io::Result<()>>> {
+    let mut alarm = Alarm::new()?;
+    let interval = directory.candidate_info().ttl / LOOKS_PER_TTL;
+    Ok(async move {
+        loop {
+            let now = clock::now();
+            let notice = |entry: &Arc<ElectionEntry>| {
+                entry.leadership.report_jeopardy(now);
+                entry.leadership.next_jeopardy()
+            };
+            let next =
+                directory.all().iter().filter_map(notice).fold(now.at.plus(interval), Moment::earliest);
+            alarm.wait(next, now.at).await?;
+        }
+    })
+}

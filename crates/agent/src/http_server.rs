@@ -1,0 +1,161 @@
+//! A candidate's HTTP server, on a thread of its own. It runs from before the campaign until after the handover.
+
+use std::net::{SocketAddr, TcpListener};
+use std::os::unix::net::UnixDatagram;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use quorate_config::Config;
+use quorate_runtime::metrics::Metrics;
+use quorate_runtime::{CandidateInfo, Directory, Mode};
+use tokio::runtime;
+use tokio::sync::oneshot;
+use tokio_util::sync::CancellationToken;
+
+use crate::agent_discovery;
+use crate::http::{self, Endpoints};
+
+/// How long to wait for the end of HTTP. Its own limit is shorter, unless a token file is on a file system that hangs.
+const HTTP_PATIENCE: Duration = Duration::from_secs(2);
+/// The port of `http.listen`, if none is configured.
+pub(crate) const DEFAULT_PORT: u16 = 9797;
+
+/// What to do if no port is configured and another process has the default one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TakenPort {
+    /// The process ends, because others expect it on this port.
+    Refuse,
+    /// The kernel chooses another port.
+    Replace,
+}
+
+/// A bound port and its address.
+pub(crate) struct Port {
+    listener: TcpListener,
+    pub(crate) address: SocketAddr,
+}
+
+impl Port {
+    pub(crate) fn bind(config: &Config, taken: TakenPort) -> Result<Self, http::BindError> {
+        let address = config.http.listen;
+        let bound = match http::bind(address) {
+            Err(error) if error.is_taken() && taken == TakenPort::Replace && !config.http.is_listen_given => {
+                let (listener, bound) = http::bind(SocketAddr::new(address.ip(), 0))?;
+                tracing::info!(
+                    taken = address.port(),
+                    port = bound.port(),
+                    "another process has the default port for HTTP: taking another one; --listen chooses it"
+                );
+                (listener, bound)
+            }
+            bound => bound?,
+        };
+        Ok(Self { listener: bound.0, address: bound.1 })
+    }
+}
+
+/// The elections of this process and their metrics.
+pub(crate) struct HttpServer {
+    pub(crate) directory: Directory,
+    metrics: Metrics,
+}
+
+impl HttpServer {
+    /// `info` is what all elections have in common.
+    pub(crate) fn new(config: &Config, info: CandidateInfo, mode: Mode) -> anyhow::Result<Self> {
+        let most_named = if mode == Mode::One { 1 } else { config.metrics.own_series };
+        let metrics = Metrics::new(&info, most_named)?;
+        Ok(Self { directory: Directory::new(info, mode, metrics.metrics_sink()), metrics })
+    }
+
+    /// Starts the server.
+    pub(crate) fn begin(self, config: &Config, port: Port) -> anyhow::Result<RunningHttpServer> {
+        let Self { directory, metrics } = self;
+        let Port { listener, address } = port;
+        let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
+        let shown = has_moved.then(|| agent_discovery::show(address)).flatten();
+        // Logged only now, because a reader of this line may send a signal at once.
+        tracing::info!(%address, "listening");
+        let closing = CancellationToken::new();
+        let all = directory.clone();
+        let scrape: http::Scrape = Arc::new(move || {
+            let leaderships: Vec<_> = all.all().iter().map(|entry| entry.leadership.clone()).collect();
+            metrics.render(&leaderships).map_err(|error| error.to_string())
+        });
+        let token_file = config.http.resign_token_file.clone();
+        let endpoints = Endpoints::new(directory, scrape, config.readiness, token_file, closing.clone());
+        let ended = on_a_thread("quorate-http", move || http::serve(listener, endpoints))
+            .context("cannot start the thread for HTTP")?;
+        Ok(RunningHttpServer { closing, ended, _shown: shown })
+    }
+}
+
+/// The thread of the HTTP server.
+pub(crate) struct RunningHttpServer {
+    closing: CancellationToken,
+    ended: oneshot::Receiver<std::io::Result<()>>,
+    _shown: Option<UnixDatagram>,
+}
+
+impl RunningHttpServer {
+    /// Returns when the server has ended by itself, which it never should. Dropping the future changes nothing.
+    pub(crate) async fn broken(&mut self) -> anyhow::Error {
+        match (&mut self.ended).await {
+            Ok(Ok(())) => anyhow::anyhow!("the HTTP server ended by itself"),
+            Ok(Err(error)) => error.into(),
+            Err(_) => anyhow::anyhow!("the HTTP thread failed"),
+        }
+    }
+
+    /// Answers the open requests, within a limit, and ends the server.
+    pub(crate) async fn end(self) -> anyhow::Result<()> {
+        self.closing.cancel();
+        match tokio::time::timeout(HTTP_PATIENCE, self.ended).await {
+            Ok(Ok(ended)) => Ok(ended?),
+            Ok(Err(_)) => bail!("the HTTP thread failed"),
+            Err(_) => Ok(()),
+        }
+    }
+}
+
+/// Runs a task in a runtime on a thread of its own, and sends its result. Does not wait for the runtime's other
+/// threads, which may block for ever while they read a file.
+fn on_a_thread<F: Future<Output = std::io::Result<()>> + 'static>(
+    name: &str,
+    task: impl FnOnce() -> F + Send + 'static,
+) -> std::io::Result<oneshot::Receiver<std::io::Result<()>>> {
+    let (sender, ended) = oneshot::channel();
+    let run = move || {
+        let outcome = runtime::Builder::new_current_thread().enable_all().build().and_then(|runtime| {
+            let outcome = runtime.block_on(task());
+            runtime.shutdown_background();
+            outcome
+        });
+        // There is no receiver if the process is ending anyway.
+        let _ = sender.send(outcome);
+    };
+    std::thread::Builder::new().name(name.to_owned()).spawn(run)?;
+    Ok(ended)
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[tokio::test]
+    async fn a_thread_ends_although_a_file_that_it_reads_hangs() {
+        let (hang, hanging) = std::sync::mpsc::channel::<()>();
+        let ended = on_a_thread("hanging", move || async {
+            let (reads, is_reading) = oneshot::channel();
+            tokio::task::spawn_blocking(move || {
+                let _ = reads.send(());
+                hanging.recv()
+            });
+            is_reading.await.map_err(std::io::Error::other)
+        });
+        tokio::time::timeout(Duration::from_secs(5), ended.unwrap()).await.unwrap().unwrap().unwrap();
+        drop(hang);
+    }
+}

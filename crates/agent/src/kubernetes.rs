@@ -1,0 +1,133 @@
+//! Shows the leader in a Kubernetes cluster: by the pod's label, an endpoint slice, the deletion cost, Events, and a
+//! Lease for people to look at. The only module that uses kube.
+//!
+//! Promise: these objects are hints for routing and for people, never fences. They are written after leadership has
+//! begun, and withdrawn at `soft` and before the lease is released; failed writes are repeated. An object of a newer
+//! term is left alone. The election waits for the API server only to close this gate, and not for long (ADR 0011).
+//!
+//! A set of elections has only Events. Assumes that no two candidates of one election share a pod.
+
+mod events;
+mod follow;
+mod mirror;
+mod object;
+mod pace;
+mod pod;
+mod proxy;
+mod publishers;
+mod server;
+mod slice;
+
+use std::io;
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::OptionFuture;
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::LocalSet;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use events::{EventRecorder, write_events};
+use publishers::publish;
+use quorate_config::{Config, PodInfo};
+use quorate_runtime::{Alarm, Directory, ElectionHandle, MetricsSink};
+use quorate_supervisor::gate::{Gate, GateKind, ORDERS_WAITING, thread, threaded};
+use server::ApiClient;
+
+/// How long closing waits for the API server: this part of the ttl, and at most [`LONGEST_CLOSE`]. That is ten times
+/// what a healthy API server takes, and little compared to a ttl.
+const CLOSE_SHARE: u32 = 10;
+const LONGEST_CLOSE: Duration = Duration::from_secs(1);
+/// How long the end of the process waits for the last Events.
+const LONGEST_END: Duration = Duration::from_millis(900);
+
+/// The thread that writes to the cluster. It ends when this value is dropped.
+pub struct Cluster {
+    recorder: EventRecorder,
+    /// All publishers as one gate, until the single election has taken it.
+    gate: Option<Box<dyn Gate>>,
+    end: DropGuard,
+    /// Completes when the thread has ended, in whatever way.
+    ended: oneshot::Receiver<()>,
+}
+
+/// What all publishers share.
+struct GateContext {
+    server: ApiClient,
+    pod: PodInfo,
+    /// The name of the election, or of the set.
+    election: String,
+    identity: String,
+    ttl: Duration,
+    recorder: EventRecorder,
+}
+
+impl Cluster {
+    /// Starts the thread, if a gate is configured. A single election must be in the directory already.
+    ///
+    /// # Errors
+    ///
+    /// The system gives no thread or timer. An API server that cannot be reached is no error.
+    pub fn start(config: &Config, directory: &Directory) -> io::Result<Option<Self>> {
+        let gates = config.gates.clone();
+        let Some(pod) = config.pod.clone().filter(|_| gates.is_any()) else { return Ok(None) };
+        let (info, metrics_sink) = (directory.candidate_info().clone(), directory.metrics_sink());
+        let single =
+            directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.leadership.clone());
+        let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
+        let (commands, received) = mpsc::channel(ORDERS_WAITING);
+        // The objects are hints: an outdated one is no reason to keep the lease.
+        let close_limit = Some((info.ttl / CLOSE_SHARE).min(LONGEST_CLOSE));
+        let send = move |command| drop(commands.try_send(command));
+        let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));
+        let (end, (has_ended, ended)) = (CancellationToken::new(), oneshot::channel());
+        let cluster = Self { recorder: recorder.clone(), gate, end: end.clone().drop_guard(), ended };
+        thread::start("quorate-kube", Alarm::new, move |runtime, alarm| {
+            let (server, election, identity) = (ApiClient::new(metrics_sink), info.election, info.identity);
+            let context = Rc::new(GateContext { server, pod, election, identity, ttl: info.ttl, recorder });
+            let publishing =
+                single.map(|handle| publish(Rc::clone(&context), gates, handle, received, alarm));
+            // No part is a task of its own, so a panic in any of them ends the thread.
+            LocalSet::new().block_on(&runtime, async {
+                let publishing = end.run_until_cancelled(OptionFuture::from(publishing));
+                tokio::join!(publishing, write_events(&context, queue, &end));
+            });
+            // Does not wait for a file that takes for ever to read.
+            runtime.shutdown_background();
+            // The receiver may be gone.
+            let _ = has_ended.send(());
+        })?;
+        Ok(Some(cluster))
+    }
+
+    /// To be used in place of the election's `metrics_sink`, to which it passes everything on.
+    #[must_use]
+    pub fn metrics_sink(
+        &self,
+        election: ElectionHandle,
+        metrics_sink: Arc<dyn MetricsSink>,
+    ) -> Arc<dyn MetricsSink> {
+        self.recorder.observe(election, metrics_sink)
+    }
+
+    /// The gate of a single election, once; `None` for a set.
+    pub fn take_gate(&mut self) -> Option<Box<dyn Gate>> {
+        self.gate.take()
+    }
+
+    /// Returns when the thread has ended by itself, which it never should. Dropping the future changes nothing.
+    pub async fn broken(&mut self) {
+        if !self.ended.is_terminated() {
+            let _ = (&mut self.ended).await;
+        }
+    }
+
+    /// Writes the last Events and ends the thread. Events that are not written in time are lost.
+    pub async fn end(self) {
+        drop(self.end);
+        if !self.ended.is_terminated() {
+            let _ = tokio::time::timeout(LONGEST_END, self.ended).await;
+        }
+    }
+}

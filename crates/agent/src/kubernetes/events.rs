@@ -1,0 +1,129 @@
+//! Events about this pod: what `kubectl describe pod` shows of its elections.
+//!
+//! Each is written once, in order, and given up after a while: an Event that comes an hour late helps nobody.
+
+mod kinds;
+mod recorder;
+
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::ObjectReference;
+use k8s_openapi::api::events::v1::Event;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
+use kube::api::{Api, ObjectMeta, PostParams};
+use quorate_runtime::{Fact, GateErrorKind, GateName};
+use tokio::sync::mpsc;
+use tokio::time::MissedTickBehavior;
+use tokio_util::sync::CancellationToken;
+
+pub(super) use self::kinds::PodEvent;
+pub(super) use self::recorder::EventRecorder;
+use self::recorder::RecordedEvent;
+use super::GateContext;
+use super::follow::Health;
+use super::object::{ELECTION, reference};
+use super::pace::Pace;
+use super::server::RequestError;
+
+/// With pauses that double up to ten seconds, this takes a minute and a half.
+const ATTEMPTS: usize = 12;
+/// The least time between two Events that count those beyond the limit.
+const SUMMARY_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Runs until `end` is cancelled. Then it tries once to write each Event that still waits.
+pub(super) async fn write_events(
+    context: &GateContext,
+    mut recorded: mpsc::Receiver<RecordedEvent>,
+    end: &CancellationToken,
+) {
+    let health = Health::new(GateName::Events, context.election.clone(), context.server.metrics_sink());
+    let mut writer = EventWriter { context, health, end, last_name: 0 };
+    let mut summaries = tokio::time::interval(SUMMARY_INTERVAL);
+    summaries.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            biased;
+            () = end.cancelled() => break,
+            Some(event) = recorded.recv() => writer.deliver(&event).await,
+            _ = summaries.tick() => context.recorder.record_suppressed(&context.election),
+        }
+    }
+    context.recorder.record_suppressed(&context.election);
+    while let Ok(event) = recorded.try_recv() {
+        writer.deliver(&event).await;
+    }
+}
+
+/// Set by the test of what happens when this thread dies.
+fn is_planted_to_panic() -> bool {
+    cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_PANIC_AT_EVENT").is_some()
+}
+
+struct EventWriter<'a> {
+    context: &'a GateContext,
+    health: Health,
+    end: &'a CancellationToken,
+    /// The number in the name of the last Event.
+    last_name: i128,
+}
+
+impl EventWriter<'_> {
+    async fn deliver(&mut self, recorded: &RecordedEvent) {
+        assert!(!is_planted_to_panic(), "a planted bug");
+        let event = self.event(recorded);
+        let mut pace = Pace::default();
+        for _ in 0..ATTEMPTS {
+            let error = match self.create(&event).await {
+                Ok(()) => return self.health.succeeded(),
+                Err(error) => error,
+            };
+            self.health.failed(&error);
+            tokio::select! {
+                biased;
+                () = self.end.cancelled() => break,
+                () = tokio::time::sleep(pace.next(error.wait)) => {}
+            }
+        }
+        self.context
+            .server
+            .metrics_sink()
+            .note(Fact::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+    }
+
+    async fn create(&self, event: &Event) -> Result<(), RequestError> {
+        let GateContext { server, pod, .. } = self.context;
+        let create = async |client| {
+            Api::<Event>::namespaced(client, &pod.namespace).create(&PostParams::default(), event).await
+        };
+        match server.change(GateName::Events, create).await {
+            // An earlier attempt has written it, and only the response was lost.
+            Err(error) if error.kind == GateErrorKind::Conflict => Ok(()),
+            created => created.map(drop),
+        }
+    }
+
+    fn event(&mut self, RecordedEvent { at, election, event }: &RecordedEvent) -> Event {
+        let pod = &self.context.pod;
+        // Two Events of one microsecond need two names.
+        self.last_name = at.as_nanosecond().max(self.last_name + 1);
+        let (reason, action, is_normal) = event.words();
+        Event {
+            action: Some(action.to_owned()),
+            event_time: Some(MicroTime(*at)),
+            metadata: ObjectMeta {
+                // Kubernetes names its own Events in this way: by object and time.
+                name: Some(format!("{}.{:x}", pod.name, self.last_name)),
+                namespace: Some(pod.namespace.clone()),
+                annotations: Some([(ELECTION.to_owned(), election.clone())].into()),
+                ..ObjectMeta::default()
+            },
+            note: Some(event.sentence(election)),
+            reason: Some(reason.to_owned()),
+            regarding: Some(ObjectReference { api_version: Some("v1".to_owned()), ..reference(pod) }),
+            reporting_controller: Some("quorate.dev/quorate".to_owned()),
+            reporting_instance: Some(pod.name.clone()),
+            type_: Some(if is_normal { "Normal" } else { "Warning" }.to_owned()),
+            ..Event::default()
+        }
+    }
+}

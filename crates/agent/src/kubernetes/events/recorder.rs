@@ -1,0 +1,189 @@
+//! Makes Events of what elections report, at a limited rate.
+//!
+//! Each reason has a limit of its own, so that a thousand elections that are won do not hide one command that fails.
+//! Events beyond the limit are counted.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use k8s_openapi::jiff::Timestamp;
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{ElectionHandle, Fact, GateErrorKind, GateName, MetricsSink, WorkEnd, end_word};
+use tokio::sync::mpsc;
+
+use super::kinds::PodEvent;
+use crate::kubernetes::object::wall_time;
+
+/// The most Events of one reason in a [`PERIOD`]: more than a single election makes, and about a screen of `kubectl
+/// describe`.
+const MOST_PER_REASON: u32 = 30;
+const PERIOD: Duration = Duration::from_mins(1);
+/// How many may wait: room for the most of four reasons at once.
+const WAITING: usize = 128;
+
+/// An Event that waits to be written.
+pub(in crate::kubernetes) struct RecordedEvent {
+    pub(super) at: Timestamp,
+    pub(super) election: String,
+    pub(super) event: PodEvent,
+}
+
+/// Queues Events, from any thread. The caller does not learn whether they are written.
+#[derive(Clone)]
+pub(in crate::kubernetes) struct EventRecorder(Arc<Shared>);
+
+struct Shared {
+    metrics_sink: Arc<dyn MetricsSink>,
+    is_on: bool,
+    sender: mpsc::Sender<RecordedEvent>,
+    limit: Mutex<RateLimit>,
+    /// How many elections have no quorum of voters. They share the voters, so only the first and the last make an Event.
+    without_quorum: AtomicUsize,
+}
+
+impl EventRecorder {
+    pub(in crate::kubernetes) fn new(
+        metrics_sink: Arc<dyn MetricsSink>,
+        is_on: bool,
+    ) -> (Self, mpsc::Receiver<RecordedEvent>) {
+        let (sender, receiver) = mpsc::channel(WAITING);
+        let (limit, without_quorum) = Default::default();
+        (Self(Arc::new(Shared { metrics_sink, is_on, sender, limit, without_quorum })), receiver)
+    }
+
+    /// A sink for one election, which records its Events and passes everything on to `next`.
+    pub(in crate::kubernetes) fn observe(
+        &self,
+        election: ElectionHandle,
+        next: Arc<dyn MetricsSink>,
+    ) -> Arc<dyn MetricsSink> {
+        let (term, lacks_quorum) = Default::default();
+        Arc::new(ElectionObserver { recorder: self.clone(), election, next, term, lacks_quorum })
+    }
+
+    pub(in crate::kubernetes) fn record(&self, election: &str, event: PodEvent) {
+        if self.0.is_on && lock(&self.0.limit).admits(event.words().0, clock::now().at) {
+            self.queue(election, event);
+        }
+    }
+
+    /// Records one Event about those that were beyond the limit since the last call, if there are any.
+    pub(super) fn record_suppressed(&self, set: &str) {
+        let counts = std::mem::take(&mut lock(&self.0.limit).suppressed);
+        if !counts.is_empty() {
+            self.queue(set, PodEvent::Suppressed(counts));
+        }
+    }
+
+    fn queue(&self, election: &str, event: PodEvent) {
+        if self
+            .0
+            .sender
+            .try_send(RecordedEvent { at: wall_time(), election: election.to_owned(), event })
+            .is_err()
+        {
+            self.0
+                .metrics_sink
+                .note(Fact::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+        }
+    }
+}
+
+#[derive(Default)]
+struct RateLimit {
+    /// For each reason: when its period began, and how many Events it has had since.
+    periods: BTreeMap<&'static str, (Moment, u32)>,
+    suppressed: BTreeMap<&'static str, u64>,
+}
+
+impl RateLimit {
+    fn admits(&mut self, reason: &'static str, now: Moment) -> bool {
+        let (begun, count) = self.periods.entry(reason).or_insert((now, 0));
+        if now.observer_elapsed(*begun) >= PERIOD {
+            (*begun, *count) = (now, 0);
+        }
+        let is_admitted = *count < MOST_PER_REASON;
+        if is_admitted {
+            *count += 1;
+        } else {
+            *self.suppressed.entry(reason).or_default() += 1;
+        }
+        is_admitted
+    }
+}
+
+struct ElectionObserver {
+    recorder: EventRecorder,
+    election: ElectionHandle,
+    next: Arc<dyn MetricsSink>,
+    /// The latest term. The election has none any more when it reports the end.
+    term: Mutex<Option<Term>>,
+    lacks_quorum: AtomicBool,
+}
+
+impl MetricsSink for ElectionObserver {
+    fn note(&self, fact: Fact) {
+        self.next.note(fact);
+        if let Some(event) = self.event(fact) {
+            self.recorder.record(&self.election.candidate_info().election, event);
+        }
+    }
+}
+
+impl ElectionObserver {
+    fn event(&self, fact: Fact) -> Option<PodEvent> {
+        match fact {
+            Fact::Elected(reason) => {
+                let term = self.election.claim().map(|claim| claim.term);
+                *lock(&self.term) = term;
+                Some(PodEvent::Elected { term, after: reason.word() })
+            }
+            Fact::Ended(EndReason::Resigned) => Some(PodEvent::Released { term: *lock(&self.term) }),
+            Fact::Ended(reason) => Some(PodEvent::Lost { term: *lock(&self.term), why: end_word(reason) }),
+            Fact::EpochReset(kind) => Some(PodEvent::EpochReset(kind)),
+            Fact::WorkFailed { code } => Some(PodEvent::WorkerFailed { code }),
+            Fact::WorkEnded(WorkEnd::Killed) => Some(PodEvent::WorkerKilled),
+            Fact::Quorum(has_quorum) => self.set_quorum(has_quorum),
+            _ => None,
+        }
+    }
+
+    fn set_quorum(&self, has_quorum: bool) -> Option<PodEvent> {
+        let count = &self.recorder.0.without_quorum;
+        match (self.lacks_quorum.swap(!has_quorum, Ordering::Relaxed), has_quorum) {
+            (false, false) => (count.fetch_add(1, Ordering::Relaxed) == 0).then_some(PodEvent::QuorumLost),
+            (true, true) => (count.fetch_sub(1, Ordering::Relaxed) == 1).then_some(PodEvent::QuorumRestored),
+            (false, true) | (true, false) => None,
+        }
+    }
+}
+
+impl Drop for ElectionObserver {
+    /// An election that was removed does not count any more. That says nothing about the voters.
+    fn drop(&mut self) {
+        self.set_quorum(true);
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_reason_has_a_limit_of_its_own_in_each_period() {
+        let (mut limit, now) = (RateLimit::default(), clock::now().at);
+        let mut admitted = |reason, at| (0..10_000).filter(|_| limit.admits(reason, at)).count();
+        assert_eq!(admitted("LeaderElected", now), 30);
+        assert_eq!(admitted("LeaderElected", now.plus(PERIOD / 2)), 0);
+        assert_eq!(admitted("LeaderLost", now.plus(PERIOD / 2)), 30);
+        assert_eq!(admitted("LeaderElected", now.plus(PERIOD)), 30);
+        assert_eq!(limit.suppressed["LeaderElected"], 29_940);
+    }
+}

@@ -1,0 +1,268 @@
+//! One publisher: writes an object of the cluster until it says what it should.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::Term;
+use quorate_runtime::{Fact, GateErrorKind, GateName, MetricsSink};
+use tokio::sync::watch;
+
+use super::pace::Pace;
+use super::server::{REQUEST_LIMIT, RequestError};
+
+/// Requests that were sent before the wanted state changed have arrived by then, or never will.
+const LATE_LIMIT: Duration = REQUEST_LIMIT.saturating_mul(2);
+
+/// What an object should say.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum DesiredObject {
+    /// This candidate leads with this term.
+    Leader(Term),
+    /// It does not lead. The term is its latest one, if it ever led.
+    NotLeader(Option<Term>),
+}
+
+/// The result of the latest attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Tried {
+    goal: DesiredObject,
+    /// The object says what it should.
+    is_settled: bool,
+}
+
+/// Receives the result of each attempt of one publisher.
+pub(super) type Tries = watch::Receiver<Option<Tried>>;
+
+/// An object of the cluster that may say who leads.
+pub(super) trait Publisher {
+    fn gate(&self) -> GateName;
+
+    /// Returns once the object says so, or says nothing that misleads anybody. The future may be dropped.
+    async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError>;
+
+    /// The object may have changed: what is known of it does not count any more.
+    fn forget(&mut self);
+
+    /// Time between two checks of an object that says what it should.
+    fn resync_interval(&self) -> Duration;
+
+    /// This time has passed.
+    fn begin_resync(&mut self) {
+        self.forget();
+    }
+}
+
+/// Runs until the sender of `wanted` is dropped.
+pub(super) async fn follow<M: Publisher>(
+    mut publisher: M,
+    election: String,
+    metrics_sink: Arc<dyn MetricsSink>,
+    mut wanted: watch::Receiver<DesiredObject>,
+    tries: watch::Sender<Option<Tried>>,
+) {
+    let mut health = Health::new(publisher.gate(), election, metrics_sink);
+    let mut pace = Pace::default();
+    let mut has_turned = false;
+    loop {
+        let goal = *wanted.borrow_and_update();
+        if tries.borrow().is_some_and(|tried| tried.goal != goal) {
+            // The earlier result does not count any more, as soon as anything else is sent.
+            tries.send_replace(None);
+        }
+        let made = tokio::select! {
+            biased;
+            changed = wanted.changed() => Err(changed),
+            made = publisher.reconcile(goal) => Ok(made),
+        };
+        let rest = match made {
+            Err(Err(_)) => return,
+            Err(Ok(())) => {
+                publisher.forget();
+                has_turned = true;
+                continue;
+            }
+            Ok(Ok(())) => {
+                health.succeeded();
+                pace = Pace::default();
+                tries.send_replace(Some(Tried { goal, is_settled: true }));
+                match goal {
+                    DesiredObject::Leader(_) => Some(publisher.resync_interval()),
+                    DesiredObject::NotLeader(_) if std::mem::take(&mut has_turned) => Some(LATE_LIMIT),
+                    DesiredObject::NotLeader(_) => None,
+                }
+            }
+            Ok(Err(error)) => {
+                health.failed(&error);
+                publisher.forget();
+                tries.send_replace(Some(Tried { goal, is_settled: false }));
+                Some(pace.next(error.wait))
+            }
+        };
+        let changed = tokio::select! {
+            biased;
+            changed = wanted.changed() => changed.map(|()| has_turned = true),
+            () = until(rest) => {
+                publisher.begin_resync();
+                Ok(())
+            }
+        };
+        if changed.is_err() {
+            return;
+        }
+    }
+}
+
+/// Returns when the object of this publisher says what is wanted, or when the publisher has ended.
+pub(super) async fn until_settled(tries: &mut Tries, wanted: DesiredObject) {
+    let settled = Some(Tried { goal: wanted, is_settled: true });
+    // An error means that the process ends.
+    let _ = tries.wait_for(|tried| *tried == settled).await;
+}
+
+/// Passes on what is wanted to the second group of publishers, once every publisher of the first group has tried to
+/// show it. Routing is more urgent than what people look at, and two writers of one pod would cause a conflict. A
+/// withdrawal is passed on at once, because closing waits only for a short time.
+pub(super) async fn hold_back(
+    mut first: Vec<Tries>,
+    mut wanted: watch::Receiver<DesiredObject>,
+    later: watch::Sender<DesiredObject>,
+) {
+    loop {
+        let goal = *wanted.borrow_and_update();
+        let tried = async {
+            if matches!(goal, DesiredObject::NotLeader(_)) {
+                return;
+            }
+            for tries in &mut first {
+                let _ = tries.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
+            }
+        };
+        let changed = tokio::select! {
+            biased;
+            changed = wanted.changed() => changed,
+            () = tried => {
+                later.send_if_modified(|now| std::mem::replace(now, goal) != goal);
+                wanted.changed().await
+            }
+        };
+        if changed.is_err() {
+            return;
+        }
+    }
+}
+
+async fn until(rest: Option<Duration>) {
+    match rest {
+        Some(rest) => tokio::time::sleep(rest).await,
+        None => std::future::pending().await,
+    }
+}
+
+/// Counts every failure, and logs each change once.
+pub(super) struct Health {
+    gate: GateName,
+    election: String,
+    metrics_sink: Arc<dyn MetricsSink>,
+    /// The kind of the failure that was logged last, until a request succeeds.
+    logged: Option<GateErrorKind>,
+}
+
+impl Health {
+    pub(super) fn new(gate: GateName, election: String, metrics_sink: Arc<dyn MetricsSink>) -> Self {
+        Self { gate, election, metrics_sink, logged: None }
+    }
+
+    pub(super) fn succeeded(&mut self) {
+        if self.logged.take().is_none() {
+            return;
+        }
+        self.metrics_sink.note(Fact::GateFailing { gate: self.gate, is_failing: false });
+        tracing::info!(election = %self.election, gate = self.gate.word(),
+            "the Kubernetes object is up to date again");
+    }
+
+    pub(super) fn failed(&mut self, error: &RequestError) {
+        self.metrics_sink.note(Fact::GateFailed { gate: self.gate, kind: error.kind });
+        if self.logged.replace(error.kind) == Some(error.kind) {
+            return;
+        }
+        self.metrics_sink.note(Fact::GateFailing { gate: self.gate, is_failing: true });
+        tracing::warn!(election = %self.election, gate = self.gate.word(), kind = error.kind.word(),
+            error = %error.text, "cannot update the Kubernetes object; trying again. Leadership does not \
+            depend on it");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may fail by panicking")]
+    use super::*;
+
+    struct Deaf;
+
+    impl MetricsSink for Deaf {
+        fn note(&self, _: Fact) {}
+    }
+
+    /// An object that never gets to show a leader.
+    struct Unanswered;
+
+    impl Publisher for Unanswered {
+        fn gate(&self) -> GateName {
+            GateName::PodLabel
+        }
+
+        async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
+            if matches!(wanted, DesiredObject::Leader(_)) {
+                std::future::pending::<()>().await;
+            }
+            Ok(())
+        }
+
+        fn forget(&mut self) {}
+
+        fn resync_interval(&self) -> Duration {
+            Duration::MAX
+        }
+    }
+
+    #[tokio::test]
+    async fn the_second_rank_waits_to_show_and_never_to_take_away() {
+        let (sender, tries) = watch::channel(None);
+        let (want, wanted) = watch::channel(DesiredObject::NotLeader(None));
+        let (later, mut passed_on) = watch::channel(DesiredObject::NotLeader(None));
+        let test = async {
+            want.send_replace(DesiredObject::Leader(5));
+            tokio::task::yield_now().await;
+            assert_eq!(*passed_on.borrow(), DesiredObject::NotLeader(None), "nobody has tried");
+            sender.send_replace(Some(Tried { goal: DesiredObject::Leader(5), is_settled: false }));
+            passed_on.wait_for(|it| *it == DesiredObject::Leader(5)).await.unwrap();
+            want.send_replace(DesiredObject::NotLeader(Some(5)));
+            passed_on.wait_for(|it| *it == DesiredObject::NotLeader(Some(5))).await.unwrap();
+        };
+        tokio::select! {
+            () = hold_back(vec![tries], wanted, later) => {}
+            () = test => return,
+        }
+        panic!("it ends only with whoever wants something");
+    }
+
+    /// Withdrawn, shown again, and withdrawn: the result of the first withdrawal does not count for the last.
+    #[tokio::test]
+    async fn what_was_settled_is_not_any_more_once_something_else_is_sent() {
+        let (want, wanted) = watch::channel(DesiredObject::NotLeader(Some(5)));
+        let (sender, mut tries) = watch::channel(None);
+        let test = async {
+            until_settled(&mut tries, DesiredObject::NotLeader(Some(5))).await;
+            want.send_replace(DesiredObject::Leader(5));
+            tries.wait_for(Option::is_none).await.unwrap();
+            want.send_replace(DesiredObject::NotLeader(Some(5)));
+            until_settled(&mut tries, DesiredObject::NotLeader(Some(5))).await;
+        };
+        tokio::select! {
+            () = follow(Unanswered, "orders".to_owned(), Arc::new(Deaf), wanted, sender) => {}
+            () = test => return,
+        }
+        panic!("it ends only with whoever wants something");
+    }
+}

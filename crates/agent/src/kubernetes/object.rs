@@ -1,0 +1,193 @@
+//! What the objects have in common: the election that they belong to, and the term that wrote them.
+
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use std::time::Duration;
+
+use k8s_openapi::NamespaceResourceScope;
+use k8s_openapi::api::core::v1::ObjectReference;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use k8s_openapi::jiff::Timestamp;
+use kube::Resource;
+use kube::api::{Api, ObjectMeta, Patch, PatchParams};
+use quorate_config::PodInfo;
+use quorate_host::clock;
+use quorate_proto::Term;
+use quorate_runtime::{GateErrorKind, GateName};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
+use super::GateContext;
+use super::follow::DesiredObject;
+use super::server::RequestError;
+
+/// Annotations with the election and the term of an object, and its holder, for people.
+pub(super) const ELECTION: &str = "quorate.dev/election";
+pub(super) const TERM: &str = "quorate.dev/term";
+const HOLDER: &str = "quorate.dev/holder";
+
+/// After this many conflicts in a row, each followed by reading and comparing again, a conflict counts as an error.
+const CONFLICTS_AT_ONCE: usize = 4;
+
+/// Shortest time between two checks of what is shown, so that a short ttl causes no more requests than the default one.
+pub(super) const SHORTEST_REST: Duration = Duration::from_secs(10);
+
+/// Makes an object say what it should, and returns it. `change` returns what must be written, if anything. If `read` or
+/// `write` fails because somebody else has written meanwhile, this starts again.
+///
+/// # Errors
+///
+/// The first one of the three. Repeated conflicts are an error, too.
+pub(super) async fn settle<Seen, Change>(
+    mut known: Option<Seen>,
+    read: impl AsyncFn() -> Result<Seen, RequestError>,
+    change: impl Fn(&Seen) -> Result<Option<Change>, RequestError>,
+    write: impl AsyncFn(&Seen, Change) -> Result<Seen, RequestError>,
+) -> Result<Seen, RequestError> {
+    let mut conflicts = 0;
+    loop {
+        let once = async {
+            let seen = match known.take() {
+                Some(seen) => seen,
+                None => read().await?,
+            };
+            match change(&seen)? {
+                Some(change) => write(&seen, change).await,
+                None => Ok(seen),
+            }
+        };
+        match once.await {
+            Err(error) if error.kind == GateErrorKind::Conflict && conflicts < CONFLICTS_AT_ONCE => {
+                conflicts += 1;
+            }
+            settled => return settled,
+        }
+    }
+}
+
+pub(super) fn annotations(context: &GateContext, term: Term) -> BTreeMap<String, String> {
+    let (election, holder) = (context.election.clone(), context.identity.clone());
+    [(ELECTION, election), (TERM, term.to_string()), (HOLDER, holder)]
+        .map(|(key, value)| (key.to_owned(), value))
+        .into()
+}
+
+/// Like [`settle`], for an object that is written by server-side apply with the version that was read. If it does not
+/// exist and there is something to write, it is created as `blank`, which names nobody: so all that it will say is
+/// compared by its version, and nothing is overwritten that somebody else has created meanwhile.
+///
+/// # Errors
+///
+/// As [`settle`].
+pub(super) async fn publish<K>(
+    (context, gate, name): (&GateContext, GateName, &str),
+    known: Option<K>,
+    wanted: DesiredObject,
+    blank: impl Fn() -> K,
+    change: impl Fn(&K) -> Result<Option<K>, RequestError>,
+) -> Result<Option<K>, RequestError>
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope>
+        + Clone
+        + Debug
+        + Serialize
+        + DeserializeOwned,
+{
+    let GateContext { server, pod, .. } = context;
+    let apply = async |object: K, params: &PatchParams| {
+        let patch = Patch::Apply(object);
+        let write = async |client| Api::namespaced(client, &pod.namespace).patch(name, params, &patch).await;
+        server.change(gate, write).await.map(Some)
+    };
+    let read = async || {
+        let find = async |client| Api::namespaced(client, &pod.namespace).get_opt(name).await;
+        match (server.ask(find).await?, wanted) {
+            (None, DesiredObject::Leader(_)) => apply(blank(), &PatchParams::apply("quorate-making")).await,
+            (found, _) => Ok(found),
+        }
+    };
+    // One name for all terms: the server keeps names for ever.
+    let write = async |_: &_, object| apply(object, &PatchParams::apply("quorate").force()).await;
+    let change = |seen: &Option<K>| seen.as_ref().map_or(Ok(None), &change);
+    settle(known.map(Some), read, change, write).await
+}
+
+/// A reference to the pod, for other objects.
+pub(super) fn reference(pod: &PodInfo) -> ObjectReference {
+    ObjectReference {
+        kind: Some("Pod".to_owned()),
+        name: Some(pod.name.clone()),
+        namespace: Some(pod.namespace.clone()),
+        uid: pod.uid.clone(),
+        ..ObjectReference::default()
+    }
+}
+
+/// The owner of an object. Kubernetes removes an object once all its owners are gone.
+pub(super) fn belongs_to(kind: &str, name: &str, uid: Option<&str>) -> Option<Vec<OwnerReference>> {
+    let uid = uid?.to_owned();
+    let (api_version, kind, name) = ("v1".to_owned(), kind.to_owned(), name.to_owned());
+    Some(vec![OwnerReference { api_version, kind, name, uid, ..OwnerReference::default() }])
+}
+
+pub(super) fn wall_time() -> Timestamp {
+    let now = i64::try_from(clock::now().wall_us).ok().and_then(|us| Timestamp::from_microsecond(us).ok());
+    now.unwrap_or(Timestamp::UNIX_EPOCH)
+}
+
+pub(super) fn term_of(meta: &ObjectMeta, key: &str) -> Option<Term> {
+    meta.annotations.as_ref()?.get(key)?.parse().ok()
+}
+
+pub(super) fn text<'a>(texts: Option<&'a BTreeMap<String, String>>, key: &str) -> Option<&'a str> {
+    texts?.get(key).map(String::as_str)
+}
+
+/// The error for an object of a newer term. `what` is its kind and name.
+pub(super) fn outdated(what: &str, newer: Term, term: Term) -> RequestError {
+    let sentence = format!(
+        "{what} was written with the newer term {newer}, and this candidate has {term}: not changed; if nobody leads with {newer} any more, \
+         remove its annotation with the term"
+    );
+    RequestError::new(GateErrorKind::Outdated, sentence)
+}
+
+/// Checks that an object may be written with server-side apply.
+///
+/// # Errors
+///
+/// The object belongs to somebody else, to another election, or to a newer term.
+pub(super) fn check_owner(
+    meta: &ObjectMeta,
+    what: &str,
+    election: &str,
+    label: (&str, &str),
+    names_somebody: bool,
+    term: Term,
+) -> Result<(), RequestError> {
+    if text(meta.labels.as_ref(), label.0) != Some(label.1) {
+        let sentence = format!(
+            "{what} does not belong to Quorate (no label {}={}): give another name",
+            label.0, label.1
+        );
+        return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+    }
+    match text(meta.annotations.as_ref(), ELECTION) {
+        Some(other) if other != election => {
+            let sentence = format!("{what} belongs to the election {other}: give each election its own");
+            return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+        }
+        // Quorate's objects have an election before they have a holder.
+        None if names_somebody => {
+            let sentence = format!(
+                "{what} has a holder and no election, so it does not belong to Quorate: give another name"
+            );
+            return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+        }
+        Some(_) | None => {}
+    }
+    match term_of(meta, TERM) {
+        Some(newer) if newer > term => Err(outdated(what, newer, term)),
+        Some(_) | None => Ok(()),
+    }
+}

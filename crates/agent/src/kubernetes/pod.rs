@@ -1,0 +1,207 @@
+//! Marks on this pod: the label that Services select, and the annotation that rollouts respect.
+//!
+//! Both go through `pods/status`, which takes labels and annotations but no spec, so that this right cannot change what
+//! runs. Two annotations next to the label name its election and term. A leader removes the label from every pod that
+//! has it with an older term, and writes its own term there, which a deposed leader in that pod finds when it wakes up.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{Api, ListParams, ObjectMeta, PartialObjectMeta, Patch, PatchParams};
+use quorate_proto::Term;
+use quorate_runtime::{GateErrorKind, GateName};
+use serde_json::{Value, json};
+
+use super::GateContext;
+use super::events::PodEvent;
+use super::follow::{DesiredObject, Publisher};
+use super::object::{SHORTEST_REST, outdated, settle, term_of, text};
+use super::server::RequestError;
+
+const LEADER: &str = "leader";
+const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
+/// More than the 0 of a pod without the annotation, and less than any value that a person chooses.
+const LEADER_COST: &str = "1";
+/// How often in a row the API server must refuse to list pods before the right counts as missing. One that starts
+/// refuses everybody until it has read the roles.
+const REFUSALS: u32 = 3;
+
+/// A pod without its spec and status.
+type Meta = PartialObjectMeta<Pod>;
+
+enum PodField {
+    Label { key: String, term_key: String, election_key: String },
+    DeletionCost,
+}
+
+pub(super) struct PodPublisher {
+    context: Rc<GateContext>,
+    kind: PodField,
+    seen: Option<ObjectMeta>,
+    /// How often in a row listing the other pods was refused.
+    refusals: u32,
+}
+
+impl PodPublisher {
+    pub(super) fn label(context: Rc<GateContext>, key: String) -> Self {
+        let (term_key, election_key) = (format!("{key}-term"), format!("{key}-election"));
+        Self { context, kind: PodField::Label { key, term_key, election_key }, seen: None, refusals: 0 }
+    }
+
+    pub(super) fn deletion_cost(context: Rc<GateContext>) -> Self {
+        Self { context, kind: PodField::DeletionCost, seen: None, refusals: 0 }
+    }
+
+    async fn read(&self) -> Result<ObjectMeta, RequestError> {
+        let GateContext { server, pod, .. } = &*self.context;
+        let read =
+            async |client| Api::<Pod>::namespaced(client, &pod.namespace).get_metadata(&pod.name).await;
+        Ok(server.ask(read).await?.metadata)
+    }
+
+    /// Fails if anybody has written since `seen` was read.
+    async fn write(
+        &self,
+        name: &str,
+        seen: &ObjectMeta,
+        mut change: Value,
+    ) -> Result<ObjectMeta, RequestError> {
+        let GateContext { server, pod, .. } = &*self.context;
+        change["resourceVersion"] = json!(seen.resource_version);
+        let patch = Patch::Merge(json!({"metadata": change}));
+        let write = async |client| {
+            let pods = Api::<Meta>::namespaced(client, &pod.namespace);
+            pods.patch_status(name, &PatchParams::default(), &patch).await
+        };
+        Ok(server.change(self.gate(), write).await?.metadata)
+    }
+
+    async fn make_own(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
+        let known = match self.kind {
+            PodField::Label { .. } => self.seen.take(),
+            // The label has been written since, which changed the version.
+            PodField::DeletionCost => None,
+        };
+        let change = |seen: &ObjectMeta| self.kind.change(seen, &self.context.election, wanted);
+        let write = async |seen: &ObjectMeta, change| self.write(&self.context.pod.name, seen, change).await;
+        self.seen = Some(settle(known, async || self.read().await, change, write).await?);
+        Ok(())
+    }
+
+    /// Removes the label from every other pod that has it for this election with an older term.
+    async fn repair(&self, term: Term) -> Result<(), RequestError> {
+        let PodField::Label { key, term_key, election_key } = &self.kind else { return Ok(()) };
+        let GateContext { server, pod, election, recorder, .. } = &*self.context;
+        let selector = ListParams::default().labels(&format!("{key}={LEADER}"));
+        let list =
+            async |client| Api::<Pod>::namespaced(client, &pod.namespace).list_metadata(&selector).await;
+        for other in server.ask(list).await?.items {
+            let meta = other.metadata;
+            let name = meta.name.clone().unwrap_or_default();
+            let is_ours = text(meta.annotations.as_ref(), election_key) == Some(election);
+            if name == pod.name || !is_ours {
+                continue;
+            }
+            match term_of(&meta, term_key) {
+                Some(newer) if newer > term => return Err(outdated(&format!("the pod {name}"), newer, term)),
+                Some(_) | None => {}
+            }
+            let change = json!({"labels": {key: null}, "annotations": {term_key: term.to_string()}});
+            match self.write(&name, &meta, change).await {
+                Ok(_) => {
+                    tracing::info!(%election, term, pod = name, "removed an outdated leader label from another pod");
+                    recorder.record(election, PodEvent::StaleLabelRepaired { pod: name });
+                }
+                // The pod is gone.
+                Err(error) if error.kind == GateErrorKind::Missing => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Publisher for PodPublisher {
+    fn gate(&self) -> GateName {
+        match self.kind {
+            PodField::Label { .. } => GateName::PodLabel,
+            PodField::DeletionCost => GateName::PodDeletionCost,
+        }
+    }
+
+    async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
+        // The other pods first: two labels are worse than none. Without the right to list pods, this one still gets it.
+        let repaired = match wanted {
+            DesiredObject::Leader(term) => self.repair(term).await,
+            DesiredObject::NotLeader(_) => Ok(()),
+        };
+        match &repaired {
+            Ok(()) if matches!(wanted, DesiredObject::Leader(_)) => self.refusals = 0,
+            Ok(()) => {}
+            Err(error) if error.kind == GateErrorKind::Forbidden => {
+                self.refusals = (self.refusals + 1).min(REFUSALS);
+                if self.refusals < REFUSALS {
+                    return repaired;
+                }
+            }
+            Err(_) => return repaired,
+        }
+        self.make_own(wanted).await.and(repaired)
+    }
+
+    fn forget(&mut self) {
+        self.seen = None;
+    }
+
+    fn resync_interval(&self) -> Duration {
+        self.context.ttl.max(SHORTEST_REST)
+    }
+}
+
+impl PodField {
+    /// What must be changed on this pod, if anything.
+    fn change(
+        &self,
+        seen: &ObjectMeta,
+        election: &str,
+        wanted: DesiredObject,
+    ) -> Result<Option<Value>, RequestError> {
+        let Self::Label { key, term_key, election_key } = self else {
+            let has = text(seen.annotations.as_ref(), DELETION_COST) == Some(LEADER_COST);
+            return Ok(match wanted {
+                DesiredObject::Leader(_) if !has => {
+                    Some(json!({"annotations": {DELETION_COST: LEADER_COST}}))
+                }
+                DesiredObject::NotLeader(_) if has => Some(json!({"annotations": {DELETION_COST: null}})),
+                DesiredObject::Leader(_) | DesiredObject::NotLeader(_) => None,
+            });
+        };
+        let has = text(seen.labels.as_ref(), key) == Some(LEADER);
+        let theirs = text(seen.annotations.as_ref(), election_key);
+        if has && theirs.is_some_and(|theirs| theirs != election) {
+            let theirs = theirs.unwrap_or_default();
+            let sentence = format!(
+                "the election {theirs} marks this pod with {key} too: give each its own gates.podLabel.key"
+            );
+            return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+        }
+        let newest = term_of(seen, term_key).filter(|_| theirs == Some(election));
+        match wanted {
+            DesiredObject::Leader(term) => match newest {
+                Some(newer) if newer > term => Err(outdated("this pod", newer, term)),
+                Some(same) if same == term && has => Ok(None),
+                Some(_) | None => Ok(Some(json!({"labels": {key: LEADER},
+                    "annotations": {term_key: term.to_string(), election_key: election}}))),
+            },
+            DesiredObject::NotLeader(None) => Ok(has.then(|| json!({"labels": {key: null}}))),
+            // The term is written even if there is no label: an earlier request that has not arrived yet then fails.
+            DesiredObject::NotLeader(Some(term)) if has || newest < Some(term) => {
+                let newest = newest.unwrap_or_default().max(term);
+                Ok(Some(json!({"labels": {key: null},
+                    "annotations": {term_key: newest.to_string(), election_key: election}})))
+            }
+            DesiredObject::NotLeader(Some(_)) => Ok(None),
+        }
+    }
+}

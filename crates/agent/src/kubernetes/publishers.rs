@@ -1,0 +1,131 @@
+//! The publishers of a single election: tells each what its object should say, as the gate opens and closes.
+
+use std::rc::Rc;
+
+use futures_util::future::{FutureExt, LocalBoxFuture, join_all};
+use quorate_config::GateSettings;
+use quorate_host::clock;
+use quorate_runtime::{Alarm, ElectionHandle};
+use quorate_supervisor::gate::GateCommand;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::spawn_local;
+
+use super::GateContext;
+use super::follow::{DesiredObject, Publisher, Tries, follow, hold_back, until_settled};
+use super::mirror::Mirror;
+use super::pod::PodPublisher;
+use super::slice::Slices;
+
+type Task = LocalBoxFuture<'static, ()>;
+
+/// Runs until the gate is dropped.
+pub(super) async fn publish(
+    context: Rc<GateContext>,
+    gates: GateSettings,
+    election: ElectionHandle,
+    commands: mpsc::Receiver<GateCommand>,
+    alarm: Alarm,
+) {
+    let wanted = watch::Sender::new(DesiredObject::NotLeader(None));
+    let mut publishers = Publishers { context, wanted, tries: Vec::new() };
+    let tasks = publishers.begin(gates);
+    tokio::select! {
+        biased;
+        () = publishers.obey(&election, commands, alarm) => {}
+        _ = join_all(tasks) => {}
+    }
+}
+
+struct Publishers {
+    context: Rc<GateContext>,
+    /// What the objects should say.
+    wanted: watch::Sender<DesiredObject>,
+    /// The latest attempt of each publisher.
+    tries: Vec<Tries>,
+}
+
+impl Publishers {
+    /// The tasks run for as long as this value lives.
+    fn begin(&mut self, gates: GateSettings) -> Vec<Task> {
+        let context = || Rc::clone(&self.context);
+        let label = gates.pod_label.map(|key| PodPublisher::label(context(), key));
+        let cost = gates.pod_deletion_cost.then(|| PodPublisher::deletion_cost(context()));
+        let slices = gates.endpoint_slice.map(|service| Slices::new(context(), service));
+        let mirror = gates.lease_mirror.map(|name| Mirror::new(context(), name));
+        let (later, wanted_later) = watch::channel(*self.wanted.borrow());
+        let mut tasks = Vec::new();
+        tasks.extend(label.map(|label| self.add_publisher(label, self.wanted.subscribe())));
+        tasks.extend(slices.map(|slices| self.add_publisher(slices, self.wanted.subscribe())));
+        tasks.push(hold_back(self.tries.clone(), self.wanted.subscribe(), later).boxed_local());
+        tasks.extend(cost.map(|cost| self.add_publisher(cost, wanted_later.clone())));
+        tasks.extend(mirror.map(|mirror| self.add_publisher(mirror, wanted_later)));
+        tasks
+    }
+
+    fn add_publisher(
+        &mut self,
+        publisher: impl Publisher + 'static,
+        wanted: watch::Receiver<DesiredObject>,
+    ) -> Task {
+        let (sender, tries) = watch::channel(None);
+        self.tries.push(tries);
+        let (metrics_sink, election) = (self.context.server.metrics_sink(), self.context.election.clone());
+        follow(publisher, election, metrics_sink, wanted, sender).boxed_local()
+    }
+
+    /// Wants the leader to be shown while the gate is open and `soft` has not passed.
+    async fn obey(
+        &self,
+        election: &ElectionHandle,
+        mut commands: mpsc::Receiver<GateCommand>,
+        mut alarm: Alarm,
+    ) {
+        // The term between `Open` and `Close`, and the latest one that was open.
+        let (mut open, mut last) = (None, None);
+        let mut deadline_changes = election.deadline_changes();
+        loop {
+            let now = clock::now().at;
+            let claim = election.claim().filter(|claim| Some(claim.term) == open);
+            let soft = claim.map(|claim| claim.soft).filter(|&soft| now.is_before(soft));
+            let is_waiting = soft.is_some();
+            self.want(match open {
+                Some(term) if is_waiting => DesiredObject::Leader(term),
+                Some(_) | None => DesiredObject::NotLeader(last),
+            });
+            tokio::select! {
+                biased;
+                command = commands.recv() => match command {
+                    None => return,
+                    Some(GateCommand::Open(term)) => (open, last) = (Some(term), Some(term)),
+                    Some(GateCommand::Close(_, done)) => {
+                        open = None;
+                        self.want(DesiredObject::NotLeader(last));
+                        self.acknowledge(done);
+                    }
+                },
+                _ = deadline_changes.changed() => {}
+                rung = alarm.wait(soft.unwrap_or(now), now), if is_waiting => drop(rung),
+            }
+        }
+    }
+
+    fn want(&self, wanted: DesiredObject) {
+        self.wanted.send_if_modified(|now| std::mem::replace(now, wanted) != wanted);
+    }
+
+    /// Reports "closed" when every object says what is wanted now, unless the receiver has given up by then.
+    fn acknowledge(&self, mut done: oneshot::Sender<()>) {
+        let (tries, wanted) = (self.tries.clone(), *self.wanted.borrow());
+        spawn_local(async move {
+            let settled = async {
+                for mut publisher in tries {
+                    until_settled(&mut publisher, wanted).await;
+                }
+            };
+            tokio::select! {
+                () = settled => drop(done.send(())),
+                () = done.closed() => {}
+            }
+        });
+    }
+}

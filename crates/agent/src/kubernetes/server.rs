@@ -1,0 +1,279 @@
+//! Requests to the API server, with limits of their own.
+//!
+//! A client reads address, token and authorities when it is made, on a thread of its own: a file on a network file system
+//! that is gone takes for ever to read. There is a new client before kube would read the files again, and after an error
+//! that they may have caused, so that a rotation costs one failed request at most.
+
+use std::cell::RefCell;
+use std::error::Error;
+use std::fmt::Write;
+use std::sync::Arc;
+use std::time::Duration;
+
+use kube::config::KubeConfigOptions;
+use kube::{Client, Config};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_runtime::{Fact, GateErrorKind, GateName, MetricsSink, printable};
+use tokio::runtime::Handle;
+use tokio::sync::Mutex;
+use tokio::task::{JoinHandle, spawn_blocking};
+
+use super::proxy;
+
+/// How long one request may take, connecting included: twice what Kubernetes promises for a healthy API server.
+pub(super) const REQUEST_LIMIT: Duration = Duration::from_secs(2);
+/// The pause after a response with status 429 that asks for none.
+const THROTTLED_PAUSE: Duration = Duration::from_secs(1);
+/// How long a client is used. After 50 s kube would read its files again, on the thread of all publishers.
+const CLIENT_AGE: Duration = Duration::from_secs(45);
+/// The variable that names a file with the address and the credentials, for a process outside of a pod.
+const KUBECONFIG: &str = "KUBECONFIG";
+
+#[derive(Debug)]
+pub(super) struct RequestError {
+    pub(super) kind: GateErrorKind,
+    /// For people, with a remedy.
+    pub(super) text: String,
+    /// How long the server asks to wait.
+    pub(super) wait: Option<Duration>,
+}
+
+impl RequestError {
+    pub(super) fn new(kind: GateErrorKind, text: impl Into<String>) -> Self {
+        Self { kind, text: text.into(), wait: None }
+    }
+}
+
+/// A client, and whether it reads the token's file again by itself. It runs a credential plugin only when a token ends.
+type Connected = Result<(Client, bool), RequestError>;
+
+pub(super) struct ApiClient {
+    metrics_sink: Arc<dyn MetricsSink>,
+    /// The present client, and when it was made if it would read a token's file again.
+    client: RefCell<Option<(Client, Option<Moment>)>>,
+    /// The one attempt to make the next client. It goes on if the request that began it is given up.
+    making: Mutex<Option<JoinHandle<Connected>>>,
+}
+
+impl ApiClient {
+    pub(super) fn new(report: Arc<dyn MetricsSink>) -> Self {
+        Self { metrics_sink: report, client: RefCell::new(None), making: Mutex::new(None) }
+    }
+
+    pub(super) fn metrics_sink(&self) -> Arc<dyn MetricsSink> {
+        Arc::clone(&self.metrics_sink)
+    }
+
+    /// Sends a request, limited by [`REQUEST_LIMIT`]. Repeats it once if the token may have been replaced meanwhile.
+    pub(super) async fn ask<T>(
+        &self,
+        request: impl AsyncFn(Client) -> kube::Result<T>,
+    ) -> Result<T, RequestError> {
+        let was_connected = self.client.borrow().is_some();
+        let response = self.ask_once(&request).await;
+        match &response {
+            Err(error) if error.kind == GateErrorKind::Unauthorized && was_connected => {
+                self.ask_once(&request).await
+            }
+            Ok(_) | Err(_) => response,
+        }
+    }
+
+    async fn ask_once<T>(&self, request: impl AsyncFn(Client) -> kube::Result<T>) -> Result<T, RequestError> {
+        let response = tokio::time::timeout(REQUEST_LIMIT, async {
+            let client = self.client().await?;
+            request(client).await.map_err(|error| failure(&error))
+        });
+        let response = response.await.unwrap_or_else(|_| Err(self.late()));
+        if let Err(RequestError { kind, .. }) = &response
+            && matches!(
+                kind,
+                GateErrorKind::Timeout | GateErrorKind::Unreachable | GateErrorKind::Unauthorized
+            )
+        {
+            // Connections, token and authorities of this client may be outdated.
+            self.client.replace(None);
+        }
+        response
+    }
+
+    /// The same for a change, which is counted.
+    pub(super) async fn change<T>(
+        &self,
+        gate: GateName,
+        request: impl AsyncFn(Client) -> kube::Result<T>,
+    ) -> Result<T, RequestError> {
+        self.metrics_sink.note(Fact::GateWrote(gate));
+        self.ask(request).await
+    }
+
+    /// Why a request had no response in time.
+    fn late(&self) -> RequestError {
+        // Another publisher holds the lock while it waits for the client.
+        if self.making.try_lock().is_ok_and(|making| making.is_none()) {
+            return RequestError::new(GateErrorKind::Timeout, format!("no answer within {REQUEST_LIMIT:?}"));
+        }
+        let text = format!(
+            "address, token or authorities cannot be read within {REQUEST_LIMIT:?}: does the file system answer that has them?"
+        );
+        RequestError::new(GateErrorKind::Credentials, text)
+    }
+
+    async fn client(&self) -> Result<Client, RequestError> {
+        let mut making = self.making.lock().await;
+        if let Some((client, made)) = self.client.borrow().as_ref()
+            && made.is_none_or(|made| clock::now().at.leader_elapsed(made) < CLIENT_AGE)
+        {
+            return Ok(client.clone());
+        }
+        let runtime = Handle::current();
+        let attempt = making.get_or_insert_with(|| spawn_blocking(move || runtime.block_on(connect())));
+        let made = attempt.await;
+        *making = None;
+        let made = made
+            .unwrap_or_else(|error| Err(RequestError::new(GateErrorKind::Credentials, error_chain(&error))));
+        // Some remove the token once the process has read it.
+        let former = self.client.take().map(|(client, made)| (client, made.is_some()));
+        let (client, reads_token) = made.or_else(|error| former.ok_or(error))?;
+        self.client.replace(Some((client.clone(), reads_token.then(|| clock::now().at))));
+        Ok(client)
+    }
+}
+
+async fn connect() -> Connected {
+    let has_kubeconfig = std::env::var_os(KUBECONFIG).is_some_and(|path| !path.is_empty());
+    let unreadable = |error: &dyn Error| {
+        let remedy = if has_kubeconfig {
+            "check the file that KUBECONFIG names, and HTTPS_PROXY"
+        } else {
+            "is the ServiceAccount's token mounted?"
+        };
+        RequestError::new(GateErrorKind::Credentials, format!("{}: {remedy}", error_chain(error)))
+    };
+    let mut config = if has_kubeconfig {
+        Config::from_kubeconfig(&KubeConfigOptions::default()).await.map_err(|error| unreadable(&error))?
+    } else {
+        Config::incluster().map_err(|error| unreadable(&error))?
+    };
+    check_proxy(&mut config, |name| std::env::var(name).ok())?;
+    config.connect_timeout = Some(REQUEST_LIMIT);
+    config.write_timeout = Some(REQUEST_LIMIT);
+    // kube would retry for minutes, even if that is pointless.
+    config.default_retry = false;
+    let reads_token = config.auth_info.token_file.is_some();
+    Client::try_from(config).map(|client| (client, reads_token)).map_err(|error| unreadable(&error))
+}
+
+/// Ignores a proxy of the environment if `NO_PROXY` covers the API server.
+///
+/// # Errors
+///
+/// Requests would have to go through a proxy. Its URL is not repeated, because it may have a password.
+fn check_proxy(config: &mut Config, read: impl Fn(&str) -> Option<String>) -> Result<(), RequestError> {
+    let Some(proxy) = &config.proxy_url else { return Ok(()) };
+    let variable =
+        |names: [&str; 2]| names.iter().find_map(|name| read(name).filter(|value| !value.is_empty()));
+    let is_of_environment = variable(["HTTPS_PROXY", "https_proxy"])
+        .is_some_and(|url| url.parse().is_ok_and(|url: hyper::Uri| url == *proxy));
+    let host = config.cluster_url.host().unwrap_or_default();
+    let port = config.cluster_url.port_u16().unwrap_or(443);
+    let no_proxy = variable(["NO_PROXY", "no_proxy"]).unwrap_or_default();
+    if is_of_environment && proxy::is_direct(host, port, &no_proxy) {
+        config.proxy_url = None;
+        return Ok(());
+    }
+    let remedy = if is_of_environment {
+        format!("HTTPS_PROXY is set: add {host} to NO_PROXY")
+    } else {
+        "the kubeconfig has a proxy-url: remove it".to_owned()
+    };
+    let text = format!("this program cannot ask an API server through a proxy, and {remedy}");
+    Err(RequestError::new(GateErrorKind::Unreachable, text))
+}
+
+fn failure(error: &kube::Error) -> RequestError {
+    use kube::Error as E;
+    match error {
+        E::Api(status) => {
+            let (kind, remedy) = match status.code {
+                401 => (GateErrorKind::Unauthorized, ": the token is not (or no longer) good"),
+                403 => (GateErrorKind::Forbidden, ": grant what deploy/rbac has for this gate"),
+                404 => (GateErrorKind::Missing, ""),
+                409 => (GateErrorKind::Conflict, ""),
+                429 => (GateErrorKind::Throttled, ""),
+                500.. => (GateErrorKind::Server, ""),
+                _ => (GateErrorKind::Rejected, ""),
+            };
+            let asked = status.details.as_ref().map(|details| details.retry_after_seconds);
+            let asked =
+                asked.filter(|&seconds| seconds > 0).map(|seconds| Duration::from_secs(seconds.into()));
+            let wait = asked.or((kind == GateErrorKind::Throttled).then_some(THROTTLED_PAUSE));
+            RequestError { kind, text: printable(&status.message) + remedy, wait }
+        }
+        E::SerdeError(_) | E::FromUtf8(_) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
+        E::Auth(_) => RequestError::new(GateErrorKind::Credentials, error_chain(error)),
+        _ if is_no_http(error) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
+        _ => {
+            let text = error_chain(error);
+            // webpki says this if a server presents the certificate of an authority.
+            let remedy = if text.contains("CaUsedAsEndEntity") {
+                "; the server shows the certificate of an authority (CA:TRUE): make one for it with CA:FALSE"
+            } else {
+                ""
+            };
+            RequestError::new(GateErrorKind::Unreachable, text + remedy)
+        }
+    }
+}
+
+/// Whether the response was not HTTP.
+fn is_no_http(error: &kube::Error) -> bool {
+    let mut next: Option<&(dyn Error + 'static)> = Some(error);
+    while let Some(cause) = next {
+        if cause.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_parse) {
+            return true;
+        }
+        next = cause.source();
+    }
+    false
+}
+
+/// An error with its causes, on one line.
+fn error_chain(error: &dyn Error) -> String {
+    let mut text = error.to_string();
+    let mut next = error.source();
+    while let Some(cause) = next {
+        let cause_text = cause.to_string();
+        if !text.contains(&cause_text) {
+            // Writing to a string does not fail.
+            let _ = write!(text, ": {cause_text}");
+        }
+        next = cause.source();
+    }
+    printable(&text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proxy_of_the_environment_is_ignored_if_no_proxy_covers_the_server_and_named_otherwise() {
+        let refusal = |variable: &str, no_proxy: &str| {
+            let mut config = Config::new(hyper::Uri::from_static("https://api.example.com:6443"));
+            config.proxy_url = Some(hyper::Uri::from_static("http://proxy.example.com:3128"));
+            let variables = [("HTTPS_PROXY", "http://proxy.example.com:3128"), (variable, no_proxy)];
+            let read = |name: &str| {
+                variables.iter().find(|(it, _)| *it == name).map(|(_, value)| (*value).to_owned())
+            };
+            let text = check_proxy(&mut config, read).err().map(|error| error.text);
+            assert_eq!(config.proxy_url.is_none(), text.is_none());
+            text.unwrap_or_default()
+        };
+        for variable in ["NO_PROXY", "no_proxy"] {
+            assert_eq!(refusal(variable, "localhost,.example.com"), "");
+            assert!(refusal(variable, "example.org").contains("add api.example.com to NO_PROXY"));
+        }
+    }
+}

@@ -1,0 +1,21 @@
+//! The agent: a process that campaigns for one election or a set, and shows the result by HTTP, metrics, a status file
+//! and Kubernetes objects.
+//!
+//! [`campaign()`] puts these parts together, for `quorate run` and `quorate exec` alike.
+
+pub mod agent_discovery;
+mod campaign;
+mod exit;
+mod http;
+mod http_server;
+#[cfg(feature = "kubernetes")]
+mod kubernetes;
+mod name_file;
+#[cfg(not(feature = "kubernetes"))]
+mod no_cluster;
+mod status_file;
+pub mod telemetry;
+
+pub use campaign::{AgentContext, AgentExtension, CompanionTask, GateMaker, begin, campaign, settings};
+pub use exit::Exit;
+pub use http_server::TakenPort;

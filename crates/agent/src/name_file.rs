@@ -1,0 +1,83 @@
+//! The file with the names of a set, which is read again while the process runs.
+
+use std::collections::BTreeSet;
+use std::future::pending;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use quorate_config::read_elections;
+use tokio::task::JoinHandle;
+use tokio::time::{Interval, MissedTickBehavior, interval};
+
+/// Time between two checks whether the file has changed.
+const READ_INTERVAL: Duration = Duration::from_secs(2);
+
+/// The names and the warnings about them, or why the file cannot be read.
+type NamesRead = Result<(BTreeSet<String>, Vec<String>), String>;
+
+pub(crate) struct NameFile {
+    /// `None`: the names never change.
+    path: Option<PathBuf>,
+    names: BTreeSet<String>,
+    /// Why it could not be read the last time.
+    error: Option<String>,
+    interval: Interval,
+    /// On another thread: a file system that hangs must not stop this one, on which the work depends.
+    reading: Option<JoinHandle<NamesRead>>,
+}
+
+impl NameFile {
+    pub(crate) fn new(path: Option<PathBuf>, names: BTreeSet<String>) -> Self {
+        let mut interval = interval(READ_INTERVAL);
+        interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        Self { path, names, error: None, interval, reading: None }
+    }
+
+    /// Returns the names when they have changed. Dropping the future loses nothing.
+    pub(crate) async fn changed(&mut self) -> BTreeSet<String> {
+        let Some(path) = self.path.clone() else { return pending().await };
+        loop {
+            let Some(reading) = &mut self.reading else {
+                self.interval.tick().await;
+                let path = path.clone();
+                let read = move || {
+                    read_elections(&path)
+                        .map(|read| (read.names, read.warnings))
+                        .map_err(|error| error.to_string())
+                };
+                self.reading = Some(tokio::task::spawn_blocking(read));
+                continue;
+            };
+            let read = reading.await.unwrap_or_else(|error| Err(error.to_string()));
+            self.reading = None;
+            if self.take_in(&path.display().to_string(), read) {
+                return self.names.clone();
+            }
+        }
+    }
+
+    /// Returns whether the names have changed. The same error is logged once, and the former names stay in force.
+    fn take_in(&mut self, file: &str, read: NamesRead) -> bool {
+        let before = std::mem::replace(&mut self.error, read.as_ref().err().cloned());
+        let (names, warnings) = match read {
+            Ok(read) => read,
+            Err(error) => {
+                if before.as_ref() != Some(&error) {
+                    tracing::warn!(%file, error, "cannot read electionFile; keeping the former list: it {error}");
+                }
+                return false;
+            }
+        };
+        let (added, removed) = (names.difference(&self.names).count(), self.names.difference(&names).count());
+        if before.is_some() || added + removed > 0 {
+            tracing::info!(%file, elections = names.len(), added, removed, "electionFile was read again");
+        }
+        if added > 0 {
+            for warning in warnings {
+                tracing::warn!("{warning}");
+            }
+        }
+        self.names = names;
+        added + removed > 0
+    }
+}

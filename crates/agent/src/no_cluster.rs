@@ -1,0 +1,38 @@
+//! Stands in for `kubernetes::Cluster` in a build without it, whose configuration refuses all gates.
+#![expect(
+    clippy::unnecessary_wraps,
+    clippy::unused_async,
+    reason = "the signatures are those of the real one"
+)]
+
+use std::io;
+use std::sync::Arc;
+
+use quorate_config::Config;
+use quorate_runtime::{Directory, ElectionHandle, MetricsSink};
+use quorate_supervisor::gate::Gate;
+
+/// There is never one.
+pub(crate) enum Cluster {}
+
+impl Cluster {
+    pub(crate) fn start(_: &Config, _: &Directory) -> io::Result<Option<Self>> {
+        Ok(None)
+    }
+
+    pub(crate) fn metrics_sink(&self, _: ElectionHandle, _: Arc<dyn MetricsSink>) -> Arc<dyn MetricsSink> {
+        match *self {}
+    }
+
+    pub(crate) fn take_gate(&mut self) -> Option<Box<dyn Gate>> {
+        match *self {}
+    }
+
+    pub(crate) async fn broken(&mut self) {
+        match *self {}
+    }
+
+    pub(crate) async fn end(self) {
+        match self {}
+    }
+}

@@ -1,0 +1,337 @@
+//! A file that says who leads, for workers that can read files and nothing else.
+//!
+//! Promise: a reader always sees a whole document. While `role` is `leader`, nobody else leads before `bootDeadlineNs`
+//! of `CLOCK_BOOTTIME`. A lease is released only after the file no longer says `leader`. The file of a killed process
+//! says so for ever: only the deadline shows that its lease is over. A failed write is repeated until it succeeds, and a
+//! file that somebody removed is written again. A leader whose file lapses hands over (`lapse`).
+
+mod lapse;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::future::ready;
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use futures_util::stream::{self, BoxStream, StreamExt};
+use quorate_host::clock;
+use quorate_host::files;
+use quorate_proto::{Moment, Now, Term};
+use quorate_runtime::{Alarm, Claim, Directory, ElectionEntry, ElectionHandle, Leader, Phase, Role};
+use quorate_supervisor::gate::{Gate, GateCommand, GateKind, thread, threaded};
+use serde::Serialize;
+use tokio::sync::{broadcast, mpsc, oneshot, watch};
+
+use self::lapse::{Shown, WatchedGate};
+
+/// Between two attempts to write the file after a failure.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+/// Between two looks whether a file that does not change is still there.
+const LOOK_PAUSE: Duration = Duration::from_secs(5);
+/// After renewals, the file of a large set is written again only after this time per election, …
+const PAUSE_PER_ELECTION: Duration = Duration::from_micros(250);
+/// … but at the latest after this part of the ttl.
+const LONGEST_PAUSE_OF_TTL: u32 = 10;
+
+/// What the file says about an election.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct StatusDocument {
+    election: String,
+    identity: String,
+    role: Role,
+    phase: Phase,
+    term: Option<Term>,
+    boot_deadline_ns: Option<u64>,
+    leader: Option<Leader>,
+}
+
+/// What the file says about several elections.
+#[derive(Serialize)]
+struct StatusDocuments {
+    identity: String,
+    elections: Vec<StatusDocument>,
+}
+
+/// The file. A thread of its own keeps it up to date until this and all its gates are dropped, and then removes it.
+pub struct StatusFile {
+    orders: mpsc::UnboundedSender<(String, GateCommand)>,
+    directory: Directory,
+    shown: watch::Receiver<Shown>,
+}
+
+impl StatusFile {
+    /// Writes the file. The receiver completes when the file has been removed.
+    ///
+    /// # Errors
+    ///
+    /// The file cannot be written, or the system gives no thread.
+    pub fn start(path: PathBuf, directory: Directory) -> io::Result<(Self, oneshot::Receiver<()>)> {
+        // Each election waits for "closed" before it opens again, so at most two commands of each are queued.
+        let (orders, receiver) = mpsc::unbounded_channel();
+        let (removed, is_removed) = oneshot::channel();
+        let changes = directory.follow(changes).boxed();
+        let mut writer = Writer::new(path, directory.clone());
+        let shown = writer.shown.subscribe();
+        writer.write()?;
+        thread::start("quorate-file", Alarm::new, move |runtime, alarm| {
+            if is_planted_to_break() {
+                return;
+            }
+            runtime.block_on(writer.keep(receiver, changes, alarm));
+            // The receiver may be gone.
+            let _ = removed.send(());
+        })?;
+        Ok((Self { orders, directory, shown }, is_removed))
+    }
+
+    /// The gate that shows the leadership of this election. It must be opened within a runtime.
+    #[must_use]
+    pub fn gate(&self, election: &str) -> Box<dyn Gate> {
+        let (name, orders) = (election.to_owned(), self.orders.clone());
+        let writer =
+            threaded(GateKind::StatusFile, move |order| drop(orders.send((name.clone(), order))), None);
+        Box::new(WatchedGate::new(writer, election.to_owned(), self.directory.clone(), self.shown.clone()))
+    }
+}
+
+/// Set by a test, for a thread that ends as after a panic.
+fn is_planted_to_break() -> bool {
+    cfg!(feature = "planted-bugs") && std::env::var_os("PLANTED_STATUS_FILE_BREAKS").is_some()
+}
+
+/// Yields at once, and then whenever something about an election has changed. Missed events do no harm, because the
+/// file is written from the current state.
+fn changes(entry: &ElectionEntry) -> BoxStream<'static, ()> {
+    let (_, events) = entry.leadership.watch(clock::now().at);
+    let events = stream::unfold(events, |mut events| async move {
+        let event = events.recv().await;
+        (!matches!(event, Err(broadcast::error::RecvError::Closed))).then_some(((), events))
+    });
+    let moves = stream::unfold(entry.leadership.deadline_changes(), |mut moves| async move {
+        moves.changed().await.ok().map(|()| ((), moves))
+    });
+    stream::once(ready(())).chain(stream::select(events, moves)).boxed()
+}
+
+struct Writer {
+    path: PathBuf,
+    directory: Directory,
+    /// Elections whose leadership may be shown, with the latest deadline that a reader may have seen.
+    open: BTreeMap<String, Option<Moment>>,
+    /// The text of the file; empty if unknown.
+    written: String,
+    shown: watch::Sender<Shown>,
+}
+
+impl Writer {
+    fn new(path: PathBuf, directory: Directory) -> Self {
+        Self {
+            path,
+            directory,
+            open: BTreeMap::new(),
+            written: String::new(),
+            shown: watch::Sender::default(),
+        }
+    }
+
+    fn is_broken(&self) -> bool {
+        self.shown.borrow().is_broken
+    }
+
+    /// Notes whether the last write has failed. Returns whether that is a change.
+    fn set_broken(&self, is_broken: bool) -> bool {
+        self.shown.send_if_modified(|shown| std::mem::replace(&mut shown.is_broken, is_broken) != is_broken)
+    }
+
+    async fn keep(
+        mut self,
+        mut orders: mpsc::UnboundedReceiver<(String, GateCommand)>,
+        mut changes: BoxStream<'static, ()>,
+        mut alarm: Alarm,
+    ) {
+        let (mut has_changed, mut written_at) = (false, clock::now().at);
+        loop {
+            let now = clock::now().at;
+            let soft = self.next_soft(now);
+            let pause = self.pause().saturating_sub(now.observer_elapsed(written_at));
+            tokio::select! {
+                biased;
+                order = orders.recv() => {
+                    let Some(order) = order else { break };
+                    let more = std::iter::from_fn(|| orders.try_recv().ok());
+                    let closing: Vec<_> = std::iter::once(order).chain(more).filter_map(|order| self.apply_command(order)).collect();
+                    self.take_back(closing, &mut alarm).await;
+                }
+                () = tokio::time::sleep(pause), if has_changed => {}
+                // This thread has a handle of the directory, so the stream does not end.
+                _ = changes.next(), if !has_changed => {
+                    has_changed = true;
+                    if !pause.is_zero() {
+                        continue;
+                    }
+                }
+                rung = alarm.wait(soft.unwrap_or(now), now), if soft.is_some() => drop(rung),
+                () = tokio::time::sleep(if self.is_broken() { RETRY_PAUSE } else { LOOK_PAUSE }) => {}
+            }
+            self.update();
+            (has_changed, written_at) = (false, clock::now().at);
+        }
+        if let Err(error) = fs::remove_file(&self.path) {
+            tracing::warn!(file = %self.path.display(), %error, "the status file cannot be removed");
+        }
+    }
+
+    /// When the next of the shown leaderships reaches `soft`.
+    fn next_soft(&self, now: Moment) -> Option<Moment> {
+        let soft =
+            |election: &String| self.directory.find(election)?.leadership.claim().map(|claim| claim.soft);
+        self.open.keys().filter_map(soft).filter(|&soft| now.is_before(soft)).reduce(Moment::earliest)
+    }
+
+    fn pause(&self) -> Duration {
+        let elections = u32::try_from(self.directory.all().len().saturating_sub(1)).unwrap_or(u32::MAX);
+        let longest = self.directory.candidate_info().ttl / LONGEST_PAUSE_OF_TTL;
+        PAUSE_PER_ELECTION.saturating_mul(elections).min(longest)
+    }
+
+    /// Carries out a command. `Close` returns the latest deadline that was shown, and where to report "closed".
+    fn apply_command(
+        &mut self,
+        (election, order): (String, GateCommand),
+    ) -> Option<(Option<Moment>, oneshot::Sender<()>)> {
+        match order {
+            GateCommand::Open(_) => {
+                self.open.insert(election, None);
+                None
+            }
+            GateCommand::Close(_, done) => Some((self.open.remove(&election).flatten(), done)),
+        }
+    }
+
+    fn update(&mut self) {
+        match self.write() {
+            Ok(()) => {
+                if self.set_broken(false) {
+                    tracing::info!(file = %self.path.display(), "the status file is written again");
+                }
+            }
+            Err(error) => {
+                // The folder may be gone, and the file with it.
+                self.written.clear();
+                if self.set_broken(true) {
+                    tracing::error!(file = %self.path.display(), %error, "the status file cannot be written");
+                }
+            }
+        }
+    }
+
+    /// Returns when no reader can find a deadline any more that has not passed.
+    async fn take_back(&mut self, closing: Vec<(Option<Moment>, oneshot::Sender<()>)>, alarm: &mut Alarm) {
+        self.update();
+        let is_gone = |error: &io::Error| error.kind() == io::ErrorKind::NotFound;
+        let is_clean =
+            !self.is_broken() || fs::remove_file(&self.path).map_or_else(|error| is_gone(&error), |()| true);
+        let promised = closing.iter().filter_map(|(promised, _)| *promised).reduce(Moment::latest);
+        while let Some(promised) = promised.filter(|_| !is_clean) {
+            let now = clock::now().at;
+            if promised.is_at_or_before(now) || alarm.wait(promised, now).await.is_err() {
+                break;
+            }
+        }
+        for (_, done) in closing {
+            // The election may have ended.
+            let _ = done.send(());
+        }
+    }
+
+    fn write(&mut self) -> io::Result<()> {
+        let now = clock::now();
+        let (mut documents, mut promises) = (Vec::new(), BTreeMap::new());
+        for entry in self.directory.all() {
+            let leadership = &entry.leadership;
+            let is_open = self.open.contains_key(&leadership.candidate_info().election);
+            let claim = leadership.claim().filter(|claim| is_open && claim.holds(now.at));
+            let document = StatusDocument::new(leadership, claim.as_deref(), is_open, now);
+            promises.extend(claim.map(|claim| (document.election.clone(), claim.until)));
+            documents.push(document);
+        }
+        let text = if self.directory.is_set() {
+            let identity = self.directory.candidate_info().identity.clone();
+            serde_json::to_string(&StatusDocuments { identity, elections: documents })?
+        } else {
+            serde_json::to_string(&documents.first())?
+        } + "\n";
+        if text == self.written && self.path.exists() {
+            return Ok(());
+        }
+        self.open.extend(promises.iter().map(|(election, until)| (election.clone(), Some(*until))));
+        files::replace(&self.path, |file| file.write_all(text.as_bytes()))?;
+        self.written = text;
+        self.shown.send_modify(|shown| shown.deadlines = promises);
+        Ok(())
+    }
+}
+
+impl StatusDocument {
+    fn new(leadership: &ElectionHandle, claim: Option<&Claim>, is_open: bool, now: Now) -> Self {
+        let info = leadership.candidate_info();
+        Self {
+            election: info.election.clone(),
+            identity: info.identity.clone(),
+            role: if claim.is_some() { Role::Leader } else { Role::Standby },
+            phase: match leadership.phase(now.at) {
+                Phase::Leading | Phase::Jeopardy if !is_open => Phase::Stopping,
+                phase => phase,
+            },
+            term: claim.map(|claim| claim.term),
+            // By the clock that leaves less time.
+            boot_deadline_ns: claim.map(|claim| now.at.plus(claim.remaining(now.at)).boot_ns()),
+            leader: leadership.leader(now.at),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::sync::Arc;
+
+    use super::*;
+    use quorate_proto::EndReason;
+    use quorate_runtime::{CandidateInfo, ElectionReason, ElectionSettings, ElectionTask, Mode};
+
+    fn election(name: &str) -> ElectionTask {
+        let ttl = Duration::from_secs(10);
+        let info = CandidateInfo { voters: [Arc::from("a")].into(), ..CandidateInfo::example(name, ttl) };
+        ElectionTask::new(ElectionSettings::example(info))
+    }
+
+    #[test]
+    fn a_file_that_was_removed_while_it_could_not_be_written_is_there_again_when_the_log_says_so() {
+        let folder = tempfile::tempdir().unwrap();
+        let place = folder.path().join("run");
+        fs::create_dir(&place).unwrap();
+        let election = election("orders");
+        let leadership = &election.leadership;
+        let directory = Directory::new(leadership.candidate_info().clone(), Mode::One, Arc::new(()));
+        let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
+        let mut file = Writer::new(place.join("status.json"), directory);
+        file.open.insert("orders".to_owned(), None);
+        file.write().unwrap();
+        fs::remove_dir_all(&place).unwrap();
+        let now = clock::now();
+        leadership.elected(now, 7, now.at.plus(Duration::from_secs(10)), ElectionReason::Vacant);
+        file.update();
+        assert!(file.is_broken());
+        // The text is again the one that was written last.
+        leadership.withdraw(clock::now(), EndReason::Resigned);
+        fs::create_dir(&place).unwrap();
+        file.update();
+        assert_eq!((file.is_broken(), file.path.exists()), (false, true));
+        fs::remove_file(&file.path).unwrap();
+        file.update();
+        assert!(file.path.exists(), "nothing has changed, but the file is gone");
+    }
+}

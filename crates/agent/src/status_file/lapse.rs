@@ -1,0 +1,109 @@
+//! Notices that the deadline in the status file has passed although the lease is renewed.
+//!
+//! A worker that reads the file has stopped then, so the leader hands over. Writing may hang or keep failing: this runs
+//! outside of the file's thread, and never touches the file system.
+//!
+//! Promise: a gate whose file has lapsed closes only once the file can be written again. Until then the candidate is
+//! stuck (`closing`), and does not campaign for a leadership that it could not show.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{BoxFuture, Directory, ElectionEntry};
+use quorate_supervisor::gate::{Gate, GateKind};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+use super::{LONGEST_PAUSE_OF_TTL, RETRY_PAUSE};
+
+/// What the file's thread has achieved.
+#[derive(Default)]
+pub(super) struct Shown {
+    /// The deadlines in the file, by election.
+    pub(super) deadlines: BTreeMap<String, Moment>,
+    /// The last write has failed.
+    pub(super) is_broken: bool,
+}
+
+/// The gate of one election, which watches the file while it is open.
+pub(super) struct WatchedGate {
+    writer: Box<dyn Gate>,
+    election: String,
+    directory: Directory,
+    shown: watch::Receiver<Shown>,
+    has_lapsed: Arc<AtomicBool>,
+    /// At most one task, which ends with this.
+    watching: JoinSet<()>,
+}
+
+impl WatchedGate {
+    pub(super) fn new(
+        writer: Box<dyn Gate>,
+        election: String,
+        directory: Directory,
+        shown: watch::Receiver<Shown>,
+    ) -> Self {
+        Self { writer, election, directory, shown, has_lapsed: Arc::default(), watching: JoinSet::new() }
+    }
+}
+
+impl Gate for WatchedGate {
+    fn kind(&self) -> GateKind {
+        if self.has_lapsed.load(Ordering::Relaxed) { GateKind::LapsedStatusFile } else { self.writer.kind() }
+    }
+
+    fn open(&mut self, term: Term) {
+        self.writer.open(term);
+        self.has_lapsed = Arc::default();
+        let Some(entry) = self.directory.find(&self.election) else { return };
+        let (directory, shown) = (self.directory.clone(), self.shown.clone());
+        let has_lapsed = Arc::clone(&self.has_lapsed);
+        self.watching.spawn(async move {
+            lapsed(&entry, &shown).await;
+            tracing::error!(election = %entry.leadership.candidate_info().election, term,
+                "handing over: the deadline in the status file has passed, because writing statusFile hangs or fails");
+            has_lapsed.store(true, Ordering::Relaxed);
+            // If the next write succeeds by chance, another candidate still gets its turn.
+            let _ = directory.resign(&[entry], true, directory.candidate_info().ttl);
+        });
+    }
+
+    fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
+        self.watching = JoinSet::new();
+        let closed = self.writer.close(reason);
+        if !self.has_lapsed.load(Ordering::Relaxed) {
+            return closed;
+        }
+        let mut shown = self.shown.clone();
+        Box::pin(async move {
+            closed.await;
+            // An error means that the file's thread has ended, with the process.
+            let _ = shown.wait_for(|shown| !shown.is_broken).await;
+        })
+    }
+}
+
+/// Returns when the leadership goes on, and the file does not show it.
+async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
+    let (leadership, info) = (&entry.leadership, entry.leadership.candidate_info());
+    // After a renewal at the last moment, a healthy file is written within this time.
+    let grace = RETRY_PAUSE.max(info.ttl / LONGEST_PAUSE_OF_TTL);
+    // The first deadline counts even if it never reaches the file.
+    let Some(mut deadline) = leadership.until() else { return std::future::pending().await };
+    loop {
+        let written = shown.borrow().deadlines.get(&info.election).copied();
+        deadline = written.map_or(deadline, |written| written.latest(deadline));
+        let (now, limit) = (clock::now().at, deadline.plus(grace));
+        if now.is_before(limit) {
+            tokio::time::sleep(limit.observer_elapsed(now)).await;
+        } else if leadership.leads_before_soft(now) {
+            return;
+        } else {
+            // Renewals are missing, too, which the election handles.
+            tokio::time::sleep(grace).await;
+        }
+    }
+}

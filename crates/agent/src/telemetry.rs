@@ -1,0 +1,137 @@
+//! Logs: one line per event on standard error, for people or as JSON.
+//!
+//! A separate thread writes the lines, and drops them while standard error is blocked: a blocked log must not stop an
+//! election.
+//!
+//! Other crates are logged from `warn` on unless `debug` or `trace` is configured: operators do not look for their
+//! events.
+
+use std::io::{self, IsTerminal, Write};
+use std::os::fd::AsFd;
+
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use quorate_config::{Log, LogFormat, LogLevel};
+use quorate_host::style::is_coloured;
+use tracing_appender::non_blocking::{NonBlockingBuilder, WorkerGuard};
+use tracing_subscriber::Layer;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::fmt::MakeWriter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
+
+/// How many lines may wait for standard error before more are dropped: minutes at `info`, a burst at `trace`. Their
+/// memory is allocated at once, 32 bytes each; the crate's default would take half of the process's memory.
+const LINES_WAITING: usize = 4096;
+
+/// The start of the targets of all crates of Quorate, such as `quorate::cli` and `quorate_runtime::driver`.
+const OUR_TARGETS: &str = "quorate";
+
+/// Starts logging, for the rest of the process. Dropping the guard writes the last lines.
+///
+/// # Errors
+///
+/// If logging was started before.
+pub fn begin(log: Log) -> Result<WorkerGuard, TryInitError> {
+    let (writer, guard) =
+        NonBlockingBuilder::default().buffered_lines_limit(LINES_WAITING).finish(io::stderr());
+    begin_with(log, writer)?;
+    Ok(guard)
+}
+
+/// Like [`begin`], for a process that must not have a second thread: drops a line if standard error is blocked.
+///
+/// # Errors
+///
+/// If logging was started before.
+pub fn begin_without_threads(log: Log) -> Result<(), TryInitError> {
+    begin_with(log, || WhatIsTakenAtOnce)
+}
+
+/// Logs what `tell` reports, and returns when it is written; drops a line if standard error is blocked. For a process
+/// that is about to end without waiting for the thread that writes.
+pub fn log_at_once(log: Log, tell: impl FnOnce()) {
+    tracing::subscriber::with_default(subscriber(log, || WhatIsTakenAtOnce), tell);
+}
+
+struct WhatIsTakenAtOnce;
+
+impl Write for WhatIsTakenAtOnce {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        let stderr = io::stderr();
+        let mut ready = [PollFd::new(stderr.as_fd(), PollFlags::POLLOUT)];
+        if poll(&mut ready, PollTimeout::ZERO)? > 0 { stderr.lock().write(line) } else { Ok(line.len()) }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+fn begin_with<W>(log: Log, writer: W) -> Result<(), TryInitError>
+where
+    W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
+{
+    subscriber(log, writer).try_init()
+}
+
+fn subscriber<W>(log: Log, writer: W) -> impl tracing::Subscriber + Send + Sync
+where
+    W: for<'a> MakeWriter<'a> + Send + Sync + 'static,
+{
+    let is_terminal = io::stderr().is_terminal();
+    let lines = tracing_subscriber::fmt::layer().with_writer(writer);
+    let lines = if is_json(log.format, is_terminal) {
+        lines.json().flatten_event(true).with_current_span(false).with_span_list(false).boxed()
+    } else {
+        lines.with_ansi(is_coloured(is_terminal)).with_target(false).boxed()
+    };
+    tracing_subscriber::registry().with(lines.with_filter(filter(log.level)))
+}
+
+fn is_json(format: LogFormat, is_terminal: bool) -> bool {
+    match format {
+        LogFormat::Json => true,
+        LogFormat::Plain => false,
+        LogFormat::Auto => !is_terminal,
+    }
+}
+
+fn filter(level: LogLevel) -> Targets {
+    let (ours, others) = match level {
+        LogLevel::Error => (LevelFilter::ERROR, LevelFilter::ERROR),
+        LogLevel::Warn => (LevelFilter::WARN, LevelFilter::WARN),
+        LogLevel::Info => (LevelFilter::INFO, LevelFilter::WARN),
+        LogLevel::Debug => (LevelFilter::DEBUG, LevelFilter::INFO),
+        LogLevel::Trace => (LevelFilter::TRACE, LevelFilter::DEBUG),
+    };
+    // `kube` logs the whole of a response that it cannot parse. Quorate reports the error itself, in one line.
+    let targets = Targets::new().with_target(OUR_TARGETS, ours).with_default(others);
+    if level == LogLevel::Trace { targets } else { targets.with_target("kube_client", LevelFilter::OFF) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn auto_is_plain_on_a_terminal_and_json_elsewhere() {
+        assert!(!is_json(LogFormat::Auto, true));
+        assert!(is_json(LogFormat::Auto, false));
+        assert!(is_json(LogFormat::Json, true));
+        assert!(!is_json(LogFormat::Plain, false));
+    }
+
+    #[test]
+    fn nothing_is_coloured_outside_a_terminal() {
+        assert!(!is_coloured(false));
+    }
+
+    #[test]
+    fn other_crates_are_quiet_at_info() {
+        let filter = filter(LogLevel::Info);
+        assert!(filter.would_enable("quorate::election", &tracing::Level::INFO));
+        assert!(filter.would_enable("quorate_runtime::driver", &tracing::Level::INFO));
+        assert!(!filter.would_enable("redis", &tracing::Level::INFO));
+        assert!(filter.would_enable("redis", &tracing::Level::WARN));
+    }
+}

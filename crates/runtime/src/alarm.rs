@@ -1,0 +1,147 @@
+//! Wakes a task at an instant of `CLOCK_BOOTTIME`, with an error of some ten microseconds.
+//!
+//! tokio's timers stop while the host is suspended and count whole milliseconds; the core pauses for a few hundred
+//! microseconds. Waking early or twice is harmless here. The task that waits measures how late it wakes.
+//!
+//! All alarms of a runtime share one timer of the kernel, because a process may have as many alarms as elections.
+
+mod clockwork;
+
+use std::future::poll_fn;
+use std::io;
+use std::sync::Arc;
+use std::task::Poll;
+use std::time::Duration;
+
+use quorate_proto::Moment;
+
+use self::clockwork::{Clockwork, Ring};
+
+/// The shortest wait. It leaves the processor to other tasks even if the core always wants to wake now, and 50 µs are
+/// well below the round trip to any voter.
+const SHORTEST_WAIT: Duration = Duration::from_micros(50);
+
+/// Wakes a task at an instant of the boot clock, which also counts the time of a suspend.
+pub struct Alarm {
+    clockwork: Arc<Clockwork>,
+    /// The requested instant, and when the alarm rings.
+    armed: Option<(Moment, Ring)>,
+}
+
+impl Alarm {
+    /// An alarm that is not armed. Must be called within a tokio runtime, which is the one to wait on.
+    ///
+    /// # Errors
+    ///
+    /// The kernel has no descriptor or no memory left.
+    pub fn new() -> io::Result<Self> {
+        Ok(Self { clockwork: Clockwork::present()?, armed: None })
+    }
+
+    /// Returns when a clock that was before `instant` at `now` reaches it. Dropping the future and calling this again
+    /// with the same instant does not move the alarm.
+    ///
+    /// # Errors
+    ///
+    /// The kernel refuses the timer.
+    pub async fn wait(&mut self, instant: Moment, now: Moment) -> io::Result<()> {
+        let ring = match self.armed {
+            Some((armed, ring)) if armed == instant => ring,
+            _ => {
+                self.disarm();
+                let ring = self.clockwork.add(now.plus(pause(instant, now)).boot_ns())?;
+                self.armed = Some((instant, ring));
+                ring
+            }
+        };
+        poll_fn(|context| {
+            let has_rung = self.clockwork.has_rung(ring, context.waker());
+            if has_rung { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
+        self.armed = None;
+        Ok(())
+    }
+
+    fn disarm(&mut self) {
+        if let Some((_, ring)) = self.armed.take() {
+            self.clockwork.remove(ring);
+        }
+    }
+}
+
+impl Drop for Alarm {
+    fn drop(&mut self) {
+        self.disarm();
+    }
+}
+
+/// How long to sleep: until the first of the two clocks reaches `instant`. If one has reached it and the task still
+/// waits, until the other does (their rates differ by up to 0.05 %).
+fn pause(instant: Moment, now: Moment) -> Duration {
+    let (first, second) = (instant.observer_elapsed(now), instant.leader_elapsed(now));
+    if first.is_zero() { second.max(SHORTEST_WAIT) } else { first.max(SHORTEST_WAIT) }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+    use super::*;
+    use quorate_host::clock;
+
+    #[tokio::test]
+    async fn an_alarm_rings_at_its_instant_and_not_before() {
+        let mut alarm = Alarm::new().unwrap();
+        let start = clock::now().at;
+        let instant = start.plus(Duration::from_micros(300));
+        alarm.wait(instant, start).await.unwrap();
+        assert!(clock::now().at.boot_ns() >= instant.boot_ns());
+    }
+
+    #[tokio::test]
+    async fn an_instant_in_the_past_still_takes_the_shortest_wait() {
+        let mut alarm = Alarm::new().unwrap();
+        let start = clock::now().at;
+        alarm.wait(Moment::default(), start).await.unwrap();
+        assert!(clock::now().at.leader_elapsed(start) >= SHORTEST_WAIT);
+    }
+
+    #[tokio::test]
+    async fn alarms_share_a_timer_and_each_rings_at_its_own_instant() {
+        let start = clock::now().at;
+        let wait = |ms: u64| async move {
+            let mut alarm = Alarm::new().unwrap();
+            // An alarm that was armed for another instant before does not ring then.
+            let earlier = alarm.wait(start.plus(Duration::from_millis(3)), start);
+            let _ = tokio::time::timeout(Duration::ZERO, earlier).await;
+            alarm.wait(start.plus(Duration::from_millis(ms)), start).await.unwrap();
+            assert!(clock::now().at.leader_elapsed(start) >= Duration::from_millis(ms));
+            ms
+        };
+        let (late, early, middle) = tokio::join!(wait(30), wait(10), wait(20));
+        assert_eq!((late, early, middle), (30, 10, 20));
+    }
+
+    #[test]
+    fn an_alarm_works_on_each_runtime() {
+        for _ in 0..2 {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+            runtime.block_on(async {
+                let start = clock::now().at;
+                let instant = start.plus(Duration::from_millis(1));
+                tokio::time::timeout(Duration::from_secs(30), Alarm::new().unwrap().wait(instant, start))
+                    .await
+                    .unwrap()
+                    .unwrap();
+            });
+        }
+    }
+
+    #[test]
+    fn where_one_clock_lags_the_wait_is_for_the_other() {
+        let now = Moment::from_nanos(1_000_000_000, 900_000_000);
+        let instant = Moment::from_nanos(999_000_000, 905_000_000);
+        assert_eq!(pause(instant, now), Duration::from_millis(5));
+    }
+}

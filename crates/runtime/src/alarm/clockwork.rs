@@ -1,0 +1,152 @@
+//! The one timer of the kernel that all alarms of a runtime share.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::os::fd::{AsFd, AsRawFd, RawFd};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::task::Waker;
+use std::time::Duration;
+
+use nix::sys::time::TimeSpec;
+use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
+use quorate_host::clock;
+use tokio::io::unix::AsyncFd;
+use tokio::runtime::{self, Handle};
+use tokio::task::AbortHandle;
+
+/// When an alarm rings, in nanoseconds of `CLOCK_BOOTTIME`, and its unique number.
+pub(super) type Ring = (u64, u64);
+
+/// All alarms of a runtime. Dropped with the last of them.
+pub(super) struct Clockwork {
+    shared: Arc<TimerState>,
+    /// Wakes the tasks whose alarms are due.
+    ringing: AbortHandle,
+}
+
+struct Timer(TimerFd);
+
+impl AsRawFd for Timer {
+    fn as_raw_fd(&self) -> RawFd {
+        self.0.as_fd().as_raw_fd()
+    }
+}
+
+struct TimerState {
+    timer: AsyncFd<Timer>,
+    waiting: Mutex<PendingRings>,
+}
+
+#[derive(Default)]
+struct PendingRings {
+    last_number: u64,
+    by_time: BTreeMap<Ring, Waker>,
+    /// When the kernel's timer expires, if it is armed.
+    armed: Option<u64>,
+}
+
+impl Clockwork {
+    /// The clockwork of the current runtime. A timer works only as long as the runtime that it was made on.
+    ///
+    /// # Errors
+    ///
+    /// The kernel has no descriptor or no memory left.
+    pub(super) fn present() -> io::Result<Arc<Self>> {
+        static ALL: Mutex<Vec<(runtime::Id, Weak<Clockwork>)>> = Mutex::new(Vec::new());
+        let runtime = Handle::current();
+        let mut all = lock(&ALL);
+        all.retain(|(_, clockwork)| clockwork.strong_count() > 0);
+        let own = all.iter().find(|(id, _)| *id == runtime.id());
+        if let Some(clockwork) = own.and_then(|(_, clockwork)| clockwork.upgrade()) {
+            return Ok(clockwork);
+        }
+        let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
+        let timer = watched(TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?)?;
+        let shared = Arc::new(TimerState { timer, waiting: Mutex::default() });
+        let ringing = runtime.spawn(ring(Arc::clone(&shared))).abort_handle();
+        let clockwork = Arc::new(Self { shared, ringing });
+        all.push((runtime.id(), Arc::downgrade(&clockwork)));
+        Ok(clockwork)
+    }
+
+    /// An alarm that rings at this time of `CLOCK_BOOTTIME`.
+    ///
+    /// # Errors
+    ///
+    /// The kernel refuses the timer.
+    pub(super) fn add(&self, boot_ns: u64) -> io::Result<Ring> {
+        let mut waiting = lock(&self.shared.waiting);
+        waiting.last_number += 1;
+        let ring = (boot_ns, waiting.last_number);
+        waiting.by_time.insert(ring, Waker::noop().clone());
+        self.shared.arm(&mut waiting)?;
+        Ok(ring)
+    }
+
+    pub(super) fn remove(&self, ring: Ring) {
+        lock(&self.shared.waiting).by_time.remove(&ring);
+    }
+
+    /// Whether it has rung. If not, wakes this task when it does.
+    pub(super) fn has_rung(&self, ring: Ring, waker: &Waker) -> bool {
+        let mut waiting = lock(&self.shared.waiting);
+        let Some(before) = waiting.by_time.get_mut(&ring) else { return true };
+        before.clone_from(waker);
+        false
+    }
+}
+
+impl Drop for Clockwork {
+    fn drop(&mut self) {
+        self.ringing.abort();
+    }
+}
+
+impl TimerState {
+    /// Sets the timer for the first alarm, unless it expires before that anyway.
+    fn arm(&self, waiting: &mut PendingRings) -> io::Result<()> {
+        let Some(&(first, _)) = waiting.by_time.keys().next() else { return Ok(()) };
+        if waiting.armed.is_some_and(|armed| armed <= first) {
+            return Ok(());
+        }
+        let at = TimeSpec::from_duration(Duration::from_nanos(first));
+        self.timer.get_ref().0.set(Expiration::OneShot(at), TimerSetTimeFlags::TFD_TIMER_ABSTIME)?;
+        waiting.armed = Some(first);
+        Ok(())
+    }
+
+    /// Removes and returns the alarms that are due.
+    fn due(&self) -> BTreeMap<Ring, Waker> {
+        let mut waiting = lock(&self.waiting);
+        let later = waiting.by_time.split_off(&(clock::now().at.boot_ns().saturating_add(1), 0));
+        let due = std::mem::replace(&mut waiting.by_time, later);
+        waiting.armed = None;
+        // If the kernel refuses, the next call of `add` returns the error.
+        let _ = self.arm(&mut waiting);
+        due
+    }
+}
+
+/// Wakes the tasks whose alarms are due whenever the timer expires, until the runtime shuts down.
+async fn ring(shared: Arc<TimerState>) {
+    while let Ok(mut ready) = shared.timer.readable().await {
+        // An error means that the timer has not expired, because it was set anew in between.
+        if ready.try_io(|timer| timer.get_ref().0.wait().map_err(io::Error::from)).is_ok() {
+            shared.due().into_values().for_each(Waker::wake);
+        }
+    }
+}
+
+#[expect(
+    deprecated,
+    reason = "its successor is `unsafe`, which this crate forbids; a `Timer` is the same open descriptor for as long as \
+              it lives, which is all that the successor asks for"
+)]
+fn watched(timer: TimerFd) -> io::Result<AsyncFd<Timer>> {
+    AsyncFd::new(Timer(timer))
+}
+
+/// Ignores poisoning: a panic leaves these values consistent, because they are replaced, never edited in steps.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,75 @@
+//! What does not change about a candidate.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::{Term, quorum_of};
+
+use super::claim::Margins;
+use super::events::Leader;
+
+/// The constant properties of a candidate.
+#[derive(Clone, Debug)]
+pub struct CandidateInfo {
+    /// The name of the election.
+    pub election: String,
+    /// The candidate's name, for people.
+    pub identity: String,
+    /// Its cluster, for people.
+    pub cluster: Option<String>,
+    /// Its namespace in that cluster, for people.
+    pub namespace: Option<String>,
+    /// The node that it is on, for people.
+    pub node: Option<String>,
+    /// The address of its agent, for people.
+    pub address: Option<String>,
+    /// The names of the voters, in the order of the core's indices.
+    pub voters: Arc<[Arc<str>]>,
+    /// The ttl of its lease (L).
+    pub ttl: Duration,
+    /// How long before the end of its validity a leadership is given up.
+    pub margins: Margins,
+}
+
+#[cfg(any(test, feature = "test-support"))]
+impl CandidateInfo {
+    /// A candidate with three voters, which gives up its leadership at the last moment.
+    #[must_use]
+    pub fn example(election: &str, ttl: Duration) -> Self {
+        Self {
+            election: election.to_owned(),
+            identity: "me".to_owned(),
+            cluster: None,
+            namespace: None,
+            node: None,
+            address: None,
+            voters: ["a", "b", "c"].map(Arc::from).into(),
+            ttl,
+            margins: Margins { stop_grace: Duration::ZERO, fence_margin: Duration::ZERO },
+        }
+    }
+}
+
+impl CandidateInfo {
+    /// q = ⌊N/2⌋ + 1.
+    #[must_use]
+    pub fn quorum(&self) -> usize {
+        quorum_of(self.voters.len())
+    }
+
+    /// This candidate as the leader of `term`.
+    #[must_use]
+    pub fn leading(&self, term: Term) -> Leader {
+        Leader {
+            identity: Some(self.identity.clone()),
+            cluster: self.cluster.clone(),
+            namespace: self.namespace.clone(),
+            node: self.node.clone(),
+            address: self.address.clone(),
+            term,
+            renewed_ago: None,
+            retry_in: None,
+            member: None,
+        }
+    }
+}

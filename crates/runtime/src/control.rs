@@ -1,0 +1,112 @@
+//! Lets the owner of a candidate say whether it should lead, and see how far the election has followed.
+//!
+//! The desired state is a value, not a message. So it can be set without waiting, also in a `drop`, and the election's
+//! task acts on the latest one.
+
+use std::time::Duration;
+
+use quorate_proto::Term;
+use tokio::sync::watch;
+
+/// What the owner of a candidate wants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DesiredState {
+    /// Whether to campaign.
+    pub campaign: bool,
+    /// Leaderships up to this term must end: the work is stopped, and then the lease is released.
+    pub over: Term,
+    /// How long this candidate leaves a free election to others before it asks for the lease.
+    pub defer: Duration,
+}
+
+/// How far the election has followed.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
+pub struct ElectionProgress {
+    /// The latest leadership that is released at enough voters for another candidate to be elected.
+    pub released: Term,
+    /// The latest leadership whose release has ended at every voter, by an acknowledgement or a timeout.
+    pub settled: Term,
+    /// Others hold so many voters that nobody can be elected before one of these leases ends.
+    pub is_taken: bool,
+    /// A single try need not go on: young voters, or a holder that may have crashed, have to be waited for.
+    pub is_hopeless: bool,
+    /// A lock campaigns, or has given up and waits for the voters to take its marks.
+    pub is_trying: bool,
+    /// The data of another configuration, for as long as it makes this candidate inert.
+    pub foreign: Option<ForeignRecord>,
+    /// This candidate is inert, and no majority shows its list of voters: a person has to act.
+    pub is_outvoted: bool,
+}
+
+/// How a record differs from the configuration of this candidate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ForeignRecord {
+    /// Its electorate: the generation and the names.
+    Voters(String),
+    /// Its format.
+    Format(String),
+}
+
+/// The owner's side.
+#[derive(Clone, Debug)]
+pub struct CandidateControl {
+    wish: watch::Sender<DesiredState>,
+    progress: watch::Receiver<ElectionProgress>,
+}
+
+pub(super) struct ControlReceiver {
+    pub(super) wish: watch::Receiver<DesiredState>,
+    pub(super) progress: watch::Sender<ElectionProgress>,
+}
+
+impl CandidateControl {
+    /// Both sides. The candidate campaigns until told otherwise.
+    pub(super) fn new() -> (Self, ControlReceiver) {
+        let (wish, wished) = watch::channel(DesiredState { campaign: true, over: 0, defer: Duration::ZERO });
+        let (progress, progressed) = watch::channel(ElectionProgress::default());
+        (Self { wish, progress: progressed }, ControlReceiver { wish: wished, progress })
+    }
+
+    /// Wakes the election's task when the desired state is set, be it to the same.
+    pub(super) fn waker(&self) -> watch::Sender<DesiredState> {
+        self.wish.clone()
+    }
+
+    /// Campaigns from now on.
+    pub fn campaign(&self) {
+        self.wish.send_modify(|wish| wish.campaign = true);
+    }
+
+    /// Stops campaigning, and gives up a present attempt or leadership.
+    pub fn stop_campaigning(&self) {
+        self.wish.send_modify(|wish| wish.campaign = false);
+    }
+
+    /// Ends the leadership of this term, if there still is one, and does not campaign until told to.
+    pub fn end(&self, term: Term) {
+        self.wish
+            .send_modify(|wish| *wish = DesiredState { campaign: false, over: wish.over.max(term), ..*wish });
+    }
+
+    /// Ends the leadership of this term, if there still is one, and goes on campaigning as before.
+    pub fn hand_over(&self, term: Term) {
+        self.wish.send_modify(|wish| wish.over = wish.over.max(term));
+    }
+
+    /// Sets how long to leave a free election to others before asking for the lease; [`Duration::MAX`]: for ever.
+    pub fn defer(&self, by: Duration) {
+        self.wish.send_if_modified(|wish| std::mem::replace(&mut wish.defer, by) != by);
+    }
+
+    /// Whether the owner wants it to lead.
+    pub(super) fn is_campaigning(&self) -> bool {
+        self.wish.borrow().campaign
+    }
+
+    /// Notifies about progress. An error means that the election's task has ended.
+    #[must_use]
+    pub fn progress(&self) -> watch::Receiver<ElectionProgress> {
+        self.progress.clone()
+    }
+}

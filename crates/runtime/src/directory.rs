@@ -1,0 +1,265 @@
+//! The elections that a process takes part in, listed for HTTP, metrics and the status file.
+//!
+//! A process takes part in one election, or in a set whose names may change. Followers also get elections that join
+//! later.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
+use quorate_host::clock;
+use quorate_proto::{Cooldown, Moment};
+use quorate_redis::check_election;
+use tokio::sync::watch;
+
+use super::ElectionTask;
+use super::candidate_info::CandidateInfo;
+use super::control::{CandidateControl, ElectionProgress};
+use super::leadership::ElectionHandle;
+use super::metrics_sink::MetricsSink;
+use super::resigning::Resigner;
+use super::steering::Switcher;
+use super::verify::Verifier;
+
+/// How long a candidate stays away from an election of a set that it resigned, as a part of the ttl: long enough for
+/// another one to be elected, but less than the ttl for which the others wait before they hand an election over to it.
+const AWAY_PART_OF_TTL: u32 = 4;
+
+/// What others can read about an election, and request from it.
+pub struct ElectionEntry {
+    /// Who leads.
+    pub leadership: ElectionHandle,
+    /// Verifies the leadership by a quorum round.
+    pub verifier: Verifier,
+    /// Requests a handover.
+    pub resigner: Resigner,
+    /// Requests a handover to a certain candidate.
+    pub switcher: Switcher,
+    /// How far a handover is.
+    pub progress: watch::Receiver<ElectionProgress>,
+    control: CandidateControl,
+}
+
+impl ElectionEntry {
+    fn set_worker_healthy(&self, is_healthy: bool) {
+        self.leadership.set_unhealthy(!is_healthy);
+        if is_healthy { self.control.campaign() } else { self.control.stop_campaigning() }
+    }
+}
+
+/// Elections by their names.
+pub type ElectionEntries = BTreeMap<String, Arc<ElectionEntry>>;
+
+/// How many elections a process takes part in.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    /// One, which is there from the start to the end.
+    One,
+    /// A set, which may be empty for a while.
+    Set {
+        /// The capacity of this candidate compared to the others, if the elections are spread over them.
+        weight: Option<u16>,
+    },
+}
+
+/// All elections of a process; clones are the same directory.
+#[derive(Clone)]
+pub struct Directory {
+    shared: Arc<DirectoryState>,
+}
+
+struct DirectoryState {
+    candidate_info: CandidateInfo,
+    mode: Mode,
+    metrics_sink: Arc<dyn MetricsSink>,
+    entries: watch::Sender<ElectionEntries>,
+    /// Until when this candidate wants no share of the set: `CLOCK_BOOTTIME` in nanoseconds.
+    away_until_boot_ns: AtomicU64,
+    /// The worker of all elections fails its health check. Changed only while `entries` is locked.
+    is_unhealthy: AtomicBool,
+}
+
+impl Directory {
+    /// An empty directory. `info` is what all elections have in common, with the name of the election or of the set.
+    /// `report` receives the events of elections that a set starts.
+    #[must_use]
+    pub fn new(info: CandidateInfo, mode: Mode, report: Arc<dyn MetricsSink>) -> Self {
+        let (entries, away_until_boot_ns) = (watch::Sender::new(ElectionEntries::new()), AtomicU64::new(0));
+        Self {
+            shared: Arc::new(DirectoryState {
+                candidate_info: info,
+                mode,
+                metrics_sink: report,
+                entries,
+                away_until_boot_ns,
+                is_unhealthy: AtomicBool::new(false),
+            }),
+        }
+    }
+
+    /// Adds an election. [`leave`](Self::leave) removes it.
+    #[must_use]
+    pub fn enter(&self, election: &ElectionTask, switcher: Switcher) -> Arc<ElectionEntry> {
+        let entry = Arc::new(ElectionEntry {
+            leadership: election.leadership.clone(),
+            verifier: election.verifier.clone(),
+            resigner: election.resigner.clone(),
+            switcher,
+            progress: election.control.progress(),
+            control: election.control.clone(),
+        });
+        let name = entry.leadership.candidate_info().election.clone();
+        self.shared.entries.send_modify(|entries| {
+            if self.shared.is_unhealthy.load(Ordering::Relaxed) {
+                entry.set_worker_healthy(false);
+            }
+            entries.insert(name, Arc::clone(&entry));
+        });
+        entry
+    }
+
+    /// While their worker is not healthy, all elections hand over and do not campaign, including those that join.
+    pub fn set_worker_healthy(&self, is_healthy: bool) {
+        self.shared.entries.send_if_modified(|entries| {
+            self.shared.is_unhealthy.store(!is_healthy, Ordering::Relaxed);
+            entries.values().for_each(|entry| entry.set_worker_healthy(is_healthy));
+            false
+        });
+    }
+
+    /// Removes an election of a set that has ended. A newer one of the same name stays.
+    pub fn leave(&self, entry: &Arc<ElectionEntry>) {
+        if !self.is_set() {
+            return;
+        }
+        let name = &entry.leadership.candidate_info().election;
+        self.shared.entries.send_if_modified(|entries| {
+            let is_it = entries.get(name).is_some_and(|present| Arc::ptr_eq(present, entry));
+            is_it && entries.remove(name).is_some()
+        });
+    }
+
+    /// What all elections have in common.
+    #[must_use]
+    pub fn candidate_info(&self) -> &CandidateInfo {
+        &self.shared.candidate_info
+    }
+
+    /// Receives the events of the elections for metrics.
+    #[must_use]
+    pub fn metrics_sink(&self) -> Arc<dyn MetricsSink> {
+        Arc::clone(&self.shared.metrics_sink)
+    }
+
+    pub(super) fn mode(&self) -> Mode {
+        self.shared.mode
+    }
+
+    /// Whether the process takes part in a set, even if that has a single election.
+    #[must_use]
+    pub fn is_set(&self) -> bool {
+        self.shared.mode != Mode::One
+    }
+
+    /// All elections that there are now, by name.
+    #[must_use]
+    pub fn all(&self) -> Vec<Arc<ElectionEntry>> {
+        self.shared.entries.borrow().values().cloned().collect()
+    }
+
+    /// The election of this name, in any normal form of Unicode.
+    #[must_use]
+    pub fn find(&self, election: &str) -> Option<Arc<ElectionEntry>> {
+        self.shared.entries.borrow().get(&check_election(election).ok()?).cloned()
+    }
+
+    /// Merges the streams that `of` returns for each election, also for those that join later.
+    pub fn follow<T, F>(&self, of: F) -> impl Stream<Item = T> + Send + use<T, F>
+    where
+        T: Send + 'static,
+        F: Fn(&ElectionEntry) -> BoxStream<'static, T> + Send + 'static,
+    {
+        let mut entries = self.shared.entries.subscribe();
+        entries.mark_changed();
+        let following = Following { entries, known: ElectionEntries::new(), of, streams: SelectAll::new() };
+        stream::unfold(following, |mut following| async move {
+            let next = following.next().await?;
+            Some((next, following))
+        })
+    }
+
+    /// Requests a handover of these elections, and returns for how long this candidate does not campaign for them. If
+    /// it resigns `all`, it has no share of the set meanwhile. If it resigns only some, that time is short: otherwise
+    /// the others would hand over elections to it that it does not take.
+    #[must_use]
+    pub fn resign(&self, entries: &[Arc<ElectionEntry>], all: bool, wanted: Duration) -> Duration {
+        let is_balanced = matches!(self.shared.mode, Mode::Set { weight: Some(_) });
+        let away = if is_balanced && !all {
+            wanted.min(self.shared.candidate_info.ttl / AWAY_PART_OF_TTL)
+        } else {
+            wanted
+        };
+        if all {
+            let until = clock::now().at.plus(wanted).boot_ns();
+            self.shared.away_until_boot_ns.fetch_max(until, Ordering::Relaxed);
+        }
+        for entry in entries {
+            entry.resigner.resign(Cooldown::For(away));
+        }
+        away
+    }
+
+    /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in one, or its worker is not healthy.
+    #[must_use]
+    pub fn is_away(&self, now: Moment) -> bool {
+        now.boot_ns() < self.shared.away_until_boot_ns.load(Ordering::Relaxed)
+            || self.shared.is_unhealthy.load(Ordering::Relaxed)
+            || self.shared.entries.borrow().values().any(|entry| entry.leadership.is_stuck())
+    }
+}
+
+impl fmt::Debug for Directory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names: Vec<_> = self.shared.entries.borrow().keys().cloned().collect();
+        f.debug_struct("Directory").field("elections", &names).finish_non_exhaustive()
+    }
+}
+
+struct Following<T, F> {
+    entries: watch::Receiver<ElectionEntries>,
+    known: ElectionEntries,
+    of: F,
+    streams: SelectAll<BoxStream<'static, T>>,
+}
+
+impl<T, F: Fn(&ElectionEntry) -> BoxStream<'static, T>> Following<T, F> {
+    /// `None` once the directory is dropped and the streams of its elections have ended.
+    async fn next(&mut self) -> Option<T> {
+        loop {
+            tokio::select! {
+                biased;
+                changed = self.entries.changed() => {
+                    if changed.is_err() {
+                        self.known.clear();
+                        return self.streams.next().await;
+                    }
+                    self.join();
+                }
+                Some(next) = self.streams.next() => return Some(next),
+            }
+        }
+    }
+
+    fn join(&mut self) {
+        let entries = self.entries.borrow_and_update().clone();
+        for (name, entry) in &entries {
+            if !self.known.get(name).is_some_and(|known| Arc::ptr_eq(known, entry)) {
+                self.streams.push((self.of)(entry));
+            }
+        }
+        self.known = entries;
+    }
+}

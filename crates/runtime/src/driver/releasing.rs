@@ -1,0 +1,133 @@
+//! Follows a release, and logs its result once all voters have responded or timed out.
+
+use std::time::Duration;
+
+use quorate_proto::{
+    Ballot, LeaseKey, Observation, Operation, RecordVersion, Standing, Term, VoterIndex, VoterRequest,
+    VoterResponse, VoterView,
+};
+
+use crate::driver::Driver;
+use crate::in_flight::CompletedRequest;
+use crate::metrics_sink::OperationKind;
+use crate::port::{VoterPort, Work};
+
+/// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
+/// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
+pub(super) const REST_WAITS: Duration = Duration::from_millis(5);
+
+/// A leadership whose lease is being released.
+pub(super) struct Releasing {
+    term: Term,
+    ballot: Ballot,
+    asked: Vec<VoterIndex>,
+    heard: Vec<VoterIndex>,
+}
+
+impl Releasing {
+    pub(super) fn new(term: Term, ballot: Ballot) -> Self {
+        Self { term, ballot, asked: Vec::new(), heard: Vec::new() }
+    }
+
+    /// Notes the end of a request.
+    pub(super) fn note(&mut self, answered: &CompletedRequest) {
+        let voter = answered.sent.voter;
+        // A voter that lost its data holds nothing any more. A voter may be asked twice.
+        let is_heard = matches!(answered.reply.response, VoterResponse::Released | VoterResponse::Amnesia);
+        let is_ours = answered.sent.operation == OperationKind::Release && self.asked.contains(&voter);
+        if is_ours && is_heard && !self.heard.contains(&voter) {
+            self.heard.push(voter);
+        }
+    }
+
+    /// How many voters may still be held.
+    fn missing(&self) -> usize {
+        self.asked.len() - self.heard.len()
+    }
+}
+
+/// Whether this voter can grant the lease as soon as this ballot is released, according to its last observation.
+fn can_vote_without(ballot: Ballot, shown: &Observation) -> bool {
+    let RecordVersion { holder, released, .. } = shown.seen;
+    let is_anothers = !released && holder.is_some_and(|holder| holder != ballot);
+    shown.standing == Standing::Member && !is_anothers && !matches!(shown.key, LeaseKey::Foreign { .. })
+}
+
+impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+    /// How long to delay a request: a release is delayed if enough others are under way to elect the next leader.
+    pub(super) fn may_wait(&mut self, voter: VoterIndex, request: &VoterRequest) -> Option<Duration> {
+        let releasing = self.releasing.as_mut()?;
+        if !matches!(request.operation, Operation::Release { ballot } if ballot == releasing.ballot) {
+            return None;
+        }
+        if !releasing.asked.contains(&voter) {
+            releasing.asked.push(voter);
+        }
+        let ballot = releasing.ballot;
+        let is_of_use = |&&asked: &&VoterIndex| {
+            let VoterView { reachable, observation, .. } = self.core.voter(asked);
+            reachable && observation.is_some_and(|shown| can_vote_without(ballot, &shown))
+        };
+        let of_use = releasing.asked.iter().filter(is_of_use).count();
+        (!self.is_lock && of_use > self.leadership.candidate_info().quorum()).then_some(REST_WAITS)
+    }
+
+    /// Notes the end of a request. It may be the release after which another candidate can be elected.
+    pub(super) fn note_release(&mut self, answered: &CompletedRequest) {
+        let Some(releasing) = &mut self.releasing else { return };
+        releasing.note(answered);
+        let (term, free) =
+            (releasing.term, self.leadership.candidate_info().voters.len() - releasing.missing());
+        if free >= self.leadership.candidate_info().quorum() {
+            self.progress
+                .send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
+        }
+    }
+
+    /// Logs the result of the release, once no more acknowledgements are expected.
+    pub(super) fn tell_of_release(&mut self) {
+        let Some(Releasing { term, ballot: _, asked, heard }) = self.releasing.take() else { return };
+        let election = &self.leadership.candidate_info().election;
+        let silent: Vec<_> = asked.iter().filter(|voter| !heard.contains(voter)).collect();
+        if heard.is_empty() {
+            tracing::warn!(%election, term,
+                "no voter acknowledged the release: nobody can lead until the lease expires");
+        } else if silent.is_empty() {
+            tracing::info!(%election, term, "released");
+        } else {
+            let (heard, asked) = (heard.len(), asked.len());
+            let silent: Vec<_> = silent.into_iter().map(|&voter| self.voter_health.name(voter)).collect();
+            tracing::warn!(%election, term, silent = silent.join(","),
+                "released at {heard} of {asked} voters: at the others the lease has to expire");
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_proto::{Instance, Memory, RecordLocation, ServerLife};
+
+    #[test]
+    fn only_a_voter_that_can_elect_the_next_leader_lets_others_wait() {
+        let run = ServerLife { process: [0; 20], history: [0; 20] };
+        let instance = Instance { proposal: 1, time_us: 0, run };
+        let shown = |standing, key, holder, released| {
+            let seen = RecordVersion { instance, version: 1, holder, released };
+            let blank = Observation::without_record(Memory::new(instance), run);
+            Observation { standing, location: RecordLocation::Memory, seen, key, ..blank }
+        };
+        let (ours, another) = (Ballot(1), Some(Ballot(2)));
+        let foreign = LeaseKey::Foreign { left: None };
+        for (observation, can) in [
+            (shown(Standing::Member, LeaseKey::Free, Some(ours), false), true),
+            // Observed before this candidate held it.
+            (shown(Standing::Member, LeaseKey::Free, another, true), true),
+            (shown(Standing::Member, LeaseKey::Free, another, false), false),
+            (shown(Standing::Member, foreign, Some(ours), false), false),
+            (shown(Standing::Joining, LeaseKey::Free, None, false), false),
+        ] {
+            assert_eq!(can_vote_without(ours, &observation), can, "{observation:?}");
+        }
+    }
+}

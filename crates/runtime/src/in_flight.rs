@@ -1,0 +1,131 @@
+//! The requests on their way to voters.
+//!
+//! All of them are polled together, so that no voter delays another, and dropped with their owner. They are no tasks:
+//! to start and to join one took longer than to write the request. So a panic in one would end the election.
+
+use std::future::poll_fn;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{
+    Ballot, ClockReading, Instance, Moment, RequestId, VoterIndex, VoterRequest, VoterResponse,
+};
+use quorate_redis::{Reply, Warnings};
+
+use super::metrics_sink::OperationKind;
+use super::port::{BoxFuture, VoterPort};
+
+/// How many requests may be on their way to one voter. Within one voter timeout a candidate sends one or two polls, a
+/// renewal, and, to a silent voter, a grant and a release per attempt; attempts leave silent voters out and pause
+/// longer and longer. A request beyond the limit ends as silent at once: the core repeats what matters.
+const IN_FLIGHT_PER_VOTER: usize = 16;
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct SentRequest {
+    pub(super) id: RequestId,
+    pub(super) voter: VoterIndex,
+    pub(super) operation: OperationKind,
+    pub(super) at: Moment,
+    /// For a grant after a release: the ballot that was released.
+    pub(super) over: Option<Ballot>,
+}
+
+#[derive(Debug)]
+pub(super) struct CompletedRequest {
+    pub(super) sent: SentRequest,
+    pub(super) reply: Reply,
+}
+
+pub(super) struct InFlight<V: ?Sized> {
+    voters: Vec<Arc<V>>,
+    timeout: Duration,
+    open: Vec<(SentRequest, BoxFuture<Reply>)>,
+    /// How many of them, from the oldest on, have been sent.
+    gone_out: usize,
+}
+
+impl<V: VoterPort + ?Sized> InFlight<V> {
+    pub(super) fn new(voters: Vec<Arc<V>>, timeout: Duration) -> Self {
+        Self { voters, timeout, open: Vec::new(), gone_out: 0 }
+    }
+
+    /// Adds a request. [`next`](Self::next) sends it, at once or `after` a while, and returns its response.
+    pub(super) fn send(
+        &mut self,
+        sent: SentRequest,
+        request: VoterRequest,
+        who: Arc<str>,
+        after: Option<Duration>,
+    ) {
+        let in_flight = self.open.iter().filter(|(open, _)| open.voter == sent.voter).count();
+        let timeout = self.timeout;
+        let voter = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER);
+        let asking: BoxFuture<Reply> = match (voter, after) {
+            (Some(voter), None) => voter.ask(request, who, timeout),
+            (Some(voter), Some(after)) => {
+                let voter = Arc::clone(voter);
+                Box::pin(async move {
+                    tokio::time::sleep(after).await;
+                    voter.ask(request, who, timeout).await
+                })
+            }
+            (None, _) => Box::pin(async { silence() }),
+        };
+        self.open.push((sent, asking));
+    }
+
+    /// Returns the next request that ends. Never returns if there is none. Dropping the future loses nothing.
+    pub(super) async fn next(&mut self) -> CompletedRequest {
+        poll_fn(|context| self.poll_next(context)).await
+    }
+
+    /// Sends new requests first, in their order.
+    fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<CompletedRequest> {
+        let waited_for = self.gone_out;
+        while self.gone_out < self.open.len() {
+            self.gone_out += 1;
+            if let Some(answered) = self.poll_one(self.gone_out - 1, context) {
+                return Poll::Ready(answered);
+            }
+        }
+        let answered = (0..waited_for).find_map(|place| self.poll_one(place, context));
+        answered.map_or(Poll::Pending, Poll::Ready)
+    }
+
+    fn poll_one(&mut self, place: usize, context: &mut Context<'_>) -> Option<CompletedRequest> {
+        let Poll::Ready(reply) = self.open[place].1.as_mut().poll(context) else { return None };
+        let (sent, _) = self.open.remove(place);
+        if self.open.is_empty() {
+            // Frees memory: of thousands of elections hardly one has open requests at a time.
+            self.open = Vec::new();
+        }
+        self.gone_out -= 1;
+        Some(CompletedRequest { sent, reply })
+    }
+
+    /// What another election has read from a voter, if that can replace a poll.
+    pub(super) fn share_poll(
+        &self,
+        voter: VoterIndex,
+        memory: Instance,
+        interval: Duration,
+    ) -> Option<ClockReading> {
+        self.voters.get(voter)?.share_poll(memory, interval)
+    }
+
+    /// The warnings about a voter that responds.
+    pub(super) fn warnings(&self, voter: VoterIndex) -> Warnings {
+        self.voters.get(voter).map(|voter| voter.warnings()).unwrap_or_default()
+    }
+
+    /// How many requests of one operation have not ended.
+    pub(super) fn open(&self, operation: OperationKind) -> usize {
+        self.open.iter().filter(|(sent, _)| sent.operation == operation).count()
+    }
+}
+
+fn silence() -> Reply {
+    Reply { response: VoterResponse::Silent, received: clock::now().at, details: None, error: None }
+}

@@ -1,0 +1,243 @@
+//! One candidate in one election: connects the core with real clocks and voters.
+//!
+//! Promise: an [`ElectionHandle`] never reports "leader" after the end of the validity, even if the election's task
+//! hangs. The task owns timers and requests; the core makes all decisions.
+//!
+//! A process may run many elections over the same voters, each with a task of its own.
+
+mod alarm;
+mod candidate_info;
+mod claim;
+mod control;
+mod directory;
+mod driver;
+mod events;
+mod gate_metrics;
+mod group;
+mod in_flight;
+mod leadership;
+#[cfg(feature = "metrics")]
+pub mod metrics;
+mod metrics_sink;
+mod node;
+mod observed;
+mod port;
+mod predecessor;
+mod randomness;
+mod renewals;
+mod resigning;
+mod status;
+pub mod steering;
+mod verify;
+mod voter_health;
+mod waiting;
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+pub use alarm::Alarm;
+pub use candidate_info::CandidateInfo;
+pub use claim::StopDecision;
+pub use claim::{Claim, Margins};
+pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
+pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};
+pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
+pub use gate_metrics::{GateErrorKind, GateName};
+pub use group::SetStatus;
+pub use leadership::ElectionHandle;
+pub use metrics_sink::{
+    AttemptResult, ENDS, ElectionReason, Fact, JobEnd, MetricsSink, OperationKind, WorkEnd, end_word,
+    reset_word,
+};
+pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node, ReleaseListener};
+pub use observed::VoterState;
+pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
+pub use resigning::Resigner;
+pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
+pub use steering::{Pause, Preference, Tenure};
+pub use verify::Verifier;
+pub use waiting::seconds;
+
+use quorate_host::clock;
+use quorate_proto::{Candidate, ResetPolicy, Timing};
+use quorate_redis::Notification;
+pub use quorate_redis::VoterErrorKind;
+
+/// How many release notifications may wait for the election's task: several from each of nine voters. Further ones are
+/// dropped, and the next poll finds the release.
+pub const NOTIFICATIONS_WAITING: usize = 64;
+
+/// The settings of an election.
+#[derive(Clone, Debug)]
+pub struct ElectionSettings {
+    /// Who the candidate is.
+    pub candidate_info: CandidateInfo,
+    /// Intervals and timeouts of requests to voters.
+    pub timing: Timing,
+    /// What to do after a majority of voters lost its data.
+    pub on_epoch_reset: ResetPolicy,
+    /// How long the work may take to stop when the process ends.
+    pub drain_timeout: Duration,
+    /// Whether this is a lock: short work, whose process may end at any moment. A lock expects its name to be free if
+    /// the process knows the voters already, and counts the uptime of unused servers. It releases all voters at once,
+    /// and leaves marks when it gives up.
+    pub is_lock: bool,
+}
+
+#[cfg(any(test, feature = "test-support"))]
+impl ElectionSettings {
+    /// The default settings for this candidate, whose work stops at once.
+    #[must_use]
+    pub fn example(candidate_info: CandidateInfo) -> Self {
+        Self {
+            timing: Timing::of_ttl(candidate_info.ttl),
+            candidate_info,
+            on_epoch_reset: ResetPolicy::Continue,
+            drain_timeout: Duration::ZERO,
+            is_lock: false,
+        }
+    }
+}
+
+/// Why an election cannot go on.
+#[derive(Debug, thiserror::Error)]
+pub enum ElectionError {
+    /// The kernel refuses a timer.
+    #[error(
+        "the kernel refuses a timer on CLOCK_BOOTTIME: raise the limit of open files, or use a newer kernel"
+    )]
+    Timer(#[source] io::Error),
+    /// The operating system gives no random bits.
+    #[error("the operating system gives no random bits for ballots")]
+    Randomness(#[from] getrandom::Error),
+    /// The task that follows pauses, switchovers and balance has ended.
+    #[error("the task that follows pauses and switchovers has failed, which is a bug: please report it")]
+    Steering,
+}
+
+/// Where a lock of the library logs its few warnings. Its task runs under a subscriber that discards all other lines.
+pub struct LockLog {
+    /// The subscriber of the caller.
+    pub dispatch: tracing::Dispatch,
+    /// The lock does not wait, so it logs no wait.
+    pub is_one_try: bool,
+}
+
+/// An election that is ready to [`run`](Self::run). Its handles work before that.
+pub struct ElectionTask {
+    /// Reads the state of the election.
+    pub leadership: ElectionHandle,
+    /// Verifies the leadership by a quorum round.
+    pub verifier: Verifier,
+    /// Starts and stops campaigning. The candidate campaigns unless told otherwise.
+    pub control: CandidateControl,
+    control_receiver: control::ControlReceiver,
+    /// Requests a handover.
+    pub resigner: Resigner,
+    settings: ElectionSettings,
+    member: Option<u64>,
+    lock_log: Option<LockLog>,
+    rounds: verify::Rounds,
+    resignations: mpsc::Receiver<resigning::Resignation>,
+}
+
+/// What an election needs from its caller.
+pub struct Dependencies<V: ?Sized, W> {
+    /// In the order of [`CandidateInfo::voters`].
+    pub voters: Vec<Arc<V>>,
+    /// Release notifications of the voters.
+    pub notifications: mpsc::Receiver<Box<Notification>>,
+    /// Runs while this candidate leads, and must stop before the lease is released.
+    pub work: W,
+    /// Receives events for metrics.
+    pub metrics_sink: Arc<dyn MetricsSink>,
+    /// Cancelled when the process is to end.
+    pub shutdown: CancellationToken,
+}
+
+impl ElectionTask {
+    /// An election that does not run yet: it has no leader, and [`ElectionHandle::is_alive`] is false after a ttl.
+    #[must_use]
+    pub fn new(settings: ElectionSettings) -> Self {
+        let (control, control_receiver) = CandidateControl::new();
+        let (requests, resignations) = mpsc::channel(resigning::REQUESTS_WAITING);
+        // Two quorum rounds: the one under way, and the requested one.
+        let patience = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
+        let (verifier, rounds) = Verifier::new(control.waker(), patience);
+        Self {
+            leadership: ElectionHandle::new(settings.candidate_info.clone(), clock::now()),
+            verifier,
+            control,
+            control_receiver,
+            resigner: Resigner { requests },
+            settings,
+            member: None,
+            lock_log: None,
+            rounds,
+            resignations,
+        }
+    }
+
+    /// Sets the number by which the other members of its group recognize this candidate.
+    #[must_use]
+    pub fn as_member(self, member: Option<u64>) -> Self {
+        Self { member, ..self }
+    }
+
+    pub(crate) fn with_lock_log(self, lock_log: Option<LockLog>) -> Self {
+        Self { lock_log, ..self }
+    }
+
+    /// Campaigns, leads and campaigns again until the shutdown token is cancelled. Then stops the work, releases, and
+    /// returns when the voters have acknowledged that or the voter timeout has passed. A standby returns at once, a
+    /// lock once it has left its marks.
+    ///
+    /// Must be called within the tokio runtime that runs it.
+    ///
+    /// # Errors
+    ///
+    /// If the operating system gives no timer or no random bits. A failing voter is no error.
+    pub fn run<V: VoterPort + ?Sized, W: Work>(
+        self,
+        dependencies: Dependencies<V, W>,
+    ) -> impl Future<Output = Result<(), ElectionError>> + Send {
+        // One box for everything: otherwise the future would store its arguments next to what it makes of them.
+        let running = self.begin(dependencies);
+        async move { driver::run(running?).await }
+    }
+
+    fn begin<V: VoterPort + ?Sized, W: Work>(
+        self,
+        dependencies: Dependencies<V, W>,
+    ) -> Result<Box<driver::Running<V, W>>, ElectionError> {
+        let mut candidate = Candidate::new(
+            quorate_proto::CandidateSettings {
+                timing: Timing { phase: randomness::phase(), ..self.settings.timing },
+                voters: self.settings.candidate_info.voters.len(),
+                on_epoch_reset: self.settings.on_epoch_reset,
+                is_lock: self.settings.is_lock,
+                planted: quorate_proto::Mutation::default(),
+            },
+            Box::new(randomness::SystemRandomness::new()?),
+        );
+        if self.settings.is_lock {
+            let known: Vec<_> = dependencies.voters.iter().map(|voter| voter.known()).collect();
+            candidate.expect_free(clock::now().at, &known);
+        }
+        let asked = driver::TaskInputs {
+            member: self.member,
+            lock_log: self.lock_log,
+            rounds: self.rounds,
+            control: self.control_receiver,
+            resignations: self.resignations,
+        };
+        driver::Running::new(candidate, &self.settings, self.leadership, asked, dependencies)
+    }
+}
+
+#[cfg(test)]
+mod tests;

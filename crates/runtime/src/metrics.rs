@@ -1,0 +1,98 @@
+//! All series of `/metrics`. Elections report facts as they happen; the rest is read from their leaderships at each
+//! scrape, so a stuck election cannot report that it leads.
+//!
+//! Labels other than names have closed lists of values. Every series exists from the start with 0, on standbys, too.
+//! Elections of a set share most series. A test compares docs/metrics.md with the series.
+
+mod elections;
+mod families;
+mod series;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use prometheus::proto::{LabelPair, Metric, MetricFamily};
+use prometheus::{Registry, TextEncoder};
+use quorate_host::clock;
+
+use self::elections::ElectionSeries;
+use self::families::Families;
+use self::series::Series;
+use crate::{CandidateInfo, ElectionHandle, MetricsSink};
+
+/// The metrics of this process.
+pub struct Metrics {
+    registry: Registry,
+    families: Families,
+    series: Arc<Series>,
+    elections: Mutex<ElectionSeries>,
+}
+
+impl Metrics {
+    /// Creates all series with 0, for the one election or for the set. In a set with at most `most_named` elections,
+    /// each also has series of its own.
+    ///
+    /// # Errors
+    ///
+    /// If two families have one name, or a label is wrong: a bug.
+    pub fn new(info: &CandidateInfo, most_named: usize) -> Result<Self, prometheus::Error> {
+        let registry = Registry::new();
+        let families = Families::register(&registry)?;
+        families.build_info.get_metric_with_label_values(&[env!("CARGO_PKG_VERSION")])?.set(1.0);
+        let series = Arc::new(Series::new(&families, info)?);
+        let elections = Mutex::new(ElectionSeries::new(&families, info, most_named)?);
+        Ok(Self { registry, families, series, elections })
+    }
+
+    /// Counts events of all elections of this process.
+    pub fn metrics_sink(&self) -> Arc<dyn MetricsSink> {
+        Arc::clone(&self.series) as _
+    }
+
+    /// All series in the text format, with the present state of these elections.
+    ///
+    /// # Errors
+    ///
+    /// If the series cannot be written: a bug.
+    pub fn render(&self, elections: &[ElectionHandle]) -> Result<String, prometheus::Error> {
+        TextEncoder::new().encode_to_string(&self.gather(elections)?)
+    }
+
+    fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
+        let now = clock::now();
+        self.series.read(elections, now);
+        self.elections.lock().unwrap_or_else(PoisonError::into_inner).read(&self.families, elections, now)?;
+        Ok(self.registry.gather())
+    }
+}
+
+/// The series of several elections and sets as one text, which has each family and each series once.
+///
+/// # Errors
+///
+/// If the series cannot be written: a bug.
+pub fn render_together<'a>(
+    all: impl Iterator<Item = (&'a Metrics, Vec<ElectionHandle>)>,
+) -> Result<String, prometheus::Error> {
+    let mut families: BTreeMap<String, MetricFamily> = BTreeMap::new();
+    for (metrics, elections) in all {
+        for mut family in metrics.gather(&elections)? {
+            let mut series = family.take_metric();
+            families.entry(family.name().to_owned()).or_insert(family).mut_metric().append(&mut series);
+        }
+    }
+    let labels = |series: &Metric| -> Vec<String> {
+        series.get_label().iter().map(LabelPair::value).map(str::to_owned).collect()
+    };
+    let value = |series: &Metric| series.get_gauge().get_value();
+    for series in families.values_mut().map(MetricFamily::mut_metric) {
+        // Only gauges can repeat: the version, and an election that is in two sets. The largest value stays.
+        series.sort_by(|one, other| value(other).total_cmp(&value(one)));
+        series.sort_by_cached_key(labels);
+        series.dedup_by_key(|series| labels(series));
+    }
+    TextEncoder::new().encode_to_string(&families.into_values().collect::<Vec<_>>())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,138 @@
+//! The series that each election has by its name, and how many elections have a leader.
+//!
+//! The number of series is limited: with more elections than the limit, none has its own, and the series of a name that
+//! is gone are removed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use prometheus::{Gauge, GaugeVec};
+use quorate_proto::{Moment, Now};
+
+use super::families::Families;
+use super::series::{MetricResult, truth};
+use crate::{CandidateInfo, ElectionHandle};
+
+pub(super) struct ElectionSeries {
+    size: Gauge,
+    led: Gauge,
+    leaderless: Gauge,
+    leaderless_time: Gauge,
+    /// With more elections than this, none has series of its own.
+    most_named: usize,
+    seen: BTreeMap<String, LastScrape>,
+}
+
+/// What is kept about an election between two scrapes.
+#[derive(Default)]
+struct LastScrape {
+    named: Option<Named>,
+    leaderless_since: Option<Moment>,
+}
+
+/// The series of one name.
+struct Named {
+    is_leader: Gauge,
+    master_status: Gauge,
+    leader_tenure: Gauge,
+    term: Gauge,
+    observed_leader: Gauge,
+}
+
+impl ElectionSeries {
+    pub(super) fn new(families: &Families, info: &CandidateInfo, most_named: usize) -> MetricResult<Self> {
+        let gauge = |family: &GaugeVec| family.get_metric_with_label_values(&[&info.election]);
+        Ok(Self {
+            size: gauge(&families.set_size)?,
+            led: gauge(&families.set_led)?,
+            leaderless: gauge(&families.set_leaderless)?,
+            leaderless_time: gauge(&families.set_leaderless_time)?,
+            most_named,
+            seen: BTreeMap::new(),
+        })
+    }
+
+    pub(super) fn read(
+        &mut self,
+        families: &Families,
+        elections: &[ElectionHandle],
+        now: Now,
+    ) -> MetricResult<()> {
+        let is_named = elections.len() <= self.most_named;
+        let mut before = std::mem::take(&mut self.seen);
+        let (mut led, mut leaderless, mut longest) = (0, 0, Duration::ZERO);
+        for leadership in elections {
+            let name = &leadership.candidate_info().election;
+            let mut seen = before.remove(name).unwrap_or_default();
+            if is_named && seen.named.is_none() {
+                seen.named = Some(Named::new(families, name)?);
+            } else if !is_named && seen.named.take().is_some() {
+                Named::remove(families, name);
+            }
+            led += usize::from(leadership.holds(now.at));
+            let leader = leadership.leader(now.at);
+            let is_missed = leader.is_none() && leadership.pause().is_none();
+            seen.leaderless_since = is_missed.then(|| seen.leaderless_since.unwrap_or(now.at));
+            if let Some(since) = seen.leaderless_since {
+                leaderless += 1;
+                longest = longest.max(now.at.observer_elapsed(since));
+            }
+            if let Some(named) = &seen.named {
+                named.read(leadership, leader.map(|leader| leader.term), now.at);
+            }
+            self.seen.insert(name.clone(), seen);
+        }
+        for (name, _) in before.iter().filter(|(_, seen)| seen.named.is_some()) {
+            Named::remove(families, name);
+        }
+        self.size.set(count(elections.len()));
+        self.led.set(count(led));
+        self.leaderless.set(count(leaderless));
+        self.leaderless_time.set(longest.as_secs_f64());
+        Ok(())
+    }
+}
+
+impl Named {
+    fn new(families: &Families, election: &str) -> MetricResult<Self> {
+        let [is_leader, master_status, leader_tenure, term, observed_leader] =
+            Self::families(families).map(|family| family.get_metric_with_label_values(&[election]));
+        Ok(Self {
+            is_leader: is_leader?,
+            master_status: master_status?,
+            leader_tenure: leader_tenure?,
+            term: term?,
+            observed_leader: observed_leader?,
+        })
+    }
+
+    fn remove(families: &Families, election: &str) {
+        for family in Self::families(families) {
+            // An error means that there is no such series.
+            let _ = family.remove_label_values(&[election]);
+        }
+    }
+
+    fn families(families: &Families) -> [&GaugeVec; 5] {
+        let Families { is_leader, master_status, leader_tenure, term, observed_leader, .. } = families;
+        [is_leader, master_status, leader_tenure, term, observed_leader]
+    }
+
+    fn read(&self, leadership: &ElectionHandle, term: Option<u64>, now: Moment) {
+        let claim = leadership.claim().filter(|claim| claim.holds(now));
+        self.is_leader.set(truth(claim.is_some()));
+        self.master_status.set(truth(claim.is_some()));
+        self.leader_tenure
+            .set(claim.as_ref().map_or(0.0, |claim| now.leader_elapsed(claim.since).as_secs_f64()));
+        #[expect(
+            clippy::cast_precision_loss,
+            reason = "terms stay below 2^53, which a double carries exactly"
+        )]
+        self.term.set(term.map_or(0.0, |term| term as f64));
+        self.observed_leader.set(truth(term.is_some()));
+    }
+}
+
+fn count(number: usize) -> f64 {
+    u32::try_from(number).map_or(f64::NAN, f64::from)
+}

@@ -1,0 +1,242 @@
+//! The series of one election, or of a set together. They are looked up once, so that counting cannot fail.
+
+use std::time::Duration;
+
+use prometheus::{Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec};
+use quorate_host::clock;
+use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
+
+use super::families::Families;
+use crate::{
+    AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, Fact, ForeignKey, GateErrorKind,
+    GateName, InertReason, MetricsSink, OperationKind, Pause, StandingWord, VoterErrorKind, WorkEnd,
+    end_word, reset_word,
+};
+
+const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
+
+pub(super) type MetricResult<T> = Result<T, prometheus::Error>;
+
+/// One series for each value of a closed list.
+type Each<K, T> = Vec<(K, T)>;
+
+pub(super) struct Series {
+    validity_remaining: Gauge,
+    inert: Each<InertReason, Gauge>,
+    paused: Gauge,
+    paused_until: Gauge,
+    voters_held: Gauge,
+    won: IntCounter,
+    failed: IntCounter,
+    elected: Each<ElectionReason, IntCounter>,
+    ended: Each<EndReason, IntCounter>,
+    extended: IntCounter,
+    renewal_failed: IntCounter,
+    renew_duration: Histogram,
+    renew_headroom: Histogram,
+    overruns: IntCounter,
+    failover: Each<ElectionReason, Histogram>,
+    voters: Vec<VoterSeries>,
+    worker_failures: IntCounter,
+    worker_stops: Each<WorkEnd, IntCounter>,
+    epoch_resets: Each<ResetKind, IntCounter>,
+    clock_diverged: IntCounter,
+    clock_stood: IntCounter,
+    loop_delay: Histogram,
+    gates: Each<GateName, GateSeries>,
+}
+
+struct GateSeries {
+    writes: IntCounter,
+    failures: Each<GateErrorKind, IntCounter>,
+    failing: Gauge,
+}
+
+struct VoterSeries {
+    up: Gauge,
+    joining: Gauge,
+    foreign_key: Gauge,
+    clock_offset: Gauge,
+    amnesia: IntCounter,
+    request_duration: Each<OperationKind, Histogram>,
+    errors: Each<VoterErrorKind, IntCounter>,
+}
+
+impl Series {
+    /// Creates all series of an election or a set, at 0.
+    pub(super) fn new(families: &Families, info: &CandidateInfo) -> MetricResult<Self> {
+        let election = info.election.as_str();
+        let gauge = |family: &GaugeVec| family.get_metric_with_label_values(&[election]);
+        let counter = |family: &IntCounterVec| family.get_metric_with_label_values(&[election]);
+        let histogram = |family: &HistogramVec| family.get_metric_with_label_values(&[election]);
+        let by =
+            |family: &IntCounterVec, value: &str| family.get_metric_with_label_values(&[election, value]);
+        gauge(&families.ttl)?.set(info.ttl.as_secs_f64());
+        gauge(&families.start)?.set(Duration::from_micros(clock::now().wall_us).as_secs_f64());
+        gauge(&families.voters)?.set(small(info.voters.len()));
+        gauge(&families.quorum)?.set(small(info.quorum()));
+        Ok(Self {
+            validity_remaining: gauge(&families.validity_remaining)?,
+            inert: each(InertReason::ALL, |why| {
+                families.inert.get_metric_with_label_values(&[election, why.word()])
+            })?,
+            paused: gauge(&families.paused)?,
+            paused_until: gauge(&families.paused_until)?,
+            voters_held: gauge(&families.voters_held)?,
+            won: by(&families.elections, "won")?,
+            failed: by(&families.elections, "failed")?,
+            elected: each(ElectionReason::ALL, |why| {
+                by(&families.transitions, &format!("elected_{}", why.word()))
+            })?,
+            ended: each(&ENDS, |why| by(&families.transitions, end_word(why)))?,
+            extended: by(&families.renewals, "extended")?,
+            renewal_failed: by(&families.renewals, "failed")?,
+            renew_duration: histogram(&families.renew_duration)?,
+            renew_headroom: histogram(&families.renew_headroom)?,
+            overruns: counter(&families.overruns)?,
+            failover: each(&[ElectionReason::Released, ElectionReason::Expired], |kind| {
+                families.failover.get_metric_with_label_values(&[election, kind.word()])
+            })?,
+            voters: info
+                .voters
+                .iter()
+                .map(|voter| VoterSeries::new(families, election, voter))
+                .collect::<MetricResult<_>>()?,
+            worker_failures: counter(&families.worker_failures)?,
+            worker_stops: each(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
+            epoch_resets: each(&RESETS, |kind| by(&families.epoch_resets, reset_word(kind)))?,
+            clock_diverged: by(&families.clock_trips, "diverged")?,
+            clock_stood: by(&families.clock_trips, "stood")?,
+            loop_delay: histogram(&families.loop_delay)?,
+            gates: each(GateName::ALL, |gate| GateSeries::new(families, election, gate))?,
+        })
+    }
+
+    /// Sets the series that are no counters; for several elections, to the worst value. All have the same voters.
+    pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
+        let led = || elections.iter().filter(|leadership| leadership.holds(now.at));
+        let validity = led().map(|leadership| leadership.remaining(now.at)).min();
+        self.validity_remaining.set(validity.unwrap_or_default().as_secs_f64());
+        let held = led().map(|leadership| leadership.voters_held(now.at)).min();
+        self.voters_held.set(small(held.unwrap_or_default()));
+        let inert_reason: Vec<_> = elections.iter().filter_map(ElectionHandle::inert_reason).collect();
+        self.inert.iter().for_each(|(why, series)| series.set(truth(inert_reason.contains(why))));
+        let pauses: Vec<_> = elections.iter().filter_map(ElectionHandle::pause).collect();
+        self.paused.set(truth(!pauses.is_empty()));
+        self.paused_until.set(pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max));
+        let Some(snapshot) = elections.first().map(|leadership| leadership.snapshot(now)) else { return };
+        for (series, voter) in self.voters.iter().zip(&snapshot.voter) {
+            series.up.set(truth(voter.reachable));
+            series.joining.set(truth(voter.standing == Some(StandingWord::Joining)));
+            series.foreign_key.set(truth(voter.foreign_key.is_some_and(ForeignKey::is_endless)));
+            series.clock_offset.set(voter.clock_offset_ms.unwrap_or(0.0) / 1e3);
+        }
+    }
+
+    fn voter(&self, voter: VoterIndex, note: impl FnOnce(&VoterSeries)) {
+        if let Some(series) = self.voters.get(voter) {
+            note(series);
+        }
+    }
+}
+
+impl VoterSeries {
+    fn new(families: &Families, election: &str, voter: &str) -> MetricResult<Self> {
+        let labels = [election, voter];
+        Ok(Self {
+            up: families.voter_up.get_metric_with_label_values(&labels)?,
+            joining: families.voter_joining.get_metric_with_label_values(&labels)?,
+            foreign_key: families.voter_foreign_key.get_metric_with_label_values(&labels)?,
+            clock_offset: families.voter_clock_offset.get_metric_with_label_values(&labels)?,
+            amnesia: families.voter_amnesia.get_metric_with_label_values(&labels)?,
+            request_duration: each(OperationKind::ALL, |operation| {
+                families.voter_request_duration.get_metric_with_label_values(&[
+                    election,
+                    voter,
+                    operation.word(),
+                ])
+            })?,
+            errors: each(VoterErrorKind::ALL, |kind| {
+                families.voter_errors.get_metric_with_label_values(&[election, voter, kind.word()])
+            })?,
+        })
+    }
+}
+
+impl GateSeries {
+    fn new(families: &Families, election: &str, gate: GateName) -> MetricResult<Self> {
+        let labels = [election, gate.word()];
+        Ok(Self {
+            writes: families.gate_writes.get_metric_with_label_values(&labels)?,
+            failures: each(GateErrorKind::ALL, |kind| {
+                families.gate_failures.get_metric_with_label_values(&[election, gate.word(), kind.word()])
+            })?,
+            failing: families.gate_failing.get_metric_with_label_values(&labels)?,
+        })
+    }
+}
+
+impl MetricsSink for Series {
+    fn note(&self, fact: Fact) {
+        match fact {
+            Fact::Attempt(AttemptResult::Won) => self.won.inc(),
+            Fact::Attempt(AttemptResult::Failed) => self.failed.inc(),
+            Fact::Elected(why) => of(&self.elected, why, IntCounter::inc),
+            Fact::Ended(why) => {
+                of(&self.ended, why, IntCounter::inc);
+                match why {
+                    EndReason::ClockDiverged => self.clock_diverged.inc(),
+                    EndReason::ClockStood => self.clock_stood.inc(),
+                    _ => {}
+                }
+            }
+            Fact::FailedOver { kind, took } => {
+                of(&self.failover, kind, |series| series.observe(took.as_secs_f64()));
+            }
+            Fact::Renewed { took, headroom } => {
+                self.extended.inc();
+                self.renew_duration.observe(took.as_secs_f64());
+                self.renew_headroom.observe(headroom);
+            }
+            Fact::RenewalFailed => self.renewal_failed.inc(),
+            Fact::Overrun => self.overruns.inc(),
+            Fact::VoterResponse { voter, operation, took } => self.voter(voter, |series| {
+                of(&series.request_duration, operation, |series| series.observe(took.as_secs_f64()));
+            }),
+            Fact::VoterError { voter, kind } => {
+                self.voter(voter, |series| of(&series.errors, kind, IntCounter::inc));
+            }
+            Fact::Amnesia { voter } => self.voter(voter, |series| series.amnesia.inc()),
+            Fact::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
+            Fact::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
+            Fact::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
+            // `voter_up` shows this at each scrape, and failed work is counted when it ends.
+            Fact::WorkFailed { .. } => self.worker_failures.inc(),
+            Fact::Quorum(_) => {}
+            Fact::GateWrote(gate) => of(&self.gates, gate, |series| series.writes.inc()),
+            Fact::GateFailed { gate, kind } => {
+                of(&self.gates, gate, |series| of(&series.failures, kind, IntCounter::inc));
+            }
+            Fact::GateFailing { gate, is_failing } => {
+                of(&self.gates, gate, |series| series.failing.set(truth(is_failing)));
+            }
+        }
+    }
+}
+
+fn each<K: Copy, T>(keys: &[K], make: impl Fn(K) -> MetricResult<T>) -> MetricResult<Each<K, T>> {
+    keys.iter().map(|&key| Ok((key, make(key)?))).collect()
+}
+
+fn of<K: Copy + PartialEq, T>(series: &Each<K, T>, key: K, note: impl Fn(&T)) {
+    series.iter().filter(|(known, _)| *known == key).for_each(|(_, series)| note(series));
+}
+
+pub(super) fn truth(value: bool) -> f64 {
+    f64::from(u8::from(value))
+}
+
+/// For numbers of voters, which are at most 9.
+fn small(number: usize) -> f64 {
+    u32::try_from(number).map_or(f64::NAN, f64::from)
+}

@@ -1,0 +1,200 @@
+//! Events of an election for metrics, with closed sets of values.
+//!
+//! The election depends on no metrics library: `metrics` implements [`MetricsSink`]. It is called by the election's
+//! task, so it must not block.
+
+use quorate_proto::{EndReason, Operation, ResetKind, VoterIndex};
+use quorate_redis::VoterErrorKind;
+
+use quorate_proto::words;
+use std::time::Duration;
+
+use super::gate_metrics::{GateErrorKind, GateName};
+
+/// How an attempt ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AttemptResult {
+    /// It became a leadership.
+    Won,
+    /// It did not.
+    Failed,
+}
+
+words! {
+    /// Why a new leader could be elected.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum ElectionReason {
+        /// The leader before released a quorum of voters in time.
+        Released = "released",
+        /// The lease of the leader before expired.
+        Expired = "expired",
+        /// No leader had been seen before.
+        Vacant = "vacant",
+    }
+}
+
+words! {
+    /// How the work of a term ended.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+    pub enum WorkEnd {
+        /// It exited by itself, and nothing that it left behind had to be killed.
+        Exited = "exited",
+        /// It stopped as requested, in time.
+        Stopped = "stopped",
+        /// It, or something it had left behind, was killed.
+        Killed = "killed",
+    }
+}
+
+words! {
+    /// How a command ended that `exec` does not start again.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+    pub enum JobEnd {
+        /// It exited by itself with 0.
+        Completed = "completed",
+        /// It exited by itself with another code.
+        Failed = "failed",
+        /// It was stopped before its end.
+        Interrupted = "interrupted",
+    }
+}
+
+/// Every end of a leadership.
+pub const ENDS: [EndReason; 5] = [
+    EndReason::Resigned,
+    EndReason::Lapsed,
+    EndReason::Lost,
+    EndReason::ClockDiverged,
+    EndReason::ClockStood,
+];
+
+pub use quorate_proto::end_word;
+
+/// The word for a kind of epoch reset in JSON, logs and labels.
+#[must_use]
+pub fn reset_word(kind: ResetKind) -> &'static str {
+    match kind {
+        ResetKind::First => "first",
+        ResetKind::Forgotten => "forgotten",
+        ResetKind::Unreadable => "unreadable",
+    }
+}
+
+words! {
+    /// The five operations, without their parameters.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum OperationKind {
+        /// Read the record.
+        Observe = "observe",
+        /// Take, or adopt.
+        Grant = "grant",
+        /// Raise, verify, renew.
+        Confirm = "confirm",
+        /// Release the lease.
+        Release = "release",
+        /// Let a voter rejoin.
+        Join = "join",
+    }
+}
+
+impl From<&Operation> for OperationKind {
+    fn from(operation: &Operation) -> Self {
+        match operation {
+            Operation::Observe { .. } => Self::Observe,
+            Operation::Grant { .. } => Self::Grant,
+            Operation::Confirm { .. } => Self::Confirm,
+            Operation::Release { .. } => Self::Release,
+            Operation::Join { .. } => Self::Join,
+        }
+    }
+}
+
+/// An event for metrics.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Fact {
+    /// An attempt to be elected ended.
+    Attempt(AttemptResult),
+    /// This candidate became leader.
+    Elected(ElectionReason),
+    /// This candidate ceased to be leader.
+    Ended(EndReason),
+    /// This candidate was elected after another leader, and knows when that one ended.
+    FailedOver {
+        /// Whether that leader released the lease or it expired; never [`ElectionReason::Vacant`].
+        kind: ElectionReason,
+        /// Time from the release, or else from the last sign of life, to the election.
+        took: Duration,
+    },
+    /// A quorum acknowledged a renewal.
+    Renewed {
+        /// From sending to the acknowledgement that completed the quorum.
+        took: Duration,
+        /// Validity left at that time, as a share of the ttl.
+        headroom: f64,
+    },
+    /// A renewal did not reach a quorum before the next one began, or before the leadership ended.
+    RenewalFailed,
+    /// The election's task did not run during the whole fence margin: it woke up after its validity had ended.
+    Overrun,
+    /// A voter responded.
+    VoterResponse {
+        /// The voter.
+        voter: VoterIndex,
+        /// The operation.
+        operation: OperationKind,
+        /// From sending to receiving.
+        took: Duration,
+    },
+    /// A request to a voter failed.
+    VoterError {
+        /// The voter.
+        voter: VoterIndex,
+        /// The kind of error.
+        kind: VoterErrorKind,
+    },
+    /// A voter lost its data.
+    Amnesia {
+        /// The voter.
+        voter: VoterIndex,
+    },
+    /// The work of a term ended, and nothing of it is left.
+    WorkEnded(WorkEnd),
+    /// The work of a term ended by itself with an error.
+    WorkFailed {
+        /// The exit code, as a shell shows it.
+        code: u8,
+    },
+    /// A new epoch was begun by this candidate.
+    EpochReset(ResetKind),
+    /// The election's task woke up this much later than planned.
+    LoopDelay(Duration),
+    /// Whether a quorum of voters responds from now on.
+    Quorum(bool),
+    /// A gate requested a change from the API server.
+    GateWrote(GateName),
+    /// A request of a gate failed.
+    GateFailed {
+        /// Which gate.
+        gate: GateName,
+        /// Why.
+        kind: GateErrorKind,
+    },
+    /// Whether the API server does not show what a gate wants it to show, for longer than one request takes.
+    GateFailing {
+        /// Which gate.
+        gate: GateName,
+        /// Whether that is so.
+        is_failing: bool,
+    },
+}
+
+/// Receives events for metrics.
+pub trait MetricsSink: Send + Sync {
+    /// Counts an event. Must not block.
+    fn note(&self, fact: Fact);
+}
+
+/// Ignores all events.
+impl MetricsSink for () {
+    fn note(&self, _: Fact) {}
+}

@@ -1,0 +1,167 @@
+//! A process at the voters of one key prefix: the one place where an election is put together.
+//!
+//! A [`Node`] takes locks, and has candidacies. A candidacy is for a set of elections, and a single election is a
+//! set of one. It has one task for all of them (`steering`): pauses, switchovers, priorities, balance and history. A
+//! lock has no candidacy, so it starts none of this.
+
+mod candidacy;
+mod election_set;
+mod joined;
+mod releases;
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
+
+use quorate_redis::{Scope, Voter};
+use tokio::runtime::{self, Handle};
+
+use self::candidacy::{Candidacy, WeakCandidacy};
+pub use self::election_set::ElectionSet;
+pub use self::joined::JoinedElection;
+pub use self::releases::ReleaseListener;
+use super::directory::{Directory, Mode};
+use super::metrics_sink::MetricsSink;
+use super::port::ScopedVoter;
+use super::steering::Preference;
+use super::{ElectionError, ElectionSettings, ElectionTask, LockLog};
+
+/// How many separate elections of a process announce it as a candidate, each by a note of its own. Further ones share
+/// a candidacy that only reads, so that thousands cost the voters no more than these.
+pub const MOST_ANNOUNCED: usize = 100;
+
+/// Clones are the same node.
+#[derive(Clone)]
+pub struct Node {
+    shared: Arc<NodeState>,
+}
+
+struct NodeState {
+    voters: Arc<[Voter]>,
+    key_prefix: String,
+    /// Each candidacy that announces itself has a clone.
+    announced: Arc<()>,
+    /// The candidacy of the elections beyond [`MOST_ANNOUNCED`], and the runtime of its task.
+    unannounced: Mutex<Option<(runtime::Id, WeakCandidacy)>>,
+}
+
+impl Node {
+    /// Connects to no voter yet.
+    #[must_use]
+    pub fn new(voters: Arc<[Voter]>, key_prefix: &str) -> Self {
+        let (announced, unannounced) = (Arc::default(), Mutex::default());
+        Self {
+            shared: Arc::new(NodeState { voters, key_prefix: key_prefix.to_owned(), announced, unannounced }),
+        }
+    }
+
+    /// Takes part in the elections with these names, which `directory` lists. `template` has all other settings.
+    ///
+    /// Must be called within the tokio runtime that runs the elections.
+    ///
+    /// # Errors
+    ///
+    /// If the operating system gives no random bits.
+    pub fn join_set(
+        &self,
+        names: BTreeSet<String>,
+        template: ElectionSettings,
+        preference: Preference,
+        directory: Directory,
+    ) -> Result<ElectionSet, ElectionError> {
+        let announced = Some(Arc::clone(&self.shared.announced));
+        let candidacy = Candidacy::start(self, &template, preference, directory, announced)?;
+        Ok(ElectionSet::new(candidacy, template, names))
+    }
+
+    /// Takes part in one election: a set of one whose name never changes.
+    ///
+    /// Must be called within the tokio runtime that runs the election.
+    ///
+    /// # Errors
+    ///
+    /// If the operating system gives no random bits.
+    pub fn join(
+        &self,
+        settings: ElectionSettings,
+        preference: Preference,
+        metrics_sink: Arc<dyn MetricsSink>,
+    ) -> Result<JoinedElection, ElectionError> {
+        let directory = Directory::new(settings.candidate_info.clone(), Mode::One, metrics_sink);
+        // Others can only respect a priority that they know of.
+        let has_room = Arc::strong_count(&self.shared.announced) <= MOST_ANNOUNCED
+            || preference != Preference::default();
+        let candidacy = if has_room {
+            let announced = Some(Arc::clone(&self.shared.announced));
+            let candidacy = Candidacy::start(self, &settings, preference, directory.clone(), announced)?;
+            candidacy.set_names(BTreeSet::from([settings.candidate_info.election.clone()]));
+            candidacy
+        } else {
+            self.unannounced(&settings)?
+        };
+        Ok(candidacy.join(settings, &directory))
+    }
+
+    /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is no reason
+    /// to interrupt what they protect.
+    #[must_use]
+    pub fn lock(&self, settings: ElectionSettings, lock_log: LockLog) -> JoinedElection {
+        JoinedElection::new(self, ElectionTask::new(settings).with_lock_log(Some(lock_log)))
+    }
+
+    fn unannounced(&self, settings: &ElectionSettings) -> Result<Candidacy, ElectionError> {
+        let runtime = Handle::current().id();
+        let mut present = self.shared.unannounced.lock().unwrap_or_else(PoisonError::into_inner);
+        let here = present.as_ref().filter(|(of, _)| *of == runtime);
+        if let Some(candidacy) = here.and_then(|(_, candidacy)| candidacy.upgrade()) {
+            return Ok(candidacy);
+        }
+        if present.is_none() {
+            tracing::warn!(election = %settings.candidate_info.election, most = MOST_ANNOUNCED,
+                "too many separate elections: further ones ignore switchovers and the priorities of others, and stop \
+                 late in a pause; take part in them as a set");
+        }
+        let directory = Directory::new(settings.candidate_info.clone(), Mode::One, Arc::new(()));
+        let candidacy = Candidacy::start(self, settings, Preference::default(), directory, None)?;
+        *present = Some((runtime, candidacy.downgrade()));
+        Ok(candidacy)
+    }
+
+    /// Each voter, with the keys of this election.
+    fn scoped(&self, election: &str) -> impl Iterator<Item = ScopedVoter> {
+        let NodeState { voters, key_prefix, .. } = &*self.shared;
+        let scope = Scope::new(key_prefix, election, voters.iter().map(Voter::name), "");
+        voters.iter().map(move |voter| ScopedVoter { voter: voter.clone(), scope: scope.at(voter.name()) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use std::time::Duration;
+
+    use tokio_util::sync::CancellationToken;
+
+    use super::*;
+    use crate::{CandidateInfo, NoWork};
+    use quorate_redis::{Credentials, Endpoint, VoterSettings};
+
+    #[test]
+    fn an_election_ends_with_an_error_when_the_task_of_its_candidacy_is_gone() {
+        let runtime = || runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let voter = |name: &str| {
+            let (endpoint, _) =
+                Endpoint::parse(&format!("unix://{}/{name}", directory.path().display())).unwrap();
+            Voter::new(VoterSettings { name: name.to_owned(), endpoint, credentials: Credentials::default() })
+        };
+        let node = Node::new(["a", "b", "c"].map(voter).into(), "quorate");
+        let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));
+        // The task ends with the runtime on which it was started.
+        let joined =
+            runtime().block_on(async { node.join(settings, Preference::default(), Arc::new(())).unwrap() });
+        let ended = runtime().block_on(async {
+            tokio::time::timeout(Duration::from_secs(30), joined.run(NoWork, CancellationToken::new())).await
+        });
+        assert!(matches!(ended, Ok(Err(ElectionError::Steering))), "{ended:?}");
+    }
+}

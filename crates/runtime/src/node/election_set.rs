@@ -1,0 +1,75 @@
+//! The elections of a candidacy by their names, which may change.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::future::pending;
+
+use tokio::time::{Instant, sleep_until};
+use tokio_util::sync::CancellationToken;
+
+use super::candidacy::Candidacy;
+use super::joined::JoinedElection;
+use crate::ElectionSettings;
+use crate::steering::Change;
+
+/// How many elections start at once. The others follow in batches, so that the polls of thousands are spread over time.
+const START_AT_ONCE: usize = 2500;
+
+/// Hands out an election for each name, and ends those whose names are removed.
+pub struct ElectionSet {
+    candidacy: Candidacy,
+    template: ElectionSettings,
+    /// What ends each election that was handed out.
+    started: BTreeMap<String, CancellationToken>,
+    waiting: VecDeque<String>,
+    /// How many have started in this batch.
+    batch: usize,
+    next_batch: Option<Instant>,
+}
+
+impl ElectionSet {
+    pub(super) fn new(candidacy: Candidacy, template: ElectionSettings, names: BTreeSet<String>) -> Self {
+        let (started, waiting) = (BTreeMap::new(), VecDeque::new());
+        let mut set = Self { candidacy, template, started, waiting, batch: 0, next_batch: None };
+        set.set_names(names);
+        set
+    }
+
+    /// Replaces the names. Elections in both sets go on undisturbed.
+    pub fn set_names(&mut self, names: BTreeSet<String>) {
+        self.started
+            .extract_if(.., |name, _| !names.contains(name))
+            .for_each(|(_, removed)| removed.cancel());
+        self.waiting = names.iter().filter(|name| !self.started.contains_key(*name)).cloned().collect();
+        self.batch = 0;
+        self.candidacy.set_names(names);
+    }
+
+    /// Waits for the next election to run, and returns it with the token that is cancelled when it has to end. Dropping
+    /// the future loses nothing.
+    pub async fn next(&mut self) -> (JoinedElection, CancellationToken) {
+        if let Some(next_batch) = self.next_batch {
+            sleep_until(next_batch).await;
+            self.next_batch = None;
+        }
+        let elections = self.started.len() + self.waiting.len();
+        let Some(name) = self.waiting.pop_front() else { return pending().await };
+        self.batch = (self.batch + 1) % START_AT_ONCE;
+        if self.batch == 0 {
+            self.next_batch = Some(Instant::now() + self.template.timing.observe_interval);
+        }
+        let mut settings = self.template.clone();
+        settings.candidate_info.election.clone_from(&name);
+        settings.timing = settings.timing.of_many(elections);
+        let removed = CancellationToken::new();
+        self.started.insert(name, removed.clone());
+        (self.candidacy.join(settings, self.candidacy.directory()), removed)
+    }
+
+    /// Gives up the share of this process, and ends all elections. The future returns when they have ended, and the
+    /// last notes are written.
+    pub fn end(self) -> impl Future<Output = ()> + Send + use<> {
+        self.candidacy.change(Change::Withdraw);
+        self.started.values().for_each(CancellationToken::cancel);
+        self.candidacy.ended()
+    }
+}

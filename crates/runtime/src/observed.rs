@@ -1,0 +1,293 @@
+//! What is known about an election besides the claim: its voters, the other leader, and the latest changes.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::{Ballot, LeaseKey, Moment, Now, Standing, Term, VoterIndex, VoterView, observer_wait};
+
+use super::claim::Claim;
+use super::events::{Leader, Transition, rfc3339};
+use super::leadership::Steered;
+use super::status::{ForeignKey, InertReason, Phase, StandingWord, VoterStatus};
+use super::waiting::Wait;
+
+/// How many of the latest changes `/status` shows.
+const TRANSITIONS_KEPT: usize = 16;
+
+/// What a candidate does while it does not lead, or while it gives up leading.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum CandidateActivity {
+    Observing,
+    Electing,
+    Stopping,
+    /// Does not campaign until then; `None`: for good.
+    Resigned(Option<Moment>),
+}
+
+impl CandidateActivity {
+    pub(super) fn phase(self, claim: Option<&Claim>, now: Moment) -> Phase {
+        match (self, claim.filter(|claim| claim.holds(now))) {
+            (Self::Stopping, _) => Phase::Stopping,
+            (_, Some(claim)) if claim.leads_before_soft(now) => Phase::Leading,
+            (_, Some(_)) => Phase::Jeopardy,
+            (Self::Resigned(None), None) => Phase::Resigned,
+            (Self::Resigned(Some(end)), None) if now.is_before(end) => Phase::Resigned,
+            (Self::Electing, None) => Phase::Electing,
+            (Self::Observing | Self::Resigned(Some(_)), None) => Phase::Observing,
+        }
+    }
+}
+
+/// A leader as the voters show it.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ObservedLeader {
+    pub(super) ballot: Ballot,
+    pub(super) leader: Leader,
+    /// When a voter last showed that it had renewed.
+    pub(super) last_sign: Moment,
+    /// Its ttl, by its record.
+    pub(super) ttl: Duration,
+    /// Which member of a group it is.
+    pub(super) member: Option<u64>,
+}
+
+impl ObservedLeader {
+    /// Whether it may still lead: it renewed within O.
+    pub(super) fn is_live(&self, now: Moment) -> bool {
+        now.observer_elapsed(self.last_sign) < observer_wait(self.ttl)
+    }
+
+    /// How long its lease lasts at most unless it is renewed.
+    pub(super) fn lease_left(&self, now: Moment) -> Duration {
+        self.last_sign.plus(self.ttl).observer_elapsed(now)
+    }
+}
+
+/// What an election knows about one voter.
+#[derive(Clone, Debug, Default)]
+pub struct VoterState {
+    /// What the core knows.
+    pub view: VoterView,
+    /// Its record is of a ballot of this candidate.
+    pub is_own: bool,
+    /// Its clock minus this host's, in seconds.
+    pub clock_offset: Option<f64>,
+    /// The server's version.
+    pub version: Option<Arc<str>>,
+    /// Why its latest request failed.
+    pub error: Option<Arc<str>>,
+}
+
+/// The part of [`VoterState`] that is needed later. It is small, because there is one for each voter of each election.
+#[derive(Default)]
+struct Voter {
+    is_reachable: bool,
+    is_twin: bool,
+    shown: Option<LastObservation>,
+    held_until: Option<Moment>,
+    round_trip: Option<Duration>,
+    clock_offset: Option<f64>,
+    version: Option<Arc<str>>,
+    error: Option<Arc<str>>,
+}
+
+/// The part of a voter's last observation that is needed later.
+#[derive(Clone, Copy)]
+struct LastObservation {
+    standing: Standing,
+    key: LeaseKey,
+    holder: Option<Ballot>,
+    is_own: bool,
+    is_released: bool,
+}
+
+impl Voter {
+    fn new(state: VoterState) -> Self {
+        let VoterState { view, is_own, clock_offset, version, error } = state;
+        let shown = view.observation.map(|observation| LastObservation {
+            standing: observation.standing,
+            key: observation.key,
+            holder: observation.seen.holder,
+            is_own,
+            is_released: observation.seen.released,
+        });
+        let (is_reachable, is_twin) = (view.reachable, view.same_server.is_some());
+        let VoterView { held_until, round_trip, .. } = view;
+        Self { is_reachable, is_twin, shown, held_until, round_trip, clock_offset, version, error }
+    }
+}
+
+/// How many voters count.
+pub(super) struct Strength {
+    /// How many respond now. Voters that are one server do not count.
+    pub(super) answering: usize,
+    /// How many are separate servers, as far as is known.
+    pub(super) distinct: usize,
+}
+
+pub(super) struct Observations {
+    pub(super) activity: CandidateActivity,
+    pub(super) inert_reason: Option<InertReason>,
+    pub(super) role_since_us: u64,
+    pub(super) observed: Option<ObservedLeader>,
+    /// When this candidate first saw the observed leader.
+    pub(super) leader_since: Option<Moment>,
+    pub(super) is_jeopardy_told: bool,
+    pub(super) event_id: u64,
+    pub(super) steered: Steered,
+    /// Boxed, because a leader has none.
+    pub(super) wait: Option<Box<Wait>>,
+    voters: Vec<Voter>,
+    transitions: VecDeque<Transition>,
+}
+
+impl Observations {
+    pub(super) fn new(voters: usize, now: Now) -> Self {
+        Self {
+            activity: CandidateActivity::Observing,
+            inert_reason: None,
+            role_since_us: now.wall_us,
+            observed: None,
+            leader_since: None,
+            is_jeopardy_told: false,
+            event_id: 0,
+            steered: Steered::default(),
+            wait: None,
+            voters: std::iter::repeat_with(Voter::default).take(voters).collect(),
+            transitions: VecDeque::new(),
+        }
+    }
+
+    /// What this candidate does. If it would not lead now because of a pause, it is `Paused`.
+    pub(super) fn phase(&self, claim: Option<&Claim>, now: Moment) -> Phase {
+        let is_paused = self.steered.pause.is_some();
+        match (self.activity, self.activity.phase(claim, now)) {
+            // A program that has stopped campaigning is shown the pause, too.
+            (_, Phase::Observing) | (CandidateActivity::Resigned(None), Phase::Resigned) if is_paused => {
+                Phase::Paused
+            }
+            (_, phase) => phase,
+        }
+    }
+
+    pub(super) fn begin_role(&mut self, now: Now) {
+        self.role_since_us = now.wall_us;
+        self.is_jeopardy_told = false;
+        self.activity = CandidateActivity::Observing;
+    }
+
+    pub(super) fn remember(
+        &mut self,
+        now: Now,
+        event: &'static str,
+        term: Option<Term>,
+        reason: Option<&'static str>,
+    ) {
+        if self.transitions.len() == TRANSITIONS_KEPT {
+            self.transitions.pop_front();
+        }
+        self.transitions.push_back(Transition { at: rfc3339(now.wall_us), event, term, reason });
+    }
+
+    /// The last round trip of each voter that counts.
+    pub(super) fn round_trips(&self) -> impl Iterator<Item = Duration> {
+        self.voters.iter().filter(|voter| voter.counts()).filter_map(|voter| voter.round_trip)
+    }
+
+    pub(super) fn transitions(&self) -> Vec<Transition> {
+        self.transitions.iter().cloned().collect()
+    }
+
+    /// Stores the state of a voter. Returns how many voters count now.
+    pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState) -> Strength {
+        if let Some(place) = self.voters.get_mut(voter) {
+            *place = Voter::new(state);
+        }
+        Strength {
+            answering: self.voters.iter().filter(|voter| voter.counts()).count(),
+            distinct: self.voters.iter().filter(|voter| !voter.is_twin).count(),
+        }
+    }
+
+    pub(super) fn is_same_leader(&self, observed: Option<&ObservedLeader>) -> bool {
+        let key = |leader: &ObservedLeader| (leader.ballot, leader.leader.term);
+        self.observed.as_ref().map(key) == observed.map(key)
+    }
+
+    /// How many voters hold this leader's lease. A voter whose last acknowledgement has lapsed does not.
+    pub(super) fn voters_held(&self, leads: bool, now: Moment) -> usize {
+        self.voters.iter().filter(|voter| leads && voter.holds_us(now)).count()
+    }
+
+    /// How many voters have another candidate's lease that has not expired, or a lock of another kind.
+    pub(super) fn voters_taken(&self) -> usize {
+        let is_taken = |voter: &&Voter| {
+            let shown = voter.shown.filter(|_| voter.counts());
+            shown.is_some_and(|shown| match shown.key {
+                LeaseKey::Free => false,
+                LeaseKey::Holders { .. } => !shown.is_released && !shown.is_own,
+                LeaseKey::Foreign { .. } => true,
+            })
+        };
+        self.voters.iter().filter(is_taken).count()
+    }
+
+    /// How many voters can vote, whatever leases they hold.
+    pub(super) fn voters_able(&self) -> usize {
+        let is_member = |voter: &&Voter| {
+            voter.counts() && voter.shown.is_some_and(|shown| shown.standing == Standing::Member)
+        };
+        self.voters.iter().filter(is_member).count()
+    }
+
+    pub(super) fn voter_statuses(&self, names: &[Arc<str>], leads: bool, now: Moment) -> Vec<VoterStatus> {
+        let other = self.observed.as_ref().filter(|observed| !leads && observed.is_live(now));
+        let other = other.map(|observed| observed.ballot);
+        names.iter().zip(&self.voters).map(|(name, voter)| voter.status(name, leads, other, now)).collect()
+    }
+}
+
+impl Voter {
+    fn counts(&self) -> bool {
+        self.is_reachable && !self.is_twin
+    }
+
+    fn holds_us(&self, now: Moment) -> bool {
+        self.held_until.is_some_and(|until| now.is_before(until))
+    }
+
+    /// Whether its last observation showed a lease of this ballot.
+    fn holds(&self, ballot: Ballot) -> bool {
+        let shown = self.shown.filter(|_| self.counts());
+        shown.is_some_and(|shown| {
+            let is_held = matches!(shown.key, LeaseKey::Holders { .. }) && !shown.is_released;
+            is_held && shown.holder == Some(ballot)
+        })
+    }
+
+    /// `other`: the ballot of another candidate that leads.
+    fn status(&self, name: &str, leads: bool, other: Option<Ballot>, now: Moment) -> VoterStatus {
+        let holds_us = leads && self.holds_us(now);
+        VoterStatus {
+            name: name.to_owned(),
+            reachable: self.counts(),
+            standing: self.shown.map(|seen| match seen.standing {
+                Standing::Member => StandingWord::Member,
+                Standing::Joining => StandingWord::Joining,
+            }),
+            holds_us,
+            holds_leader: holds_us || other.is_some_and(|ballot| self.holds(ballot)),
+            round_trip_ms: self.round_trip.map(|took| to_hundredth(took.as_secs_f64() * 1e3)),
+            clock_offset_ms: self.clock_offset.map(|seconds| to_hundredth(seconds * 1e3)),
+            version: self.version.as_deref().map(str::to_owned),
+            foreign_key: self.shown.and_then(|seen| ForeignKey::of(seen.key)),
+            error: self.error.as_deref().map(str::to_owned),
+        }
+    }
+}
+
+/// Rounds to two decimals, for people.
+fn to_hundredth(value: f64) -> f64 {
+    (value * 100.0).round() / 100.0
+}

@@ -1,0 +1,90 @@
+//! What an election needs from outside: voters that take requests, and work that can be stopped.
+
+use std::future::Future;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::{ClockReading, EndReason, Instance, KnownVoter, Term, VoterRequest};
+use quorate_redis::{Reply, Scope, SharedLog, Voter, Warnings};
+
+/// A boxed future, which object-safe traits can return.
+pub type BoxFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
+
+/// A voter, for one election.
+pub trait VoterPort: Send + Sync + 'static {
+    /// Sends one request. `timeout` includes connecting. `who` is written to the record if the operation takes the
+    /// voter. Dropping the future abandons the request.
+    fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply>;
+
+    /// Warnings about a voter that responds.
+    fn warnings(&self) -> Warnings {
+        Warnings::default()
+    }
+
+    /// What the elections of this process have logged about the voter.
+    fn log(&self) -> Arc<SharedLog> {
+        Arc::default()
+    }
+
+    /// What other elections of this process know about the voter.
+    fn known(&self) -> Option<KnownVoter> {
+        None
+    }
+
+    /// What another election of this process has read, if it can replace this poll and the voter still has this memory.
+    fn share_poll(&self, _memory: Instance, _interval: Duration) -> Option<ClockReading> {
+        None
+    }
+}
+
+/// Work that must have stopped before the lease is released.
+pub trait Work: Send + 'static {
+    /// This candidate leads from now on. Must not block.
+    fn start(&mut self, _term: Term) {}
+
+    /// Stops the work. The future returns when no act of this leadership can follow, and limits its own duration.
+    fn stop(&mut self, reason: EndReason) -> BoxFuture<()>;
+}
+
+/// No work has to stop: those who act check the leadership before each act.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct NoWork;
+
+impl Work for NoWork {
+    fn stop(&mut self, _: EndReason) -> BoxFuture<()> {
+        Box::pin(std::future::ready(()))
+    }
+}
+
+/// A voter, and the election to which requests refer.
+#[derive(Clone)]
+pub struct ScopedVoter {
+    /// Its connection.
+    pub voter: Voter,
+    /// The election there.
+    pub scope: Scope,
+}
+
+impl VoterPort for ScopedVoter {
+    fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
+        let Self { voter, scope } = self.clone();
+        Box::pin(async move { voter.ask(&scope, &request, &who, timeout).await })
+    }
+
+    fn warnings(&self) -> Warnings {
+        self.voter.warnings(&self.scope)
+    }
+
+    fn log(&self) -> Arc<SharedLog> {
+        self.voter.log()
+    }
+
+    fn known(&self) -> Option<KnownVoter> {
+        self.voter.known(&self.scope)
+    }
+
+    fn share_poll(&self, memory: Instance, interval: Duration) -> Option<ClockReading> {
+        self.voter.share_poll(&self.scope, memory, interval)
+    }
+}

@@ -1,0 +1,394 @@
+//! How the leadership before a new one ended, as far as this candidate saw it: released or expired.
+//!
+//! For people and metrics only. A leadership counts as released if a quorum of voters shows its release while the lease
+//! may still have been valid: a later release, or one at fewer voters, did not speed up the next election. It also
+//! counts as released if the next election comes too soon for anybody to have waited for the end of the lease, even if
+//! another attempt has overwritten the records; but not if a voter has cleared up the record of a crashed leader.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use quorate_proto::{Ballot, Instance, Moment, Observation, RecordLocation, VoterIndex};
+
+use super::metrics_sink::ElectionReason;
+
+/// How many of this candidate's ballots are remembered. If a quorum still showed an older one as a live leader, this
+/// candidate would not have made later attempts.
+const OWN_KEPT: usize = 16;
+
+/// An election within this part of the ttl after the last renewal follows a release: a leader that hands over has
+/// renewed within a fifth of the ttl, and after a crash the others wait for more than a whole one. A leader that shows
+/// no renewal for this long may have crashed, because it renews at least twice per ttl.
+const SOON_OF_TTL: u32 = 2;
+
+/// The leader that this candidate saw last.
+#[derive(Clone, Debug)]
+struct PreviousLeader {
+    ballot: Ballot,
+    ttl: Duration,
+    last_sign: Moment,
+    /// It was seen to live at `last_sign`. Else a voter showed its record then, which may be that of a crashed leader.
+    is_sign_certain: bool,
+    /// The memory in which each voter last showed the leader's record.
+    records: BTreeMap<VoterIndex, Instance>,
+    /// A voter has cleared up its record, because it had not been renewed for longer than its ttl.
+    is_cleared_up: bool,
+    is_silence_told: bool,
+    end: End,
+}
+
+impl PreviousLeader {
+    fn new(ballot: Ballot, ttl: Duration, last_sign: Moment, end: End) -> Self {
+        Self {
+            ballot,
+            ttl,
+            last_sign,
+            is_sign_certain: false,
+            records: BTreeMap::new(),
+            is_cleared_up: false,
+            is_silence_told: false,
+            end,
+        }
+    }
+}
+
+/// Whether and how it has ended.
+#[derive(Clone, Debug)]
+enum End {
+    /// Not known to have ended. These voters show its release, the first one since `released`.
+    Open { released: Option<Moment>, by: BTreeSet<VoterIndex> },
+    /// It released the lease, at this time.
+    Released(Moment),
+    /// It had not released the lease when its validity ended.
+    Lapsed,
+}
+
+impl End {
+    fn open() -> Self {
+        Self::Open { released: None, by: BTreeSet::new() }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ObservedRecord<'a> {
+    pub(super) voter: VoterIndex,
+    pub(super) observation: &'a Observation,
+    pub(super) received: Moment,
+    /// Its holder has changed the record since the voter last showed it.
+    pub(super) renewed: bool,
+}
+
+/// Follows the leader before.
+#[derive(Debug)]
+pub(super) struct Predecessor {
+    quorum: usize,
+    /// For leaders whose records have no ttl.
+    ttl: Duration,
+    seen: Option<PreviousLeader>,
+    notified: Option<Moment>,
+    /// The latest ballots of this candidate.
+    own: VecDeque<Ballot>,
+}
+
+impl Predecessor {
+    pub(super) fn new(quorum: usize, ttl: Duration) -> Self {
+        Self { quorum, ttl, seen: None, notified: None, own: VecDeque::new() }
+    }
+
+    /// Notes a release notification: if it proves true, the leadership was released now.
+    pub(super) fn notified(&mut self, now: Moment) {
+        self.notified.get_or_insert(now);
+    }
+
+    /// Notes the ballot of a new attempt to be elected.
+    pub(super) fn attempted(&mut self, own: Ballot) {
+        if self.own.len() == OWN_KEPT {
+            self.own.pop_front();
+        }
+        self.own.push_back(own);
+    }
+
+    /// Whether this ballot is one of this candidate's, even if its attempt or leadership is over.
+    pub(super) fn is_own(&self, ballot: Ballot) -> bool {
+        self.own.contains(&ballot)
+    }
+
+    /// Notes that a voter granted the lease after a release by `holder`, which proves that release.
+    pub(super) fn taken_over(&mut self, holder: Ballot, voter: VoterIndex, received: Moment) {
+        if self.seen.as_ref().is_some_and(|seen| seen.ballot == holder) {
+            self.released(voter, received);
+        }
+    }
+
+    /// Notes that the leader that was seen last has released a voter.
+    fn released(&mut self, voter: VoterIndex, received: Moment) {
+        let Some(PreviousLeader { end, .. }) = &mut self.seen else { return };
+        let End::Open { released, by } = end else { return };
+        let since = *released.get_or_insert(self.notified.unwrap_or(received));
+        by.insert(voter);
+        if by.len() >= self.quorum {
+            *end = End::Released(since);
+        }
+    }
+
+    /// Notes the end of this candidate's own leadership.
+    pub(super) fn was_ourselves(&mut self, ballot: Ballot, now: Moment, is_released: bool) {
+        let end = if is_released { End::Released(now) } else { End::Lapsed };
+        let ourselves = PreviousLeader::new(ballot, self.ttl, now, end);
+        self.seen = Some(PreviousLeader { is_sign_certain: true, ..ourselves });
+        self.notified = None;
+    }
+
+    /// Notes the record that a voter showed.
+    pub(super) fn observed(&mut self, leader: Option<Ballot>, sight: ObservedRecord<'_>) {
+        let ObservedRecord { voter, observation, received, renewed } = sight;
+        if let Some(ballot) =
+            leader.filter(|&ballot| self.seen.as_ref().is_none_or(|seen| seen.ballot != ballot))
+        {
+            self.seen = Some(PreviousLeader::new(ballot, self.ttl, received, End::open()));
+            self.notified = None;
+        }
+        let Some(seen) = self.seen.as_mut().filter(|seen| matches!(seen.end, End::Open { .. })) else {
+            return;
+        };
+        let (life, shown) = (observation.memory.instance, observation.seen);
+        if shown.released && shown.holder.is_none() && seen.records.get(&voter) == Some(&life) {
+            // A release leaves the holder's ballot in the record; clearing up removes it.
+            seen.is_cleared_up = true;
+            return;
+        }
+        let is_its_own = shown.holder == Some(seen.ballot);
+        // After a released record is removed, the voter may show the holder of another election.
+        let is_removed =
+            observation.location == RecordLocation::Nowhere && seen.records.get(&voter) == Some(&life);
+        if !is_its_own && !is_removed {
+            return;
+        }
+        if observation.location != RecordLocation::Nowhere {
+            seen.records.insert(voter, life);
+            seen.ttl = observation.ttl.unwrap_or(self.ttl);
+        }
+        let has_lapsed = received.leader_elapsed(seen.last_sign) >= seen.ttl;
+        if shown.released && !has_lapsed {
+            self.released(voter, received);
+        } else if renewed && !shown.released {
+            (seen.last_sign, seen.is_sign_certain) = (seen.last_sign.latest(received), true);
+            // The leader still renews, so the notification was not about its release.
+            self.notified = None;
+            (seen.is_cleared_up, seen.is_silence_told) = (false, false);
+        } else if has_lapsed {
+            seen.end = End::Lapsed;
+        }
+    }
+
+    /// Notes that this leader last renewed at `latest` or before. A mark may prove that of a time before the first poll.
+    pub(super) fn renewed_by(&mut self, ballot: Ballot, latest: Moment) {
+        if let Some(seen) = self.seen.as_mut().filter(|seen| seen.ballot == ballot) {
+            seen.last_sign = seen.last_sign.earliest(latest);
+        }
+    }
+
+    /// When the leader with this ballot last showed that it lives.
+    pub(super) fn last_sign(&self, ballot: Ballot) -> Option<Moment> {
+        self.seen.as_ref().filter(|seen| seen.ballot == ballot).map(|seen| seen.last_sign)
+    }
+
+    /// Whether the leader with this ballot has not renewed for so long that it may have crashed. True only once.
+    pub(super) fn falls_silent(&mut self, ballot: Ballot, now: Moment) -> bool {
+        let seen = self.seen.as_mut().filter(|seen| seen.ballot == ballot && !seen.is_silence_told);
+        let Some(seen) = seen else { return false };
+        seen.is_silence_told = now.leader_elapsed(seen.last_sign) >= seen.ttl / SOON_OF_TTL;
+        seen.is_silence_told
+    }
+
+    /// Why this candidate could be elected, and how long nobody had led, if that is known. Forgets the leader before.
+    pub(super) fn succeeded(&mut self, now: Moment) -> (ElectionReason, Option<Duration>) {
+        let notified = self.notified.take();
+        let Some(PreviousLeader { ttl, last_sign, is_sign_certain, is_cleared_up, end, .. }) =
+            self.seen.take()
+        else {
+            return (ElectionReason::Vacant, None);
+        };
+        let since = |ended: Moment| Some(now.leader_elapsed(ended));
+        let is_soon = now.leader_elapsed(last_sign) < ttl / SOON_OF_TTL && !is_cleared_up;
+        match end {
+            End::Released(at) => (ElectionReason::Released, since(at)),
+            End::Open { released, .. } if is_soon => {
+                (ElectionReason::Released, since(released.or(notified).unwrap_or(last_sign)))
+            }
+            End::Open { .. } | End::Lapsed => {
+                (ElectionReason::Expired, since(last_sign).filter(|_| is_sign_certain))
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_proto::{Memory, RecordVersion as Compared, ServerLife, Standing};
+
+    const TTL: Duration = Duration::from_secs(10);
+    const OTHER: Ballot = Ballot(1);
+
+    fn at(seconds: u64) -> Moment {
+        Moment::default().plus(Duration::from_secs(seconds))
+    }
+
+    /// Of three voters.
+    fn predecessor() -> Predecessor {
+        Predecessor::new(2, TTL)
+    }
+
+    fn observation(place: RecordLocation, version: u64, holder: Ballot, released: bool) -> Observation {
+        let run = ServerLife { process: [0; 20], history: [0; 20] };
+        let instance = Instance { proposal: 1, time_us: 0, run };
+        Observation {
+            standing: Standing::Member,
+            location: place,
+            seen: Compared { instance, version, holder: Some(holder), released },
+            term: 1,
+            ttl: Some(TTL),
+            ..Observation::without_record(Memory { has_floor: true, ..Memory::new(instance) }, run)
+        }
+    }
+
+    /// A voter shows the record of the other leader.
+    fn show(predecessor: &mut Predecessor, voter: VoterIndex, second: u64, released: bool, renewed: bool) {
+        let observation = observation(RecordLocation::Memory, second, OTHER, released);
+        let leader = Some(OTHER).filter(|_| !released);
+        predecessor.observed(
+            leader,
+            ObservedRecord { voter, observation: &observation, received: at(second), renewed },
+        );
+    }
+
+    #[test]
+    fn a_leader_that_lapsed_and_is_elected_again_follows_itself() {
+        let mut predecessor = predecessor();
+        predecessor.was_ourselves(Ballot(1), at(10), false);
+        assert_eq!(predecessor.succeeded(at(13)), (ElectionReason::Expired, Some(Duration::from_secs(3))));
+    }
+
+    /// The record may be that of a leader that had crashed long before this candidate started.
+    #[test]
+    fn how_long_nobody_had_led_is_known_only_if_the_leader_was_seen_to_renew() {
+        for (renewed, gap) in [(false, None), (true, Some(Duration::from_secs(11)))] {
+            let mut predecessor = predecessor();
+            show(&mut predecessor, 0, 10, false, false);
+            show(&mut predecessor, 0, 11, false, renewed);
+            assert_eq!(predecessor.succeeded(at(22)), (ElectionReason::Expired, gap));
+        }
+    }
+
+    #[test]
+    fn what_a_leader_gives_back_after_it_lapsed_is_no_hand_over() {
+        let mut ourselves = predecessor();
+        ourselves.was_ourselves(OTHER, at(10), false);
+        let mut another = predecessor();
+        show(&mut another, 0, 0, false, true);
+        show(&mut another, 0, 10, false, false);
+        for predecessor in [&mut ourselves, &mut another] {
+            predecessor.attempted(Ballot(2));
+            for voter in 0..3 {
+                show(predecessor, voter, 11, true, false);
+                predecessor.taken_over(OTHER, voter, at(11));
+            }
+        }
+        assert_eq!(ourselves.succeeded(at(12)), (ElectionReason::Expired, Some(Duration::from_secs(2))));
+        assert_eq!(another.succeeded(at(12)), (ElectionReason::Expired, Some(Duration::from_secs(12))));
+    }
+
+    #[test]
+    fn whoever_is_elected_soon_follows_a_release_also_where_others_have_covered_its_traces() {
+        for (second, why, gap) in [(12, ElectionReason::Released, 1), (16, ElectionReason::Expired, 6)] {
+            let mut predecessor = predecessor();
+            (0..3).for_each(|voter| show(&mut predecessor, voter, 10, false, true));
+            predecessor.notified(at(11));
+            predecessor.attempted(Ballot(3));
+            // Another candidate had taken them, and released them.
+            (0..2).for_each(|voter| predecessor.taken_over(Ballot(2), voter, at(second)));
+            assert_eq!(predecessor.succeeded(at(second)), (why, Some(Duration::from_secs(gap))));
+        }
+    }
+
+    #[test]
+    fn a_release_that_reached_fewer_than_a_quorum_is_no_hand_over() {
+        for (voters, why) in [(0..1, ElectionReason::Expired), (0..2, ElectionReason::Released)] {
+            let mut observed = predecessor();
+            show(&mut observed, 2, 1, false, false);
+            voters.clone().for_each(|voter| show(&mut observed, voter, 2, true, false));
+            let mut asked = predecessor();
+            show(&mut asked, 2, 1, false, false);
+            asked.attempted(Ballot(2));
+            voters.for_each(|voter| asked.taken_over(OTHER, voter, at(2)));
+            assert_eq!((observed.succeeded(at(12)).0, asked.succeeded(at(12)).0), (why, why));
+        }
+    }
+
+    /// Voters then show the holder that released last among the elections of the same group.
+    #[test]
+    fn a_record_that_disappears_in_time_was_released_whoever_is_named_instead() {
+        for (second, why) in [(2, ElectionReason::Released), (12, ElectionReason::Expired)] {
+            let mut predecessor = predecessor();
+            (0..3).for_each(|voter| show(&mut predecessor, voter, 1, false, false));
+            let removed = observation(RecordLocation::Nowhere, 70, Ballot(7), true);
+            for voter in 0..3 {
+                let sight =
+                    ObservedRecord { voter, observation: &removed, received: at(second), renewed: true };
+                predecessor.observed(None, sight);
+            }
+            assert_eq!(predecessor.succeeded(at(20)).0, why);
+        }
+    }
+
+    #[test]
+    fn a_record_that_a_voter_has_cleared_up_was_not_released() {
+        for place in [RecordLocation::Nowhere, RecordLocation::Memory] {
+            let mut predecessor = predecessor();
+            (0..3).for_each(|voter| show(&mut predecessor, voter, 1, false, true));
+            let mut cleared = observation(place, 70, OTHER, true);
+            cleared.seen.holder = None;
+            for voter in 0..3 {
+                let sight = ObservedRecord { voter, observation: &cleared, received: at(2), renewed: true };
+                predecessor.observed(None, sight);
+            }
+            assert_eq!(predecessor.succeeded(at(2)), (ElectionReason::Expired, Some(Duration::from_secs(1))));
+        }
+    }
+
+    #[test]
+    fn a_leader_that_does_not_renew_for_half_a_ttl_is_told_of_once() {
+        let mut predecessor = predecessor();
+        show(&mut predecessor, 0, 1, false, false);
+        let told = |predecessor: &mut Predecessor| {
+            (1..12).filter(|&s| predecessor.falls_silent(OTHER, at(s))).collect::<Vec<_>>()
+        };
+        assert_eq!(told(&mut predecessor), [6]);
+        show(&mut predecessor, 0, 7, false, true);
+        assert!(!predecessor.falls_silent(OTHER, at(11)) && predecessor.falls_silent(OTHER, at(12)));
+        assert!(!predecessor.falls_silent(Ballot(2), at(30)), "another one");
+    }
+
+    #[test]
+    fn a_hint_alone_is_no_release_but_an_attempt_that_was_won_on_it_is() {
+        let mut predecessor = predecessor();
+        show(&mut predecessor, 0, 10, false, true);
+        // The first attempt failed, because the notification was false. The next one waited.
+        predecessor.notified(at(11));
+        predecessor.attempted(Ballot(2));
+        predecessor.attempted(Ballot(3));
+        assert_eq!(predecessor.succeeded(at(21)), (ElectionReason::Expired, Some(Duration::from_secs(11))));
+
+        show(&mut predecessor, 0, 30, false, false);
+        predecessor.notified(at(31));
+        // Granted by one voter to an attempt that failed, by another to the one that was won.
+        predecessor.attempted(Ballot(4));
+        predecessor.taken_over(OTHER, 0, at(31));
+        predecessor.attempted(Ballot(5));
+        predecessor.taken_over(Ballot(4), 0, at(32));
+        predecessor.taken_over(OTHER, 1, at(32));
+        assert_eq!(predecessor.succeeded(at(32)), (ElectionReason::Released, Some(Duration::from_secs(1))));
+        assert!(predecessor.is_own(Ballot(2)) && !predecessor.is_own(OTHER));
+    }
+}

@@ -1,0 +1,52 @@
+//! Random bits of the operating system.
+
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use quorate_proto::{LONGEST_TTL, Randomness};
+
+/// When this process polls and renews, relative to others. Drawn once, so that all its elections do so together.
+pub(super) fn phase() -> Duration {
+    static PHASE: OnceLock<Duration> = OnceLock::new();
+    // Without random bits it may coincide with other processes, which only costs a little time.
+    *PHASE.get_or_init(|| {
+        LONGEST_TTL.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX))
+    })
+}
+
+/// Random bits of the operating system, and a seed in case it refuses later.
+pub(super) struct SystemRandomness {
+    seed: u64,
+    refused: u64,
+}
+
+impl SystemRandomness {
+    /// # Errors
+    ///
+    /// The operating system gives none.
+    pub(super) fn new() -> Result<Self, getrandom::Error> {
+        Ok(Self { seed: getrandom::u64()?, refused: 0 })
+    }
+}
+
+impl Randomness for SystemRandomness {
+    fn bits(&mut self) -> u64 {
+        getrandom::u64().unwrap_or_else(|_| {
+            // SplitMix64: every value of the counter gives another one, and the seed is this process's alone.
+            self.refused = self.refused.wrapping_add(0x9e37_79b9_7f4a_7c15);
+            let mut z = self.seed.wrapping_add(self.refused);
+            z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+            z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+            z ^ (z >> 31)
+        })
+    }
+
+    /// With one system call, because each poll needs so many bits.
+    fn bits_128(&mut self) -> u128 {
+        let mut bytes = [0; 16];
+        match getrandom::fill(&mut bytes) {
+            Ok(()) => u128::from_ne_bytes(bytes),
+            Err(_) => (u128::from(self.bits()) << 64) | u128::from(self.bits()),
+        }
+    }
+}

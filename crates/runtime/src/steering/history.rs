@@ -1,0 +1,239 @@
+//! Who led, from when to when, and why it ended. Each leader writes this down at its beginning and at its end.
+//!
+//! For people. Times are those of the leaders' wall clocks.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use jiff::Timestamp;
+use quorate_proto::Term;
+use quorate_redis::{LONGEST_LAST, LONGEST_NOTE, Note};
+use serde::{Deserialize, Serialize};
+
+use crate::events::{printable, rfc3339};
+
+/// For a leader that wrote no end, although another one followed.
+const EXPIRED: &str = "expired";
+/// Time after which a leader has written down why it ended, in microseconds: twice the time that candidates give it.
+const SETTLES_AFTER_US: u64 = 2_000_000;
+/// How many characters are left of an identity that does not fit into a note.
+const SHORTENED: usize = 60;
+
+/// One leadership.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct Tenure {
+    /// The name of the election.
+    pub election: String,
+    /// Who led.
+    pub identity: String,
+    /// Its cluster.
+    pub cluster: Option<String>,
+    /// The number of the leadership.
+    pub term: Term,
+    /// When it began: RFC 3339, as all times here.
+    pub from: String,
+    /// When it ended. For a leader that crashed: its last sign of life. `None`: it leads, nobody has followed yet, or
+    /// only `ended_before` is known.
+    pub to: Option<String>,
+    /// If it crashed and no other candidate saw its last sign of life: when the next leadership began.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended_before: Option<String>,
+    /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`, `balance`;
+    /// `lapsed`, `lost`, `clock_diverged`, `clock_stood` as in the metrics; `expired`: no reason was given, as after a
+    /// crash. For a job of `quorate exec` also `completed` and `interrupted`.
+    pub ended: Option<String>,
+    /// Who requested the end, if a person did.
+    pub by: Option<String>,
+    /// How long nobody had led before, if the leader knew when the one before it had ended.
+    pub nobody_led_ms: Option<f64>,
+}
+
+impl Tenure {
+    /// The note about this leadership, which replaces the one before. Long names are cut or left out until it fits.
+    pub(super) fn note(&self) -> Note {
+        let shorten: [fn(&mut Self); 3] = [
+            |tenure| tenure.cluster = None,
+            |tenure| tenure.by = None,
+            |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
+        ];
+        let text = |tenure: &Self| serde_json::to_string(tenure).unwrap_or_default();
+        let (mut tenure, mut shorten) = (self.clone(), shorten.into_iter());
+        while text(&tenure).len() > LONGEST_NOTE
+            && let Some(shorten) = shorten.next()
+        {
+            shorten(&mut tenure);
+        }
+        Note { name: format!("{} {}", self.term, self.election), text: text(&tenure), left: LONGEST_LAST }
+    }
+
+    fn read(note: &Note) -> Option<Self> {
+        let Self { election, identity, cluster, term, from, to, ended_before: _, ended, by, nobody_led_ms } =
+            serde_json::from_str(&note.text).ok()?;
+        let shown = |text: Option<String>| text.as_deref().map(printable);
+        Some(Self {
+            election: printable(&election),
+            identity: printable(&identity),
+            cluster: shown(cluster),
+            term,
+            from: printable(&from),
+            to: shown(to),
+            ended_before: None,
+            ended: shown(ended),
+            by: shown(by),
+            nobody_led_ms,
+        })
+    }
+
+    /// Whether it counts as expired, but ended so recently that its leader may still write down why.
+    pub(super) fn is_unsettled(&self, wall_us: u64) -> bool {
+        let lately = rfc3339(wall_us.saturating_sub(SETTLES_AFTER_US));
+        self.is_expired() && self.to.as_ref().or(self.ended_before.as_ref()) > Some(&lately)
+    }
+
+    /// Whether its leader has not written down why it ended.
+    pub(super) fn is_expired(&self) -> bool {
+        self.ended.as_deref() == Some(EXPIRED)
+    }
+
+    /// Removes the end that was concluded from the next leadership.
+    pub(super) fn reopen(&mut self) {
+        if self.is_expired() {
+            (self.to, self.ended_before, self.ended) = (None, None, None);
+        }
+    }
+
+    /// Concludes the missing end of this leadership from the next one of the election.
+    fn end_before(&mut self, next: &Self) {
+        if self.to.is_some() {
+            return;
+        }
+        self.ended = Some(EXPIRED.to_owned());
+        let gap = next.nobody_led_ms.map(|ms| Duration::from_secs_f64(ms.clamp(0.0, 1e12) / 1e3));
+        let from: Option<Timestamp> = next.from.parse().ok();
+        let last_sign = from.zip(gap).and_then(|(from, gap)| from.checked_sub(gap).ok());
+        self.to = last_sign.map(|at| format!("{at:.3}"));
+        self.ended_before = self.to.is_none().then(|| next.from.clone());
+    }
+}
+
+/// The leaderships at these voters, oldest first.
+#[must_use]
+pub(super) fn merged(responses: &[Vec<Note>]) -> Vec<Tenure> {
+    concluded(gathered(responses.iter().flatten()))
+}
+
+/// What these notes say of each leadership, by election and term.
+pub(super) fn gathered<'a>(notes: impl Iterator<Item = &'a Note>) -> Vec<Tenure> {
+    let mut known: BTreeMap<(String, Term), Tenure> = BTreeMap::new();
+    for tenure in notes.filter_map(Tenure::read) {
+        let key = (tenure.election.clone(), tenure.term);
+        let before = known.entry(key).or_insert_with(|| tenure.clone());
+        // A voter may have missed the end.
+        if before.to.is_none() {
+            *before = tenure;
+        }
+    }
+    known.into_values().collect()
+}
+
+/// The election that a note is about, by its name alone.
+pub(super) fn election_of(note: &Note) -> Option<&str> {
+    Some(note.name.split_once(' ')?.1)
+}
+
+/// Whether the leader has written its end into this note.
+pub(super) fn has_end(note: &Note) -> bool {
+    Tenure::read(note).is_some_and(|tenure| tenure.to.is_some())
+}
+
+/// For how long nobody led, for people.
+#[must_use]
+pub fn gap_text(ms: f64) -> String {
+    if ms < 1000.0 { format!("{ms} ms") } else { format!("{:.1} s", ms / 1e3) }
+}
+
+/// Adds the ends that follow from the next leaderships, and sorts the oldest first.
+pub(super) fn concluded(mut all: Vec<Tenure>) -> Vec<Tenure> {
+    for index in 1..all.len() {
+        let (before, from) = all.split_at_mut(index);
+        if let (Some(before), Some(next)) = (before.last_mut(), from.first())
+            && before.election == next.election
+        {
+            before.end_before(next);
+        }
+    }
+    all.sort_by(|a, b| (&a.from, a.term).cmp(&(&b.from, b.term)));
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn tenure(election: &str, term: Term, to: Option<&str>) -> Tenure {
+        Tenure {
+            election: election.to_owned(),
+            identity: format!("candidate-{term}"),
+            term,
+            from: format!("2026-01-02T03:04:{term:02}.000Z"),
+            to: to.map(str::to_owned),
+            ended: to.map(|_| "resigned".to_owned()),
+            ..Tenure::default()
+        }
+    }
+
+    #[test]
+    fn the_end_of_a_leadership_is_known_if_one_voter_has_it_or_the_next_one_shows_it() {
+        let next = Tenure { nobody_led_ms: Some(1500.0), ..tenure("a", 30, None) };
+        let ended = tenure("a", 10, Some("2026-01-02T03:04:11.000Z"));
+        let responses = [
+            vec![next.note(), tenure("a", 20, None).note(), tenure("a", 10, None).note()],
+            vec![tenure("a", 40, None).note()],
+            vec![tenure("b", 15, None).note(), ended.note()],
+        ];
+        let shown = merged(&responses);
+        let told: Vec<_> = shown
+            .iter()
+            .map(|one| (one.term, one.to.as_deref(), one.ended_before.as_deref(), one.ended.as_deref()))
+            .collect();
+        let expected = [
+            (10, Some("2026-01-02T03:04:11.000Z"), None, Some("resigned")),
+            (15, None, None, None),
+            (20, Some("2026-01-02T03:04:28.500Z"), None, Some("expired")),
+            (30, None, Some("2026-01-02T03:04:40.000Z"), Some("expired")),
+            (40, None, None, None),
+        ];
+        assert_eq!(told, expected);
+    }
+
+    #[test]
+    fn the_longest_names_fit_into_a_note() {
+        let longest = Tenure {
+            election: "\"".repeat(200),
+            identity: "\"".repeat(253),
+            cluster: Some("\"".repeat(253)),
+            term: Term::MAX,
+            ended: Some("clock_diverged".to_owned()),
+            by: Some("\"".repeat(1000)),
+            nobody_led_ms: Some(1_234_567_890.1),
+            ..tenure("", 1, Some("2026-01-02T03:04:11.000Z"))
+        };
+        let note = longest.note();
+        assert!(note.text.len() <= LONGEST_NOTE, "{}", note.text.len());
+        let shown = merged(&[vec![note]]);
+        assert_eq!((shown[0].election.len(), shown[0].identity.chars().count()), (200, SHORTENED + 1));
+    }
+
+    #[test]
+    fn what_a_voter_has_may_be_anything() {
+        let note = |text: &str| Note { name: "7 a".to_owned(), text: text.to_owned(), left: LONGEST_LAST };
+        let odd = Tenure { nobody_led_ms: Some(-1e300), from: "soon".to_owned(), ..tenure("a", 9, None) };
+        let responses = [vec![note("{}"), note("x"), odd.note(), tenure("a", 8, None).note()]];
+        let shown = merged(&responses);
+        assert_eq!(shown.len(), 2, "{shown:?}");
+        let before = shown.iter().find(|one| one.term == 8);
+        assert_eq!(before.and_then(|one| one.ended_before.as_deref()), Some("soon"));
+    }
+}

@@ -1,0 +1,349 @@
+//! Notes at the voters: each voter has a copy of every note, and the newest counts.
+
+use std::collections::BTreeSet;
+use std::slice;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, Stream, StreamExt};
+use quorate_host::clock;
+use quorate_proto::quorum_of;
+use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError, VoterErrorKind};
+use ring::digest::{Context, SHA256};
+use tokio::sync::mpsc;
+
+use super::local_candidate;
+use super::operator_requests::OperatorRequests;
+use super::roster::{CandidateStatus, Roster};
+use crate::events::Leader;
+use crate::port::ScopedVoter;
+
+/// What notes are about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum NoteKind {
+    /// Operator requests, for all elections of a key prefix.
+    Requests,
+    /// The candidates of this election, or of this set.
+    Candidates,
+    /// The sets of a key prefix that have candidates.
+    Sets,
+    /// Who led.
+    History(Shelf),
+}
+
+/// One of the lists in which voters keep the history of a key prefix.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Shelf {
+    /// That of single elections.
+    Singles,
+    /// One of [`SET_SHELVES`] for the elections of sets, by their names. Thousands of them are written by a few
+    /// requests, and do not push out the history of single elections.
+    Sets(u8),
+}
+
+/// How many shelves there are for the elections of sets.
+const SET_SHELVES: u8 = 64;
+
+impl Shelf {
+    pub(super) fn of_set(election: &str) -> Self {
+        Self::Sets(ring::digest::digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_SHELVES)
+    }
+
+    pub(super) fn all() -> impl Iterator<Item = Self> {
+        (0..SET_SHELVES).map(Self::Sets).chain([Self::Singles])
+    }
+}
+
+/// The notes of one election or of a set, at all voters.
+#[derive(Clone)]
+pub struct NoteStore {
+    /// With the keys of the election, if there is only one.
+    places: Vec<ScopedVoter>,
+    /// The number of the set of names, in hexadecimal digits.
+    set: String,
+    /// Whether the candidates are listed under that number. Those of a set of one are listed under its election.
+    is_several: bool,
+    timeout: Duration,
+}
+
+/// Requests to all voters for their notes about candidates and operator requests.
+pub(super) struct Reading<A> {
+    responses: A,
+    read: NotesRead,
+}
+
+/// The notes of each voter that responded.
+#[derive(Debug, Default)]
+pub(super) struct NotesRead {
+    pub(super) candidates: Vec<Vec<Note>>,
+    /// By the number of the voter.
+    pub(super) requests: Vec<(usize, Vec<Note>)>,
+    /// The errors of the other voters.
+    errors: Vec<VoterError>,
+}
+
+/// One voter's notes, kind by kind.
+type Kinds = Result<Vec<Vec<Note>>, VoterError>;
+
+impl NoteStore {
+    /// The notes of one election at these voters. `timeout` is the limit for each request.
+    #[must_use]
+    pub fn new(voters: Vec<ScopedVoter>, timeout: Duration) -> Self {
+        Self { places: voters, set: String::new(), is_several: false, timeout }
+    }
+
+    /// The notes of the candidates that name these elections.
+    pub(super) fn of_names(mut self, names: &BTreeSet<String>) -> Self {
+        let mut all = Context::new(&SHA256);
+        for name in names {
+            all.update(name.as_bytes());
+            all.update(b"\n");
+        }
+        // 64 bits are enough: two sets with the same number would only be spread less evenly.
+        let digits =
+            all.finish().as_ref()[..8].iter().fold(0, |digits, &byte| (digits << 8) | u64::from(byte));
+        (self.set, self.is_several) = (format!("{digits:016x}"), names.len() != 1);
+        if let Some(only) = names.first().filter(|_| !self.is_several) {
+            self.places.iter_mut().for_each(|place| place.scope = place.scope.of_election(only));
+        }
+        self
+    }
+
+    /// The notes of the set whose member leads this election, or else these. Such a leader and its rivals are listed
+    /// there.
+    pub async fn of_leader(&self, leader: Option<&Leader>) -> Self {
+        let Some(id) = leader.and_then(|leader| leader.member).map(local_candidate::id) else {
+            return self.clone();
+        };
+        let listed = self.exchange(&[NoteKind::Sets], &[]).await;
+        let sets: BTreeSet<String> =
+            listed.into_iter().flatten().flatten().flatten().map(|note| note.name).collect();
+        let holding = sets.into_iter().map(async |set| {
+            let note_store = Self { set, is_several: true, ..self.clone() };
+            note_store.candidates().await.iter().any(|one| one.id == id).then_some(note_store)
+        });
+        join_all(holding).await.into_iter().flatten().next().unwrap_or_else(|| self.clone())
+    }
+
+    /// The limit for each request.
+    pub(super) fn timeout(&self) -> Duration {
+        self.timeout
+    }
+
+    /// How many voters there are (N).
+    #[must_use]
+    pub fn voters(&self) -> usize {
+        self.places.len()
+    }
+
+    /// q = ⌊N/2⌋ + 1.
+    #[must_use]
+    pub fn quorum(&self) -> usize {
+        quorum_of(self.places.len())
+    }
+
+    /// Subscribes to notifications of operator requests. If the listener is full, it is about to read the notes anyway.
+    pub(super) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
+        for place in &self.places {
+            place.voter.listen(&place.changes(), listener.clone());
+        }
+    }
+
+    /// Ends the subscriptions.
+    pub(super) fn stop_listening(&self, listener: &mpsc::Sender<Box<Notification>>) {
+        for place in &self.places {
+            place.voter.stop_listening(&place.changes(), listener);
+        }
+    }
+
+    /// Writes `own` notes about this candidate, if any, and reads all about candidates and operator requests, by one
+    /// request to each voter. If it `calls`, all other candidates are notified to do the same.
+    pub(super) fn read_all(
+        &self,
+        own: &[Note],
+        calls: bool,
+    ) -> Reading<impl Stream<Item = (usize, Kinds)> + Unpin> {
+        let asked = self.places.iter().enumerate().map(move |(number, place)| async move {
+            (number, self.exchange_at(place, &[NoteKind::Candidates, NoteKind::Requests], own, calls).await)
+        });
+        Reading { responses: asked.collect::<FuturesUnordered<_>>(), read: NotesRead::default() }
+    }
+
+    /// Reads the operator requests alone, and writes nothing. Returns whether a quorum of voters could be read.
+    pub async fn read(&self, requests: &mut OperatorRequests) -> bool {
+        let responses = self.exchange(&[NoteKind::Requests], &[]).await;
+        let now = clock::now().at;
+        let read = responses.iter().flatten().filter_map(|kinds| kinds.first());
+        read.inspect(|notes| requests.learn(now, notes)).count() >= self.quorum()
+    }
+
+    /// The candidates that have responded lately, the highest priority first.
+    pub async fn candidates(&self) -> Vec<CandidateStatus> {
+        let responses = self.exchange(&[NoteKind::Candidates], &[]).await;
+        let (mut roster, now) = (Roster::default(), clock::now().at);
+        roster.learn(
+            now,
+            &responses.into_iter().flatten().filter_map(|mut kinds| kinds.pop()).collect::<Vec<_>>(),
+        );
+        let mut candidates: Vec<_> = roster.present(now).cloned().collect();
+        candidates.sort_by(|a, b| (b.priority, &a.identity).cmp(&(a.priority, &b.identity)));
+        candidates
+    }
+
+    /// The voters whose notes cannot be read, and why.
+    pub async fn unreadable(&self) -> Vec<(String, VoterError)> {
+        let read = self
+            .exchange(&[NoteKind::Requests, NoteKind::Candidates, NoteKind::History(Shelf::Singles)], &[])
+            .await;
+        let names = self.places.iter().map(|place| place.voter.name().to_owned());
+        names.zip(read).filter_map(|(name, read)| Some((name, read.err()?))).collect()
+    }
+
+    /// Writes the operator requests that a voter lacks, because it has lost its data or was away.
+    pub(super) async fn spread(&self, requests: &OperatorRequests, responses: &[(usize, Vec<Note>)]) {
+        let now = clock::now().at;
+        self.spread_lacking(NoteKind::Requests, responses, |notes| requests.lacking(now, notes)).await;
+    }
+
+    /// The same for the history. `lacking` returns what is missing in the notes of a voter.
+    pub(super) async fn spread_history(
+        &self,
+        shelf: Shelf,
+        responses: &[(usize, Vec<Note>)],
+        lacking: impl Fn(&[Note]) -> Vec<Note>,
+    ) {
+        self.spread_lacking(NoteKind::History(shelf), responses, lacking).await;
+    }
+
+    async fn spread_lacking(
+        &self,
+        kind: NoteKind,
+        responses: &[(usize, Vec<Note>)],
+        lacking: impl Fn(&[Note]) -> Vec<Note>,
+    ) {
+        let lacking = responses.iter().filter_map(|(place, notes)| {
+            let lacks = lacking(notes);
+            Some((self.places.get(*place)?, lacks)).filter(|(_, lacks)| !lacks.is_empty())
+        });
+        // If that fails, the next read tries again.
+        join_all(lacking.map(|(place, notes)| self.give(place, kind, notes))).await;
+    }
+
+    async fn give(&self, place: &ScopedVoter, kind: NoteKind, notes: Vec<Note>) {
+        let _ = self.exchange_at(place, &[kind], &notes, false).await;
+    }
+
+    /// Writes an operator request to all voters, and notifies the candidates. Returns the voters that failed, and why.
+    pub async fn publish(&self, note: &Note) -> Vec<(String, VoterError)> {
+        let notes = slice::from_ref(note);
+        let writing =
+            self.places.iter().map(|place| self.exchange_at(place, &[NoteKind::Requests], notes, true));
+        let names = self.places.iter().map(|place| place.voter.name().to_owned());
+        let written = names.zip(join_all(writing).await);
+        written.filter_map(|(name, written)| Some((name, written.err()?))).collect()
+    }
+
+    pub(super) async fn write_candidates(&self, notes: &[Note]) {
+        self.exchange(&[NoteKind::Candidates], notes).await;
+    }
+
+    /// Names this set in the list of sets, where commands look for the candidates of one of its elections.
+    pub(super) async fn list_set(&self, lasts: Duration) {
+        if self.is_several {
+            self.exchange(
+                &[NoteKind::Sets],
+                &[Note { name: self.set.clone(), text: "1".to_owned(), left: lasts }],
+            )
+            .await;
+        }
+    }
+
+    /// Writes the note of a member of this set. Returns those of all members at each voter, or the voter's error.
+    pub(super) async fn members(&self, note: &Note) -> Vec<Result<Vec<Note>, VoterError>> {
+        let at = async |place: &ScopedVoter| {
+            place.voter.members(&place.scope, &self.set, Some(note), self.timeout).await
+        };
+        join_all(self.places.iter().map(at)).await
+    }
+
+    /// Writes these notes, and returns the shelf of each voter that responds, by the number of the voter.
+    pub(super) async fn history(&self, shelf: Shelf, notes: &[Note]) -> Vec<(usize, Vec<Note>)> {
+        let responses = self.exchange(&[NoteKind::History(shelf)], notes).await.into_iter().enumerate();
+        responses.filter_map(|(place, response)| Some((place, response.ok()?.pop()?))).collect()
+    }
+
+    /// Writes notes of the first kind, and returns all notes of each kind, voter by voter.
+    async fn exchange(&self, kinds: &[NoteKind], notes: &[Note]) -> Vec<Kinds> {
+        join_all(self.places.iter().map(|place| self.exchange_at(place, kinds, notes, false))).await
+    }
+
+    /// The same at one voter. If it `calls`, all candidates of the key prefix are notified.
+    async fn exchange_at(
+        &self,
+        place: &ScopedVoter,
+        kinds: &[NoteKind],
+        notes: &[Note],
+        calls: bool,
+    ) -> Kinds {
+        let of_prefix = |kind: &str| place.scope.notes(NotesAbout::Prefix, kind);
+        let key = |kind: &NoteKind| match kind {
+            NoteKind::Requests => of_prefix("wishes"),
+            NoteKind::Candidates if self.is_several => of_prefix(&format!("candidates:{}", self.set)),
+            NoteKind::Candidates => place.scope.notes(NotesAbout::Election, "candidates"),
+            NoteKind::Sets => of_prefix("sets"),
+            NoteKind::History(Shelf::Singles) => of_prefix("history"),
+            NoteKind::History(Shelf::Sets(number)) => of_prefix(&format!("history:{number}")),
+        };
+        let kinds: Vec<NotesKey> = kinds.iter().map(key).collect();
+        let changes = calls.then(|| place.changes());
+        place.voter.notes(&kinds, notes, changes.as_ref(), self.timeout).await
+    }
+}
+
+impl<A: Stream<Item = (usize, Kinds)> + Unpin> Reading<A> {
+    /// Waits until `enough` voters have responded, or all others have timed out. Returns all notes so far.
+    pub(super) async fn until(&mut self, enough: usize) -> &NotesRead {
+        while self.read.responses() < enough
+            && let Some((place, response)) = self.responses.next().await
+        {
+            match response.map(<[Vec<Note>; 2]>::try_from) {
+                Ok(Ok([candidates, requests])) => {
+                    self.read.candidates.push(candidates);
+                    self.read.requests.push((place, requests));
+                }
+                Ok(Err(_)) => {}
+                Err(error) => self.read.errors.push(error),
+            }
+        }
+        &self.read
+    }
+}
+
+impl NotesRead {
+    /// How many voters have responded, if only to refuse.
+    pub(super) fn responses(&self) -> usize {
+        self.requests.len() + self.refusals().count()
+    }
+
+    /// The errors of voters that responded, but refused the request.
+    pub(super) fn refusals(&self) -> impl Iterator<Item = &VoterError> {
+        let is_refusal = |error: &&VoterError| {
+            !matches!(
+                error.kind,
+                VoterErrorKind::Timeout
+                    | VoterErrorKind::Refused
+                    | VoterErrorKind::Unreachable
+                    | VoterErrorKind::Dns
+                    | VoterErrorKind::Loading
+            )
+        };
+        self.errors.iter().filter(is_refusal)
+    }
+}
+
+impl ScopedVoter {
+    /// The channel for notifications of operator requests. Made when it is needed: there may be thousands of elections.
+    fn changes(&self) -> Scope {
+        self.scope.of_prefix()
+    }
+}

@@ -1,0 +1,396 @@
+//! Operator requests: a pause, in which nobody leads for a while, or a switchover to a certain candidate.
+//!
+//! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws it. A note
+//! lasts at least as long as the one that it replaces, or a voter that was away could bring that back.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use quorate_proto::{Moment, Now, Term, whole_ms};
+use quorate_redis::{MOST_NOTES, Note};
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
+
+use crate::events::printable;
+
+/// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
+pub(super) const REMEMBERED: Duration = Duration::from_hours(2);
+/// How much longer the note that ends a pause lasts than the pause.
+const OUTLIVES_BY: Duration = Duration::from_mins(10);
+/// How long the note that ends a switchover lasts. All candidates have read it by then, and remember it. There may be
+/// one for each of many elections, so it must not stay for long.
+const END_OF_SWITCHOVER_LASTS: Duration = Duration::from_mins(1);
+
+/// A request that nobody leads for a while.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Pause {
+    /// Who requested it: a user and a host, as they call themselves.
+    pub by: String,
+    /// Why, if a reason was given.
+    pub reason: Option<String>,
+    /// Since when, by the clock of the host that requested it: RFC 3339.
+    pub since: String,
+    /// Until when, by the same clock.
+    pub until: String,
+}
+
+impl Pause {
+    /// A pause from now on.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(by: String, reason: Option<String>, wall_us: u64, lasts: Duration) -> Self {
+        use crate::events::rfc3339;
+        let lasts_us = u64::try_from(lasts.as_micros()).unwrap_or(u64::MAX);
+        Self { by, reason, since: rfc3339(wall_us), until: rfc3339(wall_us.saturating_add(lasts_us)) }
+    }
+
+    /// The pause as a sentence, for people.
+    #[must_use]
+    pub fn sentence(&self) -> String {
+        format!("paused {}", self.details())
+    }
+
+    /// By whom, why and until when, for people.
+    #[must_use]
+    pub fn details(&self) -> String {
+        let Self { by, reason, since: _, until } = self;
+        let reason = reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
+        format!("by {by} until {until}{reason}")
+    }
+
+    /// When it ends, in seconds since 1970; 0 if that is not readable.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn until_seconds(&self) -> f64 {
+        self.until.parse::<jiff::Timestamp>().map_or(0.0, |until| until.as_duration().as_secs_f64())
+    }
+}
+
+/// A request to hand a leadership over to a certain candidate.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Switchover {
+    /// The number of that candidate.
+    pub to: String,
+    /// Its name.
+    pub identity: String,
+    /// The leadership that is to end. Later ones are not affected.
+    pub term: Term,
+    /// Who requested it.
+    pub by: String,
+}
+
+/// What a note says.
+#[derive(Serialize, Deserialize)]
+struct RequestDocument<T> {
+    number: u64,
+    /// `None`: the request before is over.
+    wish: Option<T>,
+    /// For how many milliseconds the note lasts after the request has ended.
+    #[serde(default)]
+    outlives_ms: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Written {
+    number: u64,
+    text: String,
+    ends: Moment,
+}
+
+/// All known operator requests for the elections of a key prefix.
+#[derive(Clone, Debug, Default)]
+pub struct OperatorRequests(BTreeMap<String, Written>);
+
+/// The name of the note about a pause of one election, or of all.
+fn pause_of(election: Option<&str>) -> String {
+    election.map_or_else(|| "pause".to_owned(), |election| format!("pause {election}"))
+}
+
+fn switchover_of(election: &str) -> String {
+    format!("switchover {election}")
+}
+
+impl OperatorRequests {
+    /// Adds the notes of a voter.
+    pub(super) fn learn(&mut self, now: Moment, notes: &[Note]) {
+        self.0.retain(|_, known| now.observer_elapsed(known.ends) < REMEMBERED);
+        for Note { name, text, left } in notes {
+            let Ok(RequestDocument::<serde_json::Value> { number, .. }) = serde_json::from_str(text) else {
+                continue;
+            };
+            let is_newer = |known: &Written| (number, text) > (known.number, &known.text);
+            if self.0.get(name).is_none_or(is_newer) {
+                let written = Written { number, text: text.clone(), ends: now.plus(*left) };
+                self.0.insert(name.clone(), written);
+            }
+        }
+    }
+
+    /// The notes that a voter with these notes lacks.
+    pub(super) fn lacking(&self, now: Moment, notes: &[Note]) -> Vec<Note> {
+        if self.is_full(now) {
+            // Voters drop some notes then, and would get them again and again.
+            return Vec::new();
+        }
+        let has = |name: &str, text: &str| notes.iter().any(|note| note.name == name && note.text == text);
+        let lacks =
+            self.0.iter().filter(|(name, known)| now.is_before(known.ends) && !has(name, &known.text));
+        lacks
+            .map(|(name, known)| Note {
+                name: name.clone(),
+                text: known.text.clone(),
+                left: known.ends.observer_elapsed(now),
+            })
+            .collect()
+    }
+
+    /// Whether there are so many that voters could lose one.
+    #[must_use]
+    pub fn is_full(&self, now: Moment) -> bool {
+        self.0.values().filter(|known| now.is_before(known.ends)).count() >= MOST_NOTES * 9 / 10
+    }
+
+    /// The pause of this election, and when it ends.
+    #[must_use]
+    pub fn pause(&self, election: &str, now: Moment) -> Option<(Pause, Moment)> {
+        let of_it = self.shown_pause(Some(election), now);
+        let of_all = self.pause_of_all(now);
+        match (of_it, of_all) {
+            (Some(one), Some(other)) => Some(if one.1.is_before(other.1) { other } else { one }),
+            (one, other) => one.or(other),
+        }
+    }
+
+    /// The pause of this election alone, even if there is also one of all elections.
+    #[must_use]
+    pub fn pause_of_one(&self, election: &str, now: Moment) -> Option<Pause> {
+        self.shown_pause(Some(election), now).map(|(pause, _)| pause)
+    }
+
+    /// The elections that have a pause of their own.
+    #[must_use]
+    pub fn paused_elections(&self, now: Moment) -> Vec<String> {
+        let names = self.0.keys().filter_map(|name| name.strip_prefix(&pause_of(Some(""))));
+        names.filter(|name| self.pause_of_one(name, now).is_some()).map(printable).collect()
+    }
+
+    /// The elections for which there may be a request of their own.
+    pub(super) fn named_elections(&self, now: Moment) -> BTreeSet<&str> {
+        let present = self.0.keys().filter(|name| self.present::<IgnoredAny>(name, now).is_some());
+        present.filter_map(|name| Some(name.split_once(' ')?.1)).collect()
+    }
+
+    /// The pause of all elections of the key prefix, and when it ends.
+    #[must_use]
+    pub fn pause_of_all(&self, now: Moment) -> Option<(Pause, Moment)> {
+        self.shown_pause(None, now)
+    }
+
+    fn shown_pause(&self, election: Option<&str>, now: Moment) -> Option<(Pause, Moment)> {
+        self.present::<Pause>(&pause_of(election), now).map(|(pause, ends)| (pause.printable(), ends))
+    }
+
+    /// The requested switchover of this election.
+    #[must_use]
+    pub fn switchover(&self, election: &str, now: Moment) -> Option<Switchover> {
+        self.present(&switchover_of(election), now).map(|(switchover, _)| switchover)
+    }
+
+    fn present<T: DeserializeOwned>(&self, name: &str, now: Moment) -> Option<(T, Moment)> {
+        let known = self.0.get(name).filter(|known| now.is_before(known.ends))?;
+        let RequestDocument { wish, outlives_ms, .. } = serde_json::from_str(&known.text).ok()?;
+        let ends = known.ends.minus(Duration::from_millis(outlives_ms));
+        Some((wish?, ends)).filter(|_| now.is_before(ends))
+    }
+
+    /// The note that pauses an election, or all of them.
+    #[must_use]
+    pub fn to_pause(&self, now: Now, election: Option<&str>, pause: &Pause, lasts: Duration) -> Note {
+        self.note(now, pause_of(election), Some(pause), lasts)
+    }
+
+    /// The note that ends such a pause.
+    #[must_use]
+    pub fn to_resume(&self, now: Now, election: Option<&str>) -> Note {
+        self.to_end(now, pause_of(election))
+    }
+
+    /// The note that requests a switchover.
+    #[must_use]
+    pub fn to_switch(&self, now: Now, election: &str, switchover: &Switchover, lasts: Duration) -> Note {
+        self.note(now, switchover_of(election), Some(switchover), lasts)
+    }
+
+    /// The note that ends a switchover.
+    #[must_use]
+    pub fn to_end_switchover(&self, now: Now, election: &str) -> Note {
+        // The next number, whatever the clock says: an operator may be writing a new request now, which is to count.
+        let now = Now { wall_us: 0, ..now };
+        Note { left: END_OF_SWITCHOVER_LASTS, ..self.to_end(now, switchover_of(election)) }
+    }
+
+    fn to_end(&self, now: Now, name: String) -> Note {
+        let note = self.note(now, name, None::<&()>, Duration::ZERO);
+        Note { left: note.left + OUTLIVES_BY, ..note }
+    }
+
+    /// The note that withdraws this one.
+    #[must_use]
+    pub fn to_undo(wish: &Note) -> Note {
+        let mut requests = Self::default();
+        requests.learn(Moment::default(), std::slice::from_ref(wish));
+        requests.to_end(Now::default(), wish.name.clone())
+    }
+
+    fn note<T: Serialize>(&self, now: Now, name: String, wish: Option<&T>, lasts: Duration) -> Note {
+        let before = self.0.get(&name);
+        // Voters forget ended requests before candidates do. Then only the clock gives a number that is large enough.
+        let number = before.map_or(0, |known| known.number.saturating_add(1)).max(now.wall_us);
+        let left = before.map_or(lasts, |known| known.ends.observer_elapsed(now.at).max(lasts));
+        let outlives_ms = whole_ms(left.saturating_sub(lasts));
+        let text = serde_json::to_string(&RequestDocument { number, wish, outlives_ms }).unwrap_or_default();
+        Note { name, text, left }
+    }
+}
+
+impl Pause {
+    /// Makes the texts printable, because anybody may have written them.
+    fn printable(self) -> Self {
+        let Self { by, reason, since, until } = self;
+        Self {
+            by: printable(&by),
+            reason: reason.as_deref().map(printable),
+            since: printable(&since),
+            until: printable(&until),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    const HOUR: Duration = Duration::from_hours(1);
+
+    fn at(seconds: u64) -> Moment {
+        Moment::default().plus(Duration::from_secs(1_000_000 + seconds))
+    }
+
+    fn clocks(seconds: u64) -> Now {
+        Now { at: at(seconds), wall_us: (1_700_000_000 + seconds) * 1_000_000, ..Now::default() }
+    }
+
+    fn pause(by: &str) -> Pause {
+        let time = "2026-01-02T03:04:05.678Z".to_owned();
+        Pause { by: by.to_owned(), reason: None, since: time.clone(), until: time }
+    }
+
+    #[test]
+    fn the_newest_wish_counts_whichever_voter_has_it() {
+        let (mut requests, now) = (OperatorRequests::default(), at(0));
+        let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+        requests.learn(now, std::slice::from_ref(&paused));
+        assert_eq!(requests.pause("orders", now).unwrap().0.by, "ann");
+        assert!(requests.pause("reports", now).is_none());
+        let resumed = requests.to_resume(clocks(0), Some("orders"));
+        assert!(resumed.left > paused.left, "a voter that was away must not bring the pause back");
+        // One voter has heard of the end, and another one has not.
+        for notes in [[&resumed, &paused], [&paused, &resumed]] {
+            let mut requests = OperatorRequests::default();
+            for note in notes {
+                requests.learn(now, std::slice::from_ref(note));
+            }
+            assert!(requests.pause("orders", now).is_none());
+            assert_eq!(requests.lacking(now, std::slice::from_ref(&paused)), std::slice::from_ref(&resumed));
+        }
+    }
+
+    #[test]
+    fn a_voter_that_lost_its_data_is_given_a_pause_for_what_is_left_of_it() {
+        let mut requests = OperatorRequests::default();
+        let paused = requests.to_pause(clocks(0), None, &pause("ann"), HOUR);
+        requests.learn(at(0), std::slice::from_ref(&paused));
+        assert!(requests.lacking(at(0), std::slice::from_ref(&paused)).is_empty());
+        let lacking = requests.lacking(at(600), &[]);
+        assert_eq!((lacking.len(), lacking[0].left), (1, Duration::from_mins(50)));
+        assert_eq!(requests.pause("any", at(600)).unwrap().1, at(3600));
+    }
+
+    #[test]
+    fn a_pause_ends_by_itself_also_if_a_voter_still_shows_it() {
+        let mut requests = OperatorRequests::default();
+        let paused = requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR);
+        requests.learn(at(0), std::slice::from_ref(&paused));
+        // The voter's clock stands still.
+        requests.learn(at(3601), std::slice::from_ref(&paused));
+        assert!(requests.pause("orders", at(3601)).is_none());
+        assert!(requests.lacking(at(3601), &[]).is_empty());
+    }
+
+    /// The voters have dropped the first pause, so the second one is written without knowing its number.
+    #[test]
+    fn a_pause_counts_for_those_who_remember_one_that_has_ended() {
+        let mut requests = OperatorRequests::default();
+        // Of notes with the same number the one whose text comes later in the alphabet would count.
+        for (begins, by) in [(0, "bob"), (3601, "ann")] {
+            let paused =
+                OperatorRequests::default().to_pause(clocks(begins), Some("orders"), &pause(by), HOUR);
+            requests.learn(at(begins), std::slice::from_ref(&paused));
+            assert_eq!(requests.pause("orders", at(begins)).unwrap().0.by, by);
+        }
+    }
+
+    #[test]
+    fn a_voter_that_was_away_while_a_shorter_pause_replaced_a_longer_one_does_not_bring_that_back() {
+        let long = OperatorRequests::default().to_pause(clocks(0), None, &pause("ann"), HOUR);
+        let mut requests = OperatorRequests::default();
+        requests.learn(at(0), std::slice::from_ref(&long));
+        let short = requests.to_pause(clocks(60), None, &pause("bob"), Duration::from_mins(1));
+        requests.learn(at(60), std::slice::from_ref(&short));
+        assert_eq!(requests.pause("any", at(60)).unwrap(), (pause("bob"), at(120)));
+        // For a candidate that has just started.
+        let later =
+            |note: Note, passed| Note { left: note.left.saturating_sub(Duration::from_secs(passed)), ..note };
+        let mut requests = OperatorRequests::default();
+        requests.learn(at(122), &[later(short, 62), later(long, 122)]);
+        assert!(requests.pause("any", at(122)).is_none());
+    }
+
+    #[test]
+    fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
+        let (to, identity, by) = ("1".to_owned(), "a".to_owned(), "ann".to_owned());
+        let switchover = Switchover { to, identity, term: 7, by };
+        let mut requests = OperatorRequests::default();
+        for second in 0..100 {
+            let election = format!("shard-{second}");
+            let wanted = requests.to_switch(clocks(second), &election, &switchover, HOUR);
+            requests.learn(at(second), std::slice::from_ref(&wanted));
+            assert!(requests.switchover(&election, at(second)).is_some() && !requests.is_full(at(second)));
+            let over = requests.to_end_switchover(clocks(second), &election);
+            requests.learn(at(second), &[over]);
+            // A voter was away.
+            requests.learn(at(second + 600), &[wanted]);
+            assert!(requests.switchover(&election, at(second + 600)).is_none());
+        }
+        for number in 0..100 {
+            let wanted = requests.to_switch(clocks(600), &format!("shard-{number}"), &switchover, HOUR);
+            requests.learn(at(600), &[wanted]);
+        }
+        assert!(requests.is_full(at(600)), "these are not over");
+    }
+
+    #[test]
+    fn of_two_pauses_the_longer_one_counts() {
+        let mut requests = OperatorRequests::default();
+        let notes = [
+            requests.to_pause(clocks(0), Some("orders"), &pause("ann"), HOUR),
+            requests.to_pause(clocks(0), None, &pause("bob"), 2 * HOUR),
+            Note { name: "pause x".to_owned(), text: "of another version".to_owned(), left: HOUR },
+        ];
+        requests.learn(at(0), &notes);
+        let by = |election| requests.pause(election, at(0)).unwrap().0.by;
+        assert_eq!((by("orders"), by("x")), ("bob".to_owned(), "bob".to_owned()));
+        assert!(requests.pause("orders", at(2 * 3600)).is_none());
+    }
+}

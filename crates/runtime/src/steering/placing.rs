@@ -1,0 +1,341 @@
+//! Applies the rule of who should lead to each election of a candidacy.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::balance::Order;
+use quorate_proto::{Moment, Term};
+
+use super::SeatId;
+use super::notice::Notice;
+use super::operator_requests::{OperatorRequests, Pause, Switchover};
+use super::retries::Retries;
+use super::roster::{CandidateStatus, Roster};
+use super::rule::{HandoverReason, Placement, Rivals, View, place};
+use crate::control::CandidateControl;
+use crate::events::{ElectionEvent, ElectionEventKind};
+use crate::leadership::ElectionHandle;
+
+/// What a candidacy knows at one instant.
+#[derive(Clone, Copy)]
+pub(super) struct Knowledge<'a> {
+    pub(super) now: Moment,
+    pub(super) me: &'a CandidateStatus,
+    pub(super) requests: &'a OperatorRequests,
+    pub(super) roster: &'a Roster,
+    /// Whether the absence of a pause is known.
+    pub(super) is_informed: bool,
+    /// Whether there are candidates that the roster lacks.
+    pub(super) has_unlisted: bool,
+    /// After this time all others have read of a pause.
+    pub(super) longest_notice: Duration,
+}
+
+/// What the last decision leaves to do.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
+pub(super) struct Outlook {
+    /// The next decision may differ although no notes were read, as time passes or leaders change.
+    pub(super) may_change: bool,
+    /// A handover waits until the others have noticed a request.
+    pub(super) gives_notice: bool,
+    /// The others have to be notified, so that each writes a new note. Only once for a notice: this candidate is
+    /// notified, too, so a call at each read would never end.
+    pub(super) calls: bool,
+    /// Another candidate is about to report that it cannot lead after all, or that it is there to take over.
+    pub(super) awaits_others: bool,
+}
+
+/// The elections of a candidacy, by name.
+#[derive(Default)]
+pub(super) struct Seats {
+    all: BTreeMap<SeatId, Seat>,
+    /// The candidates as they were when this leader first wanted to fail back, or when they joined later.
+    asked_back: Option<Roster>,
+}
+
+pub(super) struct Seat {
+    pub(super) handle: ElectionHandle,
+    pub(super) control: CandidateControl,
+    /// What the balance of the set wants.
+    pub(super) order: Order,
+    /// Since when the balance has seen no leader.
+    pub(super) leaderless_since: Option<Moment>,
+    notice: Option<Arc<Notice>>,
+    /// The last leadership that was told to end.
+    handed_over: Option<Term>,
+    /// It leaves a free election to a chosen or preferred candidate for a while.
+    defers: bool,
+    /// The leadership that began by a switchover to this candidate: neither a priority nor the balance takes it back.
+    chosen: Option<Term>,
+    failbacks: Retries,
+}
+
+/// What a decision has changed, for the log: one line for thousands of elections.
+#[derive(Default)]
+struct Changes<'a> {
+    pauses: Vec<(&'a str, Option<Pause>)>,
+    handovers: Vec<(&'a str, Term, HandoverReason, Option<String>)>,
+}
+
+/// One decision about all elections.
+struct Decision<'a> {
+    knowledge: &'a Knowledge<'a>,
+    rivals: Rivals<'a>,
+    /// The notice for requests that are new.
+    notice: Option<Arc<Notice>>,
+    /// Whether a preferred candidate is known to be back; `None` while no leader has asked.
+    is_back: Option<bool>,
+    asked_back: &'a mut Option<Roster>,
+    outlook: Outlook,
+    changes: Changes<'a>,
+}
+
+impl Seats {
+    pub(super) fn len(&self) -> usize {
+        self.all.len()
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = &Seat> {
+        self.all.values()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Seat> {
+        self.all.values_mut()
+    }
+
+    pub(super) fn add(
+        &mut self,
+        id: SeatId,
+        handle: ElectionHandle,
+        control: CandidateControl,
+        is_shared: bool,
+    ) {
+        let (order, failbacks) = (if is_shared { Order::Watch } else { Order::Campaign }, Retries::default());
+        let seat = Seat {
+            handle,
+            control,
+            order,
+            leaderless_since: None,
+            notice: None,
+            handed_over: None,
+            defers: false,
+            chosen: None,
+            failbacks,
+        };
+        self.all.insert(id, seat);
+    }
+
+    pub(super) fn remove(&mut self, id: &SeatId) {
+        self.all.remove(id);
+    }
+
+    pub(super) fn keep_only(&mut self, names: &BTreeSet<String>) {
+        self.all.retain(|id, _| names.contains(&id.election));
+    }
+
+    /// Tells each election when to ask for the lease, and whether to hand over.
+    pub(super) fn decide(&mut self, knowledge: &Knowledge<'_>) -> Outlook {
+        let Knowledge { now, me, requests, roster, is_informed, .. } = *knowledge;
+        let (pause_of_all, named) = (requests.pause_of_all(now), requests.named_elections(now));
+        let rivals = Rivals::new(me, roster.present(now));
+        let may_change = !is_informed || pause_of_all.is_some() || rivals.has_preferred();
+        let mut decision = Decision {
+            knowledge,
+            rivals,
+            notice: None,
+            is_back: None,
+            asked_back: &mut self.asked_back,
+            outlook: Outlook { may_change, ..Outlook::default() },
+            changes: Changes::default(),
+        };
+        for (SeatId { election, .. }, seat) in &mut self.all {
+            if named.contains(election.as_str()) {
+                decision.outlook.may_change = true;
+                let (pause, switchover) = (requests.pause(election, now), requests.switchover(election, now));
+                decision.apply(election, seat, pause.as_ref(), switchover);
+            } else {
+                decision.apply(election, seat, pause_of_all.as_ref(), None);
+            }
+        }
+        let Decision { is_back, mut outlook, changes, .. } = decision;
+        changes.log();
+        self.asked_back.take_if(|_| is_back.is_none());
+        outlook.awaits_others |= self.asked_back.is_some();
+        outlook
+    }
+
+    /// Notes an event. Returns whether to read the notes at once.
+    pub(super) fn on_event(
+        &mut self,
+        handle: &ElectionHandle,
+        event: &ElectionEvent,
+        requests: &OperatorRequests,
+    ) -> bool {
+        let (now, election) = (clock::now().at, &handle.candidate_info().election);
+        let of_name = |number| SeatId { election: election.clone(), number };
+        let mut seats = self.all.range_mut(of_name(0)..=of_name(u64::MAX)).map(|(_, seat)| seat);
+        let Some(seat) = seats.find(|seat| seat.handle.is(handle)) else { return false };
+        match (event.kind, event.term) {
+            (ElectionEventKind::Elected, term) => {
+                seat.failbacks.note_success(now, false);
+                requests.switchover(election, now).is_some_and(|wanted| Some(wanted.term) < term)
+            }
+            (ElectionEventKind::LeaderChanged, term) => {
+                seat.failbacks.note_success(now, term.is_some());
+                // The leader may have been the candidate to which this one defers.
+                term.is_none() && seat.defers
+            }
+            _ => false,
+        }
+    }
+
+    /// The elections whose switchover this leader has to withdraw, or it would count again in the next election: it has
+    /// led to this leadership, or the chosen candidate has dropped out.
+    pub(super) fn finished_switchovers(&self, requests: &OperatorRequests, is_informed: bool) -> Vec<String> {
+        let now = clock::now().at;
+        let is_finished = |election: &str, seat: &Seat| {
+            let (term, wanted) = (seat.handle.term(now)?, requests.switchover(election, now)?);
+            let stays = seat.handed_over != Some(term) && seat.notice.is_none();
+            Some(wanted.term < term || is_informed && stays && requests.pause(election, now).is_none())
+        };
+        let named = requests.named_elections(now);
+        let seats = self.all.iter().filter(|(id, _)| named.contains(id.election.as_str()));
+        let finished = seats.filter(|(id, seat)| is_finished(&id.election, seat) == Some(true));
+        finished.map(|(id, _)| id.election.clone()).collect()
+    }
+}
+
+impl Seat {
+    /// Whether it leads because an operator has chosen this candidate.
+    pub(super) fn is_chosen(&self, now: Moment) -> bool {
+        self.chosen.is_some() && self.chosen == self.handle.term(now)
+    }
+}
+
+impl<'a> Decision<'a> {
+    fn apply(
+        &mut self,
+        election: &'a str,
+        seat: &mut Seat,
+        pause: Option<&(Pause, Moment)>,
+        switchover: Option<Switchover>,
+    ) {
+        let Knowledge { now, me, is_informed, .. } = *self.knowledge;
+        if pause.is_none() && !is_informed {
+            return;
+        }
+        let (handle, ttl) = (&seat.handle, seat.handle.candidate_info().ttl);
+        let leads = handle.term(now);
+        if switchover.as_ref().is_some_and(|wanted| wanted.to == me.id && Some(wanted.term) < leads) {
+            seat.chosen = leads;
+        }
+        // A switchover is over with the leadership that it is to end.
+        let switchover =
+            switchover.filter(|wanted| handle.leader(now).is_none_or(|led| led.term <= wanted.term));
+        let Placement { defer, hand_over } = place(&View {
+            ttl,
+            is_paused: pause.is_some(),
+            switchover: switchover.as_ref(),
+            rivals: &self.rivals,
+            order: seat.order,
+            leads,
+            is_chosen: seat.is_chosen(now),
+            may_fail_back: seat.failbacks.may_begin(now),
+        });
+        seat.control.defer(defer);
+        seat.defers = !defer.is_zero() && defer != Duration::MAX;
+        self.outlook.awaits_others |= seat.defers && handle.leader(now).is_none();
+        let shown = pause.map(|(pause, _)| pause);
+        if handle.set_pause(shown) {
+            self.changes.pauses.push((election, shown.cloned()));
+        }
+        let Some((term, reason)) = leads.filter(|term| seat.handed_over != Some(*term)).zip(hand_over) else {
+            seat.notice = None;
+            return;
+        };
+        if !self.is_due(seat, reason, pause.map(|(_, ends)| *ends)) {
+            return;
+        }
+        let by = match reason {
+            HandoverReason::Pause => shown.map(|pause| pause.by.clone()),
+            HandoverReason::Switchover => switchover.map(|switchover| switchover.by),
+            HandoverReason::Failback | HandoverReason::Balance => None,
+        };
+        if reason == HandoverReason::Failback {
+            seat.failbacks.begin(now, ttl);
+        }
+        seat.handed_over = Some(term);
+        seat.handle.set_cause(term, reason, by.clone());
+        seat.control.hand_over(term);
+        self.changes.handovers.push((election, term, reason, by));
+    }
+
+    /// Whether the handover may begin now.
+    fn is_due(&mut self, seat: &mut Seat, reason: HandoverReason, pause_ends: Option<Moment>) -> bool {
+        let knowledge = self.knowledge;
+        if matches!(reason, HandoverReason::Failback | HandoverReason::Balance) {
+            seat.notice = None;
+            return reason == HandoverReason::Balance || self.is_back();
+        }
+        let notice = seat.notice.get_or_insert_with(|| {
+            let has_others = knowledge.roster.present(knowledge.now).any(|one| one.id != knowledge.me.id);
+            self.outlook.calls |= reason == HandoverReason::Pause && has_others && !knowledge.has_unlisted;
+            Arc::clone(self.notice.get_or_insert_with(|| Arc::new(Notice::new(knowledge))))
+        });
+        let Some(took) = notice.took(reason, knowledge) else {
+            // No note of an unlisted candidate would shorten the notice of a pause.
+            self.outlook.gives_notice |= reason != HandoverReason::Pause || !knowledge.has_unlisted;
+            return false;
+        };
+        // If less of the pause is left than the others needed to notice it, the work need not stop.
+        pause_ends.is_none_or(|ends| ends.observer_elapsed(knowledge.now) >= took)
+    }
+
+    /// Whether a candidate with a higher priority that wants the lease back has written a new note since this leader
+    /// first wanted to hand over. The old note may be that of a crashed candidate.
+    fn is_back(&mut self) -> bool {
+        *self.is_back.get_or_insert_with(|| {
+            let before = self.asked_back.get_or_insert_default();
+            before.add_newcomers(self.knowledge.roster);
+            let mut wanting = self.rivals.wanting_back();
+            wanting.any(|one| before.heartbeat(one).is_some_and(|before| one.has_responded_since(before)))
+        })
+    }
+}
+
+impl Changes<'_> {
+    fn log(&self) {
+        for same in self.pauses.chunk_by(|(_, one), (_, other)| one == other) {
+            let [(first, pause), ..] = same else { continue };
+            let (election, elections) =
+                ((same.len() == 1).then_some(first), (same.len() > 1).then_some(same.len()));
+            if let Some(Pause { by, reason, until, .. }) = pause {
+                tracing::warn!(
+                    election,
+                    elections,
+                    by,
+                    reason,
+                    until,
+                    "paused: nobody leads until then, or until `quorate resume`"
+                );
+            } else {
+                tracing::info!(election, elections, "the pause is over");
+            }
+        }
+        for same in self.handovers.chunk_by(|one, other| (one.2, &one.3) == (other.2, &other.3)) {
+            match same {
+                // The share logs these.
+                [] | [(_, _, HandoverReason::Balance, _), ..] => {}
+                [(election, term, cause, by)] => {
+                    tracing::info!(%election, term, cause = cause.word(), by, "handing over")
+                }
+                [(_, _, cause, by), ..] => {
+                    tracing::info!(elections = same.len(), cause = cause.word(), by, "handing over")
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,191 @@
+//! The share of a process in a set of elections: each member writes its weight to every voter, and reads those of the
+//! others.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
+use quorate_proto::{Moment, whole_ms};
+use quorate_redis::Note;
+
+use super::note_store::NoteStore;
+use super::placing::{Seat, Seats};
+use super::retries::Retries;
+use super::roster::Roster;
+use super::{MISSED, local_candidate};
+
+/// How many notes a member writes per ttl. A note lasts for [`MISSED`] intervals, which is less than a ttl. So when the
+/// lease of a crashed member ends, the others know already which of them takes over.
+const NOTES_PER_TTL: u32 = 4;
+/// In a large group each member writes less often, so that a voter gets at most a hundred of these notes a second.
+const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
+
+/// Work that another member has led for this part of the ttl counts as sound.
+const LASTING_PART_OF_TTL: u32 = 2;
+
+pub(super) struct Rebalancer {
+    member: MemberId,
+    weight: u16,
+    ttl: Duration,
+    elections: usize,
+    /// All members at the last read, including this one if it wants a share.
+    members: Members,
+    /// `None` until the members for the present names were asked for.
+    balancer: Option<Balancer>,
+    /// No voter responded to the last request.
+    is_blind: bool,
+    /// When a process whose work only fails may ask for a share again.
+    retries: Retries,
+    has_sound_work: bool,
+    checked: Moment,
+}
+
+impl Rebalancer {
+    pub(super) fn new(member: MemberId, weight: u16, ttl: Duration) -> Self {
+        Self {
+            member,
+            weight,
+            ttl,
+            elections: 0,
+            members: Members::from([(member, weight)]),
+            balancer: None,
+            is_blind: false,
+            retries: Retries::default(),
+            has_sound_work: false,
+            checked: clock::now().at,
+        }
+    }
+
+    pub(super) fn set_elections(&mut self, elections: usize) {
+        (self.elections, self.balancer) = (elections, None);
+    }
+
+    /// How long to wait between two notes.
+    pub(super) fn interval(&self) -> Duration {
+        (self.ttl / NOTES_PER_TTL).max(self.shortest_interval())
+    }
+
+    /// What the voters bear from each of so many members.
+    pub(super) fn shortest_interval(&self) -> Duration {
+        INTERVAL_PER_MEMBER.saturating_mul(u32::try_from(self.members.len()).unwrap_or(u32::MAX))
+    }
+
+    /// Announces this member, if it wants a share, and reads which others there are. If no voter responds, nothing
+    /// changes.
+    pub(super) async fn renew(&mut self, note_store: &NoteStore, wants_share: bool) {
+        let text = if wants_share { self.weight.to_string() } else { String::new() };
+        let responses = note_store.members(&self.note(text)).await;
+        self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
+        let was_blind = std::mem::replace(&mut self.is_blind, responses.iter().all(Result::is_err));
+        if self.is_blind {
+            if let Some(Err(error)) = responses.first().filter(|_| !was_blind) {
+                tracing::warn!(%error, "no voter returned the list of processes; elections are not redistributed");
+            }
+            return;
+        }
+        self.members = responses.iter().flatten().flatten().filter_map(member).collect();
+        if wants_share {
+            self.members.insert(self.member, self.weight);
+        } else {
+            self.members.remove(&self.member);
+        }
+    }
+
+    /// Removes this member's notes. If that fails, they expire.
+    pub(super) async fn leave(&self, note_store: &NoteStore) {
+        note_store.members(&self.note(String::new())).await;
+    }
+
+    /// An empty text removes the note.
+    fn note(&self, text: String) -> Note {
+        Note { name: local_candidate::id(self.member), text, left: self.interval() * MISSED }
+    }
+
+    /// Whether this process does without a share for a while, because all its work has failed and that of others lasts.
+    /// They would stop sound work for it again and again. If work fails everywhere, all keep their shares.
+    pub(super) fn is_failing(&mut self, seats: &Seats, now: Moment) -> bool {
+        let checked = std::mem::replace(&mut self.checked, now);
+        let is_sound = |seat: &Seat| seat.handle.holds(now) && !seat.handle.has_failed_work(now);
+        let has_sound_work = seats.iter().any(is_sound);
+        if std::mem::replace(&mut self.has_sound_work, has_sound_work) != has_sound_work {
+            self.retries.note_success(now, has_sound_work);
+        }
+        let is_waiting = !self.retries.may_begin(now);
+        if has_sound_work || !is_waiting && !seats.iter().any(|seat| seat.handle.has_failed_since(checked)) {
+            return false;
+        }
+        let lasts_elsewhere =
+            |seat: &Seat| seat.handle.other_has_led_for(now) >= self.ttl / LASTING_PART_OF_TTL;
+        if !seats.iter().any(lasts_elsewhere) {
+            self.retries = Retries::default();
+            return false;
+        }
+        if !is_waiting {
+            let pause_ms = whole_ms(self.retries.begin(now, self.ttl));
+            tracing::warn!(
+                pause_ms,
+                "all work of this process has failed: leaving its share to the others for a while"
+            );
+        }
+        true
+    }
+
+    /// How many members there are.
+    pub(super) fn members(&self) -> usize {
+        self.members.len()
+    }
+
+    /// Whether a member is in no list of candidates.
+    pub(super) fn has_unlisted(&self, roster: &Roster, now: Moment) -> bool {
+        let listed = roster.priorities(now);
+        self.members.keys().any(|member| *member != self.member && !listed.contains_key(member))
+    }
+
+    /// Spreads the elections over the members that have this priority, once all have joined.
+    pub(super) fn give_orders(&mut self, seats: &mut Seats, roster: &Roster, priority: u16, now: Moment) {
+        // After this time no member counts a crashed one any more, even if it read the note just before the end.
+        let patience = self.interval() * (MISSED + 1);
+        let Some(balancer) = self.balancer.as_mut().filter(|_| seats.len() == self.elections) else { return };
+        let (me, priorities) = (self.member, roster.priorities(now));
+        let mut peers = self.members.clone();
+        peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
+        let seen: Vec<_> = seats.iter().map(|seat| seen(seat, me, now)).collect();
+        let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), patience, me, &peers, &seen);
+        let (mut elections, processes, interval) = (0, peers.len(), self.interval());
+        for ((seat, order), seen) in seats.iter_mut().zip(orders).zip(seen) {
+            seat.leaderless_since =
+                seat.leaderless_since.or(Some(now)).filter(|_| !matches!(seen, Seen::Led(_)));
+            // The rule gives a free election back to the member that has just released it. Its successor goes on.
+            let is_succeeding = seat.order == Order::Campaign
+                && seat.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
+                && !seat.handle.is_paused();
+            if !is_succeeding && std::mem::replace(&mut seat.order, order) != order {
+                elections += usize::from(order == Order::HandOver && !seat.is_chosen(now));
+            }
+        }
+        if elections > 0 {
+            tracing::info!(
+                elections,
+                processes,
+                "handing over elections, so that each process has its share"
+            );
+        }
+    }
+}
+
+fn seen(seat: &Seat, me: MemberId, now: Moment) -> Seen {
+    if seat.handle.holds(now) {
+        return Seen::Led(me);
+    }
+    match seat.handle.leading_member(now) {
+        Some(leader) => Seen::Led(leader),
+        // Nobody neglects a paused election.
+        None if seat.handle.is_free(now) && !seat.handle.is_paused() => Seen::Free,
+        None => Seen::Unclear,
+    }
+}
+
+/// The member and its weight, if the note is valid.
+fn member(note: &Note) -> Option<(MemberId, u16)> {
+    Some((local_candidate::member(&note.name)?, note.text.parse().ok()?))
+}

@@ -1,0 +1,406 @@
+//! Records the leaderships of a candidacy, and reads those of others.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::stream::{self, StreamExt};
+use quorate_host::clock;
+use quorate_proto::Moment;
+use quorate_redis::{MOST_NOTES, Note};
+use tokio::sync::mpsc;
+use tokio_util::sync::CancellationToken;
+
+use super::LAST_NOTES;
+use super::history::{Tenure, concluded, election_of, gathered, has_end, merged};
+use super::note_store::{NoteStore, Shelf};
+use crate::events::{ElectionEvent, ElectionEventKind, rfc3339};
+use crate::leadership::ElectionHandle;
+
+/// How long to wait after a change before writing: the voters are busy with an election.
+const WRITE_DELAY: Duration = Duration::from_millis(300);
+/// The same for candidates that only read: the leaders have written by then.
+const READ_DELAY: Duration = Duration::from_secs(1);
+/// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
+/// that has crashed, or is of an earlier version, never writes.
+const MOST_REREADS: u32 = 20;
+/// The same for a shelf of sets, on which some leader has nearly always crashed.
+const MOST_REREADS_OF_SETS: u32 = 2;
+/// All members of a set read after each change, so for each of so many they wait once more.
+const MEMBERS_PER_READ_DELAY: usize = 10;
+/// Interval of attempts to write while fewer than a quorum of voters respond.
+const RETRY: Duration = Duration::from_secs(5);
+/// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
+const REVIEW: Duration = Duration::from_mins(1);
+/// The same for every candidate in a pause, when voters may be restarted one soon after the other.
+const REVIEW_IN_PAUSE: Duration = Duration::from_secs(15);
+
+/// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
+const MOST_OF_ONE: usize = 10;
+/// How many shelves are read or written at a time.
+const SHELVES_AT_ONCE: usize = 8;
+
+/// The latest leaderships of an election, or of all of the key prefix, oldest first. `None` if no quorum of voters
+/// responds.
+pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
+    let shelves: Vec<_> =
+        election.map_or_else(|| Shelf::all().collect(), |one| vec![Shelf::Singles, Shelf::of_set(one)]);
+    let mut reading =
+        stream::iter(shelves).map(|shelf| note_store.history(shelf, &[])).buffered(SHELVES_AT_ONCE);
+    let mut all = Vec::new();
+    while let Some(responses) = reading.next().await {
+        if responses.len() < note_store.quorum() {
+            return None;
+        }
+        all.extend(responses.into_iter().map(|(_, notes)| notes));
+    }
+    let mut history = merged(&all);
+    history.retain(|tenure| election.is_none_or(|one| one == tenure.election));
+    Some(history)
+}
+
+/// The same, once a leader that has just ended has had the time to write down why.
+pub async fn read_settled(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
+    let history = read(note_store, election).await?;
+    let wall_us = clock::now().wall_us;
+    if !history.iter().any(|tenure| tenure.is_unsettled(wall_us)) {
+        return Some(history);
+    }
+    tokio::time::sleep(READ_DELAY).await;
+    read(note_store, election).await
+}
+
+/// What the recorder learns about the elections of a candidacy.
+pub(super) enum Recorded {
+    Joined {
+        handle: ElectionHandle,
+        /// It is a single election.
+        is_alone: bool,
+    },
+    Event(ElectionHandle, ElectionEvent),
+    /// How many processes share the set.
+    Members(usize),
+    /// An election of this name has ended.
+    Left(String),
+}
+
+/// Records leaderships until the sender is dropped. From `closing` on it only collects what is left to write.
+pub(super) async fn keep(
+    note_store: NoteStore,
+    mut queue: mpsc::UnboundedReceiver<Recorded>,
+    closing: &CancellationToken,
+) {
+    let mut shelves = Shelves::default();
+    loop {
+        let now = clock::now().at;
+        let left =
+            shelves.all.values().filter_map(|shelf| shelf.due).map(|due| due.observer_elapsed(now)).min();
+        tokio::select! {
+            biased;
+            recorded = queue.recv() => match recorded {
+                Some(recorded) => shelves.take_in(recorded),
+                None => break,
+            },
+            () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() && !closing.is_cancelled() => {
+                let now = clock::now().at;
+                let is_due = |shelf: &ShelfRecorder| shelf.due.is_some_and(|due| due.is_at_or_before(now));
+                closing.run_until_cancelled(shelves.write(&note_store, SHELVES_AT_ONCE, is_due)).await;
+            }
+        }
+    }
+    // All at once: each waits for a silent voter.
+    let _ = tokio::time::timeout(
+        LAST_NOTES,
+        shelves.write(&note_store, usize::MAX, |shelf| !shelf.unwritten.is_empty()),
+    )
+    .await;
+}
+
+#[derive(Default)]
+struct Shelves {
+    all: BTreeMap<Shelf, ShelfRecorder>,
+    is_alone: bool,
+}
+
+impl Shelves {
+    fn take_in(&mut self, recorded: Recorded) {
+        match recorded {
+            Recorded::Joined { handle, is_alone } => {
+                self.is_alone = is_alone;
+                let election = handle.candidate_info().election.clone();
+                let shelf = self.of(&election);
+                shelf.elections.entry(election).or_default().push(handle);
+                shelf.changed();
+            }
+            Recorded::Event(handle, event) => {
+                self.of(&handle.candidate_info().election).on_event(&handle, &event)
+            }
+            Recorded::Members(members) => {
+                let slowness = u32::try_from(members / MEMBERS_PER_READ_DELAY).unwrap_or(u32::MAX);
+                self.all
+                    .values_mut()
+                    .for_each(|shelf| shelf.further_delay = READ_DELAY.saturating_mul(slowness));
+            }
+            Recorded::Left(election) => {
+                let elections = &mut self.of(&election).elections;
+                let handles = elections.entry(election.clone()).or_default();
+                handles.retain(|handle| !handle.is_ending());
+                if handles.is_empty() {
+                    elections.remove(&election);
+                }
+            }
+        }
+    }
+
+    fn of(&mut self, election: &str) -> &mut ShelfRecorder {
+        let shelf = if self.is_alone { Shelf::Singles } else { Shelf::of_set(election) };
+        self.all.entry(shelf).or_default()
+    }
+
+    async fn write(
+        &mut self,
+        note_store: &NoteStore,
+        at_once: usize,
+        is_meant: impl Fn(&ShelfRecorder) -> bool,
+    ) {
+        let meant = self.all.iter_mut().filter(|(_, recorder)| is_meant(recorder));
+        let writes: Vec<_> = meant.map(|(shelf, recorder)| recorder.write(note_store, *shelf)).collect();
+        stream::iter(writes).buffer_unordered(at_once).count().await;
+    }
+}
+
+/// The elections of a candidacy whose history is on one shelf.
+#[derive(Default)]
+struct ShelfRecorder {
+    /// By name. A process may have several candidates for one.
+    elections: BTreeMap<String, Vec<ElectionHandle>>,
+    /// The present leaderships of this process, by election.
+    leads: BTreeMap<String, Tenure>,
+    unwritten: Vec<Tenure>,
+    /// The notes that voters have had about these elections, even if they have lost them.
+    known: Vec<Note>,
+    /// Reads since the last change.
+    reads: u32,
+    due: Option<Moment>,
+    /// How much longer a member of a large group waits before it only reads.
+    further_delay: Duration,
+}
+
+impl ShelfRecorder {
+    fn on_event(&mut self, handle: &ElectionHandle, event: &ElectionEvent) {
+        let (wall_us, info) = (clock::now().wall_us, handle.candidate_info());
+        match (event.kind, event.term) {
+            (ElectionEventKind::Elected, Some(term)) => {
+                let tenure = Tenure {
+                    election: info.election.clone(),
+                    identity: info.identity.clone(),
+                    cluster: info.cluster.clone(),
+                    term,
+                    from: rfc3339(handle.start_of(term).unwrap_or(wall_us)),
+                    nobody_led_ms: handle
+                        .gap_before(term)
+                        .map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0),
+                    ..Tenure::default()
+                };
+                self.leads.insert(info.election.clone(), tenure.clone());
+                self.queue(tenure);
+            }
+            (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
+                let led = self
+                    .leads
+                    .extract_if(info.election.clone()..=info.election.clone(), |_, led| led.term == term);
+                let Some((_, led)) = led.last() else { return };
+                let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by));
+                let (to_us, why, by) = end.unwrap_or((wall_us, event.reason, None));
+                self.queue(Tenure { to: Some(rfc3339(to_us)), ended: why.map(str::to_owned), by, ..led });
+            }
+            _ => {}
+        }
+        self.changed();
+    }
+
+    /// Changes of other elections do not put off what is about to be written.
+    fn changed(&mut self) {
+        let now = clock::now().at;
+        let due =
+            now.plus(if self.unwritten.is_empty() { READ_DELAY + self.further_delay } else { WRITE_DELAY });
+        self.due =
+            Some(self.due.filter(|_| self.elections.len() > 1).map_or(due, |before| before.earliest(due)));
+        self.reads = 0;
+    }
+
+    fn queue(&mut self, tenure: Tenure) {
+        self.unwritten.retain(|before| (before.term, &before.election) != (tenure.term, &tenure.election));
+        // Voters may refuse notes for ever. They keep no more than this anyway.
+        if self.unwritten.len() == MOST_NOTES {
+            self.unwritten.remove(0);
+        }
+        self.unwritten.push(tenure);
+    }
+
+    /// Writes new notes, reads those of others, and notes when to do so again, if at all.
+    async fn write(&mut self, note_store: &NoteStore, shelf: Shelf) {
+        let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
+        let responses = note_store.history(shelf, &notes).await;
+        if responses.len() < note_store.quorum() {
+            self.due = Some(clock::now().at.plus(RETRY));
+            return;
+        }
+        let mut elected = std::mem::take(&mut self.unwritten);
+        elected.retain(|tenure| tenure.to.is_none());
+        let all = responses.iter().flat_map(|(_, notes)| notes).chain(&self.known);
+        let mut history = gathered(
+            all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
+        );
+        let surplus =
+            take_surplus(&mut history, if shelf == Shelf::Singles { MOST_NOTES } else { MOST_OF_ONE });
+        self.known = history.iter().map(Tenure::note).collect();
+        // Leaderships that a full shelf has dropped never appear.
+        let has_room = shelf == Shelf::Singles || responses.iter().all(|(_, notes)| notes.len() < MOST_NOTES);
+        self.reads += 1;
+        let most_rereads = if shelf == Shelf::Singles { MOST_REREADS } else { MOST_REREADS_OF_SETS };
+        let is_late = self.show(history, &elected) && has_room && self.reads <= most_rereads;
+        // The leader gives voters back what they have lost; in a pause, everybody does.
+        let is_keeper =
+            !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);
+        let review = is_keeper.then_some(if self.leads.is_empty() { REVIEW_IN_PAUSE } else { REVIEW });
+        let wait =
+            if is_late || !elected.is_empty() { Some(READ_DELAY + self.further_delay) } else { review };
+        // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
+        if is_keeper && elected.is_empty() {
+            let changes = |notes: &[Note]| [removals(&surplus, notes), lacking(&self.known, notes)].concat();
+            note_store.spread_history(shelf, &responses, changes).await;
+        } else if shelf != Shelf::Singles {
+            note_store.spread_history(shelf, &responses, |notes| removals(&surplus, notes)).await;
+        }
+        self.due = wait.map(|wait| clock::now().at.plus(wait));
+    }
+
+    /// Gives each election its history. Returns whether a leader has yet to write.
+    fn show(&self, history: Vec<Tenure>, elected: &[Tenure]) -> bool {
+        let mut by_election: BTreeMap<String, Vec<Tenure>> = BTreeMap::new();
+        for tenure in concluded(history) {
+            by_election.entry(tenure.election.clone()).or_default().push(tenure);
+        }
+        let mut is_late = false;
+        for (election, handles) in &self.elections {
+            let mut history = by_election.remove(election).unwrap_or_default();
+            // The leader before may not have written down yet why it ended.
+            if let [.., before, _] = &mut history[..]
+                && elected.iter().any(|tenure| tenure.election == *election)
+            {
+                before.reopen();
+            }
+            for handle in handles {
+                is_late |= is_behind(handle, &history);
+                handle.set_history(history.clone());
+            }
+        }
+        is_late
+    }
+}
+
+/// Whether a leader has yet to write down its beginning, or why it ended.
+fn is_behind(handle: &ElectionHandle, history: &[Tenure]) -> bool {
+    let leader = handle.leader(clock::now().at).map(|leader| leader.term);
+    let open = history.last().filter(|last| last.to.is_none()).map(|last| last.term);
+    open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)
+}
+
+/// Keeps the latest `most` leaderships of each election, and as many as a shelf holds. Returns those beyond `most`.
+/// `history` is sorted by election and term.
+fn take_surplus(history: &mut Vec<Tenure>, most: usize) -> Vec<Note> {
+    let by_election = history.chunk_by(|one, other| one.election == other.election);
+    let surplus: Vec<_> =
+        by_election.flat_map(|all| &all[..all.len().saturating_sub(most)]).cloned().collect();
+    history.retain(|tenure| !surplus.contains(tenure));
+    let mut begins: Vec<_> = history.iter().map(|tenure| tenure.from.clone()).collect();
+    begins.sort_unstable();
+    if let Some(oldest) = begins.len().checked_sub(MOST_NOTES + 1).map(|dropped| &begins[dropped + 1]) {
+        history.retain(|tenure| tenure.from >= *oldest);
+    }
+    surplus.iter().map(Tenure::note).collect()
+}
+
+/// The notes that remove the surplus from a voter with these notes.
+fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
+    let present = surplus.iter().filter(|note| notes.iter().any(|present| present.name == note.name));
+    present.map(|note| Note { text: String::new(), ..note.clone() }).collect()
+}
+
+/// The known notes that a voter with these notes lacks, or has without their end. None if it has no room: it may have
+/// dropped them itself.
+fn lacking(known: &[Note], notes: &[Note]) -> Vec<Note> {
+    let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
+    let absent = known.iter().filter(|note| present(note).is_none()).count();
+    if notes.len() + absent > MOST_NOTES {
+        return Vec::new();
+    }
+    // A candidate that had not read the end yet may have given the voter its note first.
+    let is_lacking = |note: &&Note| present(note).is_none_or(|present| has_end(note) && !has_end(present));
+    known.iter().filter(is_lacking).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::candidate_info::CandidateInfo;
+    use crate::metrics_sink::ElectionReason;
+
+    #[test]
+    fn while_voters_refuse_notes_no_more_leaderships_are_kept_than_they_would_keep() {
+        let mut record = ShelfRecorder::default();
+        for term in 1..=150 {
+            record.queue(Tenure { term, ..Tenure::default() });
+            record.queue(Tenure { term, to: Some(String::new()), ..Tenure::default() });
+        }
+        assert_eq!((record.unwritten.len(), record.unwritten[0].term), (MOST_NOTES, 51));
+    }
+
+    #[test]
+    fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_written() {
+        let begun = clock::now();
+        let leadership = ElectionHandle::new(CandidateInfo::example("orders", RETRY), begun);
+        leadership.elected(begun, 7, begun.at.plus(REVIEW), ElectionReason::Vacant);
+        let tenure = |term, ended: Option<&str>| Tenure {
+            term,
+            to: ended.map(|_| String::new()),
+            ended: ended.map(str::to_owned),
+            ..Tenure::default()
+        };
+        let (resigned, expired) = (tenure(5, Some("resigned")), tenure(5, Some("expired")));
+        assert!(is_behind(&leadership, &[]) && is_behind(&leadership, std::slice::from_ref(&resigned)));
+        assert!(is_behind(&leadership, &[expired, tenure(7, None)]));
+        assert!(!is_behind(&leadership, &[resigned, tenure(7, None)]));
+    }
+
+    #[test]
+    fn a_voter_that_has_lost_the_history_is_given_it_unless_it_has_as_much_as_it_keeps() {
+        let notes = |terms: std::ops::Range<u64>| -> Vec<Note> {
+            terms.map(|term| Tenure { term, ..Tenure::default() }.note()).collect()
+        };
+        let known = notes(0..60);
+        assert_eq!(lacking(&known, &notes(59..60)), notes(0..59));
+        assert!(lacking(&known, &known).is_empty());
+        assert!(lacking(&known, &notes(30..130)).is_empty(), "it has dropped them");
+    }
+
+    #[test]
+    fn an_election_that_churns_does_not_push_out_the_others() {
+        let tenure =
+            |election: &str, term| Tenure { election: election.to_owned(), term, ..Tenure::default() };
+        let mut history: Vec<_> = (1..=12).map(|term| tenure("a", term)).chain([tenure("b", 1)]).collect();
+        let at_voter: Vec<_> = history[1..].iter().map(Tenure::note).collect();
+        let surplus = take_surplus(&mut history, MOST_OF_ONE);
+        assert_eq!((history.len(), history[0].term), (11, 3));
+        let removed = removals(&surplus, &at_voter);
+        assert_eq!((removed.len(), removed[0].name.as_str(), removed[0].text.as_str()), (1, "2 a", ""));
+    }
+
+    #[test]
+    fn an_end_is_given_to_a_voter_that_got_the_leadership_back_from_somebody_who_knew_none() {
+        let open = Tenure { term: 7, ..Tenure::default() };
+        let ended = [Tenure { to: Some(String::new()), ..open.clone() }.note()];
+        assert_eq!(lacking(&ended, &[open.note()]), ended);
+        assert!(lacking(&[open.note()], &ended).is_empty() && lacking(&ended, &ended).is_empty());
+    }
+}

@@ -1,0 +1,157 @@
+//! The candidates of an election, as each describes itself.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_proto::Moment;
+use quorate_proto::balance::MemberId;
+use quorate_redis::{LONGEST_NOTE, Note};
+use serde::{Deserialize, Serialize};
+
+use super::local_candidate::member;
+use crate::events::printable;
+
+/// The status that a candidate shares with the others.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct CandidateStatus {
+    /// A number of this process, so that names need not be unique.
+    #[serde(skip)]
+    pub id: String,
+    /// Its name.
+    pub identity: String,
+    /// The address of its agent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<String>,
+    /// A candidate with a higher priority leads if it is able to.
+    #[serde(default)]
+    pub priority: u16,
+    /// Why it could not lead now: a sentence without a full stop.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unable: Option<String>,
+    /// It has been able to lead for so long that it takes over from a leader with a lower priority.
+    #[serde(default)]
+    pub wants_back: bool,
+    /// How many notes it has written. The last note of a crashed candidate stays for a while, with the same number. 0:
+    /// an earlier version, which does not count them.
+    #[serde(default)]
+    pub heartbeat: u64,
+}
+
+impl CandidateStatus {
+    /// The note with this status.
+    pub(super) fn note(&self, lasts: Duration) -> Note {
+        let text = serde_json::to_string(self).unwrap_or_default();
+        let text = if text.len() <= LONGEST_NOTE {
+            text
+        } else {
+            serde_json::to_string(&Self { address: None, ..self.clone() }).unwrap_or_default()
+        };
+        Note { name: self.id.clone(), text, left: lasts }
+    }
+
+    /// Whether it has written another note since this number. Assumed for earlier versions, which do not count them.
+    pub(super) fn has_responded_since(&self, heartbeat: u64) -> bool {
+        self.heartbeat == 0 || self.heartbeat > heartbeat
+    }
+
+    /// The note that removes it.
+    pub(super) fn farewell(&self) -> Note {
+        Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
+    }
+
+    fn read(note: &Note) -> Option<Self> {
+        let Self { id: _, identity, address, priority, unable, wants_back, heartbeat } =
+            serde_json::from_str(&note.text).ok()?;
+        Some(Self {
+            id: note.name.clone(),
+            identity: printable(&identity),
+            address: address.as_deref().map(printable),
+            priority,
+            unable: unable.as_deref().map(printable),
+            wants_back,
+            heartbeat,
+        })
+    }
+}
+
+/// The candidates whose notes were read last, and when these expire.
+#[derive(Clone, Debug, Default)]
+pub struct Roster(Vec<(CandidateStatus, Moment)>);
+
+impl Roster {
+    /// Takes the candidates from the voters that responded. If none did, the known ones stay until their notes expire.
+    pub(super) fn learn(&mut self, now: Moment, responses: &[Vec<Note>]) {
+        if responses.is_empty() {
+            return;
+        }
+        let mut notes: Vec<&Note> = responses.iter().flatten().collect();
+        // Of several notes by one candidate, the latest lasts longest.
+        notes.sort_by(|a, b| (&a.name, b.left).cmp(&(&b.name, a.left)));
+        notes.dedup_by(|later, first| later.name == first.name);
+        let known =
+            notes.into_iter().filter_map(|note| Some((CandidateStatus::read(note)?, now.plus(note.left))));
+        self.0 = known.collect();
+    }
+
+    /// Adds the candidates that were not known before.
+    pub(super) fn add_newcomers(&mut self, now: &Self) {
+        let newcomers: Vec<_> =
+            now.0.iter().filter(|(one, _)| self.heartbeat(one).is_none()).cloned().collect();
+        self.0.extend(newcomers);
+    }
+
+    /// How many notes a candidate had written, if it is known.
+    pub(super) fn heartbeat(&self, of: &CandidateStatus) -> Option<u64> {
+        self.0.iter().find(|(candidate, _)| candidate.id == of.id).map(|(candidate, _)| candidate.heartbeat)
+    }
+
+    /// The priority of each candidate that is present.
+    pub(super) fn priorities(&self, now: Moment) -> BTreeMap<MemberId, u16> {
+        self.present(now).filter_map(|one| Some((member(&one.id)?, one.priority))).collect()
+    }
+
+    /// The candidates whose notes have not expired.
+    pub fn present(&self, now: Moment) -> impl Iterator<Item = &CandidateStatus> {
+        self.0.iter().filter(move |(_, ends)| now.is_before(*ends)).map(|(candidate, _)| candidate)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn of_each_candidate_the_latest_note_counts_until_it_ends() {
+        let candidate = |id: &str, priority| CandidateStatus {
+            id: id.to_owned(),
+            identity: id.to_owned(),
+            priority,
+            ..CandidateStatus::default()
+        };
+        let seconds = Duration::from_secs;
+        let mut roster = Roster::default();
+        let now = Moment::default().plus(seconds(10));
+        let behind = vec![candidate("a", 1).note(seconds(3)), candidate("b", 1).note(seconds(9))];
+        roster.learn(now, &[behind, vec![candidate("a", 2).note(seconds(5))]]);
+        let priorities = |roster: &Roster, after: u64| -> Vec<_> {
+            roster.present(now.plus(seconds(after))).map(|one| (one.id.clone(), one.priority)).collect()
+        };
+        assert_eq!(priorities(&roster, 0), [("a".to_owned(), 2), ("b".to_owned(), 1)]);
+        roster.learn(now.plus(seconds(1)), &[]);
+        assert_eq!(priorities(&roster, 6), [("b".to_owned(), 1)]);
+    }
+
+    #[test]
+    fn the_longest_names_fit_into_a_note() {
+        let candidate = CandidateStatus {
+            identity: "\"".repeat(253),
+            address: Some("\"".repeat(253)),
+            ..CandidateStatus::default()
+        };
+        let note = candidate.note(Duration::from_secs(1));
+        assert!(note.text.len() <= LONGEST_NOTE, "{}", note.text.len());
+        assert_eq!(CandidateStatus::read(&note).unwrap().identity, candidate.identity);
+    }
+}

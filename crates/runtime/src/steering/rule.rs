@@ -1,0 +1,234 @@
+//! Who should lead: when a candidate may ask for the lease, and whether a leader hands over. One pure rule, in which a
+//! pause goes before a switchover, a switchover before priorities, and priorities before the share of a set.
+
+use quorate_proto::Term;
+use quorate_proto::balance::Order;
+
+use quorate_proto::words;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use super::operator_requests::Switchover;
+use super::roster::CandidateStatus;
+
+/// The part of the ttl for which a free election is left to each higher priority: two polls, in case the release
+/// notification is lost, and an election with a slow voter.
+const PRIORITY_WAITS_OF_TTL: u32 = 5;
+/// How many levels of priority are waited for at most, so that somebody leads within a ttl.
+const MOST_LEVELS: u32 = 4;
+/// The part of the ttl for which it is left to the candidate that an operator has chosen.
+const SWITCHOVER_WAITS_OF_TTL: u32 = 2;
+
+words! {
+    /// Why a leader hands over although nothing is wrong with it.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum HandoverReason {
+        /// The election is paused.
+        Pause = "pause",
+        /// An operator has chosen another candidate.
+        Switchover = "switchover",
+        /// A candidate with a higher priority is back.
+        Failback = "failback",
+        /// Another member of the set has less than its share.
+        Balance = "balance",
+    }
+}
+
+/// The other candidates that are able to lead, which is the same for all elections of a set.
+#[derive(Debug)]
+pub(super) struct Rivals<'a> {
+    me: &'a CandidateStatus,
+    able: Vec<&'a CandidateStatus>,
+    /// Those of them with a higher priority.
+    preferred: Vec<&'a CandidateStatus>,
+    /// How many different higher priorities are waited for.
+    levels: u32,
+}
+
+/// All that decides about one election.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct View<'a> {
+    pub(super) ttl: Duration,
+    pub(super) is_paused: bool,
+    /// The requested switchover, if there is one.
+    pub(super) switchover: Option<&'a Switchover>,
+    pub(super) rivals: &'a Rivals<'a>,
+    /// What the balance among the members of this priority wants. Without one: to campaign.
+    pub(super) order: Order,
+    /// The term that this candidate leads.
+    pub(super) leads: Option<Term>,
+    /// Whether an operator has chosen it for that term.
+    pub(super) is_chosen: bool,
+    /// Whether the last handover to a higher priority is long enough ago.
+    pub(super) may_fail_back: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Placement {
+    /// How long it leaves a free election to others before it asks for the lease; [`Duration::MAX`]: for ever.
+    pub(super) defer: Duration,
+    pub(super) hand_over: Option<HandoverReason>,
+}
+
+impl<'a> Rivals<'a> {
+    pub(super) fn new(me: &'a CandidateStatus, all: impl Iterator<Item = &'a CandidateStatus>) -> Self {
+        let able: Vec<_> = all.filter(|one| one.id != me.id && one.unable.is_none()).collect();
+        let preferred: Vec<_> = able.iter().copied().filter(|one| one.priority > me.priority).collect();
+        let levels: BTreeSet<u16> = preferred.iter().map(|one| one.priority).collect();
+        let levels = u32::try_from(levels.len()).unwrap_or(MOST_LEVELS).min(MOST_LEVELS);
+        Self { me, able, preferred, levels }
+    }
+
+    pub(super) fn has_preferred(&self) -> bool {
+        !self.preferred.is_empty()
+    }
+
+    /// Those with a higher priority that want the lease back.
+    pub(super) fn wanting_back(&self) -> impl Iterator<Item = &'a CandidateStatus> {
+        self.preferred.iter().copied().filter(|one| one.wants_back)
+    }
+}
+
+pub(super) fn place(view: &View<'_>) -> Placement {
+    let View { ttl, is_paused, switchover, rivals, order, leads, is_chosen, may_fail_back } = *view;
+    if is_paused {
+        return Placement { defer: Duration::MAX, hand_over: leads.map(|_| HandoverReason::Pause) };
+    }
+    let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer };
+    if let Some(Switchover { to, term, .. }) = switchover {
+        if *to == rivals.me.id {
+            return Placement { defer: Duration::ZERO, hand_over: None };
+        }
+        if rivals.able.iter().any(|other| other.id == *to) {
+            let is_meant = leads.is_some_and(|led| led <= *term);
+            let hand_over = is_meant.then_some(HandoverReason::Switchover);
+            return Placement { defer: within_share(ttl / SWITCHOVER_WAITS_OF_TTL), hand_over };
+        }
+    }
+    let hand_over = if leads.is_none() || is_chosen {
+        None
+    } else if may_fail_back && rivals.wanting_back().next().is_some() {
+        Some(HandoverReason::Failback)
+    } else {
+        (order == Order::HandOver).then_some(HandoverReason::Balance)
+    };
+    let defer = ttl / PRIORITY_WAITS_OF_TTL * rivals.levels;
+    // What is handed over for the balance must not be taken again.
+    Placement { defer: if order == Order::Campaign { defer } else { Duration::MAX }, hand_over }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TTL: Duration = Duration::from_secs(10);
+
+    fn candidate(id: &str, priority: u16) -> CandidateStatus {
+        CandidateStatus { id: id.to_owned(), identity: id.to_owned(), priority, ..CandidateStatus::default() }
+    }
+
+    fn placed(
+        me: &CandidateStatus,
+        others: &[&CandidateStatus],
+        change: impl for<'a> FnOnce(View<'a>) -> View<'a>,
+        switchover: Option<&Switchover>,
+    ) -> Placement {
+        let rivals = Rivals::new(me, others.iter().copied());
+        let (is_paused, is_chosen, may_fail_back, order) = (false, false, true, Order::Campaign);
+        let view = View {
+            ttl: TTL,
+            is_paused,
+            switchover,
+            rivals: &rivals,
+            order,
+            leads: None,
+            is_chosen,
+            may_fail_back,
+        };
+        place(&change(view))
+    }
+
+    #[test]
+    fn the_share_counts_last_and_does_not_undo_a_switchover() {
+        let (me, other) = (candidate("a", 0), candidate("b", 0));
+        let to = |to: &str| Switchover {
+            to: to.to_owned(),
+            identity: to.to_owned(),
+            term: 7,
+            by: "ann".to_owned(),
+        };
+        let watching = |switchover| {
+            placed(&me, &[&other], |view| View { order: Order::Watch, ..view }, switchover).defer
+        };
+        let (to_me, to_other) = (to("a"), to("b"));
+        assert_eq!(
+            [None, Some(&to_me), Some(&to_other)].map(watching),
+            [Duration::MAX, Duration::ZERO, Duration::MAX]
+        );
+        let surplus = |is_chosen| {
+            placed(
+                &me,
+                &[&other],
+                |view| View { order: Order::HandOver, leads: Some(8), is_chosen, ..view },
+                None,
+            )
+        };
+        assert_eq!(
+            surplus(false),
+            Placement { defer: Duration::MAX, hand_over: Some(HandoverReason::Balance) }
+        );
+        assert_eq!(surplus(true).hand_over, None);
+    }
+
+    #[test]
+    fn a_lower_priority_waits_for_each_higher_one_that_is_able() {
+        let (high, middle, low) = (candidate("a", 100), candidate("b", 50), candidate("c", 0));
+        let ill = CandidateStatus { unable: Some("its work failed".to_owned()), ..high.clone() };
+        let defers = |me, others: &[&CandidateStatus]| placed(me, others, |view| view, None).defer;
+        assert_eq!(defers(&high, &[&middle, &low]), Duration::ZERO);
+        assert_eq!(defers(&middle, &[&high, &low]), TTL / 5);
+        assert_eq!(defers(&low, &[&high, &middle, &high]), TTL / 5 * 2);
+        assert_eq!(defers(&low, &[&ill]), Duration::ZERO);
+        let many: Vec<_> = (1..20).map(|priority| candidate("x", priority)).collect();
+        assert!(defers(&low, &many.iter().collect::<Vec<_>>()) < TTL);
+    }
+
+    #[test]
+    fn a_leader_hands_over_to_a_higher_priority_only_when_that_one_wants_it_back() {
+        let (high, low) = (candidate("a", 100), candidate("b", 0));
+        let back = CandidateStatus { wants_back: true, ..high.clone() };
+        let hands_over = |me, other, may_fail_back| {
+            placed(me, &[other], |view| View { leads: Some(7), may_fail_back, ..view }, None).hand_over
+        };
+        assert_eq!(hands_over(&low, &high, true), None);
+        assert_eq!(hands_over(&low, &back, true), Some(HandoverReason::Failback));
+        assert_eq!(hands_over(&low, &back, false), None);
+        assert_eq!(hands_over(&back, &low, true), None);
+    }
+
+    #[test]
+    fn a_switchover_ends_the_leadership_that_is_meant_and_lets_its_target_go_first() {
+        let (target, leader, other) = (candidate("a", 0), candidate("b", 50), candidate("c", 100));
+        let switchover =
+            Switchover { to: "a".to_owned(), identity: "a".to_owned(), term: 7, by: "ann".to_owned() };
+        let take = |me, others: &[&CandidateStatus], leads| {
+            placed(me, others, |view| View { leads, ..view }, Some(&switchover))
+        };
+        let now = Placement { defer: Duration::ZERO, hand_over: None };
+        assert_eq!(take(&target, &[&leader, &other], None), now);
+        assert_eq!(take(&other, &[&leader, &target], None), Placement { defer: TTL / 2, hand_over: None });
+        let hands_over = Placement { defer: TTL / 2, hand_over: Some(HandoverReason::Switchover) };
+        assert_eq!(take(&leader, &[&other, &target], Some(7)), hands_over);
+        assert_eq!(take(&leader, &[&other, &target], Some(8)).hand_over, None, "a later leadership");
+        assert_eq!(take(&leader, &[&other], Some(7)).hand_over, None, "its target is gone");
+    }
+
+    #[test]
+    fn in_a_pause_nobody_leads_whatever_else_is_wanted() {
+        let (me, other) = (candidate("a", 100), candidate("b", 0));
+        let others = [&other];
+        let paused = |leads| placed(&me, &others, |view| View { is_paused: true, leads, ..view }, None);
+        assert_eq!(paused(None), Placement { defer: Duration::MAX, hand_over: None });
+        assert_eq!(paused(Some(7)).hand_over, Some(HandoverReason::Pause));
+    }
+}

@@ -1,0 +1,377 @@
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test may fail by panicking")]
+
+//! The driver with real clocks over voters in memory: the core's own model of a voter.
+
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use quorate_model::{Caller, Server, VoterModel};
+use quorate_proto::{
+    EndReason, LONGEST_TTL, Moment, Mutation, Now, Operation, ServerLife, VoterRequest, VoterResponse,
+};
+use quorate_redis::{Details, Reply};
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use super::*;
+
+/// Long enough for a busy machine to renew in, short enough to wait for a lapse.
+const TTL: Duration = Duration::from_secs(3);
+/// Longer than everything that is waited for here.
+const PATIENCE: Duration = Duration::from_secs(30);
+const MARGINS: Margins =
+    Margins { stop_grace: Duration::from_millis(900), fence_margin: Duration::from_millis(150) };
+
+struct MemoryVoter {
+    name: &'static str,
+    run: ServerLife,
+    memory: Mutex<VoterModel>,
+    who: Mutex<String>,
+    is_up: AtomicBool,
+    /// When its lease was last released.
+    released: Mutex<Option<Moment>>,
+    listeners: Mutex<Vec<mpsc::Sender<Box<Notification>>>>,
+}
+
+impl MemoryVoter {
+    /// Makes its memory older than any ttl, so that the first candidate need not wait.
+    fn ripen(&self) {
+        let ask = |operation| self.response(&VoterRequest::from(operation), "");
+        let response = ask(Operation::observe(Some(1)));
+        let VoterResponse::Observed(seen) = response else { panic!("{response:?}") };
+        let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * LONGEST_TTL);
+        let join = Operation::Join {
+            instance,
+            floor,
+            add,
+            waited: Duration::ZERO,
+            ttl: TTL,
+            unused_for: Duration::ZERO,
+        };
+        assert_eq!(ask(join), VoterResponse::Joined);
+    }
+
+    fn response(&self, request: &VoterRequest, who: &str) -> VoterResponse {
+        let time_us = clock::now().wall_us;
+        let server = Server::primary(self.run, time_us);
+        let caller = Caller { electorate: "1 a,b,c", voter: self.name, election: "orders" };
+        let reply = self.memory.lock().unwrap().apply(&server, &caller, request);
+        if matches!(reply.response, VoterResponse::Granted { .. }) {
+            who.clone_into(&mut self.who.lock().unwrap());
+        }
+        if reply.notification.is_some() {
+            *self.released.lock().unwrap() = Some(clock::now().at);
+            for listener in self.listeners.lock().unwrap().iter() {
+                let _ = listener.try_send(Box::new(Notification {
+                    election: "orders".into(),
+                    voter: self.name.into(),
+                    released: reply.notification,
+                }));
+            }
+        }
+        reply.response
+    }
+}
+
+impl VoterPort for MemoryVoter {
+    fn ask(&self, request: VoterRequest, who: Arc<str>, patience: Duration) -> BoxFuture<Reply> {
+        let response = self.is_up.load(Ordering::Relaxed).then(|| self.response(&request, &who));
+        let who = self.who.lock().unwrap().clone();
+        Box::pin(async move {
+            if response.is_none() {
+                tokio::time::sleep(patience).await;
+            }
+            let details = response.map(|_| Details { who, ..Details::default() });
+            let response = response.unwrap_or(VoterResponse::Silent);
+            Reply { response, received: clock::now().at, details, error: None }
+        })
+    }
+}
+
+fn voters() -> Vec<Arc<MemoryVoter>> {
+    let voter = |(index, name): (u8, &'static str)| {
+        Arc::new(MemoryVoter {
+            name,
+            run: ServerLife { process: [index; 20], history: [index; 20] },
+            memory: Mutex::new(VoterModel::new(Mutation::none())),
+            who: Mutex::default(),
+            is_up: AtomicBool::new(true),
+            released: Mutex::default(),
+            listeners: Mutex::default(),
+        })
+    };
+    let voters: Vec<_> = (1..).zip(["a", "b", "c"]).map(voter).collect();
+    for voter in &voters {
+        voter.ripen();
+    }
+    voters
+}
+
+fn set_up(voters: &[Arc<MemoryVoter>], is_up: bool) {
+    for voter in voters {
+        voter.is_up.store(is_up, Ordering::Relaxed);
+    }
+}
+
+fn info(identity: &str) -> CandidateInfo {
+    CandidateInfo { identity: identity.to_owned(), margins: MARGINS, ..CandidateInfo::example("orders", TTL) }
+}
+
+/// What was reported.
+#[derive(Default)]
+struct Facts(Mutex<Vec<Fact>>);
+
+impl MetricsSink for Facts {
+    fn note(&self, fact: Fact) {
+        self.0.lock().unwrap().push(fact);
+    }
+}
+
+impl Facts {
+    fn has(&self, wanted: impl Fn(&Fact) -> bool) -> bool {
+        self.0.lock().unwrap().iter().any(wanted)
+    }
+}
+
+struct Candidate {
+    leadership: ElectionHandle,
+    verifier: Verifier,
+    control: CandidateControl,
+    facts: Arc<Facts>,
+    shutdown: CancellationToken,
+    task: JoinHandle<Result<(), ElectionError>>,
+}
+
+impl Candidate {
+    fn start(identity: &str, voters: &[Arc<MemoryVoter>]) -> Self {
+        Self::start_with(identity, voters, NoWork, Timing::of_ttl(TTL))
+    }
+
+    fn start_with(identity: &str, voters: &[Arc<MemoryVoter>], work: impl Work, timing: Timing) -> Self {
+        let election = ElectionTask::new(ElectionSettings {
+            timing,
+            drain_timeout: Duration::from_secs(5),
+            ..ElectionSettings::example(info(identity))
+        });
+        let (sender, notifications) = mpsc::channel(16);
+        for voter in voters {
+            voter.listeners.lock().unwrap().push(sender.clone());
+        }
+        let (leadership, verifier) = (election.leadership.clone(), election.verifier.clone());
+        let control = election.control.clone();
+        let (facts, shutdown) = (Arc::new(Facts::default()), CancellationToken::new());
+        let dependencies = Dependencies {
+            voters: voters.to_vec(),
+            notifications,
+            work,
+            metrics_sink: Arc::clone(&facts) as Arc<dyn MetricsSink>,
+            shutdown: shutdown.clone(),
+        };
+        let task = tokio::spawn(election.run(dependencies));
+        Self { leadership, verifier, control, facts, shutdown, task }
+    }
+
+    /// Waits for an event, and returns it with all that came before it.
+    async fn told(&self, kind: ElectionEventKind) -> Vec<ElectionEvent> {
+        let (current, mut events) = self.leadership.watch(clock::now().at);
+        let mut told = vec![current];
+        while told.last().unwrap().kind != kind {
+            told.push(timeout(PATIENCE, events.recv()).await.unwrap().unwrap());
+        }
+        told
+    }
+
+    async fn holds_all(&self, voters: &[Arc<MemoryVoter>]) {
+        while self.leadership.snapshot(clock::now()).voters_held < voters.len() {
+            tokio::time::sleep(Duration::from_millis(1)).await;
+        }
+    }
+
+    async fn end(self) {
+        self.shutdown.cancel();
+        timeout(PATIENCE, self.task).await.unwrap().unwrap().unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
+    let voters = voters();
+    let first = Candidate::start("first", &voters);
+    let elected = first.told(ElectionEventKind::Elected).await;
+    let term = elected.last().unwrap().term.unwrap();
+    let until = first.leadership.until().unwrap();
+    let second = Candidate::start("second", &voters);
+    let (_, mut events) = second.leadership.watch(clock::now().at);
+    let seen = timeout(PATIENCE, events.recv()).await.unwrap().unwrap();
+    assert_eq!(seen.kind, ElectionEventKind::LeaderChanged);
+    assert_eq!(seen.leader.unwrap().identity.as_deref(), Some("first"));
+    assert_eq!((first.verifier.verify().await, second.verifier.verify().await), (Some(term), None));
+    assert!(until.is_before(first.leadership.until().unwrap()), "a verification renews");
+
+    first.end().await;
+    let elected = second.told(ElectionEventKind::Elected).await;
+    assert!(elected.last().unwrap().term.unwrap() > term);
+    let is_handover = |fact: &Fact| match fact {
+        Fact::FailedOver { kind, took } => *kind == ElectionReason::Released && *took < TTL / 2,
+        _ => false,
+    };
+    assert!(second.facts.has(is_handover));
+    second.end().await;
+}
+
+#[tokio::test]
+async fn whoever_hands_over_gives_a_quorum_back_first_and_the_rest_before_it_ends() {
+    let voters = voters();
+    let leader = Candidate::start("one", &voters);
+    leader.told(ElectionEventKind::Elected).await;
+    leader.holds_all(&voters).await;
+    leader.end().await;
+    let released = [0, 1, 2].map(|voter: usize| voters[voter].released.lock().unwrap().unwrap());
+    assert!(released[2].observer_elapsed(released[1]) >= Duration::from_millis(5), "{released:?}");
+}
+
+/// The last voter is released a little later than a quorum, which has elected the candidate again by then.
+#[tokio::test]
+async fn whoever_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_leads_again() {
+    let voters = voters();
+    let candidate = Candidate::start("x", &voters);
+    let term = candidate.told(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
+    candidate.holds_all(&voters).await;
+    let mut progress = candidate.control.progress();
+    candidate.control.end(term);
+    candidate.control.campaign();
+    timeout(PATIENCE, progress.wait_for(|progress| progress.settled >= term)).await.unwrap().unwrap();
+    candidate.end().await;
+}
+
+#[tokio::test]
+async fn a_standby_ends_at_once() {
+    let voters = voters();
+    let leader = Candidate::start("leader", &voters);
+    leader.told(ElectionEventKind::Elected).await;
+    // A standby that waited for a voter would exceed the limit of this test.
+    let timing = Timing { voter_timeout: Duration::from_hours(1), ..Timing::of_ttl(TTL) };
+    let standby = Candidate::start_with("standby", &voters, NoWork, timing);
+    timeout(PATIENCE, async {
+        while !standby.leadership.is_able() {
+            tokio::task::yield_now().await;
+        }
+    })
+    .await
+    .unwrap();
+    set_up(&voters, false);
+    standby.end().await;
+    set_up(&voters, true);
+    leader.end().await;
+}
+
+#[tokio::test]
+async fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters() {
+    let voters = voters();
+    let candidate = Candidate::start("x", &voters);
+    let term = candidate.told(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
+    set_up(&voters[1..], false);
+    let told = candidate.told(ElectionEventKind::Lost).await;
+    let kinds: Vec<_> = told.iter().map(|events| events.kind).collect();
+    assert_eq!(kinds, [ElectionEventKind::Elected, ElectionEventKind::Jeopardy, ElectionEventKind::Lost]);
+    let left = told[1].validity_remaining_ms;
+    assert!((150..=1_050).contains(&left), "jeopardy was told {left} ms before the end");
+    assert!(!candidate.leadership.holds(clock::now().at));
+    assert!(candidate.leadership.is_able(), "voters lost later do not make it unready");
+    assert!(candidate.facts.has(|fact| *fact == Fact::Ended(EndReason::Lapsed)));
+    assert!(candidate.facts.has(|fact| *fact == Fact::RenewalFailed));
+    set_up(&voters, true);
+    let told = candidate.told(ElectionEventKind::Elected).await;
+    assert!(told.last().unwrap().term.unwrap() > term);
+    // Its late release is no handover, and its old ballot is no other leader.
+    assert_eq!(told.last().unwrap().reason, Some("expired"));
+    let is_told_of_itself =
+        |events: &ElectionEvent| events.kind == ElectionEventKind::LeaderChanged && events.leader.is_some();
+    assert!(!told.iter().any(is_told_of_itself), "{told:?}");
+    candidate.end().await;
+}
+
+#[tokio::test]
+async fn a_renewal_that_lands_before_hard_makes_safe_what_was_in_jeopardy() {
+    let voters = voters();
+    let candidate = Candidate::start("x", &voters);
+    candidate.told(ElectionEventKind::Elected).await;
+    set_up(&voters[1..], false);
+    candidate.told(ElectionEventKind::Jeopardy).await;
+    assert!(!candidate.leadership.leads_before_soft(clock::now().at));
+    set_up(&voters, true);
+    let told = candidate.told(ElectionEventKind::Safe).await;
+    assert!(
+        told.iter()
+            .all(|events| matches!(events.kind, ElectionEventKind::Jeopardy | ElectionEventKind::Safe)),
+        "{told:?}"
+    );
+    assert!(candidate.leadership.leads_before_soft(clock::now().at));
+    candidate.end().await;
+}
+
+/// Work that takes its time to stop.
+struct SlowWork {
+    takes: Duration,
+    stopped_boot_ns: Arc<AtomicU64>,
+}
+
+impl Work for SlowWork {
+    fn stop(&mut self, _: EndReason) -> BoxFuture<()> {
+        let (takes, stopped) = (self.takes, Arc::clone(&self.stopped_boot_ns));
+        Box::pin(async move {
+            tokio::time::sleep(takes).await;
+            stopped.store(clock::now().at.boot_ns(), Ordering::Relaxed);
+        })
+    }
+}
+
+#[tokio::test]
+async fn nobody_else_leads_before_the_work_has_stopped() {
+    let voters = voters();
+    let stopped_boot_ns = Arc::new(AtomicU64::new(0));
+    // Longer than a ttl: renewals go on while the work stops.
+    let work = SlowWork { takes: TTL * 2, stopped_boot_ns: Arc::clone(&stopped_boot_ns) };
+    let first = Candidate::start_with("first", &voters, work, Timing::of_ttl(TTL));
+    first.told(ElectionEventKind::Elected).await;
+    let second = Candidate::start("second", &voters);
+    let leadership = first.leadership.clone();
+    let ending = tokio::spawn(first.end());
+    let (_, mut events) = leadership.watch(clock::now().at);
+    assert_eq!(timeout(PATIENCE, events.recv()).await.unwrap().unwrap().kind, ElectionEventKind::Jeopardy);
+    let now = clock::now().at;
+    assert_eq!(leadership.phase(now), Phase::Stopping);
+    assert!(leadership.holds(now) && !leadership.leads_before_soft(now));
+    second.told(ElectionEventKind::Elected).await;
+    let since = second.leadership.claim().unwrap().since;
+    assert!(since.boot_ns() > stopped_boot_ns.load(Ordering::Relaxed));
+    assert!(stopped_boot_ns.load(Ordering::Relaxed) > 0);
+    assert!(Moment::is_before(now, since));
+    ending.await.unwrap();
+    second.end().await;
+}
+
+#[test]
+fn whoever_seals_a_leadership_first_says_why_it_ends() {
+    let now = clock::now();
+    let led = || {
+        let leadership = ElectionHandle::new(info("a"), now);
+        leadership.elected(now, 7, now.at.plus(TTL), ElectionReason::Vacant);
+        leadership
+    };
+    let past_soft = Now { at: now.at.plus(TTL.saturating_sub(MARGINS.stop_grace)), ..now };
+    let leadership = led();
+    assert_eq!(leadership.seal_past_soft(now), StopDecision::Leads);
+    assert_eq!(leadership.seal_past_soft(past_soft), StopDecision::RanOut);
+    assert_eq!(leadership.seal_past_soft(past_soft), StopDecision::GivenUp);
+    assert!(leadership.holds(past_soft.at) && leadership.claim().unwrap().sealed);
+    let leadership = led();
+    leadership.give_up(now, EndReason::Resigned);
+    assert_eq!(
+        leadership.seal_past_soft(past_soft),
+        StopDecision::GivenUp,
+        "it was resigned, and did not run out"
+    );
+    leadership.withdraw(now, EndReason::Lost);
+    assert_eq!(leadership.seal_past_soft(past_soft), StopDecision::GivenUp);
+}

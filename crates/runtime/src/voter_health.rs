@@ -1,0 +1,335 @@
+//! What each voter last reported, and its errors, which are logged when its state changes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::{
+    Instance, LeaseKey, Moment, Now, Observation, VoterIndex, VoterResponse, VoterView, whole_ms,
+};
+use quorate_redis::{Message, SharedLog, VoterError, VoterErrorKind, Warnings};
+
+use super::candidate_info::CandidateInfo;
+use super::in_flight::CompletedRequest;
+use super::metrics_sink::{Fact, MetricsSink, OperationKind};
+use super::observed::VoterState;
+use super::status::ForeignKey;
+
+/// Errors of one voter are logged no more often than this, even if they come and go or change their kind.
+pub(super) const SHORTEST_LOG_INTERVAL: Duration = Duration::from_secs(10);
+
+const DEAF: &str =
+    "cannot subscribe to release notifications of this voter, so a release there is noticed at the next poll";
+const UNREADABLE: &str = "using the last password that could be read";
+
+#[allow(clippy::struct_excessive_bools, reason = "each is what was last seen or told of one thing")]
+#[derive(Debug, Default)]
+struct VoterEntry {
+    name: Arc<str>,
+    log: Arc<SharedLog>,
+    last: Option<(Instance, u64)>,
+    ongoing_error: Option<OngoingError>,
+    /// When an error was last logged.
+    logged: Option<Moment>,
+    error: Option<Arc<str>>,
+    version: Option<Arc<str>>,
+    who: Option<Arc<str>>,
+    electorate: Option<Arc<str>>,
+    foreign_format: Option<String>,
+    clock_offset: Option<f64>,
+    is_twin: bool,
+    /// At least one request to it has ended.
+    is_heard: bool,
+    /// The warnings that were last logged.
+    warnings: Warnings,
+    /// Another client's lease key without a ttl is in its place, and this was logged.
+    is_blocked: bool,
+    /// Its memory was too young to vote when it was first seen, and still is.
+    is_joining: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct OngoingError {
+    kind: VoterErrorKind,
+    operation: OperationKind,
+    since: Moment,
+    last: Moment,
+    /// The kind that was last logged since this error began.
+    told: Option<VoterErrorKind>,
+}
+
+impl OngoingError {
+    /// Whether a response to this operation at `at` shows that the error is over.
+    fn is_over(&self, operation: OperationKind, at: Moment) -> bool {
+        // For example, a full server answers reads and refuses writes.
+        let hits_some_operations = matches!(
+            self.kind,
+            VoterErrorKind::NoPerm
+                | VoterErrorKind::Misconf
+                | VoterErrorKind::ReadOnly
+                | VoterErrorKind::OutOfMemory
+                | VoterErrorKind::Malformed
+                | VoterErrorKind::Other
+        );
+        let is_recent = at.leader_elapsed(self.last) < SHORTEST_LOG_INTERVAL;
+        !(hits_some_operations && is_recent && operation != self.operation)
+    }
+}
+
+/// The election that logs. Messages about the server are logged by one election of the process only.
+struct LogSource {
+    election: String,
+    ttl: Duration,
+}
+
+impl LogSource {
+    /// Within a ttl every other election has noticed the same.
+    fn is_first(&self, log: &SharedLog, message: Message, at: Moment) -> bool {
+        log.is_first(&self.election, message, at, self.ttl.max(SHORTEST_LOG_INTERVAL))
+    }
+}
+
+pub(super) struct VoterHealth {
+    log_source: LogSource,
+    voters: Vec<VoterEntry>,
+}
+
+impl VoterHealth {
+    pub(super) fn new(info: &CandidateInfo, logs: impl IntoIterator<Item = Arc<SharedLog>>) -> Self {
+        let entry =
+            |(name, log): (&Arc<str>, _)| VoterEntry { name: Arc::clone(name), log, ..VoterEntry::default() };
+        let voters = info.voters.iter().zip(logs).map(entry).collect();
+        Self { log_source: LogSource { election: info.election.clone(), ttl: info.ttl }, voters }
+    }
+
+    /// Whether to log this message about all voters, or leave it to another election of this process.
+    pub(super) fn is_first(&self, message: Message, at: Moment) -> bool {
+        self.voters.first().is_none_or(|entry| self.log_source.is_first(&entry.log, message, at))
+    }
+
+    /// Whether no lock of this process has logged this message lately.
+    pub(super) fn is_new(&self, message: Message, at: Moment) -> bool {
+        self.voters.first().is_none_or(|entry| entry.log.is_new(message, at, SHORTEST_LOG_INTERVAL))
+    }
+
+    pub(super) fn name(&self, voter: VoterIndex) -> &str {
+        self.voters.get(voter).map_or("?", |entry| &entry.name)
+    }
+
+    pub(super) fn who(&self, voter: VoterIndex) -> Option<&str> {
+        self.voters.get(voter)?.who.as_deref()
+    }
+
+    pub(super) fn electorate(&self, voter: VoterIndex) -> Option<&str> {
+        self.voters.get(voter)?.electorate.as_deref()
+    }
+
+    /// The format of its record, if it is not the one of this program.
+    pub(super) fn foreign_format(&self, voter: VoterIndex) -> Option<&str> {
+        self.voters.get(voter)?.foreign_format.as_deref()
+    }
+
+    /// Whether each voter has responded or failed once.
+    pub(super) fn is_complete(&self) -> bool {
+        self.voters.iter().all(|entry| entry.is_heard)
+    }
+
+    /// Notes how a request ended. Returns whether an observation showed that the holder had changed the record.
+    pub(super) fn note(&mut self, now: Now, answered: &CompletedRequest, report: &dyn MetricsSink) -> bool {
+        let CompletedRequest { sent, reply } = answered;
+        let texts = reply.details.as_ref().map(|details| {
+            let version = self.stored(&details.server_version, |entry| entry.version.as_ref());
+            let who = self.stored(&details.who, |entry| entry.who.as_ref());
+            let electorate = details.electorate.as_ref();
+            (version, who, electorate.map(|text| self.stored(text, |entry| entry.electorate.as_ref())))
+        });
+        let Some(entry) = self.voters.get_mut(sent.voter) else { return false };
+        entry.is_heard = true;
+        if let (Some(details), Some((version, who, electorate))) = (&reply.details, texts) {
+            (entry.version, entry.who, entry.electorate) = (Some(version), Some(who), electorate);
+            entry.foreign_format.clone_from(&details.foreign_format);
+        }
+        if reply.response != VoterResponse::Silent {
+            let took = reply.received.leader_elapsed(sent.at);
+            report.note(Fact::VoterResponse { voter: sent.voter, operation: sent.operation, took });
+        }
+        match &reply.error {
+            Some(error) => {
+                report.note(Fact::VoterError { voter: sent.voter, kind: error.kind });
+                entry.note_error(&self.log_source, error, sent.operation, reply.received);
+            }
+            None if reply.response != VoterResponse::Silent => {
+                entry.recover(&self.log_source, sent.operation, reply.received);
+            }
+            None => {}
+        }
+        let VoterResponse::Observed(observation) = &reply.response else { return false };
+        let took = reply.received.leader_elapsed(sent.at);
+        entry.clock_offset = Some(offset(now, reply.received, took, observation));
+        entry.note_key(&self.log_source.election, observation.key);
+        entry.remember(&self.log_source, observation, (sent.voter, reply.received), report)
+    }
+
+    /// A text that a voter sent. Most voters send the same, which is stored once.
+    fn stored(&self, text: &str, of: fn(&VoterEntry) -> Option<&Arc<str>>) -> Arc<str> {
+        let mut stored = self.voters.iter().filter_map(of);
+        stored.find(|stored| ***stored == *text).map_or_else(|| Arc::from(text), Arc::clone)
+    }
+
+    /// Notes the warnings about a voter, and logs changes.
+    pub(super) fn note_warnings(
+        &mut self,
+        now: Now,
+        voter: VoterIndex,
+        warnings: Warnings,
+        report: &dyn MetricsSink,
+    ) {
+        let election = &self.log_source.election;
+        let Some(entry) = self.voters.get_mut(voter) else { return };
+        let before = std::mem::replace(&mut entry.warnings, warnings);
+        for (topic, before, flaw, begins, ends) in [
+            (
+                "subscription",
+                before.subscription,
+                &entry.warnings.subscription,
+                DEAF,
+                "subscribed to release notifications of this voter again",
+            ),
+            (
+                "password",
+                before.password,
+                &entry.warnings.password,
+                UNREADABLE,
+                "the password can be read again",
+            ),
+        ] {
+            let kind = |flaw: &Option<Box<VoterError>>| flaw.as_ref().map(|error| error.kind);
+            match flaw {
+                _ if kind(&before) == kind(flaw) => {}
+                Some(error) => {
+                    report.note(Fact::VoterError { voter, kind: error.kind });
+                    if self.log_source.is_first(&entry.log, (topic, begins), now.at) {
+                        let kind = error.kind.word();
+                        tracing::warn!(%election, voter = %entry.name, kind, "{begins}: {error}");
+                    }
+                }
+                None if self.log_source.is_first(&entry.log, (topic, ""), now.at) => {
+                    tracing::info!(%election, voter = %entry.name, "{ends}");
+                }
+                None => {}
+            }
+        }
+    }
+
+    /// What is known about a voter now. Logs if it turns out to be the same server as another one.
+    pub(super) fn state(&mut self, now: Now, voter: VoterIndex, view: &VoterView) -> VoterState {
+        let twin = view.same_server.map(|other| self.name(other).to_owned());
+        // One message names both voters.
+        let is_told =
+            view.same_server.and_then(|other| self.voters.get(other)).is_some_and(|other| other.is_twin);
+        let Some(entry) = self.voters.get_mut(voter) else { return VoterState::default() };
+        if let Some(other) = &twin
+            && !entry.is_twin
+            && !is_told
+            && self.log_source.is_first(&entry.log, ("server", "shared"), now.at)
+        {
+            tracing::error!(election = %self.log_source.election, voter = %entry.name, %other,
+                "two configured voters are the same server: neither counts");
+        }
+        entry.is_twin = twin.is_some();
+        let twin =
+            twin.map(|other| Arc::from(format!("is the same server as the voter {other}: neither counts")));
+        VoterState {
+            view: *view,
+            is_own: false,
+            clock_offset: entry.clock_offset,
+            version: entry.version.clone(),
+            error: entry.error.clone().or(twin),
+        }
+    }
+}
+
+impl VoterEntry {
+    fn note_error(&mut self, source: &LogSource, error: &VoterError, operation: OperationKind, at: Moment) {
+        let before = self.ongoing_error;
+        let since = before.map_or(at, |known| known.since);
+        let told = before.and_then(|known| known.told);
+        if before.is_none_or(|known| known.kind != error.kind) {
+            self.error = Some(Arc::from(error.to_string()));
+        }
+        let is_quiet = self.logged.is_some_and(|logged| at.leader_elapsed(logged) < SHORTEST_LOG_INTERVAL);
+        let is_due = told != Some(error.kind) && !is_quiet;
+        let told = if is_due { Some(error.kind) } else { told };
+        self.ongoing_error = Some(OngoingError { kind: error.kind, operation, since, last: at, told });
+        if is_due {
+            self.logged = Some(at);
+            let (election, kind) = (&source.election, error.kind.word());
+            // These may concern the record or a key of this election alone.
+            let is_own = matches!(error.kind, VoterErrorKind::Malformed | VoterErrorKind::Other);
+            if is_own || source.is_first(&self.log, ("error", kind), at) {
+                tracing::warn!(%election, voter = %self.name, kind, "voter error: {error}");
+            }
+        }
+    }
+
+    fn recover(&mut self, source: &LogSource, operation: OperationKind, at: Moment) {
+        let Some(known) = self.ongoing_error.take_if(|known| known.is_over(operation, at)) else { return };
+        self.error = None;
+        if known.told.is_some() && source.is_first(&self.log, ("error", ""), at) {
+            let after_ms = whole_ms(at.leader_elapsed(known.since));
+            tracing::info!(election = %source.election, voter = %self.name, after_ms, "voter answers again");
+        }
+    }
+
+    fn note_key(&mut self, election: &str, key: LeaseKey) {
+        let is_blocked = ForeignKey::of(key).is_some_and(ForeignKey::is_endless);
+        match (std::mem::replace(&mut self.is_blocked, is_blocked), is_blocked) {
+            (false, true) => tracing::warn!(%election, voter = %self.name,
+                "the lease key at this voter belongs to another client and has no ttl: the voter cannot vote \
+                 until somebody deletes it"),
+            (true, false) => {
+                tracing::info!(%election, voter = %self.name, "the lease key without ttl is gone from this voter");
+            }
+            (false, false) | (true, true) => {}
+        }
+    }
+
+    fn remember(
+        &mut self,
+        source: &LogSource,
+        observation: &Observation,
+        (voter, at): (VoterIndex, Moment),
+        report: &dyn MetricsSink,
+    ) -> bool {
+        let shown = (observation.seen.instance, observation.seen.version);
+        let last = self.last.replace(shown);
+        let is_another_memory = last.is_some_and(|(instance, _)| instance != shown.0);
+        if is_another_memory {
+            if source.is_first(&self.log, ("data", "lost"), at) {
+                tracing::warn!(election = %source.election, voter = %self.name,
+                    "voter lost its data; it cannot vote until it has rejoined");
+            }
+            report.note(Fact::Amnesia { voter });
+        }
+        let memory = &observation.memory;
+        let is_young = !memory.has_floor || !memory.missing_age(source.ttl).is_zero();
+        if last.is_none() || is_another_memory {
+            // At a first start all voters join together, which the messages `waiting` and `elected` show.
+            self.is_joining = is_young && is_another_memory;
+        } else if self.is_joining && !is_young {
+            self.is_joining = false;
+            if source.is_first(&self.log, ("data", ""), at) {
+                tracing::info!(election = %source.election, voter = %self.name, "voter has joined and can vote");
+            }
+        }
+        last.is_some_and(|last| last != shown)
+    }
+}
+
+/// A voter's wall clock minus this host's at the middle of the round trip, in seconds.
+fn offset(now: Now, received: Moment, took: Duration, observation: &Observation) -> f64 {
+    let ago = now.at.leader_elapsed(received) + took / 2;
+    let ours_us = now.wall_us.saturating_sub(u64::try_from(ago.as_micros()).unwrap_or(u64::MAX));
+    let theirs_us = observation.time_us;
+    let size = Duration::from_micros(theirs_us.abs_diff(ours_us)).as_secs_f64();
+    if theirs_us < ours_us { -size } else { size }
+}

@@ -1,0 +1,49 @@
+//! How long to back off after work that ended soon.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+/// A pause that doubles each time in a row, up to a limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Backoff {
+    shortest: Duration,
+    longest: Duration,
+    next: Duration,
+}
+
+impl Backoff {
+    /// Begins with the shortest pause.
+    #[must_use]
+    pub fn new(shortest: Duration, longest: Duration) -> Self {
+        Self { shortest, longest, next: shortest }
+    }
+
+    /// The first pause.
+    pub(crate) fn shortest(&self) -> Duration {
+        self.shortest
+    }
+
+    /// The pause after work that took this long. Work that outlasts the longest pause resets it to the shortest.
+    pub fn after(&mut self, lasted: Duration) -> Duration {
+        if lasted > self.longest {
+            self.next = self.shortest;
+        }
+        let pause = self.next;
+        self.next = (pause * 2).min(self.longest);
+        pause
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pause_doubles_up_to_its_limit_and_begins_anew_after_work_that_lasted() {
+        let seconds = Duration::from_secs;
+        let mut pause = Backoff::new(seconds(1), seconds(5));
+        let pauses: Vec<_> = [0, 1, 2, 5, 6, 0].map(|lasted| pause.after(seconds(lasted))).to_vec();
+        assert_eq!(pauses, [1, 2, 4, 5, 1, 2].map(seconds));
+    }
+}

@@ -1,0 +1,108 @@
+//! Waits for gates to close, and limits how long they can hold a lease.
+//!
+//! Promise: once the work has ended or was killed, no gate holds the lease for longer than the drain timeout. A gate
+//! that is still open then is *stuck*: the lease is neither renewed nor released, so it expires (protocol.md rule 10).
+//! Until the gate has closed, the candidate does not campaign and `/livez` fails.
+//!
+//! Processes that may not be killed are still working. The lease is kept for them.
+
+use std::future::poll_fn;
+use std::task::Poll;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use quorate_host::clock;
+use quorate_proto::{EndReason, whole_ms};
+use quorate_runtime::ElectionHandle;
+use tokio::time::timeout;
+
+use crate::processes;
+
+/// Killed processes exit, and healthy gates close, within this time. They get it even if the drain timeout is over.
+pub(super) const SETTLE_TIME: Duration = Duration::from_secs(1);
+
+/// What a gate controls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GateKind {
+    /// The command of `exec`.
+    Command,
+    /// The status file.
+    StatusFile,
+    /// A status file whose deadline has passed during the leadership.
+    LapsedStatusFile,
+    /// The objects that show the leader in Kubernetes.
+    Kubernetes,
+}
+
+impl GateKind {
+    /// Why such a gate does not close, and what to do.
+    fn cause(self) -> &'static str {
+        match self {
+            Self::Command => {
+                "processes of the command have not exited: check the file systems and devices that they use"
+            }
+            Self::StatusFile => "writing statusFile hangs: put it on a local file system, such as /run",
+            Self::LapsedStatusFile => {
+                "writing statusFile hangs or fails: put it on a local file system with free space, such as /run"
+            }
+            Self::Kubernetes => "updating Kubernetes objects hangs: restart this candidate",
+        }
+    }
+}
+
+/// Gates that have begun to close, each with the future that completes when it has closed.
+pub(crate) struct Closing<'a>(pub(crate) Vec<(GateKind, BoxFuture<'a, ()>)>);
+
+impl Closing<'_> {
+    /// Returns when all gates have closed. Marks the leadership as stuck for as long as they are late.
+    pub(crate) async fn wait(
+        mut self,
+        leadership: ElectionHandle,
+        reason: EndReason,
+        drain_timeout: Duration,
+    ) {
+        let (begun, info) = (clock::now().at, leadership.candidate_info());
+        let waited = || clock::now().at.observer_elapsed(begun);
+        // After a loss the command has until `hard`, however short the drain timeout is.
+        let to_stop = if reason == EndReason::Resigned { drain_timeout } else { drain_timeout.max(info.ttl) };
+        // The command has ended after this, or is being killed.
+        let _ = timeout(to_stop, self.closed(|kind| kind == GateKind::Command)).await;
+        loop {
+            let left = drain_timeout.saturating_sub(waited()).max(SETTLE_TIME);
+            if timeout(left, self.closed(|kind| kind != GateKind::LapsedStatusFile)).await.is_ok() {
+                // A lapsed file gets no drain timeout: its worker has stopped already.
+                if timeout(SETTLE_TIME, self.closed(|_| true)).await.is_ok() {
+                    return;
+                }
+                break;
+            }
+            if !self.may_still_work() {
+                break;
+            }
+        }
+        leadership.set_stuck(true);
+        let (election, waited_ms) = (&info.election, whole_ms(waited()));
+        for (kind, _) in &self.0 {
+            tracing::error!(%election, waited_ms, cause = kind.cause(),
+                "stuck: the leadership has not ended in time; letting the lease expire, and not \
+                 campaigning until the cause is gone");
+        }
+        self.closed(|_| true).await;
+        leadership.set_stuck(false);
+        tracing::info!(%election, waited_ms = whole_ms(waited()), "no longer stuck: the leadership has ended");
+    }
+
+    /// Polls all gates, and returns when those of the awaited kinds have closed.
+    async fn closed(&mut self, is_awaited: fn(GateKind) -> bool) {
+        poll_fn(|context| {
+            self.0.retain_mut(|(_, closed)| closed.as_mut().poll(context).is_pending());
+            if self.0.iter().any(|(kind, _)| is_awaited(*kind)) { Poll::Pending } else { Poll::Ready(()) }
+        })
+        .await;
+    }
+
+    /// Whether processes of the command may have escaped the kill.
+    fn may_still_work(&self) -> bool {
+        self.0.iter().any(|(kind, _)| *kind == GateKind::Command) && !processes::can_kill_descendants()
+    }
+}

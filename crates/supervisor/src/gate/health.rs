@@ -1,0 +1,228 @@
+//! Health checks of the work from outside: an HTTP request or a command.
+
+use std::fmt;
+use std::fs::File;
+use std::io;
+use std::net::Ipv6Addr;
+use std::os::unix::fs::FileExt;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::str::FromStr;
+use std::time::Duration;
+
+use hyper::header::HOST;
+use hyper::{Request, StatusCode, Uri};
+use nix::sys::signal::{Signal, killpg};
+use quorate_host::clock;
+use rustix::fs::{MemfdFlags, memfd_create};
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpStream;
+use tokio::sync::oneshot::error::TryRecvError;
+
+use super::children::{Child, Starter};
+use super::http_client;
+
+/// How much of a command's last line is logged, in bytes.
+const LONGEST_LINE: u64 = 300;
+
+/// How the work is checked.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Probe {
+    /// A GET request; a status from 200 to 399 means healthy.
+    Http(HealthTarget),
+    /// A line for `sh -c`; exit code 0 means healthy.
+    Command(String),
+}
+
+/// A health check, and when its failures count.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Check {
+    /// How the work is checked.
+    pub probe: Probe,
+    /// Time between health checks.
+    pub interval: Duration,
+    /// A check that takes longer has failed.
+    pub timeout: Duration,
+    /// Consecutive failed checks before handing over.
+    pub failures: u32,
+    /// Failures within this time after the start of the work do not count, unless a check has succeeded before.
+    pub start_period: Duration,
+}
+
+/// An `http://` address to check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthTarget {
+    /// Host and port, as written.
+    authority: String,
+    /// With the query.
+    path: String,
+    host: String,
+    port: u16,
+}
+
+/// The text is not an `http://` address to check.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("must be http://HOST[:PORT][/PATH]: the work is on this host, where TLS adds nothing")]
+pub struct BadTarget;
+
+impl FromStr for HealthTarget {
+    type Err = BadTarget;
+
+    fn from_str(text: &str) -> Result<Self, BadTarget> {
+        let uri: Uri = text.parse().map_err(|_| BadTarget)?;
+        let host = uri.host().filter(|host| !host.is_empty()).ok_or(BadTarget)?;
+        if uri.scheme_str() != Some("http") || uri.authority().is_some_and(|all| all.as_str().contains('@')) {
+            return Err(BadTarget);
+        }
+        let bare = host.trim_start_matches('[').trim_end_matches(']');
+        if host.starts_with('[') && bare.parse::<Ipv6Addr>().is_err() {
+            return Err(BadTarget);
+        }
+        let (host, port) = (bare.to_owned(), uri.port_u16().unwrap_or(80));
+        let authority = uri.authority().ok_or(BadTarget)?.to_string();
+        let path =
+            uri.query().map_or_else(|| uri.path().to_owned(), |query| format!("{}?{query}", uri.path()));
+        Ok(Self { authority, path, host, port })
+    }
+}
+
+impl fmt::Display for Probe {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Http(target) => write!(f, "http://{}{}", target.authority, target.path),
+            Self::Command(line) => write!(f, "`{line}`"),
+        }
+    }
+}
+
+impl Check {
+    /// Returns the reason once too many checks in a row have failed. `shell` makes the process for a line of `sh -c`.
+    pub(super) async fn until_unhealthy(
+        &self,
+        election: &str,
+        starter: &Starter,
+        shell: impl Fn(&str) -> Command,
+    ) -> String {
+        let mut is_starting = true;
+        let mut failed = 0;
+        let begun = clock::now().at;
+        loop {
+            tokio::time::sleep(self.interval).await;
+            let response = self.once(starter, &shell).await;
+            let is_early = clock::now().at.observer_elapsed(begun) < self.start_period;
+            is_starting = is_starting && is_early && response.is_err();
+            let Err(why) = response else {
+                failed = 0;
+                continue;
+            };
+            failed += u32::from(!is_starting);
+            tracing::info!(election, probe = %self.probe, why, failed, of = self.failures, "health check failed");
+            if failed >= self.failures {
+                return format!("{}: {why}", self.probe);
+            }
+        }
+    }
+
+    /// One check; the error says why it has failed.
+    pub(super) async fn once(
+        &self,
+        starter: &Starter,
+        shell: impl Fn(&str) -> Command,
+    ) -> Result<(), String> {
+        let response = tokio::time::timeout(self.timeout, self.ask(starter, shell)).await;
+        response.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.timeout)))
+    }
+
+    async fn ask(&self, starter: &Starter, shell: impl Fn(&str) -> Command) -> Result<(), String> {
+        match &self.probe {
+            Probe::Http(target) => match target.get().await {
+                Ok(code) if code.is_success() || code.is_redirection() => Ok(()),
+                Ok(code) => Err(format!("it answers {code}")),
+                Err(error) => Err(error.to_string()),
+            },
+            Probe::Command(line) => run(starter, shell(line)).await,
+        }
+    }
+}
+
+impl HealthTarget {
+    /// Replaces a placeholder in the path and the query by a value, which is percent-encoded.
+    pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
+        let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
+        // A plus stands for a space only in a query.
+        self.path = self.path.replace(placeholder, &encoded.replace('+', "%20"));
+    }
+
+    async fn get(&self) -> io::Result<StatusCode> {
+        let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
+        Ok(http_client::send(stream, Request::get(&self.path).header(HOST, &self.authority)).await?.status())
+    }
+}
+
+/// A running check. Dropping it kills the check if it has not ended: it took too long.
+struct Overdue(Child);
+
+impl Drop for Overdue {
+    fn drop(&mut self) {
+        if self.0.ended.try_recv() == Err(TryRecvError::Empty) {
+            // Not reaped yet, so no other process has this number.
+            let _ = killpg(self.0.pid, Signal::SIGKILL);
+        }
+    }
+}
+
+/// A file in memory. A pipe that nobody reads would block the command once it is full.
+fn capture_output(command: &mut Command) -> io::Result<File> {
+    let output = File::from(memfd_create("health", MemfdFlags::CLOEXEC)?);
+    command.stdout(output.try_clone()?).stderr(output.try_clone()?);
+    Ok(output)
+}
+
+/// The last line that is not blank, cut to [`LONGEST_LINE`].
+fn last_line(output: &File) -> Option<String> {
+    let length = output.metadata().ok()?.len();
+    let mut end = vec![0; usize::try_from(length.min(LONGEST_LINE)).ok()?];
+    output.read_exact_at(&mut end, length.saturating_sub(LONGEST_LINE)).ok()?;
+    let text = String::from_utf8_lossy(&end);
+    let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
+    Some(line.chars().filter(|c| !c.is_control()).collect())
+}
+
+async fn run(starter: &Starter, mut command: Command) -> Result<(), String> {
+    command.process_group(0).stdin(Stdio::null());
+    let output =
+        capture_output(&mut command).map_err(|error| format!("no memory for its output: {error}"))?;
+    let child = starter.start(command).map_err(|error| format!("cannot run sh: {error}"))?;
+    let mut overdue = Overdue(child);
+    let ended = (&mut overdue.0.ended).await.map_err(|_| "it was lost".to_owned())?;
+    match (ended.code, last_line(&output)) {
+        (0, _) => Ok(()),
+        (code, None) => Err(format!("it ends with {code}")),
+        (code, Some(line)) => Err(format!("it ends with {code}: {line}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn only_what_can_be_asked_is_a_target() {
+        let target: HealthTarget = "http://localhost:8080/healthz?deep=1".parse().unwrap();
+        assert_eq!((target.host.as_str(), target.port), ("localhost", 8080));
+        let target: HealthTarget = "http://[::1]/".parse().unwrap();
+        assert_eq!((target.host.as_str(), target.port), ("::1", 80));
+        for bad in [
+            "https://localhost/",
+            "localhost:80",
+            "http://",
+            "http:///x",
+            "http://u:p@host/",
+            "http://[::z]/",
+            "",
+        ] {
+            assert_eq!(bad.parse::<HealthTarget>(), Err(BadTarget), "{bad}");
+        }
+    }
+}

@@ -1,0 +1,193 @@
+//! Waits to be elected for a limited time, and says why this candidate was not.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{Now, Term, whole_ms};
+use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus};
+use serde::{Deserialize, Serialize};
+
+/// Between two checks whether another candidate leads. An election takes less than a millisecond.
+const LOOK: Duration = Duration::from_millis(2);
+
+/// After this many ttls, new voters can vote, and the lease of a crashed leader of any version has expired.
+const TTLS_TO_DECIDE: u32 = 5;
+
+/// A term that is older than this belongs to an earlier run, however long the hold is: cron starts a job at most once a
+/// minute, and a host may be some seconds late.
+const OLDEST_OF_THIS_RUN: Duration = Duration::from_secs(50);
+
+/// Why a candidate was not elected in time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// Another candidate or client holds the lease.
+    Holder,
+    /// Fewer than a quorum of voters answer.
+    NoQuorum,
+    /// Anything else, such as a pause: nobody is known to do the work.
+    Other,
+}
+
+/// How long to wait to be elected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Acquire {
+    /// As long as it takes.
+    Forever,
+    /// For this long, and then until another candidate is seen to lead, or fewer than a quorum of voters answer after
+    /// half a ttl. Voters that were just started, and the lease of a crashed leader, get more time: otherwise a nightly
+    /// job would be skipped although nobody runs it.
+    Within(Duration),
+}
+
+/// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`.
+pub(super) async fn given_up(acquire: Acquire, hold: Duration, leadership: ElectionHandle) -> Obstacle {
+    let Acquire::Within(limit) = acquire else { return std::future::pending().await };
+    let ttl = leadership.candidate_info().ttl;
+    let Now { at: begun, wall_us: begun_wall_us, .. } = clock::now();
+    loop {
+        tokio::time::sleep(limit.saturating_sub(clock::now().at.observer_elapsed(begun)).max(LOOK)).await;
+        let now = clock::now();
+        let waited = now.at.observer_elapsed(begun);
+        if waited < limit || leadership.holds(now.at) {
+            continue;
+        }
+        let snapshot = leadership.snapshot(now);
+        let is_standing = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
+        // A voter or a name service may only be slow at first, and giving up then would skip a nightly job.
+        let is_patient = waited > ttl / 2;
+        let is_heard =
+            is_patient || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
+        // If only the leader's ttl does not fit, keep waiting: that leader may have crashed.
+        let may_pass = leadership.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
+        // Voters report that they are held a moment before the holder is known.
+        let is_taken = leadership.is_taken()
+            && (leadership.leader(now.at).is_some()
+                || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
+        let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && leadership.inert_reason().is_none();
+        let is_decided = is_taken
+            || has_waited
+            || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
+            || is_patient && answering(&snapshot) < snapshot.quorum;
+        if is_standing && is_decided {
+            break;
+        }
+    }
+    let now = clock::now();
+    let snapshot = leadership.snapshot(now);
+    let obstacle = log_obstacle(&leadership, &snapshot, now);
+    if let Some(leader) = snapshot.leader.as_ref().filter(|_| obstacle == Obstacle::Holder)
+        && let Some(age) = age_of_earlier_run(leader.term, begun_wall_us, hold)
+    {
+        tracing::warn!(election = %snapshot.election, leader = leader.identity.as_deref().unwrap_or("unknown"),
+            term = leader.term, elected_ago_ms = whole_ms(age), hold_ms = whole_ms(hold),
+            "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
+            the job itself must be shorter than the time between two runs");
+    }
+    if answering(&snapshot) < snapshot.quorum { Obstacle::NoQuorum } else { obstacle }
+}
+
+/// How long before this process the leader was elected, if that is too long for the same run of a job.
+///
+/// A term is about its leader's Unix time in milliseconds. Each host starts a job by its own clock, so a difference
+/// between the clocks cancels out. Without a hold the command is no periodic job, and a long holder is nothing special.
+fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
+    let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
+    (!hold.is_zero() && age > (hold / 2).min(OLDEST_OF_THIS_RUN)).then_some(age)
+}
+
+fn answering(snapshot: &Snapshot) -> usize {
+    snapshot.voter.iter().filter(|voter| voter.reachable).count()
+}
+
+fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> String {
+    let meant = snapshot.voter.iter().filter(|voter| are_meant(voter));
+    meant.map(|voter| voter.name.as_str()).collect::<Vec<_>>().join(",")
+}
+
+/// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
+fn log_obstacle(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) -> Obstacle {
+    let election = &snapshot.election;
+    let wait = leadership.wait();
+    let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
+    let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
+    if let Some(inert_reason) = leadership.inert_reason() {
+        tracing::warn!(%election, "not elected: {}", inert_reason.sentence());
+    } else if answering(snapshot) < snapshot.quorum {
+        let silent = names(snapshot, |voter| !voter.reachable);
+        tracing::warn!(%election, silent, quorum = snapshot.quorum,
+            "not elected: fewer than a quorum of voters answer");
+    } else if let Some(pause) = &snapshot.pause {
+        tracing::warn!(%election, "not elected: {}", pause.sentence());
+    } else if let Some(leader) = leadership.leader(now.at) {
+        let identity = leader.identity.as_deref().unwrap_or("unknown");
+        let until = leadership.leased_until(now);
+        tracing::info!(%election, leader = identity, term = leader.term, until, renewed_ago_ms, retry_in_ms,
+            "not elected: another candidate leads until then, and longer if it renews its lease");
+        return Obstacle::Holder;
+    } else if leadership.is_taken() {
+        let voters = names(snapshot, |voter| voter.foreign_key.is_some());
+        let left_ms = snapshot.voter.iter().filter_map(|voter| voter.foreign_key?.ttl_ms).max();
+        tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");
+        return Obstacle::Holder;
+    } else {
+        let joining = names(snapshot, |voter| voter.standing == Some(StandingWord::Joining));
+        tracing::warn!(%election, joining, retry_in_ms,
+            "not elected: voters that have just been started cannot vote yet, or the lease of a crashed leader has \
+            not expired; try again after one ttl");
+    }
+    Obstacle::Other
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use quorate_proto::{
+        Instance, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife, Standing,
+        VoterView,
+    };
+    use quorate_runtime::{CandidateInfo, VoterState};
+
+    const TTL: Duration = Duration::from_secs(10);
+
+    /// A voter that another client holds.
+    fn held(key: LeaseKey) -> VoterState {
+        let run = ServerLife { process: [0; 20], history: [0; 20] };
+        let instance = Instance { proposal: 1, time_us: 0, run };
+        let observation = Observation {
+            standing: Standing::Member,
+            location: RecordLocation::Memory,
+            seen: RecordVersion { instance, version: 1, holder: None, released: false },
+            term: 1,
+            ttl: Some(TTL),
+            key,
+            ..Observation::without_record(Memory { has_floor: true, ..Memory::new(instance) }, run)
+        };
+        let view = VoterView { reachable: true, observation: Some(observation), ..VoterView::default() };
+        VoterState { view, ..VoterState::default() }
+    }
+
+    #[tokio::test]
+    async fn nobody_gives_up_before_it_is_known_who_holds_the_lease() {
+        let info = CandidateInfo::example("orders", TTL);
+        let leadership = ElectionHandle::new(info, clock::now());
+        for voter in 0..3 {
+            leadership.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
+        }
+        let mut waiting =
+            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, leadership.clone()));
+        assert!(tokio::time::timeout(LOOK * 50, &mut waiting).await.is_err(), "it would not say why");
+        leadership.set_voter(0, held(LeaseKey::Foreign { left: Some(TTL) }));
+        assert_eq!(waiting.await, Obstacle::Holder);
+    }
+
+    #[test]
+    fn a_term_belongs_to_an_earlier_run_after_half_the_hold_or_most_of_a_minute() {
+        let is_earlier = |age_s: u64, hold_s| {
+            age_of_earlier_run(1_000_000, (1_000 + age_s) * 1_000_000, Duration::from_secs(hold_s)).is_some()
+        };
+        assert!(!is_earlier(30, 60) && is_earlier(31, 60));
+        assert!(!is_earlier(50, 3_600) && is_earlier(59, 3_600));
+        assert!(!is_earlier(3_600, 0), "a lock");
+        assert_eq!(age_of_earlier_run(2_000, 1_000_000, TTL), None, "a term that is ahead of the clock");
+    }
+}

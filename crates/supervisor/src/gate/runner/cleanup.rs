@@ -1,0 +1,97 @@
+//! Runs `--demote` while the command does not run: after its end, and before its first start.
+//!
+//! A promotion may leave something on the host that outlives the command, such as a floating address. A killed `exec`
+//! cannot demote, and the next one cannot know that, so every `exec` begins with a demotion.
+//!
+//! Promise: the command is neither started nor promoted while this demotion runs, and the candidate does not campaign.
+//! A failure is only logged, because there is no process left to kill.
+
+use nix::sys::signal::{Signal, killpg};
+use quorate_host::clock;
+use quorate_proto::{Moment, Term};
+use tokio::sync::oneshot;
+
+use super::roles::Roles;
+use super::{GateCommand, Runner};
+use crate::gate::children::Child;
+
+/// `QUORATE_TERM` of the demotion at the start: smaller than every real term.
+pub(super) const NO_TERM: Term = 0;
+
+/// The exit codes of `sh` for a program that it may not execute, and for one that it does not find.
+const NOT_RUN: [u8; 2] = [126, 127];
+
+/// A demotion that runs without the command.
+pub(super) struct Cleanup {
+    child: Child,
+    term: Term,
+    /// When the demotion is killed.
+    pub(super) limit: Moment,
+    /// Where to report "closed" afterwards; `None`: no lease waits for this demotion.
+    pub(super) closing: Option<Vec<oneshot::Sender<()>>>,
+    /// A term that was won meanwhile, by an attempt that was under way already.
+    pub(super) elected: Option<Term>,
+}
+
+impl Cleanup {
+    /// Notes a command from the election for the time after the demotion.
+    pub(super) fn apply_command(&mut self, order: Option<GateCommand>) {
+        self.elected = None;
+        match (order, &mut self.closing) {
+            (Some(GateCommand::Open(term)), _) => self.elected = Some(term),
+            (Some(GateCommand::Close(_, done)), Some(closing)) => closing.push(done),
+            // The election may have ended.
+            (Some(GateCommand::Close(_, done)), None) => drop(done.send(())),
+            (None, _) => {}
+        }
+    }
+}
+
+impl Runner {
+    /// Starts the demotion. `last` is the end of the drain timeout, if that has begun already.
+    pub(super) fn begin_cleanup(&self, roles: &Roles, term: Term, last: Option<Moment>) -> Option<Cleanup> {
+        let (election, task) = (&self.leadership.candidate_info().election, &self.plan.task);
+        if term == NO_TERM {
+            tracing::info!(%election, "running --demote before the command starts: an earlier exec may have been killed");
+        } else {
+            tracing::info!(%election, term, "running --demote: the command has ended without a demotion");
+        }
+        let now = clock::now().at;
+        let limit = last.unwrap_or(now.plus(task.drain_timeout)).latest(now.plus(task.stop_grace));
+        match self.start_line(&roles.demote, term) {
+            Ok(child) => Some(Cleanup { child, term, limit, closing: None, elected: None }),
+            Err(error) => {
+                tracing::error!(%election, term, %error,
+                    "--demote cannot be started: check that nothing of a promotion is left on this host");
+                None
+            }
+        }
+    }
+
+    /// Returns whether the demotion is over, and then reports "closed".
+    pub(super) fn poll_cleanup(&self, cleanup: &mut Cleanup, now: Moment) -> bool {
+        let (election, term) = (&self.leadership.candidate_info().election, cleanup.term);
+        match cleanup.child.ended.try_recv().map(|ended| ended.code) {
+            Ok(0) => tracing::info!(%election, term, "--demote has succeeded"),
+            Ok(code) if NOT_RUN.contains(&code) => tracing::warn!(%election, term, code,
+                "--demote failed because sh cannot find or execute a program in it: check its path and permissions, and \
+                 that nothing of a promotion is left on this host"),
+            Ok(code) => tracing::warn!(%election, term, code,
+                "--demote failed while the command was not running: check that nothing of a promotion is left on this \
+                 host, and let --demote end with 0 if there is nothing to undo"),
+            Err(_) if now.is_before(cleanup.limit) => return false,
+            Err(_) => {
+                // Not reaped yet, so no other process has this number.
+                let _ = killpg(cleanup.child.pid, Signal::SIGKILL);
+                tracing::error!(%election, term,
+                    "--demote was killed after timing.drainTimeout: check that nothing of a promotion is left on this \
+                     host, and do not let --demote wait for a command that is not running");
+            }
+        }
+        for done in cleanup.closing.take().into_iter().flatten() {
+            // The election may have ended.
+            let _ = done.send(());
+        }
+        true
+    }
+}

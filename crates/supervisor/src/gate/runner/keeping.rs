@@ -1,0 +1,53 @@
+//! Keeps the lease for a while after a short command.
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, whole_ms};
+use tokio::sync::oneshot;
+
+use super::leading::CommandExit;
+use super::{GateCommand, OnExit, OnLost, Runner, stops_standby};
+
+impl Runner {
+    /// Keeps leading without a command until `hold_at_least` has passed since the command started. Other hosts that
+    /// start the same job a moment later then see a leader. Returns earlier after a signal, and when leadership ends:
+    /// then with the sender that reports "closed" once the end has been handled.
+    pub(super) async fn keep_lease(
+        &mut self,
+        begun: Moment,
+        ending: &mut CommandExit,
+    ) -> Option<oneshot::Sender<()>> {
+        let end = begun.plus(self.plan.hold_at_least);
+        let left = end.observer_elapsed(clock::now().at);
+        if left.is_zero() || self.plan.on_exit == OnExit::Hold {
+            return None;
+        }
+        tracing::info!(election = %self.leadership.candidate_info().election, keep_ms = whole_ms(left),
+            "keeping the lease: the command ended before --hold-at-least");
+        loop {
+            let left = end.observer_elapsed(clock::now().at);
+            if left.is_zero() {
+                return None;
+            }
+            tokio::select! {
+                biased;
+                order = self.orders.recv() => match order {
+                    Some(GateCommand::Close(reason, done)) => {
+                        // The job is done. After a loss, only `--on-lost` still matters.
+                        let is_lost = reason != EndReason::Resigned && self.plan.on_exit == OnExit::Release;
+                        ending.reason = Some(reason).filter(|_| is_lost && self.plan.on_lost == OnLost::Exit);
+                        return Some(done);
+                    }
+                    // The election closes a gate before it opens it again.
+                    Some(GateCommand::Open(_)) => {}
+                    // The election has ended.
+                    None => return None,
+                },
+                signal = self.forwards.next() => if stops_standby(signal) {
+                    ending.was_signalled = true;
+                    return None;
+                },
+                () = tokio::time::sleep(left) => {}
+            }
+        }
+    }
+}

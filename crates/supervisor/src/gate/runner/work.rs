@@ -1,0 +1,149 @@
+//! The processes of a command, until none is left: signals them, asks them to stop, kills them.
+
+use std::time::Duration;
+
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill, killpg};
+use nix::unistd::Pid;
+use quorate_proto::{Moment, Term};
+use tokio::sync::oneshot;
+
+use crate::gate::children::Child;
+use crate::gate::closing::SETTLE_TIME;
+use crate::gate::signal_forwarding::may_stop_command;
+use crate::processes::{self, ProcessExit};
+
+/// Between two searches for killed descendants that are alive. One that is forked during a search is found by the next.
+pub(super) const SWEEP_PAUSE: Duration = Duration::from_millis(5);
+
+#[expect(clippy::struct_excessive_bools, reason = "each marks an independent step that is taken once")]
+pub(super) struct ProcessTree {
+    /// For logs; `None`: the command runs on every candidate.
+    pub(super) term: Option<Term>,
+    pid: Pid,
+    pub(super) begun: Moment,
+    ended: oneshot::Receiver<ProcessExit>,
+    /// How the command itself ended. Processes that it started may be left.
+    pub(super) end: Option<ProcessExit>,
+    ended_at: Moment,
+    asked_leftovers: bool,
+    killed: Option<Moment>,
+    is_stuck: bool,
+    has_logged_survivors: bool,
+    has_logged_refusal: bool,
+    /// The last forwarded signal that may have asked the command to stop, and when.
+    forwarded: Option<(Signal, Moment)>,
+}
+
+impl ProcessTree {
+    pub(super) fn new(Child { pid, ended }: Child, term: Option<Term>, now: Moment) -> Self {
+        Self {
+            term,
+            pid,
+            begun: now,
+            ended,
+            end: None,
+            ended_at: now,
+            asked_leftovers: false,
+            killed: None,
+            is_stuck: false,
+            has_logged_survivors: false,
+            has_logged_refusal: false,
+            forwarded: None,
+        }
+    }
+
+    pub(super) fn record_exit(&mut self, now: Moment) {
+        if self.end.is_none() {
+            self.end = self.ended.try_recv().ok();
+            self.ended_at = now;
+        }
+    }
+
+    pub(super) fn was_killed(&self) -> bool {
+        self.killed.is_some()
+    }
+
+    /// True once: when the command has ended, and processes that it left behind have not exited after their kill.
+    pub(super) fn becomes_stuck(&mut self, now: Moment) -> bool {
+        let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > SETTLE_TIME);
+        self.end.is_some() && is_late && !std::mem::replace(&mut self.is_stuck, true)
+    }
+
+    pub(super) fn ask_to_stop(&mut self, stop_signal: Signal) {
+        let is_refused = self.signal(stop_signal) == Err(Errno::EPERM);
+        self.log_refused(usize::from(is_refused));
+        // A stopped process does not handle signals.
+        let _ = self.signal(Signal::SIGCONT);
+    }
+
+    pub(super) fn forward(&mut self, signal: Signal, now: Moment) {
+        if may_stop_command(signal) {
+            self.forwarded = Some((signal, now));
+        }
+        // The command may be ending.
+        let _ = self.signal(signal);
+    }
+
+    /// What is left of the drain timeout, if a forwarded signal may have asked the command to stop and it ended in
+    /// time. The exit code does not matter: a server that was asked to stop ends with 0.
+    pub(super) fn left_to_stop(&self, drain_timeout: Duration) -> Option<Duration> {
+        let (_, asked) = self.forwarded?;
+        drain_timeout.checked_sub(self.ended_at.observer_elapsed(asked))
+    }
+
+    /// The forwarded signal that ended the command. A shell that dies of a signal has not passed it on.
+    fn died_of_forwarded(&self) -> Option<Signal> {
+        let (signal, _) = self.forwarded?;
+        self.end.filter(|ended| ended.is_from(signal)).map(|_| signal)
+    }
+
+    fn signal(&self, signal: Signal) -> nix::Result<()> {
+        if self.end.is_none() { kill(self.pid, signal) } else { Ok(()) }
+    }
+
+    /// Sends the processes that the command left behind the signal that the command would have got, once.
+    pub(super) fn ask_leftovers(&mut self, stop_signal: Signal) {
+        if self.end.is_none() || std::mem::replace(&mut self.asked_leftovers, true) {
+            return;
+        }
+        for signal in [self.died_of_forwarded().unwrap_or(stop_signal), Signal::SIGCONT] {
+            // If /proc cannot be read, no process is asked here. They are killed later.
+            let asked = processes::signal_descendants(signal).unwrap_or_default();
+            self.log_refused(asked.refused);
+        }
+    }
+
+    /// Logs it once: killing these processes will be refused, too.
+    fn log_refused(&mut self, processes: usize) {
+        if processes > 0 && !std::mem::replace(&mut self.has_logged_refusal, true) {
+            tracing::error!(
+                term = self.term,
+                processes,
+                "no permission to signal processes of the command that run as another user: they may keep \
+                working while another candidate leads"
+            );
+        }
+    }
+
+    /// Kills the process group, and all descendants that left it. Logs processes that outlive that for longer than
+    /// `patience`: they are in an uninterruptible wait, or belong to another user.
+    pub(super) fn kill(&mut self, now: Moment, patience: Duration) {
+        if self.end.is_none() {
+            // Not reaped yet, so no other process has this number.
+            let _ = killpg(self.pid, Signal::SIGKILL);
+        }
+        // If /proc cannot be read, only the group is killed.
+        let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
+        self.log_refused(killed.refused);
+        let since = *self.killed.get_or_insert(now);
+        if !self.has_logged_survivors && now.observer_elapsed(since) > patience {
+            self.has_logged_survivors = true;
+            tracing::error!(
+                term = self.term,
+                processes = killed.found,
+                "killed processes have not exited yet; the lease is not released until they do"
+            );
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Signals that are forwarded to the command, and which of them end a candidate without a command.
+
+use std::fs::File;
+use std::future::poll_fn;
+use std::io;
+use std::task::Poll;
+
+use nix::sys::signal::{SigSet, Signal};
+use nix::unistd::{Pid, getppid};
+use tokio::signal::unix::{Signal as Heard, SignalKind, signal};
+
+use crate::processes;
+
+/// SIGTERM and SIGINT end this process. Other signals that programs handle are forwarded, SIGHUP too: to most programs
+/// it means *reload*. These must be blocked until [`Forwards::new`].
+pub const FORWARDED: [Signal; 6] =
+    [Signal::SIGHUP, Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGUSR2, Signal::SIGALRM, Signal::SIGWINCH];
+
+/// Receives the signals that are forwarded to commands.
+pub struct Forwards(Vec<(Signal, Heard)>);
+
+impl Forwards {
+    /// Must be called within a tokio runtime. Ignored signals (`nohup`) stay ignored, for the command too.
+    ///
+    /// # Errors
+    ///
+    /// The system refuses a signal handler.
+    pub fn new() -> io::Result<Self> {
+        let handled = FORWARDED.into_iter().filter(|&kind| !processes::is_ignored(kind));
+        let heard = handled.map(|kind| Ok((kind, signal(SignalKind::from_raw(kind as i32))?)));
+        let heard = heard.collect::<io::Result<_>>()?;
+        FORWARDED.into_iter().collect::<SigSet>().thread_unblock()?;
+        Ok(Self(heard))
+    }
+
+    /// Waits for the next signal. Cancel-safe.
+    pub async fn next(&mut self) -> Signal {
+        poll_fn(|context| {
+            let come = |(kind, heard): &mut (Signal, Heard)| {
+                matches!(heard.poll_recv(context), Poll::Ready(Some(()))).then_some(*kind)
+            };
+            self.0.iter_mut().find_map(come).map_or(Poll::Pending, Poll::Ready)
+        })
+        .await
+    }
+}
+
+/// Whether this signal may ask a command to stop, as the STOPSIGNAL of some images does: SIGQUIT for nginx, SIGUSR1 for
+/// haproxy, SIGWINCH for httpd. A terminal sends SIGWINCH when its size has changed.
+#[must_use]
+pub fn may_stop_command(signal: Signal) -> bool {
+    signal != Signal::SIGWINCH || !has_terminal()
+}
+
+/// Whether this signal ends a candidate that has no command to handle it.
+#[must_use]
+pub fn stops_standby(signal: Signal) -> bool {
+    match signal {
+        Signal::SIGHUP | Signal::SIGQUIT => true,
+        // Only if the guardian is the entry point of a container.
+        Signal::SIGWINCH | Signal::SIGUSR1 => getppid() == Pid::from_raw(1) && !has_terminal(),
+        _ => false,
+    }
+}
+
+fn has_terminal() -> bool {
+    File::open("/dev/tty").is_ok()
+}

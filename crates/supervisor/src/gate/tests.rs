@@ -1,0 +1,86 @@
+#![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+
+use std::sync::{Arc, Mutex};
+use std::task::{Context, Waker};
+
+use quorate_host::clock;
+use quorate_runtime::CandidateInfo;
+use tokio::sync::mpsc;
+
+use super::*;
+
+/// Closes when the other end of `done` says so.
+struct Slow {
+    name: &'static str,
+    calls: Arc<Mutex<Vec<String>>>,
+    done: Option<oneshot::Receiver<()>>,
+}
+
+impl Gate for Slow {
+    fn kind(&self) -> GateKind {
+        GateKind::StatusFile
+    }
+
+    fn open(&mut self, term: Term) {
+        self.calls.lock().unwrap().push(format!("{} opens {term}", self.name));
+    }
+
+    fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
+        self.calls.lock().unwrap().push(format!("{} closes {reason:?}", self.name));
+        Box::pin(closed(self.done.take().unwrap()))
+    }
+}
+
+fn is_ready(pending: &mut BoxFuture<()>) -> bool {
+    pending.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready()
+}
+
+fn work_of(gates: Vec<Box<dyn Gate>>) -> Gates {
+    let info = CandidateInfo::example("orders", Duration::from_secs(10));
+    Gates {
+        all: gates,
+        leadership: ElectionHandle::new(info, clock::now()),
+        drain_timeout: Duration::from_secs(30),
+    }
+}
+
+#[tokio::test]
+async fn all_gates_begin_to_close_at_once_and_each_is_waited_for() {
+    let calls = Arc::new(Mutex::new(Vec::new()));
+    let (ends, gates): (Vec<_>, Vec<Box<dyn Gate>>) = ["a", "b"]
+        .into_iter()
+        .map(|name| {
+            let (end, done) = oneshot::channel();
+            (end, Box::new(Slow { name, calls: Arc::clone(&calls), done: Some(done) }) as Box<dyn Gate>)
+        })
+        .unzip();
+    let mut work = work_of(gates);
+    work.start(7);
+    let mut stopping = work.stop(EndReason::Lost);
+    assert_eq!(*calls.lock().unwrap(), ["a opens 7", "b opens 7", "a closes Lost", "b closes Lost"]);
+    for end in ends.into_iter().rev() {
+        assert!(!is_ready(&mut stopping));
+        end.send(()).unwrap();
+    }
+    assert!(is_ready(&mut stopping));
+}
+
+#[tokio::test]
+async fn without_gates_there_is_nothing_to_wait_for() {
+    let mut work = work_of(Vec::new());
+    work.start(7);
+    assert!(is_ready(&mut work.stop(EndReason::Resigned)));
+}
+
+#[test]
+fn a_gate_whose_thread_is_gone_has_proven_nothing() {
+    let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
+    let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
+    drop(receiver);
+    assert!(!is_ready(&mut remote.close(EndReason::Resigned)));
+    let (orders, mut receiver) = mpsc::channel(ORDERS_WAITING);
+    let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
+    let mut stopping = remote.close(EndReason::Resigned);
+    drop(receiver.try_recv().unwrap());
+    assert!(!is_ready(&mut stopping), "dropped is not done");
+}

@@ -1,0 +1,96 @@
+//! Health checks of a worker that `quorate run` does not start: its candidate campaigns only while it is healthy.
+//!
+//! The checks have a thread of their own, because starting a command may block.
+
+use std::ffi::OsString;
+use std::io;
+use std::process::Command;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::whole_ms;
+use quorate_runtime::Directory;
+use tokio::sync::oneshot;
+
+use super::children::{Children, Starter};
+use super::health::Check;
+use super::runner::Backoffs;
+use super::thread;
+use crate::guardian::{Isolation, Task, work_command};
+
+/// The longest time between two checks of an unhealthy worker: nobody may be working meanwhile.
+const RECOVERY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How the worker of all elections of a process is checked.
+pub struct WorkerHealth {
+    /// The check.
+    pub check: Check,
+    /// The first pause after a handover.
+    pub backoff: Duration,
+    /// How a command that checks is started.
+    pub task: Task,
+}
+
+impl WorkerHealth {
+    /// Starts the checks. No election of the directory campaigns before one has passed. The receiver fails if their
+    /// thread breaks.
+    ///
+    /// # Errors
+    ///
+    /// The system refuses a thread or a signal handler.
+    pub fn start(self, directory: Directory) -> io::Result<oneshot::Receiver<()>> {
+        directory.set_worker_healthy(false);
+        let (is_running, broken) = oneshot::channel();
+        thread::start("quorate-health", Children::new, move |runtime, mut children| {
+            let (_is_running, starter) = (is_running, children.starter());
+            let reaping = async {
+                loop {
+                    children.changed().await;
+                    children.reap();
+                }
+            };
+            runtime.block_on(async { tokio::join!(self.follow(&directory, &starter), reaping) });
+        })?;
+        Ok(broken)
+    }
+
+    /// Never returns.
+    async fn follow(self, directory: &Directory, starter: &Starter) {
+        let Self { check, backoff, task } = self;
+        let mut backoff = Backoffs::new(backoff).health;
+        // Failures count only after a success, so the worker may take any time to start.
+        let check = Check { start_period: Duration::ZERO, ..check };
+        let election = &directory.candidate_info().election;
+        let shell = |line: &str| {
+            let command = ["sh", "-c", line].map(OsString::from).to_vec();
+            work_command(Isolation::Group, &Task { command, ..task.clone() })
+        };
+        loop {
+            until_healthy(&check, election, starter, shell).await;
+            tracing::info!(%election, "the worker is healthy: campaigning");
+            directory.set_worker_healthy(true);
+            let begun = clock::now().at;
+            let why = check.until_unhealthy(election, starter, shell).await;
+            let now = clock::now().at;
+            let leads = directory.all().iter().any(|entry| entry.leadership.holds(now));
+            directory.set_worker_healthy(false);
+            if leads {
+                let pause = backoff.after(now.observer_elapsed(begun));
+                tracing::warn!(%election, why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
+                tokio::time::sleep(pause).await;
+            }
+        }
+    }
+}
+
+/// Returns when a check has passed. Logs the first failure.
+async fn until_healthy(check: &Check, election: &str, starter: &Starter, shell: impl Fn(&str) -> Command) {
+    let mut is_logged = false;
+    while let Err(why) = check.once(starter, &shell).await {
+        if !std::mem::replace(&mut is_logged, true) {
+            let why = format!("{}: {why}", check.probe);
+            tracing::warn!(%election, why, "the work is unhealthy: not campaigning until it is healthy");
+        }
+        tokio::time::sleep(check.interval.min(RECOVERY_INTERVAL)).await;
+    }
+}
