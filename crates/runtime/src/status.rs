@@ -59,6 +59,7 @@ pub struct ForeignKey {
 
 impl ForeignKey {
     /// The key that a voter shows, if it is foreign.
+    #[doc(hidden)]
     #[must_use]
     pub fn of(key: LeaseKey) -> Option<Self> {
         match key {

@@ -52,6 +52,7 @@ impl Pause {
     }
 
     /// By whom, why and until when, for people.
+    #[doc(hidden)]
     #[must_use]
     pub fn details(&self) -> String {
         let Self { by, reason, since: _, until } = self;
