@@ -123,7 +123,7 @@ pub fn main() -> Exit {
         Some(child) => child.execute(supervision),
         None => match Arguments::try_parse_from(&line) {
             Ok(arguments) => execute(arguments.command, supervision),
-            Err(error) => return told_by_clap(error, &line),
+            Err(error) => return print_clap_error(error, &line),
         },
     };
     match ended {
@@ -136,7 +136,7 @@ pub fn main() -> Exit {
 }
 
 /// Prints clap's text. Help and version are successes, everything else is a usage error.
-fn told_by_clap(mut error: clap::Error, line: &[OsString]) -> Exit {
+fn print_clap_error(mut error: clap::Error, line: &[OsString]) -> Exit {
     mask(&mut error);
     explain_dash(&mut error, line);
     let printed = error.print();

@@ -90,3 +90,8 @@ pub use quorate_proto::{EndReason, ResetPolicy, Term};
 pub use quorate_runtime::{
     ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterStatus,
 };
+
+/// Reads what a candidate sees of its election: another name for [`Onlooker`].
+pub type Observer = Onlooker;
+/// Whether a voter may vote: another name for [`StandingWord`].
+pub type VoterStanding = StandingWord;

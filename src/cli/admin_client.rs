@@ -46,9 +46,9 @@ impl AdminClient {
     ///
     /// The exit code, if fewer than a quorum of voters can be read.
     pub(super) async fn read_from_quorum(&self) -> Result<OperatorRequests, Exit> {
-        let mut wishes = OperatorRequests::default();
-        if self.note_store.read(&mut wishes).await {
-            return Ok(wishes);
+        let mut requests = OperatorRequests::default();
+        if self.note_store.read(&mut requests).await {
+            return Ok(requests);
         }
         Err(self.report_no_quorum().await)
     }

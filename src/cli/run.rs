@@ -94,7 +94,7 @@ pub(super) fn execute(
         let only = directory.all().pop().filter(|_| !is_set);
         let watchdog = async move {
             let Some(only) = only else { return pending().await };
-            fence::run_watchdog(only.leadership.clone(), kind, deadline_sender)
+            fence::run_watchdog(only.handle.clone(), kind, deadline_sender)
                 .await
                 .context("the kernel refuses a timer")
         };

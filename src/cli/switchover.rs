@@ -160,16 +160,16 @@ fn refused(
 /// The next leader. `None` if nobody leads for too long, or the leader stays because the chosen candidate has gone.
 async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration) -> Option<Leader> {
     let begun = clock::now().at;
-    let (mut led, mut is_told, mut is_over) = (begun, false, false);
+    let (mut led, mut is_reported, mut is_over) = (begun, false, false);
     loop {
-        let mut wishes = OperatorRequests::default();
-        let (report, is_read) = tokio::join!(client.poll(), client.note_store.read(&mut wishes));
+        let mut requests = OperatorRequests::default();
+        let (report, is_read) = tokio::join!(client.poll(), client.note_store.read(&mut requests));
         let now = clock::now().at;
         match leader(&report) {
             Some(next) if next.term > plan.from.term => return Some(next),
             // The next leader removes the request, too, but leads before it does so.
             Some(_) if is_over => return None,
-            _ => is_over = is_read && wishes.switchover(&client.election, now).is_none(),
+            _ => is_over = is_read && requests.switchover(&client.election, now).is_none(),
         }
         if may_be_led(&report) {
             led = now;
@@ -178,7 +178,7 @@ async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration)
         if now.observer_elapsed(led) >= ttl * TTLS_WITHOUT_LEADER || waited >= STOP_LIMIT {
             return None;
         }
-        if waited >= SILENCE && !std::mem::replace(&mut is_told, true) {
+        if waited >= SILENCE && !std::mem::replace(&mut is_reported, true) {
             output::print_error("the leader is stopping its work; its lease is kept until then");
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
@@ -190,8 +190,8 @@ async fn history_with_gap(client: &AdminClient, next: &Leader) -> Vec<Tenure> {
     let begun = clock::now().at;
     loop {
         let history = read_history(&client.note_store, Some(&client.election)).await.unwrap_or_default();
-        let is_told = gap_before(&history, &client.election, next.term).is_some();
-        if is_told || clock::now().at.observer_elapsed(begun) >= GAP_PATIENCE {
+        let is_reported = gap_before(&history, &client.election, next.term).is_some();
+        if is_reported || clock::now().at.observer_elapsed(begun) >= GAP_PATIENCE {
             return history;
         }
         tokio::time::sleep(LOOK_INTERVAL).await;

@@ -67,7 +67,7 @@ impl Election {
     ) -> (Self, impl Future<Output = ()> + use<>) {
         joined.task.control.stop_campaigning();
         let inner = SharedElection {
-            handle: joined.task.leadership.clone(),
+            handle: joined.task.handle.clone(),
             verifier: joined.task.verifier.clone(),
             control: joined.task.control.clone(),
             slot: LeadershipSlot::new(),

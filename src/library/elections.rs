@@ -112,9 +112,7 @@ impl Elections {
     /// in that election, or has not begun to yet.
     #[must_use]
     pub fn onlooker(&self, election: &str) -> Option<Onlooker> {
-        self.directory
-            .find(election)
-            .map(|entry| Onlooker::new(entry.leadership.clone(), entry.progress.clone()))
+        self.directory.find(election).map(|entry| Onlooker::new(entry.handle.clone(), entry.progress.clone()))
     }
 
     /// The events of all its elections, also of those that are added later, until the set has ended. Those of an

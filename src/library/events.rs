@@ -84,7 +84,7 @@ impl Events {
     }
 
     pub(super) fn of_set(directory: &Directory) -> Self {
-        let all = directory.follow(|entry| Self::of_election(&entry.leadership, &entry.progress).stream);
+        let all = directory.follow(|entry| Self::of_election(&entry.handle, &entry.progress).stream);
         Self { stream: all.fuse().boxed() }
     }
 

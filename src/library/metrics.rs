@@ -100,7 +100,7 @@ impl Source {
 
     fn elections(&self) -> Vec<ElectionHandle> {
         let entries = self.directories.iter().flat_map(|directory| directory.all());
-        let mut elections: Vec<_> = entries.map(|entry| entry.leadership.clone()).collect();
+        let mut elections: Vec<_> = entries.map(|entry| entry.handle.clone()).collect();
         // Of two candidates in one election, the series show the last: the one that leads.
         let now = clock::now().at;
         elections.sort_by_cached_key(|election| election.holds(now));

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 /// Long enough for a busy machine to renew in, short enough to wait for the balance.
 const TTL: Duration = Duration::from_secs(3);
 /// Candidates read the notes every [`POLL`] unless they are notified.
-const LONG_TTL: Duration = Duration::from_secs(60);
+const LONG_TTL: Duration = Duration::from_mins(1);
 const POLL: Duration = Duration::from_secs(10);
 const NAMES: [&str; 4] = ["shard-0", "shard-1", "shard-2", "shard-3"];
 /// The election that the tests are about.

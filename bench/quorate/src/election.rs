@@ -16,8 +16,8 @@ use nix::unistd::Pid;
 use quorate_proto::{Operation, ResetPolicy, Timing, VoterRequest, quorum_of};
 use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
 use quorate_runtime::{
-    BoxFuture, CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Fact, Margins, MetricsSink,
-    NoWork, ScopedVoter, VoterPort,
+    BoxFuture, CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Margins, MetricEvent,
+    MetricsSink, NoWork, ScopedVoter, VoterPort,
 };
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
@@ -215,8 +215,8 @@ impl Stamps {
 }
 
 impl MetricsSink for Stamps {
-    fn note(&self, fact: Fact) {
-        if matches!(fact, Fact::Elected(_)) {
+    fn note(&self, fact: MetricEvent) {
+        if matches!(fact, MetricEvent::Elected(_)) {
             locked(&self.elected).get_or_insert_with(Instant::now);
             self.is_elected.notify_one();
         }

@@ -166,9 +166,10 @@ async fn run<'a>(
     let Ok(file) = StatusFileHandle::start(config, &directory) else { return Ok(Exit::Configuration) };
     let (drain_timeout, running) = (config.timing.drain_timeout, JoinSet::new());
     let mut agent = Agent { runtime, shutdown, gates, file, cluster, drain_timeout, running, http };
-    match only {
-        Some((joined, removed)) => agent.start(joined, removed)?,
-        None => tracing::info!(elections = names.len(), "taking part in several elections"),
+    if let Some((joined, removed)) = only {
+        agent.start(joined, removed)?;
+    } else {
+        tracing::info!(elections = names.len(), "taking part in several elections");
     }
     let name_file = NameFile::new(several.and_then(|set| set.file.clone()), names);
     agent.run(set, name_file, companion, outlasts).await
@@ -189,20 +190,20 @@ struct Agent<'a> {
 impl Agent<'_> {
     /// Runs an election with its gates until `removed` is cancelled.
     fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
-        let leadership = joined.task.leadership.clone();
+        let handle = joined.task.handle.clone();
         if let Some(cluster) = &self.cluster {
-            joined.metrics_sink = cluster.metrics_sink(leadership.clone(), Arc::clone(&joined.metrics_sink));
+            joined.metrics_sink = cluster.metrics_sink(handle.clone(), Arc::clone(&joined.metrics_sink));
         }
         let mut all = (self.gates)(RunnerContext {
-            leadership: leadership.clone(),
+            handle: handle.clone(),
             resigner: joined.task.resigner.clone(),
             control: joined.task.control.clone(),
             metrics_sink: Arc::clone(&joined.metrics_sink),
             shutdown: self.shutdown.clone(),
         })?;
-        all.extend(self.file.gate(&leadership.candidate_info().election));
+        all.extend(self.file.gate(&handle.candidate_info().election));
         all.extend(self.cluster.as_mut().and_then(Cluster::take_gate));
-        let gates = Gates { all, leadership, drain_timeout: self.drain_timeout };
+        let gates = Gates { all, handle, drain_timeout: self.drain_timeout };
         // A task of its own, because each wake-up of the future that the runtime blocks on costs a system call.
         self.running.spawn_on(async move { joined.run(gates, removed).await }, &self.runtime);
         Ok(())

@@ -80,8 +80,8 @@ impl HttpServer {
         let closing = CancellationToken::new();
         let all = directory.clone();
         let scrape: http::Scrape = Arc::new(move || {
-            let leaderships: Vec<_> = all.all().iter().map(|entry| entry.leadership.clone()).collect();
-            metrics.render(&leaderships).map_err(|error| error.to_string())
+            let handles: Vec<_> = all.all().iter().map(|entry| entry.handle.clone()).collect();
+            metrics.render(&handles).map_err(|error| error.to_string())
         });
         let token_file = config.http.resign_token_file.clone();
         let endpoints = Endpoints::new(directory, scrape, config.readiness, token_file, closing.clone());

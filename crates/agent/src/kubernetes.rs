@@ -73,8 +73,7 @@ impl Cluster {
         let gates = config.gates.clone();
         let Some(pod) = config.pod.clone().filter(|_| gates.is_any()) else { return Ok(None) };
         let (info, metrics_sink) = (directory.candidate_info().clone(), directory.metrics_sink());
-        let single =
-            directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.leadership.clone());
+        let single = directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.handle.clone());
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
         let (commands, received) = mpsc::channel(ORDERS_WAITING);
         // The objects are hints: an outdated one is no reason to keep the lease.

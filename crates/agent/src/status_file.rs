@@ -104,12 +104,12 @@ fn is_planted_to_break() -> bool {
 /// Yields at once, and then whenever something about an election has changed. Missed events do no harm, because the
 /// file is written from the current state.
 fn changes(entry: &ElectionEntry) -> BoxStream<'static, ()> {
-    let (_, events) = entry.leadership.watch(clock::now().at);
+    let (_, events) = entry.handle.watch(clock::now().at);
     let events = stream::unfold(events, |mut events| async move {
         let event = events.recv().await;
         (!matches!(event, Err(broadcast::error::RecvError::Closed))).then_some(((), events))
     });
-    let moves = stream::unfold(entry.leadership.deadline_changes(), |mut moves| async move {
+    let moves = stream::unfold(entry.handle.deadline_changes(), |mut moves| async move {
         moves.changed().await.ok().map(|()| ((), moves))
     });
     stream::once(ready(())).chain(stream::select(events, moves)).boxed()
@@ -185,8 +185,7 @@ impl Writer {
 
     /// When the next of the shown leaderships reaches `soft`.
     fn next_soft(&self, now: Moment) -> Option<Moment> {
-        let soft =
-            |election: &String| self.directory.find(election)?.leadership.claim().map(|claim| claim.soft);
+        let soft = |election: &String| self.directory.find(election)?.handle.claim().map(|claim| claim.soft);
         self.open.keys().filter_map(soft).filter(|&soft| now.is_before(soft)).reduce(Moment::earliest)
     }
 
@@ -250,10 +249,10 @@ impl Writer {
         let now = clock::now();
         let (mut documents, mut promises) = (Vec::new(), BTreeMap::new());
         for entry in self.directory.all() {
-            let leadership = &entry.leadership;
-            let is_open = self.open.contains_key(&leadership.candidate_info().election);
-            let claim = leadership.claim().filter(|claim| is_open && claim.holds(now.at));
-            let document = StatusDocument::new(leadership, claim.as_deref(), is_open, now);
+            let handle = &entry.handle;
+            let is_open = self.open.contains_key(&handle.candidate_info().election);
+            let claim = handle.claim().filter(|claim| is_open && claim.holds(now.at));
+            let document = StatusDocument::new(handle, claim.as_deref(), is_open, now);
             promises.extend(claim.map(|claim| (document.election.clone(), claim.until)));
             documents.push(document);
         }
@@ -275,20 +274,20 @@ impl Writer {
 }
 
 impl StatusDocument {
-    fn new(leadership: &ElectionHandle, claim: Option<&Claim>, is_open: bool, now: Now) -> Self {
-        let info = leadership.candidate_info();
+    fn new(handle: &ElectionHandle, claim: Option<&Claim>, is_open: bool, now: Now) -> Self {
+        let info = handle.candidate_info();
         Self {
             election: info.election.clone(),
             identity: info.identity.clone(),
             role: if claim.is_some() { Role::Leader } else { Role::Standby },
-            phase: match leadership.phase(now.at) {
+            phase: match handle.phase(now.at) {
                 Phase::Leading | Phase::Jeopardy if !is_open => Phase::Stopping,
                 phase => phase,
             },
             term: claim.map(|claim| claim.term),
             // By the clock that leaves less time.
             boot_deadline_ns: claim.map(|claim| now.at.plus(claim.remaining(now.at)).boot_ns()),
-            leader: leadership.leader(now.at),
+            leader: handle.leader(now.at),
         }
     }
 }
@@ -314,19 +313,19 @@ mod tests {
         let place = folder.path().join("run");
         fs::create_dir(&place).unwrap();
         let election = election("orders");
-        let leadership = &election.leadership;
-        let directory = Directory::new(leadership.candidate_info().clone(), Mode::One, Arc::new(()));
+        let handle = &election.handle;
+        let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
         let mut file = Writer::new(place.join("status.json"), directory);
         file.open.insert("orders".to_owned(), None);
         file.write().unwrap();
         fs::remove_dir_all(&place).unwrap();
         let now = clock::now();
-        leadership.elected(now, 7, now.at.plus(Duration::from_secs(10)), ElectionReason::Vacant);
+        handle.elected(now, 7, now.at.plus(Duration::from_secs(10)), ElectionReason::Vacant);
         file.update();
         assert!(file.is_broken());
         // The text is again the one that was written last.
-        leadership.withdraw(clock::now(), EndReason::Resigned);
+        handle.withdraw(clock::now(), EndReason::Resigned);
         fs::create_dir(&place).unwrap();
         file.update();
         assert_eq!((file.is_broken(), file.path.exists()), (false, true));

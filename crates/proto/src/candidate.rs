@@ -104,13 +104,13 @@ pub struct Candidate {
     mismatch: Option<Mismatch>,
     /// The last ttl of another holder that was reported as too far from this candidate's.
     reported_ttl: Option<Duration>,
-    halt_told: bool,
+    is_halt_reported: bool,
     /// A majority of voters lost its data, and an operator has to act before anybody leads.
     is_halted: bool,
     /// A term was read with which somebody may have led.
     knows_a_term: bool,
     /// When the last epoch reset was reported.
-    reset_told: Option<Moment>,
+    is_reset_reported: Option<Moment>,
     wake: Wake,
 }
 
@@ -145,10 +145,10 @@ impl Candidate {
             shares_waiting: false,
             mismatch: None,
             reported_ttl: None,
-            halt_told: false,
+            is_halt_reported: false,
             is_halted: false,
             knows_a_term: false,
-            reset_told: None,
+            is_reset_reported: None,
             wake: Wake::at_once(),
         }
     }
@@ -268,7 +268,7 @@ impl Candidate {
     fn next_wake(&self, now: Moment) -> Wake {
         let mut wake = Wake::after(now);
         wake.at(self.next_poll);
-        self.voters.iter().filter_map(|watched| watched.poll_at).for_each(|due| wake.at(due));
+        self.voters.iter().filter_map(|tracked| tracked.poll_at).for_each(|due| wake.at(due));
         match &self.state {
             State::Standby => self.campaign_wakes(&mut wake),
             State::Electing(attempt) => {

@@ -34,7 +34,8 @@ impl Voter {
         // In a pattern of Redis, braces are ordinary characters.
         let (before, after) = (format!("{}{{", scope.prefix()), "}:record");
         let pattern = format!("{before}*{after}");
-        let keys = self.pages(timeout, async |link, cursor| link.keys(&pattern, cursor).await).await?;
+        let keys =
+            self.pages(timeout, async |connection, cursor| connection.keys(&pattern, cursor).await).await?;
         let names = keys.iter().filter_map(|key| key.strip_prefix(&before)?.strip_suffix(after));
         Ok(names.map(str::to_owned).collect())
     }
@@ -100,7 +101,10 @@ impl Voter {
         timeout: Duration,
     ) -> Result<Option<BTreeMap<String, String>>, VoterError> {
         let memory = scope.memory_key();
-        let fields = match self.pages(timeout, async |link, cursor| link.fields(memory, cursor).await).await {
+        let fields = match self
+            .pages(timeout, async |connection, cursor| connection.fields(memory, cursor).await)
+            .await
+        {
             Err(error) if error.kind == VoterErrorKind::NoPerm => return Ok(None),
             fields => fields?,
         };
@@ -118,7 +122,7 @@ impl Voter {
         let (mut all, mut cursor) = (Vec::new(), "0".to_owned());
         loop {
             let (next, entries) =
-                self.with_connection(timeout, async |link| page(link, &cursor).await).await?;
+                self.with_connection(timeout, async |connection| page(connection, &cursor).await).await?;
             all.extend(entries);
             if next == "0" {
                 return Ok(all);
@@ -141,7 +145,7 @@ impl Voter {
     ) -> Result<u64, VoterError> {
         let channels: Vec<String> =
             elections.into_iter().map(|election| scope.key(election, "hint")).collect();
-        self.with_connection(timeout, async |link| link.listeners(&channels).await).await
+        self.with_connection(timeout, async |connection| connection.listeners(&channels).await).await
     }
 
     async fn run_admin(
@@ -155,8 +159,8 @@ impl Voter {
         let of_each = elections.iter().flat_map(|name| [scope.key(name, "record"), scope.key(name, "lease")]);
         let keys: Vec<String> = [scope.memory_key().to_owned()].into_iter().chain(of_each).collect();
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-        self.with_connection(timeout, async |link| {
-            let fields = link.run_admin(script, &keys, arguments).await?;
+        self.with_connection(timeout, async |connection| {
+            let fields = connection.run_admin(script, &keys, arguments).await?;
             match fields.first().map(String::as_str) {
                 Some("replica") => Err(VoterError::new(VoterErrorKind::Replica)),
                 _ => Ok(fields),

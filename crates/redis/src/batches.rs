@@ -50,13 +50,13 @@ pub(super) struct Batches(PerLane<Mutex<Queue>>);
 /// The queue of one lane of a connection.
 #[derive(Clone)]
 struct QueueHandle {
-    link: Arc<VoterConnection>,
+    connection: Arc<VoterConnection>,
     lane: Lane,
 }
 
 impl QueueHandle {
     fn lock(&self) -> MutexGuard<'_, Queue> {
-        lock(self.link.batches.0.get(self.lane))
+        lock(self.connection.batches.0.get(self.lane))
     }
 }
 
@@ -162,7 +162,7 @@ impl PendingReply {
 
 impl VoterConnection {
     pub(super) fn ask(self: &Arc<Self>, asked: ScopedRequest, timeout: Duration) -> PendingReply {
-        let queue = QueueHandle { link: Arc::clone(self), lane: Lane::of(timeout) };
+        let queue = QueueHandle { connection: Arc::clone(self), lane: Lane::of(timeout) };
         let (reply, gathers) = {
             let mut state = queue.lock();
             if let Operation::Release { ballot } = asked.request.operation
@@ -249,7 +249,7 @@ impl InFlightPermit {
     }
 
     async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> ScriptReply {
-        let responses = hand_over(self.queue.link.request(slice::from_ref(&asked)), unsent).await?;
+        let responses = hand_over(self.queue.connection.request(slice::from_ref(&asked)), unsent).await?;
         Ok((responses.into_iter().next().unwrap_or_default(), clock::now().at))
     }
 
@@ -295,7 +295,7 @@ impl InFlightPermit {
     }
 
     async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
-        let responses = tokio::time::timeout(limit, self.queue.link.request(asked)).await;
+        let responses = tokio::time::timeout(limit, self.queue.connection.request(asked)).await;
         let received = clock::now().at;
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
             Ok(responses) => responses.into_iter().map(|response| Ok((response, received))).collect(),

@@ -64,21 +64,21 @@ impl Voter {
     /// Why the server cannot be inspected.
     pub async fn inspect(&self, scope: &Scope, patience: Duration) -> Result<Inspection, VoterError> {
         let begun = clock::now().at;
-        self.with_connection(patience, async |link| {
+        self.with_connection(patience, async |connection| {
             let connect = clock::now().at.leader_elapsed(begun);
             let mut lacking = Vec::new();
             let asked = clock::now();
-            let facts = facts(link, &mut lacking).await?;
+            let facts = facts(connection, &mut lacking).await?;
             let clock_offset_us = offset_us(&facts, asked, clock::now().at);
-            let failing = rights(link, scope, &mut lacking).await?;
+            let failing = rights(connection, scope, &mut lacking).await?;
             let may_tidy = !lacking.iter().any(|right| TIDYING.contains(&right.as_str()));
             lacking.retain(|right| !TIDYING.contains(&right.as_str()));
             let channels = [scope.hint_channel().to_owned()];
-            let listeners = link.listeners(&channels).await.ok();
-            let backlog_ttl = link.backlog_ttl().await;
-            let deaf = link.subscribe(&channels).await.err();
+            let listeners = connection.listeners(&channels).await.ok();
+            let backlog_ttl = connection.backlog_ttl().await;
+            let deaf = connection.subscribe(&channels).await.err();
             if deaf.is_none() {
-                link.unsubscribe(scope.hint_channel()).await?;
+                connection.unsubscribe(scope.hint_channel()).await?;
             }
             Ok(Inspection {
                 connect,
@@ -97,10 +97,10 @@ impl Voter {
 }
 
 async fn facts(
-    link: &VoterConnection,
+    connection: &VoterConnection,
     lacking: &mut Vec<String>,
 ) -> Result<BTreeMap<String, String>, VoterError> {
-    let text = match link.info(&[]).await {
+    let text = match connection.info(&[]).await {
         Ok(text) => text,
         Err(error) if error.kind == VoterErrorKind::NoPerm => {
             lacking.push("+info".to_owned());
@@ -120,12 +120,12 @@ fn offset_us(facts: &BTreeMap<String, String>, asked: Now, answered: Moment) -> 
 
 /// Adds missing rights to `lacking`, and returns commands that fail for other reasons.
 async fn rights(
-    link: &VoterConnection,
+    connection: &VoterConnection,
     scope: &Scope,
     lacking: &mut Vec<String>,
 ) -> Result<Vec<(String, VoterError)>, VoterError> {
     let keys = [scope.memory_key(), scope.record_key(), scope.lease_key()];
-    let refused = match link.run_admin(&PROBE, &keys, &[scope.hint_channel()]).await {
+    let refused = match connection.run_admin(&PROBE, &keys, &[scope.hint_channel()]).await {
         Ok(refused) => refused,
         Err(failure) => return Ok(vec![("EVALSHA".to_owned(), failure)]),
     };

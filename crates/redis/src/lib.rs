@@ -180,11 +180,11 @@ impl Voter {
     pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
         let (mut used, began) = (None, clock::now().at);
         let asked = tokio::time::timeout(timeout, async {
-            let (link, _) = used.insert((self.shared.link(timeout).await?, clock::now().at));
+            let (connection, _) = used.insert((self.shared.connection(timeout).await?, clock::now().at));
             let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
             let (mut request, may_be_unused) = (*request, !lock(&self.shared.known).has_seen_floor);
-            let is_used = link.prepare(&mut request.operation, may_be_unused).await?;
-            let answering = link.ask(ScopedRequest { scope: scope.clone(), request, who }, timeout);
+            let is_used = connection.prepare(&mut request.operation, may_be_unused).await?;
+            let answering = connection.ask(ScopedRequest { scope: scope.clone(), request, who }, timeout);
             let (response, received) = answering.reply().await?;
             let mut parsed = wire::parse_response(scope, request.operation, &response);
             if is_used
@@ -199,23 +199,24 @@ impl Voter {
                 |failure: &VoterError| failure.kind == VoterErrorKind::Malformed && !is_about_data;
             if parsed.as_ref().is_err_and(is_unreadable) {
                 // Later responses on this connection may then belong to other requests.
-                link.set_broken();
+                connection.set_broken();
             }
             Ok((parsed?, received))
         })
         .await
         .unwrap_or_else(|_| Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout))));
-        if let Some((link, sent)) = &used {
+        if let Some((connection, sent)) = &used {
             match asked.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
-                Some(error) => self.shared.note_error(link, error, *sent, timeout),
-                None => self.shared.retry_subscriptions(link, timeout),
+                Some(error) => self.shared.note_error(connection, error, *sent, timeout),
+                None => self.shared.retry_subscriptions(connection, timeout),
             }
         }
         match asked {
             Ok((wire::ParsedResponse { response, details, error: failure }, received)) => {
                 let took = received.leader_elapsed(began);
                 lock(&self.shared.known).answered(scope, &request.operation, &response, received, took);
-                let version = || used.map(|(link, _)| link.version().to_owned()).unwrap_or_default();
+                let version =
+                    || used.map(|(connection, _)| connection.version().to_owned()).unwrap_or_default();
                 let details = details.map(|details| Details { server_version: version(), ..details });
                 Reply { response, received, details, error: failure }
             }

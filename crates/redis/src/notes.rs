@@ -139,7 +139,8 @@ impl Voter {
                 .iter()
                 .flat_map(|note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()]),
         );
-        let kinds = self.with_connection(timeout, async |link| link.note(keys, &arguments).await).await?;
+        let kinds =
+            self.with_connection(timeout, async |connection| connection.note(keys, &arguments).await).await?;
         let read = |note: &[String]| {
             let [name, text, left] = note else { return None };
             let left = Duration::from_millis(left.parse().ok()?);

@@ -34,9 +34,9 @@ elseif step == 'open' then
 end
 -- The history and the operators' requests. The other notes expire soon.
 redis.call('DEL', MEMORY .. ':notes:history')
--- The history of sets is on 64 shelves.
-for shelf = 0, 63 do
-  redis.call('DEL', MEMORY .. ':notes:history:' .. shelf)
+-- The history of sets is in 64 buckets.
+for bucket = 0, 63 do
+  redis.call('DEL', MEMORY .. ':notes:history:' .. bucket)
 end
 redis.call('DEL', MEMORY .. ':notes:wishes')
 -- In the background, if the user may.

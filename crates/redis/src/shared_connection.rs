@@ -55,7 +55,7 @@ type Attempt = watch::Receiver<Option<Opened>>;
 /// The one connection, and the attempts to open the next.
 #[derive(Default)]
 pub(super) struct ConnectionState {
-    link: Option<Arc<VoterConnection>>,
+    connection: Option<Arc<VoterConnection>>,
     /// When the last connection was opened. A change ends all attempts.
     opened: watch::Sender<Moment>,
     lanes: PerLane<LaneState>,
@@ -72,11 +72,11 @@ struct LaneState {
 
 impl ConnectionState {
     fn connected(&self) -> Option<Arc<VoterConnection>> {
-        self.link.as_ref().filter(|link| !link.is_broken()).cloned()
+        self.connection.as_ref().filter(|connection| !connection.is_broken()).cloned()
     }
 
-    fn is_present(&self, link: &Arc<VoterConnection>) -> bool {
-        self.link.as_ref().is_some_and(|present| Arc::ptr_eq(present, link))
+    fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
+        self.connection.as_ref().is_some_and(|present| Arc::ptr_eq(present, connection))
     }
 }
 
@@ -89,15 +89,15 @@ impl Voter {
     ) -> Result<T, VoterError> {
         let mut used = None;
         let acting = async {
-            let (link, _) = used.insert((self.shared.link(timeout).await?, clock::now().at));
-            act(link).await
+            let (connection, _) = used.insert((self.shared.connection(timeout).await?, clock::now().at));
+            act(connection).await
         };
         let acted = tokio::time::timeout(timeout, acting).await;
         let acted = acted.unwrap_or_else(|_| {
             Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
         });
-        if let (Some((link, sent)), Err(error)) = (&used, &acted) {
-            self.shared.note_error(link, error, *sent, timeout);
+        if let (Some((connection, sent)), Err(error)) = (&used, &acted) {
+            self.shared.note_error(connection, error, *sent, timeout);
         }
         acted.map_err(|error| error.of_user(self.username()))
     }
@@ -105,13 +105,13 @@ impl Voter {
 
 impl ConnectedVoter {
     /// The open connection, or the result of an attempt to open one.
-    pub(super) async fn link(self: &Arc<Self>, timeout: Duration) -> Opened {
+    pub(super) async fn connection(self: &Arc<Self>, timeout: Duration) -> Opened {
         let (suspect, attempt) = {
             let mut state = lock(&self.state);
             match state.connected() {
-                Some(link) if link.liveness.suspect_for().is_none() => return Ok(link),
+                Some(connection) if connection.liveness.suspect_for().is_none() => return Ok(connection),
                 suspect => {
-                    state.link.clone_from(&suspect);
+                    state.connection.clone_from(&suspect);
                     (suspect, self.attempt(&mut state, timeout))
                 }
             }
@@ -123,23 +123,23 @@ impl ConnectedVoter {
     /// Notes that a request with this timeout, which was sent at `sent`, has failed.
     pub(super) fn note_error(
         self: &Arc<Self>,
-        link: &Arc<VoterConnection>,
+        connection: &Arc<VoterConnection>,
         error: &VoterError,
         sent: Moment,
         timeout: Duration,
     ) {
         // A timeout is shown as one of the name service while a look-up hangs.
         if matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Dns) {
-            link.note_timeout(sent);
+            connection.note_timeout(sent);
         } else {
-            self.replace(link, error.kind, timeout);
+            self.replace(connection, error.kind, timeout);
         }
     }
 
     /// Begins to replace a connection because of an error, unless it is too early for that.
     pub(super) fn replace(
         self: &Arc<Self>,
-        link: &Arc<VoterConnection>,
+        connection: &Arc<VoterConnection>,
         kind: VoterErrorKind,
         timeout: Duration,
     ) {
@@ -147,7 +147,7 @@ impl ConnectedVoter {
         let last = state.lanes.get(Lane::of(timeout)).attempted.latest(*state.opened.borrow());
         let is_due = clock::now().at.leader_elapsed(last) >= pause_after(kind);
         // The next request replaces a broken connection.
-        if is_due && state.is_present(link) && !link.is_broken() {
+        if is_due && state.is_present(connection) && !connection.is_broken() {
             self.attempt(&mut state, timeout);
         }
     }
@@ -186,7 +186,8 @@ impl ConnectedVoter {
             let own = state.lanes.get_mut(lane);
             let is_own = |attempt: &mut Attempt| attempt.same_channel(&outcome_sender.subscribe());
             if own.attempt.take_if(is_own).is_none() {
-                let winner = state.link.clone().ok_or_else(|| VoterError::new(VoterErrorKind::Unreachable));
+                let winner =
+                    state.connection.clone().ok_or_else(|| VoterError::new(VoterErrorKind::Unreachable));
                 outcome_sender.send_replace(Some(winner));
                 return;
             }
@@ -196,7 +197,7 @@ impl ConnectedVoter {
             state.lanes.iter_mut().for_each(|other| other.attempt = None);
             state.opened.send_replace(now);
             // It stays open, and receives notifications, until the new connection has subscribed.
-            (Arc::clone(&new), state.link.replace(new).filter(|old| !old.is_broken()))
+            (Arc::clone(&new), state.connection.replace(new).filter(|old| !old.is_broken()))
         };
         drop(outcome_sender);
         // Only after the state was set: a listener that is added from now on subscribes by itself.
@@ -238,8 +239,8 @@ impl ConnectedVoter {
     }
 
     /// Whether this is the present connection, even if it is broken.
-    pub(super) fn is_present(&self, link: &Arc<VoterConnection>) -> bool {
-        lock(&self.state).is_present(link)
+    pub(super) fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
+        lock(&self.state).is_present(connection)
     }
 }
 

@@ -58,9 +58,9 @@ impl Voter {
             of_this_scope.retain(|(_, listener)| !listener.is_closed());
             of_this_scope.push((notification, listener));
         }
-        let (link, runtime) = (self.shared.connected()?, tokio::runtime::Handle::try_current().ok()?);
+        let (connection, runtime) = (self.shared.connected()?, tokio::runtime::Handle::try_current().ok()?);
         let (shared, channel) = (Arc::clone(&self.shared), scope.keys.notification.clone());
-        Some(runtime.spawn(async move { shared.subscribe(&link, &[channel]).await }))
+        Some(runtime.spawn(async move { shared.subscribe(&connection, &[channel]).await }))
     }
 
     /// Removes a listener of this scope's releases. The last one to go ends the subscription.
@@ -75,9 +75,11 @@ impl Voter {
             listeners.remove(&scope.keys.notification);
             lock(&self.shared.failed_subscriptions).remove(&scope.keys.notification);
         }
-        if let (Some(link), Ok(runtime)) = (self.shared.connected(), tokio::runtime::Handle::try_current()) {
+        if let (Some(connection), Ok(runtime)) =
+            (self.shared.connected(), tokio::runtime::Handle::try_current())
+        {
             let (shared, channel) = (Arc::clone(&self.shared), scope.keys.notification.clone());
-            runtime.spawn(async move { shared.unsubscribe(&link, channel).await });
+            runtime.spawn(async move { shared.unsubscribe(&connection, channel).await });
         }
     }
 }
@@ -100,33 +102,37 @@ impl ConnectedVoter {
     }
 
     /// Replaces the connection if a subscription has failed. Only a new connection tries it again.
-    pub(super) fn retry_subscriptions(self: &Arc<Self>, link: &Arc<VoterConnection>, timeout: Duration) {
+    pub(super) fn retry_subscriptions(
+        self: &Arc<Self>,
+        connection: &Arc<VoterConnection>,
+        timeout: Duration,
+    ) {
         let failure = lock(&self.failed_subscriptions).values().next().map(|error| error.kind);
         // Until then the failure may be that of the connection before.
-        if let Some(kind) = failure.filter(|_| link.has_subscribed.load(Ordering::Relaxed)) {
-            self.replace(link, kind, timeout);
+        if let Some(kind) = failure.filter(|_| connection.has_subscribed.load(Ordering::Relaxed)) {
+            self.replace(connection, kind, timeout);
         }
     }
 
     /// Subscribes on a connection, and notes which channels the server refused.
-    pub(super) async fn subscribe(&self, link: &Arc<VoterConnection>, channels: &[String]) {
+    pub(super) async fn subscribe(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
         for together in channels.chunks(MOST_TOGETHER) {
-            if self.is_present(link) {
-                self.subscribe_together(link, together).await;
+            if self.is_present(connection) {
+                self.subscribe_together(connection, together).await;
             }
         }
     }
 
-    async fn subscribe_together(&self, link: &Arc<VoterConnection>, channels: &[String]) {
-        let together = link.subscribe(channels).await;
+    async fn subscribe_together(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
+        let together = connection.subscribe(channels).await;
         let is_denied = |error: &VoterError| error.kind == VoterErrorKind::NoPerm;
         let outcomes = if channels.len() > 1 && together.as_ref().is_err_and(is_denied) {
             // If the right to one channel is missing, the server refuses the whole command.
-            join_all(channels.iter().map(|channel| link.subscribe(slice::from_ref(channel)))).await
+            join_all(channels.iter().map(|channel| connection.subscribe(slice::from_ref(channel)))).await
         } else {
             vec![together; channels.len()]
         };
-        if !self.is_present(link) {
+        if !self.is_present(connection) {
             return;
         }
         let mut given_up = Vec::new();
@@ -146,16 +152,16 @@ impl ConnectedVoter {
         }
         // If the listeners left before this command was sent, nothing else ends the subscription.
         for channel in given_up {
-            let _ = link.unsubscribe(channel).await;
+            let _ = connection.unsubscribe(channel).await;
         }
     }
 
     /// Ends a subscription, unless there is a new listener: the server may get the two commands in either order.
-    pub(super) async fn unsubscribe(&self, link: &Arc<VoterConnection>, channel: String) {
+    pub(super) async fn unsubscribe(&self, connection: &Arc<VoterConnection>, channel: String) {
         // If it fails, messages arrive without a listener, which does no harm.
-        let _ = link.unsubscribe(&channel).await;
+        let _ = connection.unsubscribe(&channel).await;
         if lock(&self.listeners).contains_key(&channel) {
-            self.subscribe(link, slice::from_ref(&channel)).await;
+            self.subscribe(connection, slice::from_ref(&channel)).await;
         }
     }
 }

@@ -5,7 +5,7 @@
 //!
 //! All alarms of a runtime share one timer of the kernel, because a process may have as many alarms as elections.
 
-mod clockwork;
+mod timer_queue;
 
 use std::future::poll_fn;
 use std::io;
@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use self::clockwork::{Clockwork, Ring};
+use self::timer_queue::{Ring, TimerQueue};
 
 /// The shortest wait. It leaves the processor to other tasks even if the core always wants to wake now, and 50 µs are
 /// well below the round trip to any voter.
@@ -23,7 +23,7 @@ const SHORTEST_WAIT: Duration = Duration::from_micros(50);
 
 /// Wakes a task at an instant of the boot clock, which also counts the time of a suspend.
 pub struct Alarm {
-    clockwork: Arc<Clockwork>,
+    timer_queue: Arc<TimerQueue>,
     /// The requested instant, and when the alarm rings.
     armed: Option<(Moment, Ring)>,
 }
@@ -35,7 +35,7 @@ impl Alarm {
     ///
     /// The kernel has no descriptor or no memory left.
     pub fn new() -> io::Result<Self> {
-        Ok(Self { clockwork: Clockwork::present()?, armed: None })
+        Ok(Self { timer_queue: TimerQueue::present()?, armed: None })
     }
 
     /// Returns when a clock that was before `instant` at `now` reaches it. Dropping the future and calling this again
@@ -49,13 +49,13 @@ impl Alarm {
             Some((armed, ring)) if armed == instant => ring,
             _ => {
                 self.disarm();
-                let ring = self.clockwork.add(now.plus(pause(instant, now)).boot_ns())?;
+                let ring = self.timer_queue.add(now.plus(pause(instant, now)).boot_ns())?;
                 self.armed = Some((instant, ring));
                 ring
             }
         };
         poll_fn(|context| {
-            let has_rung = self.clockwork.has_rung(ring, context.waker());
+            let has_rung = self.timer_queue.has_rung(ring, context.waker());
             if has_rung { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
@@ -65,7 +65,7 @@ impl Alarm {
 
     fn disarm(&mut self) {
         if let Some((_, ring)) = self.armed.take() {
-            self.clockwork.remove(ring);
+            self.timer_queue.remove(ring);
         }
     }
 }

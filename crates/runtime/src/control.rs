@@ -51,57 +51,59 @@ pub enum ForeignRecord {
 /// The owner's side.
 #[derive(Clone, Debug)]
 pub struct CandidateControl {
-    wish: watch::Sender<DesiredState>,
+    desired: watch::Sender<DesiredState>,
     progress: watch::Receiver<ElectionProgress>,
 }
 
 pub(super) struct ControlReceiver {
-    pub(super) wish: watch::Receiver<DesiredState>,
+    pub(super) desired: watch::Receiver<DesiredState>,
     pub(super) progress: watch::Sender<ElectionProgress>,
 }
 
 impl CandidateControl {
     /// Both sides. The candidate campaigns until told otherwise.
     pub(super) fn new() -> (Self, ControlReceiver) {
-        let (wish, wished) = watch::channel(DesiredState { campaign: true, over: 0, defer: Duration::ZERO });
+        let (desired, desired_receiver) =
+            watch::channel(DesiredState { campaign: true, over: 0, defer: Duration::ZERO });
         let (progress, progressed) = watch::channel(ElectionProgress::default());
-        (Self { wish, progress: progressed }, ControlReceiver { wish: wished, progress })
+        (Self { desired, progress: progressed }, ControlReceiver { desired: desired_receiver, progress })
     }
 
     /// Wakes the election's task when the desired state is set, be it to the same.
     pub(super) fn waker(&self) -> watch::Sender<DesiredState> {
-        self.wish.clone()
+        self.desired.clone()
     }
 
     /// Campaigns from now on.
     pub fn campaign(&self) {
-        self.wish.send_modify(|wish| wish.campaign = true);
+        self.desired.send_modify(|desired| desired.campaign = true);
     }
 
     /// Stops campaigning, and gives up a present attempt or leadership.
     pub fn stop_campaigning(&self) {
-        self.wish.send_modify(|wish| wish.campaign = false);
+        self.desired.send_modify(|desired| desired.campaign = false);
     }
 
     /// Ends the leadership of this term, if there still is one, and does not campaign until told to.
     pub fn end(&self, term: Term) {
-        self.wish
-            .send_modify(|wish| *wish = DesiredState { campaign: false, over: wish.over.max(term), ..*wish });
+        self.desired.send_modify(|desired| {
+            *desired = DesiredState { campaign: false, over: desired.over.max(term), ..*desired }
+        });
     }
 
     /// Ends the leadership of this term, if there still is one, and goes on campaigning as before.
     pub fn hand_over(&self, term: Term) {
-        self.wish.send_modify(|wish| wish.over = wish.over.max(term));
+        self.desired.send_modify(|desired| desired.over = desired.over.max(term));
     }
 
     /// Sets how long to leave a free election to others before asking for the lease; [`Duration::MAX`]: for ever.
     pub fn defer(&self, by: Duration) {
-        self.wish.send_if_modified(|wish| std::mem::replace(&mut wish.defer, by) != by);
+        self.desired.send_if_modified(|desired| std::mem::replace(&mut desired.defer, by) != by);
     }
 
     /// Whether the owner wants it to lead.
     pub(super) fn is_campaigning(&self) -> bool {
-        self.wish.borrow().campaign
+        self.desired.borrow().campaign
     }
 
     /// Notifies about progress. An error means that the election's task has ended.

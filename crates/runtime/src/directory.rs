@@ -18,7 +18,7 @@ use tokio::sync::watch;
 use super::ElectionTask;
 use super::candidate_info::CandidateInfo;
 use super::control::{CandidateControl, ElectionProgress};
-use super::leadership::ElectionHandle;
+use super::handle::ElectionHandle;
 use super::metrics_sink::MetricsSink;
 use super::resigning::Resigner;
 use super::steering::Switcher;
@@ -31,7 +31,7 @@ const AWAY_PART_OF_TTL: u32 = 4;
 /// What others can read about an election, and request from it.
 pub struct ElectionEntry {
     /// Who leads.
-    pub leadership: ElectionHandle,
+    pub handle: ElectionHandle,
     /// Verifies the leadership by a quorum round.
     pub verifier: Verifier,
     /// Requests a handover.
@@ -45,7 +45,7 @@ pub struct ElectionEntry {
 
 impl ElectionEntry {
     fn set_worker_healthy(&self, is_healthy: bool) {
-        self.leadership.set_unhealthy(!is_healthy);
+        self.handle.set_unhealthy(!is_healthy);
         if is_healthy { self.control.campaign() } else { self.control.stop_campaigning() }
     }
 }
@@ -104,14 +104,14 @@ impl Directory {
     #[must_use]
     pub fn enter(&self, election: &ElectionTask, switcher: Switcher) -> Arc<ElectionEntry> {
         let entry = Arc::new(ElectionEntry {
-            leadership: election.leadership.clone(),
+            handle: election.handle.clone(),
             verifier: election.verifier.clone(),
             resigner: election.resigner.clone(),
             switcher,
             progress: election.control.progress(),
             control: election.control.clone(),
         });
-        let name = entry.leadership.candidate_info().election.clone();
+        let name = entry.handle.candidate_info().election.clone();
         self.shared.entries.send_modify(|entries| {
             if self.shared.is_unhealthy.load(Ordering::Relaxed) {
                 entry.set_worker_healthy(false);
@@ -125,7 +125,9 @@ impl Directory {
     pub fn set_worker_healthy(&self, is_healthy: bool) {
         self.shared.entries.send_if_modified(|entries| {
             self.shared.is_unhealthy.store(!is_healthy, Ordering::Relaxed);
-            entries.values().for_each(|entry| entry.set_worker_healthy(is_healthy));
+            for entry in entries.values() {
+                entry.set_worker_healthy(is_healthy);
+            }
             false
         });
     }
@@ -135,7 +137,7 @@ impl Directory {
         if !self.is_set() {
             return;
         }
-        let name = &entry.leadership.candidate_info().election;
+        let name = &entry.handle.candidate_info().election;
         self.shared.entries.send_if_modified(|entries| {
             let is_it = entries.get(name).is_some_and(|present| Arc::ptr_eq(present, entry));
             is_it && entries.remove(name).is_some()
@@ -217,7 +219,7 @@ impl Directory {
     pub fn is_away(&self, now: Moment) -> bool {
         now.boot_ns() < self.shared.away_until_boot_ns.load(Ordering::Relaxed)
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
-            || self.shared.entries.borrow().values().any(|entry| entry.leadership.is_stuck())
+            || self.shared.entries.borrow().values().any(|entry| entry.handle.is_stuck())
     }
 }
 

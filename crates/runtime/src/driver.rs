@@ -28,9 +28,9 @@ use self::releasing::Releasing;
 use self::shutdown::ShutdownState;
 use self::waiting::LoggedWaits;
 use super::control::ElectionProgress;
+use super::handle::ElectionHandle;
 use super::in_flight::{CompletedRequest, InFlight};
-use super::leadership::ElectionHandle;
-use super::metrics_sink::{Fact, MetricsSink, OperationKind};
+use super::metrics_sink::{MetricEvent, MetricsSink, OperationKind};
 use super::port::{BoxFuture, VoterPort, Work};
 use super::predecessor::Predecessor;
 use super::renewals::Renewals;
@@ -89,7 +89,7 @@ struct Driver<V: ?Sized, W> {
     member: Option<u64>,
     core: Candidate,
     in_flight: InFlight<V>,
-    leadership: ElectionHandle,
+    handle: ElectionHandle,
     metrics_sink: Arc<dyn MetricsSink>,
     work: W,
     work_state: WorkState,
@@ -128,7 +128,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     fn new(
         core: Candidate,
         settings: &ElectionSettings,
-        leadership: ElectionHandle,
+        handle: ElectionHandle,
         voters: Vec<Arc<V>>,
         work: W,
         report: Arc<dyn MetricsSink>,
@@ -139,7 +139,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             member: None,
             voter_health: VoterHealth::new(&settings.candidate_info, voters.iter().map(|voter| voter.log())),
             in_flight: InFlight::new(voters, settings.timing.voter_timeout),
-            leadership,
+            handle,
             metrics_sink: report,
             work,
             work_state: WorkState::Idle,
@@ -188,26 +188,25 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             while let Some(action) = self.core.poll_action() {
                 confirms += usize::from(self.act(now, &action) == Some(OperationKind::Confirm));
             }
-            let is_renewal = !verifies
-                && self.leading_term.is_some()
-                && confirms >= self.leadership.candidate_info().quorum();
+            let is_renewal =
+                !verifies && self.leading_term.is_some() && confirms >= self.handle.candidate_info().quorum();
             if is_renewal && self.renewals.sent(now.at) {
-                self.metrics_sink.note(Fact::RenewalFailed);
+                self.metrics_sink.note(MetricEvent::RenewalFailed);
             }
-            self.leadership.report_jeopardy(now);
+            self.handle.report_jeopardy(now);
         }
     }
 
     fn begin_turn(&mut self, now: Now) {
-        self.leadership.stepped(now.at);
-        if let Some(claim) = self.leadership.claim()
+        self.handle.stepped(now.at);
+        if let Some(claim) = self.handle.claim()
             && !claim.holds(now.at)
             && self.last_turn.is_before(claim.hard)
         {
             let late_ms = whole_ms(now.at.leader_elapsed(claim.until));
-            tracing::error!(election = %self.leadership.candidate_info().election, term = claim.term, late_ms,
+            tracing::error!(election = %self.handle.candidate_info().election, term = claim.term, late_ms,
                 "overrun: the leader was suspended or starved of CPU past the end of its lease");
-            self.metrics_sink.note(Fact::Overrun);
+            self.metrics_sink.note(MetricEvent::Overrun);
         }
         self.last_turn = now.at;
     }
@@ -231,7 +230,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
 
     fn work_stopped(&mut self, reason: EndReason) {
         self.work_state = WorkState::Idle;
-        self.leadership.withdraw(clock::now(), reason);
+        self.handle.withdraw(clock::now(), reason);
         self.turn(Event::WorkStopped);
     }
 
@@ -240,7 +239,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if self.shutdown.is_some() && self.leading_term.is_none() {
             return;
         }
-        let names = &self.leadership.candidate_info().voters;
+        let names = &self.handle.candidate_info().voters;
         let Some(voter) = names.iter().position(|name| **name == *notification.voter) else { return };
         self.predecessor.notified(clock::now().at);
         self.turn(Event::ReleaseNotification { voter, released: notification.released });

@@ -13,9 +13,8 @@ mod directory;
 mod driver;
 mod events;
 mod gate_metrics;
-mod group;
+mod handle;
 mod in_flight;
-mod leadership;
 #[cfg(feature = "metrics")]
 pub mod metrics;
 mod metrics_sink;
@@ -26,6 +25,7 @@ mod predecessor;
 mod randomness;
 mod renewals;
 mod resigning;
+mod set_status;
 mod status;
 pub mod steering;
 mod verify;
@@ -47,16 +47,16 @@ pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecor
 pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{GateErrorKind, GateName};
-pub use group::SetStatus;
-pub use leadership::ElectionHandle;
+pub use handle::ElectionHandle;
 pub use metrics_sink::{
-    AttemptResult, ENDS, ElectionReason, Fact, JobEnd, MetricsSink, OperationKind, WorkEnd, end_word,
+    AttemptResult, ENDS, ElectionReason, JobEnd, MetricEvent, MetricsSink, OperationKind, WorkEnd, end_word,
     reset_word,
 };
 pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node, ReleaseListener};
 pub use observed::VoterState;
 pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
 pub use resigning::Resigner;
+pub use set_status::SetStatus;
 pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
 pub use steering::{Pause, Preference, Tenure};
 pub use verify::Verifier;
@@ -130,7 +130,7 @@ pub struct LockLog {
 /// An election that is ready to [`run`](Self::run). Its handles work before that.
 pub struct ElectionTask {
     /// Reads the state of the election.
-    pub leadership: ElectionHandle,
+    pub handle: ElectionHandle,
     /// Verifies the leadership by a quorum round.
     pub verifier: Verifier,
     /// Starts and stops campaigning. The candidate campaigns unless told otherwise.
@@ -169,7 +169,7 @@ impl ElectionTask {
         let patience = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
         let (verifier, rounds) = Verifier::new(control.waker(), patience);
         Self {
-            leadership: ElectionHandle::new(settings.candidate_info.clone(), clock::now()),
+            handle: ElectionHandle::new(settings.candidate_info.clone(), clock::now()),
             verifier,
             control,
             control_receiver,
@@ -235,7 +235,7 @@ impl ElectionTask {
             control: self.control_receiver,
             resignations: self.resignations,
         };
-        driver::Running::new(candidate, &self.settings, self.leadership, asked, dependencies)
+        driver::Running::new(candidate, &self.settings, self.handle, asked, dependencies)
     }
 }
 

@@ -111,7 +111,7 @@ impl From<&Operation> for OperationKind {
 
 /// An event for metrics.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Fact {
+pub enum MetricEvent {
     /// An attempt to be elected ended.
     Attempt(AttemptResult),
     /// This candidate became leader.
@@ -191,10 +191,10 @@ pub enum Fact {
 /// Receives events for metrics.
 pub trait MetricsSink: Send + Sync {
     /// Counts an event. Must not block.
-    fn note(&self, fact: Fact);
+    fn note(&self, event: MetricEvent);
 }
 
 /// Ignores all events.
 impl MetricsSink for () {
-    fn note(&self, _: Fact) {}
+    fn note(&self, _: MetricEvent) {}
 }

@@ -8,7 +8,7 @@ use quorate_proto::{Ballot, LeaseKey, Moment, Now, Standing, Term, VoterIndex, V
 
 use super::claim::Claim;
 use super::events::{Leader, Transition, rfc3339};
-use super::leadership::Steered;
+use super::handle::OperatorState;
 use super::status::{ForeignKey, InertReason, Phase, StandingWord, VoterStatus};
 use super::waiting::Wait;
 
@@ -133,9 +133,9 @@ pub(super) struct Observations {
     pub(super) observed: Option<ObservedLeader>,
     /// When this candidate first saw the observed leader.
     pub(super) leader_since: Option<Moment>,
-    pub(super) is_jeopardy_told: bool,
+    pub(super) is_jeopardy_reported: bool,
     pub(super) event_id: u64,
-    pub(super) steered: Steered,
+    pub(super) operator_state: OperatorState,
     /// Boxed, because a leader has none.
     pub(super) wait: Option<Box<Wait>>,
     voters: Vec<Voter>,
@@ -150,9 +150,9 @@ impl Observations {
             role_since_us: now.wall_us,
             observed: None,
             leader_since: None,
-            is_jeopardy_told: false,
+            is_jeopardy_reported: false,
             event_id: 0,
-            steered: Steered::default(),
+            operator_state: OperatorState::default(),
             wait: None,
             voters: std::iter::repeat_with(Voter::default).take(voters).collect(),
             transitions: VecDeque::new(),
@@ -161,7 +161,7 @@ impl Observations {
 
     /// What this candidate does. If it would not lead now because of a pause, it is `Paused`.
     pub(super) fn phase(&self, claim: Option<&Claim>, now: Moment) -> Phase {
-        let is_paused = self.steered.pause.is_some();
+        let is_paused = self.operator_state.pause.is_some();
         match (self.activity, self.activity.phase(claim, now)) {
             // A program that has stopped campaigning is shown the pause, too.
             (_, Phase::Observing) | (CandidateActivity::Resigned(None), Phase::Resigned) if is_paused => {
@@ -173,7 +173,7 @@ impl Observations {
 
     pub(super) fn begin_role(&mut self, now: Now) {
         self.role_since_us = now.wall_us;
-        self.is_jeopardy_told = false;
+        self.is_jeopardy_reported = false;
         self.activity = CandidateActivity::Observing;
     }
 

@@ -33,7 +33,7 @@ struct PreviousLeader {
     records: BTreeMap<VoterIndex, Instance>,
     /// A voter has cleared up its record, because it had not been renewed for longer than its ttl.
     is_cleared_up: bool,
-    is_silence_told: bool,
+    is_silence_logged: bool,
     end: End,
 }
 
@@ -46,7 +46,7 @@ impl PreviousLeader {
             is_sign_certain: false,
             records: BTreeMap::new(),
             is_cleared_up: false,
-            is_silence_told: false,
+            is_silence_logged: false,
             end,
         }
     }
@@ -140,8 +140,8 @@ impl Predecessor {
     }
 
     /// Notes the record that a voter showed.
-    pub(super) fn observed(&mut self, leader: Option<Ballot>, sight: ObservedRecord<'_>) {
-        let ObservedRecord { voter, observation, received, renewed } = sight;
+    pub(super) fn observed(&mut self, leader: Option<Ballot>, poll: ObservedRecord<'_>) {
+        let ObservedRecord { voter, observation, received, renewed } = poll;
         if let Some(ballot) =
             leader.filter(|&ballot| self.seen.as_ref().is_none_or(|seen| seen.ballot != ballot))
         {
@@ -175,7 +175,7 @@ impl Predecessor {
             (seen.last_sign, seen.is_sign_certain) = (seen.last_sign.latest(received), true);
             // The leader still renews, so the notification was not about its release.
             self.notified = None;
-            (seen.is_cleared_up, seen.is_silence_told) = (false, false);
+            (seen.is_cleared_up, seen.is_silence_logged) = (false, false);
         } else if has_lapsed {
             seen.end = End::Lapsed;
         }
@@ -195,10 +195,10 @@ impl Predecessor {
 
     /// Whether the leader with this ballot has not renewed for so long that it may have crashed. True only once.
     pub(super) fn falls_silent(&mut self, ballot: Ballot, now: Moment) -> bool {
-        let seen = self.seen.as_mut().filter(|seen| seen.ballot == ballot && !seen.is_silence_told);
+        let seen = self.seen.as_mut().filter(|seen| seen.ballot == ballot && !seen.is_silence_logged);
         let Some(seen) = seen else { return false };
-        seen.is_silence_told = now.leader_elapsed(seen.last_sign) >= seen.ttl / SOON_OF_TTL;
-        seen.is_silence_told
+        seen.is_silence_logged = now.leader_elapsed(seen.last_sign) >= seen.ttl / SOON_OF_TTL;
+        seen.is_silence_logged
     }
 
     /// Why this candidate could be elected, and how long nobody had led, if that is known. Forgets the leader before.
@@ -334,9 +334,9 @@ mod tests {
             (0..3).for_each(|voter| show(&mut predecessor, voter, 1, false, false));
             let removed = observation(RecordLocation::Nowhere, 70, Ballot(7), true);
             for voter in 0..3 {
-                let sight =
+                let poll =
                     ObservedRecord { voter, observation: &removed, received: at(second), renewed: true };
-                predecessor.observed(None, sight);
+                predecessor.observed(None, poll);
             }
             assert_eq!(predecessor.succeeded(at(20)).0, why);
         }
@@ -350,8 +350,8 @@ mod tests {
             let mut cleared = observation(place, 70, OTHER, true);
             cleared.seen.holder = None;
             for voter in 0..3 {
-                let sight = ObservedRecord { voter, observation: &cleared, received: at(2), renewed: true };
-                predecessor.observed(None, sight);
+                let poll = ObservedRecord { voter, observation: &cleared, received: at(2), renewed: true };
+                predecessor.observed(None, poll);
             }
             assert_eq!(predecessor.succeeded(at(2)), (ElectionReason::Expired, Some(Duration::from_secs(1))));
         }

@@ -44,7 +44,7 @@ use self::sync::Steering;
 use super::control::CandidateControl;
 use super::directory::Directory;
 use super::events::ElectionEvent;
-use super::leadership::ElectionHandle;
+use super::handle::ElectionHandle;
 
 /// The notes are read once per ttl, and at least this often. Candidates are notified of operator requests, so this is
 /// for those that missed the notification.
@@ -103,7 +103,7 @@ pub(super) fn steering(
 ) -> (SteeringPorts, impl Future<Output = ()> + Send + use<>) {
     let (changes, change_queue) = mpsc::unbounded_channel();
     let (events, event_queue) = mpsc::unbounded_channel();
-    let (recorder, recorded) = mpsc::unbounded_channel();
+    let (recorder, history_queue) = mpsc::unbounded_channel();
     let (switcher, switchovers) = switchover_channel();
     let (present_store, note_stores) = watch::channel(note_store.clone());
     let closing = CancellationToken::new();
@@ -112,7 +112,7 @@ pub(super) fn steering(
         let steering =
             Steering::new(present_store, settings, recorder).run(change_queue, event_queue, &closing);
         let switching = closing.run_until_cancelled(switching::follow(note_stores, switchovers));
-        tokio::join!(steering, recording::keep(note_store, recorded, &closing), switching);
+        tokio::join!(steering, recording::keep(note_store, history_queue, &closing), switching);
     };
     (ports, task)
 }

@@ -119,22 +119,22 @@ fn info(identity: &str) -> CandidateInfo {
 
 /// What was reported.
 #[derive(Default)]
-struct Facts(Mutex<Vec<Fact>>);
+struct Facts(Mutex<Vec<MetricEvent>>);
 
 impl MetricsSink for Facts {
-    fn note(&self, fact: Fact) {
-        self.0.lock().unwrap().push(fact);
+    fn note(&self, event: MetricEvent) {
+        self.0.lock().unwrap().push(event);
     }
 }
 
 impl Facts {
-    fn has(&self, wanted: impl Fn(&Fact) -> bool) -> bool {
+    fn has(&self, wanted: impl Fn(&MetricEvent) -> bool) -> bool {
         self.0.lock().unwrap().iter().any(wanted)
     }
 }
 
 struct Candidate {
-    leadership: ElectionHandle,
+    handle: ElectionHandle,
     verifier: Verifier,
     control: CandidateControl,
     facts: Arc<Facts>,
@@ -157,7 +157,7 @@ impl Candidate {
         for voter in voters {
             voter.listeners.lock().unwrap().push(sender.clone());
         }
-        let (leadership, verifier) = (election.leadership.clone(), election.verifier.clone());
+        let (handle, verifier) = (election.handle.clone(), election.verifier.clone());
         let control = election.control.clone();
         let (facts, shutdown) = (Arc::new(Facts::default()), CancellationToken::new());
         let dependencies = Dependencies {
@@ -168,21 +168,21 @@ impl Candidate {
             shutdown: shutdown.clone(),
         };
         let task = tokio::spawn(election.run(dependencies));
-        Self { leadership, verifier, control, facts, shutdown, task }
+        Self { handle, verifier, control, facts, shutdown, task }
     }
 
     /// Waits for an event, and returns it with all that came before it.
-    async fn told(&self, kind: ElectionEventKind) -> Vec<ElectionEvent> {
-        let (current, mut events) = self.leadership.watch(clock::now().at);
-        let mut told = vec![current];
-        while told.last().unwrap().kind != kind {
-            told.push(timeout(PATIENCE, events.recv()).await.unwrap().unwrap());
+    async fn logged(&self, kind: ElectionEventKind) -> Vec<ElectionEvent> {
+        let (current, mut events) = self.handle.watch(clock::now().at);
+        let mut logged = vec![current];
+        while logged.last().unwrap().kind != kind {
+            logged.push(timeout(PATIENCE, events.recv()).await.unwrap().unwrap());
         }
-        told
+        logged
     }
 
     async fn holds_all(&self, voters: &[Arc<MemoryVoter>]) {
-        while self.leadership.snapshot(clock::now()).voters_held < voters.len() {
+        while self.handle.snapshot(clock::now()).voters_held < voters.len() {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
@@ -197,22 +197,22 @@ impl Candidate {
 async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
     let voters = voters();
     let first = Candidate::start("first", &voters);
-    let elected = first.told(ElectionEventKind::Elected).await;
+    let elected = first.logged(ElectionEventKind::Elected).await;
     let term = elected.last().unwrap().term.unwrap();
-    let until = first.leadership.until().unwrap();
+    let until = first.handle.until().unwrap();
     let second = Candidate::start("second", &voters);
-    let (_, mut events) = second.leadership.watch(clock::now().at);
+    let (_, mut events) = second.handle.watch(clock::now().at);
     let seen = timeout(PATIENCE, events.recv()).await.unwrap().unwrap();
     assert_eq!(seen.kind, ElectionEventKind::LeaderChanged);
     assert_eq!(seen.leader.unwrap().identity.as_deref(), Some("first"));
     assert_eq!((first.verifier.verify().await, second.verifier.verify().await), (Some(term), None));
-    assert!(until.is_before(first.leadership.until().unwrap()), "a verification renews");
+    assert!(until.is_before(first.handle.until().unwrap()), "a verification renews");
 
     first.end().await;
-    let elected = second.told(ElectionEventKind::Elected).await;
+    let elected = second.logged(ElectionEventKind::Elected).await;
     assert!(elected.last().unwrap().term.unwrap() > term);
-    let is_handover = |fact: &Fact| match fact {
-        Fact::FailedOver { kind, took } => *kind == ElectionReason::Released && *took < TTL / 2,
+    let is_handover = |event: &MetricEvent| match event {
+        MetricEvent::FailedOver { kind, took } => *kind == ElectionReason::Released && *took < TTL / 2,
         _ => false,
     };
     assert!(second.facts.has(is_handover));
@@ -223,7 +223,7 @@ async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
 async fn whoever_hands_over_gives_a_quorum_back_first_and_the_rest_before_it_ends() {
     let voters = voters();
     let leader = Candidate::start("one", &voters);
-    leader.told(ElectionEventKind::Elected).await;
+    leader.logged(ElectionEventKind::Elected).await;
     leader.holds_all(&voters).await;
     leader.end().await;
     let released = [0, 1, 2].map(|voter: usize| voters[voter].released.lock().unwrap().unwrap());
@@ -235,7 +235,7 @@ async fn whoever_hands_over_gives_a_quorum_back_first_and_the_rest_before_it_end
 async fn whoever_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_leads_again() {
     let voters = voters();
     let candidate = Candidate::start("x", &voters);
-    let term = candidate.told(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
+    let term = candidate.logged(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
     candidate.holds_all(&voters).await;
     let mut progress = candidate.control.progress();
     candidate.control.end(term);
@@ -248,12 +248,12 @@ async fn whoever_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_l
 async fn a_standby_ends_at_once() {
     let voters = voters();
     let leader = Candidate::start("leader", &voters);
-    leader.told(ElectionEventKind::Elected).await;
+    leader.logged(ElectionEventKind::Elected).await;
     // A standby that waited for a voter would exceed the limit of this test.
     let timing = Timing { voter_timeout: Duration::from_hours(1), ..Timing::of_ttl(TTL) };
     let standby = Candidate::start_with("standby", &voters, NoWork, timing);
     timeout(PATIENCE, async {
-        while !standby.leadership.is_able() {
+        while !standby.handle.is_able() {
             tokio::task::yield_now().await;
         }
     })
@@ -269,25 +269,25 @@ async fn a_standby_ends_at_once() {
 async fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters() {
     let voters = voters();
     let candidate = Candidate::start("x", &voters);
-    let term = candidate.told(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
+    let term = candidate.logged(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
     set_up(&voters[1..], false);
-    let told = candidate.told(ElectionEventKind::Lost).await;
-    let kinds: Vec<_> = told.iter().map(|events| events.kind).collect();
+    let logged = candidate.logged(ElectionEventKind::Lost).await;
+    let kinds: Vec<_> = logged.iter().map(|events| events.kind).collect();
     assert_eq!(kinds, [ElectionEventKind::Elected, ElectionEventKind::Jeopardy, ElectionEventKind::Lost]);
-    let left = told[1].validity_remaining_ms;
+    let left = logged[1].validity_remaining_ms;
     assert!((150..=1_050).contains(&left), "jeopardy was told {left} ms before the end");
-    assert!(!candidate.leadership.holds(clock::now().at));
-    assert!(candidate.leadership.is_able(), "voters lost later do not make it unready");
-    assert!(candidate.facts.has(|fact| *fact == Fact::Ended(EndReason::Lapsed)));
-    assert!(candidate.facts.has(|fact| *fact == Fact::RenewalFailed));
+    assert!(!candidate.handle.holds(clock::now().at));
+    assert!(candidate.handle.is_able(), "voters lost later do not make it unready");
+    assert!(candidate.facts.has(|event| *event == MetricEvent::Ended(EndReason::Lapsed)));
+    assert!(candidate.facts.has(|event| *event == MetricEvent::RenewalFailed));
     set_up(&voters, true);
-    let told = candidate.told(ElectionEventKind::Elected).await;
-    assert!(told.last().unwrap().term.unwrap() > term);
+    let logged = candidate.logged(ElectionEventKind::Elected).await;
+    assert!(logged.last().unwrap().term.unwrap() > term);
     // Its late release is no handover, and its old ballot is no other leader.
-    assert_eq!(told.last().unwrap().reason, Some("expired"));
+    assert_eq!(logged.last().unwrap().reason, Some("expired"));
     let is_told_of_itself =
         |events: &ElectionEvent| events.kind == ElectionEventKind::LeaderChanged && events.leader.is_some();
-    assert!(!told.iter().any(is_told_of_itself), "{told:?}");
+    assert!(!logged.iter().any(is_told_of_itself), "{logged:?}");
     candidate.end().await;
 }
 
@@ -295,18 +295,19 @@ async fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters
 async fn a_renewal_that_lands_before_hard_makes_safe_what_was_in_jeopardy() {
     let voters = voters();
     let candidate = Candidate::start("x", &voters);
-    candidate.told(ElectionEventKind::Elected).await;
+    candidate.logged(ElectionEventKind::Elected).await;
     set_up(&voters[1..], false);
-    candidate.told(ElectionEventKind::Jeopardy).await;
-    assert!(!candidate.leadership.leads_before_soft(clock::now().at));
+    candidate.logged(ElectionEventKind::Jeopardy).await;
+    assert!(!candidate.handle.leads_before_soft(clock::now().at));
     set_up(&voters, true);
-    let told = candidate.told(ElectionEventKind::Safe).await;
+    let logged = candidate.logged(ElectionEventKind::Safe).await;
     assert!(
-        told.iter()
+        logged
+            .iter()
             .all(|events| matches!(events.kind, ElectionEventKind::Jeopardy | ElectionEventKind::Safe)),
-        "{told:?}"
+        "{logged:?}"
     );
-    assert!(candidate.leadership.leads_before_soft(clock::now().at));
+    assert!(candidate.handle.leads_before_soft(clock::now().at));
     candidate.end().await;
 }
 
@@ -333,17 +334,17 @@ async fn nobody_else_leads_before_the_work_has_stopped() {
     // Longer than a ttl: renewals go on while the work stops.
     let work = SlowWork { takes: TTL * 2, stopped_boot_ns: Arc::clone(&stopped_boot_ns) };
     let first = Candidate::start_with("first", &voters, work, Timing::of_ttl(TTL));
-    first.told(ElectionEventKind::Elected).await;
+    first.logged(ElectionEventKind::Elected).await;
     let second = Candidate::start("second", &voters);
-    let leadership = first.leadership.clone();
+    let handle = first.handle.clone();
     let ending = tokio::spawn(first.end());
-    let (_, mut events) = leadership.watch(clock::now().at);
+    let (_, mut events) = handle.watch(clock::now().at);
     assert_eq!(timeout(PATIENCE, events.recv()).await.unwrap().unwrap().kind, ElectionEventKind::Jeopardy);
     let now = clock::now().at;
-    assert_eq!(leadership.phase(now), Phase::Stopping);
-    assert!(leadership.holds(now) && !leadership.leads_before_soft(now));
-    second.told(ElectionEventKind::Elected).await;
-    let since = second.leadership.claim().unwrap().since;
+    assert_eq!(handle.phase(now), Phase::Stopping);
+    assert!(handle.holds(now) && !handle.leads_before_soft(now));
+    second.logged(ElectionEventKind::Elected).await;
+    let since = second.handle.claim().unwrap().since;
     assert!(since.boot_ns() > stopped_boot_ns.load(Ordering::Relaxed));
     assert!(stopped_boot_ns.load(Ordering::Relaxed) > 0);
     assert!(Moment::is_before(now, since));
@@ -355,23 +356,23 @@ async fn nobody_else_leads_before_the_work_has_stopped() {
 fn whoever_seals_a_leadership_first_says_why_it_ends() {
     let now = clock::now();
     let led = || {
-        let leadership = ElectionHandle::new(info("a"), now);
-        leadership.elected(now, 7, now.at.plus(TTL), ElectionReason::Vacant);
-        leadership
+        let handle = ElectionHandle::new(info("a"), now);
+        handle.elected(now, 7, now.at.plus(TTL), ElectionReason::Vacant);
+        handle
     };
     let past_soft = Now { at: now.at.plus(TTL.saturating_sub(MARGINS.stop_grace)), ..now };
-    let leadership = led();
-    assert_eq!(leadership.seal_past_soft(now), StopDecision::Leads);
-    assert_eq!(leadership.seal_past_soft(past_soft), StopDecision::RanOut);
-    assert_eq!(leadership.seal_past_soft(past_soft), StopDecision::GivenUp);
-    assert!(leadership.holds(past_soft.at) && leadership.claim().unwrap().sealed);
-    let leadership = led();
-    leadership.give_up(now, EndReason::Resigned);
+    let handle = led();
+    assert_eq!(handle.seal_past_soft(now), StopDecision::Leads);
+    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::RanOut);
+    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::GivenUp);
+    assert!(handle.holds(past_soft.at) && handle.claim().unwrap().sealed);
+    let handle = led();
+    handle.give_up(now, EndReason::Resigned);
     assert_eq!(
-        leadership.seal_past_soft(past_soft),
+        handle.seal_past_soft(past_soft),
         StopDecision::GivenUp,
         "it was resigned, and did not run out"
     );
-    leadership.withdraw(now, EndReason::Lost);
-    assert_eq!(leadership.seal_past_soft(past_soft), StopDecision::GivenUp);
+    handle.withdraw(now, EndReason::Lost);
+    assert_eq!(handle.seal_past_soft(past_soft), StopDecision::GivenUp);
 }

@@ -10,7 +10,7 @@ use quorate_redis::{Message, SharedLog, VoterError, VoterErrorKind, Warnings};
 
 use super::candidate_info::CandidateInfo;
 use super::in_flight::CompletedRequest;
-use super::metrics_sink::{Fact, MetricsSink, OperationKind};
+use super::metrics_sink::{MetricEvent, MetricsSink, OperationKind};
 use super::observed::VoterState;
 use super::status::ForeignKey;
 
@@ -150,11 +150,11 @@ impl VoterHealth {
         }
         if reply.response != VoterResponse::Silent {
             let took = reply.received.leader_elapsed(sent.at);
-            report.note(Fact::VoterResponse { voter: sent.voter, operation: sent.operation, took });
+            report.note(MetricEvent::VoterResponse { voter: sent.voter, operation: sent.operation, took });
         }
         match &reply.error {
             Some(error) => {
-                report.note(Fact::VoterError { voter: sent.voter, kind: error.kind });
+                report.note(MetricEvent::VoterError { voter: sent.voter, kind: error.kind });
                 entry.note_error(&self.log_source, error, sent.operation, reply.received);
             }
             None if reply.response != VoterResponse::Silent => {
@@ -206,7 +206,7 @@ impl VoterHealth {
             match flaw {
                 _ if kind(&before) == kind(flaw) => {}
                 Some(error) => {
-                    report.note(Fact::VoterError { voter, kind: error.kind });
+                    report.note(MetricEvent::VoterError { voter, kind: error.kind });
                     if self.log_source.is_first(&entry.log, (topic, begins), now.at) {
                         let kind = error.kind.word();
                         tracing::warn!(%election, voter = %entry.name, kind, "{begins}: {error}");
@@ -224,12 +224,12 @@ impl VoterHealth {
     pub(super) fn state(&mut self, now: Now, voter: VoterIndex, view: &VoterView) -> VoterState {
         let twin = view.same_server.map(|other| self.name(other).to_owned());
         // One message names both voters.
-        let is_told =
+        let is_reported =
             view.same_server.and_then(|other| self.voters.get(other)).is_some_and(|other| other.is_twin);
         let Some(entry) = self.voters.get_mut(voter) else { return VoterState::default() };
         if let Some(other) = &twin
             && !entry.is_twin
-            && !is_told
+            && !is_reported
             && self.log_source.is_first(&entry.log, ("server", "shared"), now.at)
         {
             tracing::error!(election = %self.log_source.election, voter = %entry.name, %other,
@@ -308,7 +308,7 @@ impl VoterEntry {
                 tracing::warn!(election = %source.election, voter = %self.name,
                     "voter lost its data; it cannot vote until it has rejoined");
             }
-            report.note(Fact::Amnesia { voter });
+            report.note(MetricEvent::Amnesia { voter });
         }
         let memory = &observation.memory;
         let is_young = !memory.has_floor || !memory.missing_age(source.ttl).is_zero();

@@ -44,7 +44,7 @@ pub struct Gates {
     /// The gates.
     pub all: Vec<Box<dyn Gate>>,
     /// The leadership that they follow.
-    pub leadership: ElectionHandle,
+    pub handle: ElectionHandle,
     /// How long they may take to close.
     pub drain_timeout: Duration,
 }
@@ -56,7 +56,7 @@ impl Work for Gates {
 
     fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
         let closing = Closing(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
-        Box::pin(closing.wait(self.leadership.clone(), reason, self.drain_timeout))
+        Box::pin(closing.wait(self.handle.clone(), reason, self.drain_timeout))
     }
 }
 

@@ -90,7 +90,7 @@ impl ElectionCommand {
     }
 
     fn election(&self) -> &str {
-        &self.context.leadership.candidate_info().election
+        &self.context.handle.candidate_info().election
     }
 
     fn has_roles(&self) -> bool {
@@ -134,7 +134,7 @@ impl ElectionCommand {
         // Not reaped yet, so it has a number.
         let pid = Pid::from_raw(guardian.id().and_then(|id| i32::try_from(id).ok()).unwrap_or(i32::MAX));
         self.commands.guardians.send_modify(|all| drop(all.insert(pid, self.election().to_owned())));
-        let mut renewals = self.context.leadership.deadline_changes();
+        let mut renewals = self.context.handle.deadline_changes();
         if let Some(term) = term {
             self.open(&mut child, term);
         }
@@ -172,7 +172,7 @@ impl ElectionCommand {
     }
 
     fn spawn(&self) -> io::Result<(tokio::process::Child, Child)> {
-        let info = self.context.leadership.candidate_info();
+        let info = self.context.handle.candidate_info();
         let (ours, theirs) = UnixStream::pair()?;
         let mut link = Link::new(ours)?;
         let mut plan = self.commands.plan.for_election(&info.election);
@@ -198,7 +198,7 @@ impl ElectionCommand {
 
     /// Lets the child act for a term. If the term is over already, `Close` follows.
     fn open(&self, child: &mut Child, term: Term) {
-        match self.context.leadership.claim().filter(|claim| claim.term == term && !child.is_gone) {
+        match self.context.handle.claim().filter(|claim| claim.term == term && !child.is_gone) {
             Some(claim) => {
                 child.lease = Some((term, claim.until));
                 child.link.send(&ToChild::Lead(term, claim.until));
@@ -215,7 +215,7 @@ impl ElectionCommand {
         else {
             return;
         };
-        if let Some(claim) = self.context.leadership.claim().filter(|claim| claim.term == *term) {
+        if let Some(claim) = self.context.handle.claim().filter(|claim| claim.term == *term) {
             *until = claim.until;
             child.link.send(&ToChild::Until(claim.until));
         }
@@ -246,7 +246,7 @@ impl ElectionCommand {
                     // Somebody else has signalled the child: this process has not requested the stop.
                     Report::Ended { how: how @ WorkEnd::Stopped, .. }
                         if !child.is_asked_to_end
-                            && self.context.leadership.leads_before_soft(clock::now().at) =>
+                            && self.context.handle.leads_before_soft(clock::now().at) =>
                     {
                         *how = WorkEnd::Exited;
                     }

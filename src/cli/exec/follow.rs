@@ -83,7 +83,7 @@ impl ChildArguments {
 struct Follower {
     link: Link<ToChild, FromChild>,
     /// The lease, as far as the parent has sent it.
-    leadership: ElectionHandle,
+    handle: ElectionHandle,
     shutdown: CancellationToken,
     has_roles: bool,
     /// Dropped to end the runner.
@@ -116,10 +116,10 @@ impl Follower {
             ttl,
             margins: Margins { stop_grace: plan.task.stop_grace, fence_margin },
         };
-        let (leadership, shutdown) = (ElectionHandle::new(info, clock::now()), CancellationToken::new());
+        let (handle, shutdown) = (ElectionHandle::new(info, clock::now()), CancellationToken::new());
         let (sender, reports) = mpsc::unbounded_channel();
         let election = ElectionLink {
-            leadership: leadership.clone(),
+            handle: handle.clone(),
             shutdown: shutdown.clone(),
             // The receiver is dropped only when the process exits.
             reporter: Box::new(move |report| _ = sender.send(report)),
@@ -129,7 +129,7 @@ impl Follower {
         let has_roles = plan.roles.is_some();
         let (gate, outcome) = runner::start_linked(plan, election, deadline_sender)?;
         let gate = Some(gate);
-        Ok(Self { link, leadership, shutdown, has_roles, gate, term: None, closed: None, reports, outcome })
+        Ok(Self { link, handle, shutdown, has_roles, gate, term: None, closed: None, reports, outcome })
     }
 
     /// Returns how the command ended, once all its processes have.
@@ -190,7 +190,7 @@ impl Follower {
                 self.link.send(&FromChild::Closed(term));
             }
             Some(&ToChild::Lead(term, until)) => {
-                self.leadership.elected(clock::now(), term, until, ElectionReason::Vacant);
+                self.handle.elected(clock::now(), term, until, ElectionReason::Vacant);
                 self.term = Some(term);
                 self.gate.iter_mut().for_each(|gate| gate.open(term));
             }
@@ -209,7 +209,7 @@ impl Follower {
     /// A renewal that is read after `hard` does not bring the work back. The parent, whose renewals were in time, has to
     /// learn that: it would go on leading without work.
     fn renew(&mut self, until: Moment) {
-        let claim = self.leadership.extended(clock::now(), until);
+        let claim = self.handle.extended(clock::now(), until);
         if let Some(claim) =
             claim.filter(|claim| claim.sealed && self.term.is_some() && self.closed.is_none())
         {
@@ -223,7 +223,7 @@ impl Follower {
         if self.closed.is_none() || reason != EndReason::Resigned {
             let closed = gate.close(reason);
             self.closed.get_or_insert(closed);
-            self.leadership.give_up(clock::now(), reason);
+            self.handle.give_up(clock::now(), reason);
         }
     }
 

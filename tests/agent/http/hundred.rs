@@ -41,7 +41,7 @@ fn hand_over(agents: &[Agent], led: &mut Vec<Led>) {
 
 /// Whether a history is complete. Candidates write leaderships of the same moment in any order, so one of these may go
 /// before an older one.
-fn is_told(history: &Value, led: &[Led]) -> bool {
+fn is_reported(history: &Value, led: &[Led]) -> bool {
     let history = history.as_array().unwrap();
     let of = |one: &Value| (one["identity"].as_str().unwrap().to_owned(), one["term"].as_u64().unwrap());
     let told: Vec<Led> = history.iter().map(of).collect();
@@ -70,10 +70,10 @@ fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_ha
         let mut history = quorate(&["history", "--election=orders", "--output=json"], urls.clone());
         serde_json::from_str(&said(&mut history)).unwrap()
     };
-    eventually("all are written down", || is_told(&history(), &led));
+    eventually("all are written down", || is_reported(&history(), &led));
     let restarted = &mut voters.servers[0];
     restarted.restart(RestartData::Empty).unwrap();
-    assert!(is_told(&history(), &led), "{led:?}: {}", history());
+    assert!(is_reported(&history(), &led), "{led:?}: {}", history());
     // The next leader gives the voter what it has lost. The present one would, too, after a minute.
     hand_over(&agents, &mut led);
     eventually("the voter has it again", || {
@@ -81,7 +81,7 @@ fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_ha
         serde_json::from_str::<Vec<Value>>(&notes).is_ok_and(|notes| notes.len() == MOST)
     });
     for agent in &agents {
-        eventually("it shows the same", || is_told(&agent.status()["history"], &led));
+        eventually("it shows the same", || is_reported(&agent.status()["history"], &led));
     }
     let mut page = Browser::open(&format!("http://{}/", agents[0].address));
     page.shows(&format!("{} leads", led.last().unwrap().0));

@@ -90,10 +90,10 @@ pub(super) fn text_response(code: StatusCode, sentence: impl Into<String>) -> Re
 async fn livez(State(endpoints): State<Endpoints>) -> Response {
     let now = clock::now().at;
     let entries = endpoints.directory.all();
-    if entries.iter().any(|entry| entry.leadership.is_stuck()) {
+    if entries.iter().any(|entry| entry.handle.is_stuck()) {
         let sentence = "stuck: a leadership has not ended in time; the log has the cause";
         text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
-    } else if entries.iter().all(|entry| entry.leadership.is_alive(now)) {
+    } else if entries.iter().all(|entry| entry.handle.is_alive(now)) {
         text_response(StatusCode::OK, "alive")
     } else {
         let sentence = "the election has not run for a ttl, or still leads when it must have stopped";
@@ -117,24 +117,18 @@ pub(super) fn ready(
     waits_for_work: bool,
 ) -> Result<(StatusCode, String), ErrorResponse> {
     let entries = endpoints.named(query)?;
-    let leaderships = || entries.iter().map(|entry| &entry.leadership);
+    let handles = || entries.iter().map(|entry| &entry.handle);
     let now = clock::now().at;
-    let is_able = leaderships().any(ElectionHandle::is_able);
-    let is_untried =
-        || waits_for_work && is_able && leaderships().all(|leadership| leadership.has_untried_work(now));
+    let is_able = handles().any(ElectionHandle::is_able);
+    let is_untried = || waits_for_work && is_able && handles().all(|handle| handle.has_untried_work(now));
     // One broken shard must not stop the rollouts of all.
-    let has_failed =
-        || !entries.is_empty() && leaderships().all(|leadership| leadership.has_failed_work(now));
+    let has_failed = || !entries.is_empty() && handles().all(|handle| handle.has_failed_work(now));
     let (is_ready, role) = match (parameter(query, "role").next().as_deref(), endpoints.readiness) {
         (Some("leader"), _) | (None, Readiness::Leader) => {
-            (leaderships().any(|leadership| leadership.leads_before_soft(now)), LEADING)
+            (handles().any(|handle| handle.leads_before_soft(now)), LEADING)
         }
-        (Some("standby"), _) => {
-            (is_able && !leaderships().any(|leadership| leadership.holds(now)), "standing by")
-        }
-        (Some("any"), _) | (None, Readiness::Candidate)
-            if leaderships().any(ElectionHandle::is_unhealthy) =>
-        {
+        (Some("standby"), _) => (is_able && !handles().any(|handle| handle.holds(now)), "standing by"),
+        (Some("any"), _) | (None, Readiness::Candidate) if handles().any(ElectionHandle::is_unhealthy) => {
             let sentence =
                 "the worker is not healthy, or the pause after a handover for that is not over".to_owned();
             return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
@@ -158,7 +152,7 @@ pub(super) fn ready(
             return Ok((StatusCode::BAD_REQUEST, sentence));
         }
     };
-    let mut standbys = leaderships().filter(|leadership| !leadership.leads_before_soft(now));
+    let mut standbys = handles().filter(|handle| !handle.leads_before_soft(now));
     let inert_reason = standbys.find_map(ElectionHandle::inert_reason);
     Ok(if let Some(inert_reason) = inert_reason.filter(|_| is_ready && role != LEADING) {
         // These reasons do not end with the leader: a rollout of such candidates must stop while the old ones still lead.
@@ -177,14 +171,14 @@ async fn leaderz(
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
     let entry = endpoints.one(query.as_deref())?;
-    let leadership = &entry.leadership;
+    let handle = &entry.handle;
     let now = clock::now().at;
     // The claim is read once, so that headers and status code agree.
-    let claim = leadership.claim().filter(|claim| claim.holds(now));
+    let claim = handle.claim().filter(|claim| claim.holds(now));
     let remaining_ms = claim.as_ref().map_or(0, |claim| claim.remaining(now).as_millis());
     let leader = match &claim {
-        Some(claim) => Some(leadership.candidate_info().leading(claim.term)),
-        None => leadership.leader(now),
+        Some(claim) => Some(handle.candidate_info().leading(claim.term)),
+        None => handle.leader(now),
     };
     let mut headers = HeaderMap::new();
     headers.insert(VALIDITY, number(remaining_ms));
@@ -210,7 +204,7 @@ async fn leaderz(
         (None, Some(name)) => (StatusCode::SERVICE_UNAVAILABLE, format!("not leading; the leader is {name}")),
         (None, None) => {
             let why =
-                leadership.pause().map_or_else(|| "no leader is known".to_owned(), |pause| pause.sentence());
+                handle.pause().map_or_else(|| "no leader is known".to_owned(), |pause| pause.sentence());
             (StatusCode::SERVICE_UNAVAILABLE, format!("not leading; {why}"))
         }
     };
@@ -225,7 +219,7 @@ async fn status(
     let document = if endpoints.is_about_set(query) {
         Json(SetStatus::new(&endpoints.directory, now)).into_response()
     } else {
-        Json(endpoints.one(query)?.leadership.snapshot(now)).into_response()
+        Json(endpoints.one(query)?.handle.snapshot(now)).into_response()
     };
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
 }
@@ -248,7 +242,7 @@ async fn verify(
             text_response(StatusCode::CONFLICT, format!("a quorum confirmed term {confirmed}, not {term}"))
         }
         None => {
-            let why = why_unknown(entry.leadership.phase(clock::now().at));
+            let why = why_unknown(entry.handle.phase(clock::now().at));
             text_response(StatusCode::SERVICE_UNAVAILABLE, format!("unknown: {why}"))
         }
     })

@@ -77,7 +77,7 @@ pub(super) async fn resign(
     let for_ms = whole_ms(stand_back);
     tracing::info!(peer = %connection.peer, for_ms, elections = is_set.then_some(entries.len()), "asked to resign");
     let now = clock::now().at;
-    let led = entries.iter().filter_map(|entry| Some((Arc::clone(entry), entry.leadership.term(now)?)));
+    let led = entries.iter().filter_map(|entry| Some((Arc::clone(entry), entry.handle.term(now)?)));
     let led: Vec<_> = led.collect();
     let away = endpoints.directory.resign(&entries, endpoints.is_about_set(query), stand_back);
     let seconds = away.as_secs_f64();
@@ -88,7 +88,7 @@ pub(super) async fn resign(
         return Ok((header.map(HeaderMap::from_iter).unwrap_or_default(), answer).into_response());
     }
     let who = match &entries[..] {
-        [entry] => match entry.leadership.leader(now).and_then(|leader| leader.identity) {
+        [entry] => match entry.handle.leader(now).and_then(|leader| leader.identity) {
             Some(name) => format!("this candidate does not lead, {name} does"),
             None => "this candidate does not lead, nobody is known to".to_owned(),
         },
@@ -129,9 +129,9 @@ enum Ending {
 }
 
 async fn ending(entry: &ElectionEntry, term: Term) -> Ending {
-    let (mut progress, leadership) = (entry.progress.clone(), &entry.leadership);
+    let (mut progress, handle) = (entry.progress.clone(), &entry.handle);
     let expired = async {
-        while !leadership.is_stuck() || leadership.term(clock::now().at) == Some(term) {
+        while !handle.is_stuck() || handle.term(clock::now().at) == Some(term) {
             tokio::time::sleep(STUCK_PAUSE).await;
         }
     };

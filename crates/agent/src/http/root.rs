@@ -45,8 +45,7 @@ pub(super) async fn root(
     } else {
         // With several elections, the name is empty unless the request names one.
         let entry = endpoints.one(query.as_deref());
-        let name =
-            entry.map_or_else(|_| String::new(), |entry| leader_name(&entry.leadership, clock::now().at));
+        let name = entry.map_or_else(|_| String::new(), |entry| leader_name(&entry.handle, clock::now().at));
         ([(CACHE_CONTROL, "no-store")], Json(LeaderName { name })).into_response()
     };
     *answer.status_mut() = code;
@@ -83,12 +82,12 @@ fn is_browser(headers: &HeaderMap) -> bool {
 
 /// The leader's name, empty if none is known. Programs act if it is their own. So this candidate's name is given only
 /// while `/leaderz` says yes, not for an earlier run of it, nor for a candidate of the same name in another cluster.
-fn leader_name(leadership: &ElectionHandle, now: Moment) -> String {
-    let own = &leadership.candidate_info().identity;
-    if leadership.leads_before_soft(now) {
+fn leader_name(handle: &ElectionHandle, now: Moment) -> String {
+    let own = &handle.candidate_info().identity;
+    if handle.leads_before_soft(now) {
         return own.clone();
     }
-    let other = leadership.leader(now).and_then(|leader| leader.identity);
+    let other = handle.leader(now).and_then(|leader| leader.identity);
     other.filter(|name| name != own).unwrap_or_default()
 }
 

@@ -48,7 +48,7 @@ async fn switch(entry: &ElectionEntry, peer: SocketAddr, query: &str) -> Respons
     let by = format!("{} over HTTP", peer.ip().to_canonical());
     let plan = match entry
         .switcher
-        .switch(&entry.leadership, SwitchoverRequest { to, by, is_dry_run: is_rehearsal })
+        .switch(&entry.handle, SwitchoverRequest { to, by, is_dry_run: is_rehearsal })
         .await
     {
         Ok(plan) => plan,
@@ -60,19 +60,19 @@ async fn switch(entry: &ElectionEntry, peer: SocketAddr, query: &str) -> Respons
     if is_rehearsal {
         return text_response(StatusCode::OK, plan.sentence());
     }
-    let leadership = &entry.leadership;
-    let next = || leadership.leader(clock::now().at).filter(|leader| leader.term > plan.from.term);
+    let handle = &entry.handle;
+    let next = || handle.leader(clock::now().at).filter(|leader| leader.term > plan.from.term);
     let Some(next) = seen(PATIENCE, next).await else {
         let sentence =
             "the leader still leads: its work has not stopped yet, or the chosen candidate has dropped out";
         return text_response(StatusCode::ACCEPTED, sentence);
     };
     let gap = || {
-        let status = leadership.snapshot(clock::now());
+        let status = handle.snapshot(clock::now());
         gap_before(&status.history, &status.election, next.term)
     };
     seen(GAP_PATIENCE, gap).await;
-    let (present, status) = (leadership.leader(clock::now().at), leadership.snapshot(clock::now()));
+    let (present, status) = (handle.leader(clock::now().at), handle.snapshot(clock::now()));
     let (election, history) = (status.election.as_str(), &status.history[..]);
     let outcome = Succession { election, next: &next, present: present.as_ref(), history }.outcome(&plan);
     text_response(if outcome.is_done { StatusCode::OK } else { StatusCode::CONFLICT }, outcome.sentence)

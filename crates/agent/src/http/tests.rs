@@ -26,7 +26,7 @@ const FROM_SOFT: Duration = Duration::from_secs(6);
 const MOMENT: Duration = Duration::from_millis(50);
 
 struct Agent {
-    leadership: ElectionHandle,
+    handle: ElectionHandle,
     address: SocketAddr,
     serving: JoinHandle<io::Result<()>>,
     closing: CancellationToken,
@@ -50,38 +50,31 @@ impl Agent {
         let election = ElectionTask::new(settings);
         let (listener, address) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
         let closing = CancellationToken::new();
-        let leadership = election.leadership.clone();
+        let handle = election.handle.clone();
         let scrape: Scrape = Arc::new(|| Ok("quorate_build_info 1\n".to_owned()));
-        let directory = Directory::new(leadership.candidate_info().clone(), Mode::One, Arc::new(()));
+        let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
         let endpoints = Endpoints::new(directory, scrape, readiness, None, closing.clone());
         let serving = tokio::spawn(serve(listener, endpoints));
-        Self {
-            leadership,
-            address,
-            serving,
-            _close: closing.clone().drop_guard(),
-            closing,
-            _election: election,
-        }
+        Self { handle, address, serving, _close: closing.clone().drop_guard(), closing, _election: election }
     }
 
     fn lead_for(&self, validity: Duration) {
         let now = clock::now();
-        self.leadership.elected(now, 7, now.at.plus(validity), ElectionReason::Vacant);
+        self.handle.elected(now, 7, now.at.plus(validity), ElectionReason::Vacant);
     }
 
     /// Leads, since so long ago.
     fn lead_since(&self, time: Duration) {
         let now = clock::now();
         let began = Now { at: now.at.minus(time), ..now };
-        self.leadership.elected(began, 8, now.at.plus(TTL), ElectionReason::Vacant);
+        self.handle.elected(began, 8, now.at.plus(TTL), ElectionReason::Vacant);
     }
 
     fn hear_from(&self, voters: &[usize], reachable: bool) {
         for &voter in voters {
             let view = VoterView { reachable, ..VoterView::default() };
-            self.leadership.set_voter(voter, VoterState { view, ..VoterState::default() });
+            self.handle.set_voter(voter, VoterState { view, ..VoterState::default() });
         }
     }
 
@@ -138,7 +131,7 @@ async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_ov
         "the one that answers, not the one that asks: {answer}"
     );
     agent.lead_for(FROM_SOFT + MOMENT);
-    let claim = agent.leadership.claim().unwrap();
+    let claim = agent.handle.claim().unwrap();
     while clock::now().at.is_before(claim.soft) {
         tokio::task::yield_now().await;
     }
@@ -149,7 +142,7 @@ async fn leaderz_says_yes_before_soft_only_and_needs_nobody_to_say_that_it_is_ov
         "still valid, but no longer to begin something: {answer}"
     );
     agent.lead_for(MOMENT);
-    let claim = agent.leadership.claim().unwrap();
+    let claim = agent.handle.claim().unwrap();
     while clock::now().at.is_before(claim.until) {
         tokio::task::yield_now().await;
     }
@@ -165,7 +158,7 @@ async fn livez_does_not_fail_because_of_voters_but_because_work_must_have_stoppe
     assert_eq!(agent.code("/livez").await, 200, "no voter has ever answered");
     agent.lead_for(MARGINS.fence_margin);
     assert_eq!(agent.code("/livez").await, 503, "past hard");
-    agent.leadership.withdraw(clock::now(), EndReason::Lapsed);
+    agent.handle.withdraw(clock::now(), EndReason::Lapsed);
     assert_eq!(agent.code("/livez").await, 200);
 }
 
@@ -185,23 +178,23 @@ async fn readyz_of_a_candidate_holds_from_the_first_quorum_to_the_drain() {
     assert_eq!(agent.code("/readyz?role=standby").await, 503);
     assert_eq!(agent.code("/readyz?role=any").await, 200);
     assert_eq!(agent.code("/readyz?role=boss").await, 400);
-    agent.leadership.drain();
+    agent.handle.drain();
     assert_eq!(agent.code("/readyz").await, 503);
 }
 
 #[tokio::test]
 async fn readyz_waits_until_a_leader_has_run_the_command_for_a_while() {
     let agent = Agent::start();
-    agent.leadership.expect_work();
+    agent.handle.expect_work();
     agent.hear_from(&[0, 1, 2], true);
     assert_eq!(agent.code("/readyz").await, 503, "nobody has run it");
     assert_eq!(agent.code("/readyz?role=standby").await, 200);
     agent.lead_for(TTL);
     assert_eq!(agent.code("/readyz").await, 503, "it may crash at once");
-    agent.leadership.withdraw(clock::now(), EndReason::Resigned);
+    agent.handle.withdraw(clock::now(), EndReason::Resigned);
     agent.lead_since(Duration::from_secs(4));
     assert_eq!(agent.code("/readyz").await, 200);
-    agent.leadership.withdraw(clock::now(), EndReason::Resigned);
+    agent.handle.withdraw(clock::now(), EndReason::Resigned);
     assert_eq!(agent.code("/readyz").await, 200, "once is enough");
 }
 
@@ -225,14 +218,14 @@ async fn watchers_are_told_in_order_and_jeopardy_by_time_alone() {
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["term"], &data["reason"]), ("elected", &7.into(), &"vacant".into()));
     assert_eq!(data["leader"]["identity"], "me");
-    let claim = agent.leadership.claim().unwrap();
+    let claim = agent.handle.claim().unwrap();
     assert_eq!(watcher.next().await.0, "jeopardy");
     let now = clock::now().at;
     assert!(!now.is_before(claim.soft) && now.is_before(claim.hard), "told while there is time to stop");
     let now = clock::now();
-    agent.leadership.extended(now, now.at.plus(TTL));
+    agent.handle.extended(now, now.at.plus(TTL));
     assert_eq!(watcher.next().await.0, "safe");
-    agent.leadership.withdraw(clock::now(), EndReason::Resigned);
+    agent.handle.withdraw(clock::now(), EndReason::Resigned);
     let (event, data) = watcher.next().await;
     assert_eq!((event.as_str(), &data["reason"]), ("released", &"resigned".into()));
     let (event, _) = agent.watch().await.next().await;
@@ -281,8 +274,8 @@ async fn ten_thousand_changes_do_not_wait_for_a_watcher_that_does_not_read() {
     let mut reader = agent.watch().await;
     reader.next().await;
     for _ in 0..10_000 {
-        agent.leadership.elected(clock::now(), 7, clock::now().at.plus(TTL), ElectionReason::Vacant);
-        agent.leadership.withdraw(clock::now(), EndReason::Lost);
+        agent.handle.elected(clock::now(), 7, clock::now().at.plus(TTL), ElectionReason::Vacant);
+        agent.handle.withdraw(clock::now(), EndReason::Lost);
     }
     // The watcher that could not keep up, because this test gave it no time, was cut off.
     assert_eq!(agent.code("/leaderz").await, 503);

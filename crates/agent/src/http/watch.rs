@@ -70,8 +70,8 @@ pub(super) async fn watch(
 
 /// The present state of an election, then its changes.
 fn events_of(entry: &ElectionEntry, is_set: bool) -> BoxStream<'static, NamedEvent> {
-    let name: Option<Arc<str>> = is_set.then(|| entry.leadership.candidate_info().election.as_str().into());
-    let (current, events) = entry.leadership.watch(clock::now().at);
+    let name: Option<Arc<str>> = is_set.then(|| entry.handle.candidate_info().election.as_str().into());
+    let (current, events) = entry.handle.watch(clock::now().at);
     let later = stream::unfold(events, |mut events| async move {
         match events.recv().await {
             Ok(event) => Some((Some(event), events)),
@@ -129,8 +129,8 @@ pub(super) fn notices(directory: Directory) -> io::Result<impl Future<Output = i
         loop {
             let now = clock::now();
             let notice = |entry: &Arc<ElectionEntry>| {
-                entry.leadership.report_jeopardy(now);
-                entry.leadership.next_jeopardy()
+                entry.handle.report_jeopardy(now);
+                entry.handle.next_jeopardy()
             };
             let next =
                 directory.all().iter().filter_map(notice).fold(now.at.plus(interval), Moment::earliest);

@@ -11,7 +11,7 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{Api, ObjectMeta, PostParams};
-use quorate_runtime::{Fact, GateErrorKind, GateName};
+use quorate_runtime::{GateErrorKind, GateName, MetricEvent};
 use tokio::sync::mpsc;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
@@ -87,7 +87,7 @@ impl EventWriter<'_> {
         self.context
             .server
             .metrics_sink()
-            .note(Fact::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+            .note(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
     }
 
     async fn create(&self, event: &Event) -> Result<(), RequestError> {

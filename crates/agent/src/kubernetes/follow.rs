@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::Term;
-use quorate_runtime::{Fact, GateErrorKind, GateName, MetricsSink};
+use quorate_runtime::{GateErrorKind, GateName, MetricEvent, MetricsSink};
 use tokio::sync::watch;
 
 use super::pace::Pace;
@@ -176,17 +176,17 @@ impl Health {
         if self.logged.take().is_none() {
             return;
         }
-        self.metrics_sink.note(Fact::GateFailing { gate: self.gate, is_failing: false });
+        self.metrics_sink.note(MetricEvent::GateFailing { gate: self.gate, is_failing: false });
         tracing::info!(election = %self.election, gate = self.gate.word(),
             "the Kubernetes object is up to date again");
     }
 
     pub(super) fn failed(&mut self, error: &RequestError) {
-        self.metrics_sink.note(Fact::GateFailed { gate: self.gate, kind: error.kind });
+        self.metrics_sink.note(MetricEvent::GateFailed { gate: self.gate, kind: error.kind });
         if self.logged.replace(error.kind) == Some(error.kind) {
             return;
         }
-        self.metrics_sink.note(Fact::GateFailing { gate: self.gate, is_failing: true });
+        self.metrics_sink.note(MetricEvent::GateFailing { gate: self.gate, is_failing: true });
         tracing::warn!(election = %self.election, gate = self.gate.word(), kind = error.kind.word(),
             error = %error.text, "cannot update the Kubernetes object; trying again. Leadership does not \
             depend on it");
@@ -201,7 +201,7 @@ mod tests {
     struct Deaf;
 
     impl MetricsSink for Deaf {
-        fn note(&self, _: Fact) {}
+        fn note(&self, _: MetricEvent) {}
     }
 
     /// An object that never gets to show a leader.

@@ -14,7 +14,7 @@ use kube::config::KubeConfigOptions;
 use kube::{Client, Config};
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_runtime::{Fact, GateErrorKind, GateName, MetricsSink, printable};
+use quorate_runtime::{GateErrorKind, GateName, MetricEvent, MetricsSink, printable};
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use tokio::task::{JoinHandle, spawn_blocking};
@@ -104,7 +104,7 @@ impl ApiClient {
         gate: GateName,
         request: impl AsyncFn(Client) -> kube::Result<T>,
     ) -> Result<T, RequestError> {
-        self.metrics_sink.note(Fact::GateWrote(gate));
+        self.metrics_sink.note(MetricEvent::GateWrote(gate));
         self.ask(request).await
     }
 

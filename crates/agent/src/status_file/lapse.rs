@@ -63,7 +63,7 @@ impl Gate for WatchedGate {
         let has_lapsed = Arc::clone(&self.has_lapsed);
         self.watching.spawn(async move {
             lapsed(&entry, &shown).await;
-            tracing::error!(election = %entry.leadership.candidate_info().election, term,
+            tracing::error!(election = %entry.handle.candidate_info().election, term,
                 "handing over: the deadline in the status file has passed, because writing statusFile hangs or fails");
             has_lapsed.store(true, Ordering::Relaxed);
             // If the next write succeeds by chance, another candidate still gets its turn.
@@ -88,18 +88,18 @@ impl Gate for WatchedGate {
 
 /// Returns when the leadership goes on, and the file does not show it.
 async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
-    let (leadership, info) = (&entry.leadership, entry.leadership.candidate_info());
+    let (handle, info) = (&entry.handle, entry.handle.candidate_info());
     // After a renewal at the last moment, a healthy file is written within this time.
     let grace = RETRY_PAUSE.max(info.ttl / LONGEST_PAUSE_OF_TTL);
     // The first deadline counts even if it never reaches the file.
-    let Some(mut deadline) = leadership.until() else { return std::future::pending().await };
+    let Some(mut deadline) = handle.until() else { return std::future::pending().await };
     loop {
         let written = shown.borrow().deadlines.get(&info.election).copied();
         deadline = written.map_or(deadline, |written| written.latest(deadline));
         let (now, limit) = (clock::now().at, deadline.plus(grace));
         if now.is_before(limit) {
             tokio::time::sleep(limit.observer_elapsed(now)).await;
-        } else if leadership.leads_before_soft(now) {
+        } else if handle.leads_before_soft(now) {
             return;
         } else {
             // Renewals are missing, too, which the election handles.

@@ -47,10 +47,10 @@ impl Candidate {
 
     /// Whether this is a lock that has yet to ask if the voter's server is unused.
     pub(super) fn wonders_if_unused(&self, voter: VoterIndex) -> bool {
-        let watched = &self.voters[voter];
+        let tracked = &self.voters[voter];
         self.settings.is_lock
-            && watched.lacks_floor()
-            && watched.incarnation.is_some_and(|incarnation| incarnation.server_use.is_none())
+            && tracked.lacks_floor()
+            && tracked.incarnation.is_some_and(|incarnation| incarnation.server_use.is_none())
     }
 
     /// For how long no voter's server had granted anything before its memory began. The shortest uptime counts: a voter
@@ -59,7 +59,7 @@ impl Candidate {
         let uses = self
             .voters
             .iter()
-            .map(|watched| watched.incarnation.and_then(|incarnation| incarnation.server_use));
+            .map(|tracked| tracked.incarnation.and_then(|incarnation| incarnation.server_use));
         let counted = if self.settings.planted.has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
         match counted.flatten() {
             Some(ServerUse::Unused(uptime)) => uptime,
@@ -68,7 +68,7 @@ impl Candidate {
     }
 
     pub(super) fn count_wakes(&self, wake: &mut Wake) {
-        for (incarnation, step) in self.voters.iter().filter_map(|watched| self.waiting_to_count(watched)) {
+        for (incarnation, step) in self.voters.iter().filter_map(|tracked| self.waiting_to_count(tracked)) {
             wake.at(incarnation.waited_since.plus(step));
         }
     }
@@ -85,12 +85,12 @@ impl Candidate {
     }
 
     /// The voter's memory, and how much time has to pass before this candidate adds it to the memory's age.
-    fn waiting_to_count(&self, watched: &VoterTracker) -> Option<(Incarnation, Duration)> {
-        let memory = &watched.record.as_ref()?.observation.memory;
-        let incarnation = watched.incarnation?;
+    fn waiting_to_count(&self, tracked: &VoterTracker) -> Option<(Incarnation, Duration)> {
+        let memory = &tracked.record.as_ref()?.observation.memory;
+        let incarnation = tracked.incarnation?;
         let shows_last_count =
-            watched.counted.is_none_or(|count| watched.answered.is_some_and(|sent| count.is_before(sent)));
-        let is_known = watched.reachable && watched.same_server.is_none() && shows_last_count;
+            tracked.counted.is_none_or(|count| tracked.answered.is_some_and(|sent| count.is_before(sent)));
+        let is_known = tracked.reachable && tracked.same_server.is_none() && shows_last_count;
         let often =
             self.settings.timing.ttl / if self.withdrawn { LAST_COUNTS_PER_TTL } else { COUNTS_PER_TTL };
         let step = match self.wait_for_free(memory).saturating_sub(incarnation.waited) {

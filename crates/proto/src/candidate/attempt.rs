@@ -327,7 +327,7 @@ impl Candidate {
         self.failures_in_a_row = 0;
         self.deferral.note_led();
         self.recently_silent = VoterSet::EMPTY;
-        self.halt_told = false;
+        self.is_halt_reported = false;
         self.voters.iter_mut().for_each(VoterTracker::forget_time);
         self.state = State::Leading(leadership);
         // A leader observes more often than a standby of many elections.
@@ -365,11 +365,11 @@ impl Candidate {
         let has_looked = !std::mem::take(&mut self.expects_free);
         let pause = if has_looked { now.plus(self.pause_after_failure(now)) } else { now };
         self.no_campaign_before = self.no_campaign_before.latest(pause);
-        for watched in &mut self.voters {
-            watched.forget_notified_release();
-            watched.poll_at = Some(pause);
-            watched.polls_to_measure = false;
-            watched.outdated = Some(now);
+        for tracked in &mut self.voters {
+            tracked.forget_notified_release();
+            tracked.poll_at = Some(pause);
+            tracked.polls_to_measure = false;
+            tracked.outdated = Some(now);
         }
     }
 }

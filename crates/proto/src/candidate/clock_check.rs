@@ -11,7 +11,7 @@ pub(super) const CLOCK_TRIP: Duration = Duration::from_millis(250);
 impl Candidate {
     /// Whether the median of the voters' clocks has run ahead of this leader's clocks since the last round of polls.
     pub(super) fn voters_clocks_ran_ahead(&self) -> bool {
-        let answered = self.voters.iter().filter_map(|watched| watched.time_excess);
+        let answered = self.voters.iter().filter_map(|tracked| tracked.time_excess);
         let (ahead, all) =
             answered.fold((0, 0), |(ahead, all), excess| (ahead + usize::from(excess > CLOCK_TRIP), all + 1));
         all >= self.quorum() && ahead * 2 > all

@@ -33,15 +33,15 @@ impl OddVoter {
 impl Candidate {
     /// Whether a floor from outside is forbidden: next to a voter with another list it may begin a second election.
     pub(super) fn has_odd_voter(&self) -> bool {
-        self.voters.iter().any(|watched| watched.odd.is_some())
+        self.voters.iter().any(|tracked| tracked.odd.is_some())
             && !self.settings.planted.has(Bug::ResetNextToOddVoter)
     }
 
     /// Whether no majority can show a floor for this candidate's list of voters. Only `handle` changes this.
     #[must_use]
     pub fn is_outvoted(&self) -> bool {
-        let may_be_ours = |watched: &&VoterTracker| {
-            watched.is_unheard() || watched.record.is_some() && !watched.lacks_floor()
+        let may_be_ours = |tracked: &&VoterTracker| {
+            tracked.is_unheard() || tracked.record.is_some() && !tracked.lacks_floor()
         };
         self.voters.iter().filter(may_be_ours).count() < self.quorum()
     }
@@ -63,7 +63,7 @@ impl Candidate {
 
     /// One odd voter counts as silent, unless it shows a holder of the name or no majority shows this candidate's list.
     fn other_electorate(&mut self, now: Moment) -> Option<Mismatch> {
-        let first = self.voters.iter().position(|watched| watched.odd.is_some())?;
+        let first = self.voters.iter().position(|tracked| tracked.odd.is_some())?;
         let planted = self.settings.planted;
         if self.is_outvoted() && !planted.has(Bug::ResetNextToOddVoter)
             || planted.has(Bug::OneOddVoterStopsAll)
@@ -71,10 +71,10 @@ impl Candidate {
             return Some(Mismatch::Electorate { voter: first });
         }
         let longest = self.wait_for(2 * self.settings.timing.ttl);
-        for watched in &mut self.voters {
-            watched.odd.take_if(|odd| now.observer_elapsed(odd.answered) >= longest);
+        for tracked in &mut self.voters {
+            tracked.odd.take_if(|odd| now.observer_elapsed(odd.answered) >= longest);
         }
-        let has_holder = |watched: &VoterTracker| watched.odd.is_some_and(|odd| odd.has_holder);
+        let has_holder = |tracked: &VoterTracker| tracked.odd.is_some_and(|odd| odd.has_holder);
         let voter =
             self.voters.iter().position(has_holder).filter(|_| !planted.has(Bug::OddHolderIgnored))?;
         Some(Mismatch::Electorate { voter })

@@ -186,12 +186,12 @@ impl OwnLease {
         later
     }
 
-    pub(super) fn wakes(&self, watched: &[VoterTracker], timing: Timing, wake: &mut Wake) {
+    pub(super) fn wakes(&self, tracked: &[VoterTracker], timing: Timing, wake: &mut Wake) {
         wake.at(self.until());
         wake.at(self.next_renewal);
         self.postponed.iter().for_each(|grants| wake.at(grants.due));
         self.verifications.iter().for_each(|(_, asked)| wake.at(asked.plus(timing.voter_timeout)));
-        let joining = watched.iter().filter_map(|watched| watched.record.as_ref());
+        let joining = tracked.iter().filter_map(|tracked| tracked.record.as_ref());
         joining
             .filter(|watch| watch.observation.standing == Standing::Joining)
             .for_each(|watch| wake.at(watch.since.plus(timing.ttl / FLOOR_ADOPTION_OF_TTL)));

@@ -29,13 +29,13 @@ impl VoterTracker {
 impl Candidate {
     /// The options of a poll that is sent now.
     pub(super) fn poll_options(&mut self, now: Moment, voter: VoterIndex) -> PollOptions {
-        let watched = &mut self.voters[voter];
-        let is_last = watched.last_mark == LastMark::Due;
+        let tracked = &mut self.voters[voter];
+        let is_last = tracked.last_mark == LastMark::Due;
         if is_last {
-            watched.last_mark = LastMark::Sent(now);
+            tracked.last_mark = LastMark::Sent(now);
         }
-        let watched = &self.voters[voter];
-        let unchanged = watched.unmarked_record().and_then(|watch| {
+        let tracked = &self.voters[voter];
+        let unchanged = tracked.unmarked_record().and_then(|watch| {
             let unchanged = now.observer_elapsed(watch.unchanged_since);
             // Leaders renew more than twice in a ttl.
             (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
@@ -47,7 +47,7 @@ impl Candidate {
             !self.is_free(&watch.observation.memory) || is_lock_waiting && !watch.is_held()
         };
         PollOptions {
-            asks_marks: watched.record.as_ref().is_none_or(may_learn),
+            asks_marks: tracked.record.as_ref().is_none_or(may_learn),
             asks_if_unused: self.wonders_if_unused(voter),
             unchanged,
         }
@@ -59,10 +59,10 @@ impl Candidate {
             return;
         }
         for voter in 0..self.voters.len() {
-            let watched = &self.voters[voter];
+            let tracked = &self.voters[voter];
             let is_young =
-                watched.record.as_ref().is_some_and(|watch| !self.is_free(&watch.observation.memory));
-            if watched.reachable && (is_young || watched.unmarked_record().is_some()) {
+                tracked.record.as_ref().is_some_and(|watch| !self.is_free(&watch.observation.memory));
+            if tracked.reachable && (is_young || tracked.unmarked_record().is_some()) {
                 self.voters[voter].last_mark = LastMark::Due;
                 self.poll(now, voter);
             }
@@ -72,10 +72,10 @@ impl Candidate {
     /// Whether a lock that gave up still waits for a voter to take its marks. Only `handle` changes this.
     #[must_use]
     pub fn is_leaving_marks(&self) -> bool {
-        self.voters.iter().any(|watched| match watched.last_mark {
+        self.voters.iter().any(|tracked| match tracked.last_mark {
             LastMark::None => false,
             LastMark::Due => true,
-            LastMark::Sent(sent) => watched.in_flight.contains(&sent),
+            LastMark::Sent(sent) => tracked.in_flight.contains(&sent),
         })
     }
 }

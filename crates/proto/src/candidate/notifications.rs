@@ -67,8 +67,8 @@ impl VoterTracker {
     /// Since when everything is known that a grant would rely on.
     pub(super) fn known_since(&self) -> Option<Moment> {
         let told = self.notified_release.as_ref().map(|told| told.received);
-        let watched = self.record.as_ref().map(|watch| watch.since);
-        told.into_iter().chain(watched).reduce(Moment::latest)
+        let tracked = self.record.as_ref().map(|watch| watch.since);
+        told.into_iter().chain(tracked).reduce(Moment::latest)
     }
 
     pub(super) fn poll_by(&mut self, due: Moment) {
@@ -112,18 +112,18 @@ impl Candidate {
         voter: VoterIndex,
         released: Option<ReleasedRecord>,
     ) {
-        let Some(watched) =
-            self.voters.get_mut(voter).filter(|watched| watched.notified_polls < MOST_HINTED_POLLS)
+        let Some(tracked) =
+            self.voters.get_mut(voter).filter(|tracked| tracked.notified_polls < MOST_HINTED_POLLS)
         else {
             return;
         };
-        watched.notified_polls += 1;
+        tracked.notified_polls += 1;
         // A leader adopts only what it has observed itself. A candidate that pauses polls afterwards, because another
         // one may have taken the lease by then.
         let may_ask =
             !matches!(self.state, State::Leading(_)) && self.no_campaign_before.is_at_or_before(now);
         if let Some(released) = released.filter(|_| may_ask) {
-            watched.note_release(now, released);
+            tracked.note_release(now, released);
         }
         self.poll_soon(now, voter);
     }
@@ -131,12 +131,12 @@ impl Candidate {
     /// What a grant has to compare, if a notification reports the release of the voter or the voter is eligible. The
     /// voter compares it with its record, so a false or late notification costs a failed attempt and nothing else.
     pub(super) fn grantable(&self, voter: VoterIndex, now: Moment) -> Option<(RecordVersion, bool)> {
-        let watched = &self.voters[voter];
+        let tracked = &self.voters[voter];
         // The notified version is later than the observed one.
-        let told = watched
+        let told = tracked
             .notified_release
             .as_ref()
-            .filter(|_| watched.may_grant_after_release())
+            .filter(|_| tracked.may_grant_after_release())
             .map(|told| (told.seen, false));
         told.or_else(|| self.eligible(voter, now))
     }
@@ -148,18 +148,18 @@ impl Candidate {
         let told = self
             .voters
             .iter()
-            .filter(|watched| watched.may_grant_after_release())
-            .filter_map(|watched| watched.notified_release.as_deref().copied());
+            .filter(|tracked| tracked.may_grant_after_release())
+            .filter_map(|tracked| tracked.notified_release.as_deref().copied());
         let NotifiedRelease { seen, received } =
             told.reduce(|one, other| if one.received.is_before(other.received) { other } else { one })?;
         let follows = |&voter: &VoterIndex| {
-            let watched = &self.voters[voter];
-            let shown = watched.record.as_ref().map(|watch| watch.observation.seen);
+            let tracked = &self.voters[voter];
+            let shown = tracked.record.as_ref().map(|watch| watch.observation.seen);
             // A voter that was seen free has been taken by the same holder since, or is still free.
             let is_to_come = |shown: RecordVersion| shown.holder == seen.holder || shown.released;
-            watched.may_grant_after_release()
-                && (watched.notified_release.is_some()
-                    || watched.is_up_to_date() && shown.is_some_and(is_to_come))
+            tracked.may_grant_after_release()
+                && (tracked.notified_release.is_some()
+                    || tracked.is_up_to_date() && shown.is_some_and(is_to_come))
         };
         let voters: VoterSet = (0..self.voters.len()).filter(follows).collect();
         let voters = voters.without(self.recently_silent);

@@ -26,17 +26,17 @@ impl Candidate {
         self.pending_requests.forget_before(now.minus(2 * timing.ttl));
         let overdue = now.minus(timing.voter_timeout);
         for voter in 0..self.voters.len() {
-            let watched = &mut self.voters[voter];
-            watched.notified_polls = 0;
+            let tracked = &mut self.voters[voter];
+            tracked.notified_polls = 0;
             while let Some(sent) =
-                watched.in_flight.first().copied().filter(|sent| sent.is_at_or_before(overdue))
+                tracked.in_flight.first().copied().filter(|sent| sent.is_at_or_before(overdue))
             {
-                watched.in_flight.remove(0);
-                if !watched.answered.is_some_and(|answered| sent.is_before(answered)) {
-                    watched.note_failure();
+                tracked.in_flight.remove(0);
+                if !tracked.answered.is_some_and(|answered| sent.is_before(answered)) {
+                    tracked.note_failure();
                 }
             }
-            if watched.in_flight.is_empty() {
+            if tracked.in_flight.is_empty() {
                 self.poll(now, voter);
             }
         }
@@ -56,14 +56,14 @@ impl Candidate {
     /// Observes one voter now, or as soon as one of the polls under way has ended.
     pub(super) fn poll(&mut self, now: Moment, voter: VoterIndex) {
         let longest_gap = self.longest_gap_of_polls();
-        let watched = &mut self.voters[voter];
-        if watched.in_flight.len() >= MOST_POLLS_IN_FLIGHT {
-            watched.poll_again = true;
-            watched.poll_at = None;
+        let tracked = &mut self.voters[voter];
+        if tracked.in_flight.len() >= MOST_POLLS_IN_FLIGHT {
+            tracked.poll_again = true;
+            tracked.poll_at = None;
             return;
         }
-        watched.poll_at = None;
-        watched.note_poll(now, longest_gap);
+        tracked.poll_at = None;
+        tracked.note_poll(now, longest_gap);
         self.observe(now, voter);
     }
 
@@ -84,35 +84,35 @@ impl Candidate {
     ) -> bool {
         let (voter, sent, interval) = (pending.voter, pending.sent, self.settings.timing.observe_interval);
         let observation = &self.judged(observation);
-        let watched = &mut self.voters[voter];
-        let is_known = watched.knows(observation);
-        watched.landed(now.at, sent);
-        let is_late = watched.answered.is_some_and(|answered| sent.is_before(answered));
+        let tracked = &mut self.voters[voter];
+        let is_known = tracked.knows(observation);
+        tracked.landed(now.at, sent);
+        let is_late = tracked.answered.is_some_and(|answered| sent.is_before(answered));
         if is_late && !self.settings.planted.has(Bug::OldPollAccepted) {
             return !is_known;
         }
-        watched.answered = Some(sent);
-        (watched.reachable, watched.odd) = (true, None);
-        if watched.round_trip().is_none() {
+        tracked.answered = Some(sent);
+        (tracked.reachable, tracked.odd) = (true, None);
+        if tracked.round_trip().is_none() {
             // The first poll included connecting. Another one measures the round trip, once an election would be over:
             // a leader needs it only where a voter lacks a floor, which it gets when others have been polled again.
-            let is_wanted = watched.poll_at.is_some();
-            watched.poll_by(now.at.plus(interval / 10));
-            watched.polls_to_measure = !is_wanted;
+            let is_wanted = tracked.poll_at.is_some();
+            tracked.poll_by(now.at.plus(interval / 10));
+            tracked.polls_to_measure = !is_wanted;
         }
-        watched.note_round_trip(received.leader_elapsed(sent));
+        tracked.note_round_trip(received.leader_elapsed(sent));
         let is_new_memory =
-            watched.incarnation.is_none_or(|incarnation| incarnation.instance != observation.memory.instance);
-        watched.incarnation = Some(Incarnation::seen(watched.incarnation, observation, received));
+            tracked.incarnation.is_none_or(|incarnation| incarnation.instance != observation.memory.instance);
+        tracked.incarnation = Some(Incarnation::seen(tracked.incarnation, observation, received));
         if observation.memory.has_floor {
-            watched.member_silence = None;
+            tracked.member_silence = None;
         }
-        watched.note_time(observation.time_us, sent, received);
+        tracked.note_time(observation.time_us, sent, received);
         let RecordVersion { instance, version, .. } = observation.seen;
-        let before = watched.high_water.filter(|water| water.instance == instance);
+        let before = tracked.high_water.filter(|water| water.instance == instance);
         let version = before.map_or(version, |water| water.version.max(version));
-        watched.high_water = Some(HighWater { instance, version });
-        watched.drop_outdated_notification(sent, &observation.seen);
+        tracked.high_water = Some(HighWater { instance, version });
+        tracked.drop_outdated_notification(sent, &observation.seen);
         self.note_terms_and_ttl(observation);
         self.watch(voter, received, observation);
         if !observation.memory.has_floor {
@@ -163,7 +163,7 @@ impl Candidate {
     /// Finds voters that show the same server process: together they count as none.
     fn note_same_servers(&mut self) {
         let process =
-            |watched: &VoterTracker| watched.record.as_ref().map(|watch| watch.observation.run.process);
+            |tracked: &VoterTracker| tracked.record.as_ref().map(|watch| watch.observation.run.process);
         for voter in 0..self.voters.len() {
             let own = process(&self.voters[voter]);
             let is_twin = |&other: &VoterIndex| other != voter && process(&self.voters[other]) == own;
@@ -195,16 +195,16 @@ impl Candidate {
 
     /// The poll ended without an observation.
     pub(super) fn on_poll_failed(&mut self, now: Moment, pending: &PendingRequest, response: &VoterResponse) {
-        let watched = &mut self.voters[pending.voter];
-        watched.landed(now, pending.sent);
-        if watched.answered.is_some_and(|answered| pending.sent.is_before(answered)) {
+        let tracked = &mut self.voters[pending.voter];
+        tracked.landed(now, pending.sent);
+        if tracked.answered.is_some_and(|answered| pending.sent.is_before(answered)) {
             return;
         }
-        watched.note_failure();
+        tracked.note_failure();
         if matches!(response, VoterResponse::Amnesia | VoterResponse::Mismatch { .. }) {
-            watched.record = None;
-            watched.odd = OddVoter::of(response, now);
-            watched.answered = Some(pending.sent);
+            tracked.record = None;
+            tracked.odd = OddVoter::of(response, now);
+            tracked.answered = Some(pending.sent);
             self.note_same_servers();
             self.on_forgotten_while_leading(pending.voter, pending.sent);
         }
@@ -220,12 +220,12 @@ impl Candidate {
 
     /// Rule 2: `Some` if the voter is eligible. What a grant compares, and whether the lease key failed to expire.
     pub(super) fn eligible(&self, voter: VoterIndex, now: Moment) -> Option<(RecordVersion, bool)> {
-        let watched = &self.voters[voter];
-        let watch = watched.record.as_ref().filter(|_| watched.reachable && watched.is_up_to_date())?;
+        let tracked = &self.voters[voter];
+        let watch = tracked.record.as_ref().filter(|_| tracked.reachable && tracked.is_up_to_date())?;
         let Observation { standing, seen, key, .. } = &watch.observation;
         let is_blank = watch.observation.location == RecordLocation::Nowhere;
         if *standing != Standing::Member
-            || watched.same_server.is_some()
+            || tracked.same_server.is_some()
             || is_blank && !self.is_free(&watch.observation.memory)
         {
             return None;
@@ -265,11 +265,11 @@ impl Candidate {
     /// Polls a voter again if its record stayed unchanged for O, but the last poll still showed its lease key.
     fn look_after_the_wait(&mut self, now: Moment) {
         for voter in 0..self.voters.len() {
-            let watched = &self.voters[voter];
-            let Some(watch) = watched.record.as_ref().filter(|watch| watch.is_held()) else { continue };
-            let looked_since = watched.polled.is_some_and(|polled| !polled.is_before(watch.waited[0]));
+            let tracked = &self.voters[voter];
+            let Some(watch) = tracked.record.as_ref().filter(|watch| watch.is_held()) else { continue };
+            let looked_since = tracked.polled.is_some_and(|polled| !polled.is_before(watch.waited[0]));
             let key_was_there = !matches!(watch.observation.key, LeaseKey::Free);
-            let waiting = watched.poll_at.is_some();
+            let waiting = tracked.poll_at.is_some();
             if watch.has_stayed_unchanged(now) && key_was_there && !looked_since && !waiting {
                 self.poll_soon(now, voter);
             }
@@ -280,7 +280,7 @@ impl Candidate {
         wake.at(self.no_campaign_before);
         self.deferral.ends().into_iter().for_each(|end| wake.at(end));
         let held =
-            self.voters.iter().filter_map(|watched| watched.record.as_ref()).filter(|watch| watch.is_held());
+            self.voters.iter().filter_map(|tracked| tracked.record.as_ref()).filter(|watch| watch.is_held());
         held.for_each(|watch| wake.at(watch.waited[0]));
     }
 

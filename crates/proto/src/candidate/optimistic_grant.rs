@@ -111,7 +111,7 @@ impl Candidate {
         }
         // A lock may be over before the next poll. But a voter rejoins only if candidates see its memory, and one with
         // another list of voters may have a holder.
-        self.voters.iter_mut().filter(|watched| !watched.reachable).for_each(|watched| watched.poll_by(now));
+        self.voters.iter_mut().filter(|tracked| !tracked.reachable).for_each(|tracked| tracked.poll_by(now));
         self.expects_free = true;
         // The next instant at which all elections of the process poll. So a process that takes many short locks still
         // notices and helps voters that lost their data.

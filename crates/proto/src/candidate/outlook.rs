@@ -34,7 +34,7 @@ impl Candidate {
     /// quorum of voters respond.
     #[must_use]
     pub fn outlook(&self, now: Moment) -> Option<Outlook> {
-        let answering = self.voters.iter().filter(|watched| watched.reachable).count();
+        let answering = self.voters.iter().filter(|tracked| tracked.reachable).count();
         if !matches!(self.state, State::Standby) || answering < self.quorum() {
             return None;
         }
@@ -46,15 +46,15 @@ impl Candidate {
 
     /// `None` if waiting does not help at this voter.
     fn outlook_at(&self, now: Moment, voter: VoterIndex) -> Option<Outlook> {
-        let watched = &self.voters[voter];
-        if watched.is_unheard()
-            || watched.reachable && !(watched.is_up_to_date() && watched.shows_last_join())
-            || watched.reachable && self.is_asking(voter, now, |asked| asked == RequestKind::Join)
+        let tracked = &self.voters[voter];
+        if tracked.is_unheard()
+            || tracked.reachable && !(tracked.is_up_to_date() && tracked.shows_last_join())
+            || tracked.reachable && self.is_asking(voter, now, |asked| asked == RequestKind::Join)
         {
             return Some(Outlook::AT_ONCE);
         }
-        let watch = watched.record.as_ref().filter(|_| watched.reachable && watched.same_server.is_none())?;
-        let (shown, since_poll) = (&watch.observation, now.observer_elapsed(watched.answered.unwrap_or(now)));
+        let watch = tracked.record.as_ref().filter(|_| tracked.reachable && tracked.same_server.is_none())?;
+        let (shown, since_poll) = (&watch.observation, now.observer_elapsed(tracked.answered.unwrap_or(now)));
         if let LeaseKey::Foreign { left } = shown.key {
             return Some(Outlook {
                 wait: left?.saturating_sub(since_poll),
@@ -82,7 +82,7 @@ impl Candidate {
     /// Zero if a reseed or a double collect is under way. `None` if only a person can help.
     fn time_to_floor(&self, now: Moment, voter: VoterIndex) -> Option<Duration> {
         let may_show_floor =
-            |watched: &&VoterTracker| watched.is_unheard() || watched.reachable && !watched.lacks_floor();
+            |tracked: &&VoterTracker| tracked.is_unheard() || tracked.reachable && !tracked.lacks_floor();
         if self.voters.iter().filter(may_show_floor).count() >= self.quorum() {
             return Some(Duration::ZERO);
         }

@@ -25,13 +25,13 @@ impl Candidate {
             }
             State::Standby | State::Electing(_) | State::Stopping(_) => None,
         };
-        let watched = &self.voters[voter];
+        let tracked = &self.voters[voter];
         VoterView {
-            reachable: watched.reachable,
-            observation: watched.record.as_ref().map(|watch| watch.observation),
+            reachable: tracked.reachable,
+            observation: tracked.record.as_ref().map(|watch| watch.observation),
             held_until,
-            same_server: watched.same_server,
-            round_trip: watched.round_trip(),
+            same_server: tracked.same_server,
+            round_trip: tracked.round_trip(),
         }
     }
 
@@ -67,7 +67,7 @@ impl Candidate {
     /// The latest instant at which this holder may have renewed a voter, by polls and by marks of this host.
     #[must_use]
     pub fn last_renewal(&self, holder: Ballot) -> Option<Moment> {
-        let records = self.voters.iter().filter_map(|watched| watched.record.as_ref());
+        let records = self.voters.iter().filter_map(|tracked| tracked.record.as_ref());
         let held = records.filter(|watch| watch.is_held() && watch.observation.seen.holder == Some(holder));
         held.map(|watch| watch.unchanged_since).reduce(Moment::latest)
     }

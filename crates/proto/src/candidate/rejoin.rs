@@ -29,7 +29,7 @@ impl Candidate {
         }
         let joining: VoterSet = (0..self.voters.len()).filter(|&v| self.seen_joining(v).is_some()).collect();
         if !self.voters.iter().any(VoterTracker::lacks_floor) {
-            self.halt_told = false;
+            self.is_halt_reported = false;
             // Another election's candidates may have given them a floor. This one goes on once somebody has led it.
             self.is_halted &= !self.voters.iter().any(VoterTracker::shows_a_record);
         }
@@ -81,7 +81,7 @@ impl Candidate {
         }
         if is_new_memory {
             let after = now.plus(Duration::from_nanos(1));
-            self.voters.iter_mut().for_each(|watched| watched.poll_by(after));
+            self.voters.iter_mut().for_each(|tracked| tracked.poll_by(after));
         } else if self.settings.is_lock && self.time_to_unreadable(now, voter).is_zero() {
             let due = now.plus(self.patience());
             self.voters[voter].poll_by(due);
@@ -90,7 +90,7 @@ impl Candidate {
 
     /// Whether a majority lacks a floor. Nobody attempts then: the term would look like that of a lost epoch.
     pub(super) fn is_reset_due(&self) -> bool {
-        self.voters.iter().filter(|watched| watched.reachable && watched.lacks_floor()).count()
+        self.voters.iter().filter(|tracked| tracked.reachable && tracked.lacks_floor()).count()
             >= self.quorum()
     }
 
@@ -112,11 +112,11 @@ impl Candidate {
 
     /// The memory of a voter that responds, has no floor after the last join, and is the only one with its process.
     fn seen_joining(&self, voter: VoterIndex) -> Option<Incarnation> {
-        let watched = &self.voters[voter];
-        let responds = watched.reachable || self.settings.planted.has(Bug::UnansweredPollCollected);
+        let tracked = &self.voters[voter];
+        let responds = tracked.reachable || self.settings.planted.has(Bug::UnansweredPollCollected);
         let counts =
-            responds && watched.lacks_floor() && watched.shows_last_join() && watched.same_server.is_none();
-        watched.incarnation.filter(|_| counts)
+            responds && tracked.lacks_floor() && tracked.shows_last_join() && tracked.same_server.is_none();
+        tracked.incarnation.filter(|_| counts)
     }
 
     /// O(T): how long a leader may still rely on data that this voter lost.
@@ -129,15 +129,15 @@ impl Candidate {
         if !self.settings.planted.has(Bug::LongestTtlWithoutMemory) {
             return self.longest_ttl;
         }
-        let present = self.voters.iter().filter_map(|watched| watched.record.as_ref()?.observation.ttl);
+        let present = self.voters.iter().filter_map(|tracked| tracked.record.as_ref()?.observation.ttl);
         present.fold(self.settings.timing.ttl, Duration::max)
     }
 
     /// How long until a memory without a floor is 2·O(T) old.
     pub(super) fn time_to_unreadable(&self, now: Moment, voter: VoterIndex) -> Duration {
-        let watched = &self.voters[voter];
-        let shown = watched.record.as_ref().map(|watch| watch.observation.memory.age);
-        let seen = watched.incarnation.map(|incarnation| now.observer_elapsed(incarnation.since));
+        let tracked = &self.voters[voter];
+        let shown = tracked.record.as_ref().map(|watch| watch.observation.memory.age);
+        let seen = tracked.incarnation.map(|incarnation| now.observer_elapsed(incarnation.since));
         (2 * self.quarantine()).saturating_sub(shown.max(seen).unwrap_or_default())
     }
 
@@ -167,7 +167,7 @@ impl Candidate {
         if self.settings.planted.has(Bug::LongestTtlNotPassedOn) {
             return self.longest_ttl_known();
         }
-        let told = self.voters.iter().filter_map(|watched| watched.record.as_ref());
+        let told = self.voters.iter().filter_map(|tracked| tracked.record.as_ref());
         told.fold(self.longest_ttl_known(), |longest, watch| {
             longest.max(watch.observation.memory.longest_ttl)
         })
@@ -178,11 +178,11 @@ impl Candidate {
     /// Each was first seen without a floor before any of them was last seen so, with the same instance all the time.
     fn double_collect(&self, joining: VoterSet) -> Option<(VoterSet, Moment)> {
         let last_seen = |voter: VoterIndex| {
-            let watched = &self.voters[voter];
+            let tracked = &self.voters[voter];
             if self.settings.planted.has(Bug::UnansweredPollCollected) {
-                watched.polled
+                tracked.polled
             } else {
-                watched.answered
+                tracked.answered
             }
         };
         let collects = joining.iter().filter_map(|latest| self.seen_joining(latest)).filter_map(|latest| {
@@ -214,11 +214,11 @@ impl Candidate {
         // Counted up to a poll that was answered, so that this process was running at its end.
         let end = self.voters[voter].answered.unwrap_or_default();
         // A voter that has just come up may be part of a first epoch that another candidate is beginning.
-        let responds = |watched: &&VoterTracker| {
-            let is_settled = watched
+        let responds = |tracked: &&VoterTracker| {
+            let is_settled = tracked
                 .incarnation
                 .is_some_and(|incarnation| end.observer_elapsed(incarnation.since) >= self.patience());
-            watched.reachable && watched.same_server.is_none() && is_settled
+            tracked.reachable && tracked.same_server.is_none() && is_settled
         };
         let answering = self.voters.iter().filter(responds).count();
         let is_hasty = self.settings.is_lock && !planted.has(Bug::LockWaitsForUnreadable);
@@ -234,10 +234,11 @@ impl Candidate {
 
     fn reset(&mut self, now: Now, voters: VoterSet, kind: ResetKind) {
         // A late voter, or a repeated join, belongs to the reset that has begun.
-        let has_begun = self.reset_told.is_some_and(|told| now.at.observer_elapsed(told) < self.quarantine());
+        let has_begun =
+            self.is_reset_reported.is_some_and(|told| now.at.observer_elapsed(told) < self.quarantine());
         if kind != ResetKind::First && self.settings.on_epoch_reset == ResetPolicy::Halt {
             // If two candidates begin the first epoch at once, the other one's term is no sign of lost data.
-            if !has_begun && !std::mem::replace(&mut self.halt_told, true) {
+            if !has_begun && !std::mem::replace(&mut self.is_halt_reported, true) {
                 self.is_halted |= kind == ResetKind::Forgotten;
                 self.actions.push_back(Action::Halted { kind });
             }
@@ -252,7 +253,7 @@ impl Candidate {
         let joined: Vec<_> =
             voters.iter().filter(|&voter| self.join_once(now.at, voter, floor, ttl)).collect();
         if !joined.is_empty() && !has_begun {
-            self.reset_told = Some(now.at);
+            self.is_reset_reported = Some(now.at);
             self.actions.push_back(Action::EpochReset { kind, floor });
         }
     }
@@ -273,7 +274,7 @@ impl Candidate {
         let mut times: Vec<_> = self
             .voters
             .iter()
-            .filter_map(|watched| Some(watched.record.as_ref()?.observation.time_us / 1000))
+            .filter_map(|tracked| Some(tracked.record.as_ref()?.observation.time_us / 1000))
             .collect();
         times.sort_unstable();
         let median = times.get(times.len() / 2).copied().unwrap_or_default();

@@ -44,13 +44,13 @@ impl Candidate {
     #[must_use]
     pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
         let State::Leading(leadership) = &self.state else { return None };
-        let watched = &self.voters[voter];
-        let memory = &watched.record.as_ref()?.observation.memory;
+        let tracked = &self.voters[voter];
+        let memory = &tracked.record.as_ref()?.observation.memory;
         let incarnation =
-            watched.incarnation.filter(|incarnation| incarnation.waited >= self.wait_for_free(memory))?;
+            tracked.incarnation.filter(|incarnation| incarnation.waited >= self.wait_for_free(memory))?;
         let is_ours = leadership.counts(voter) && !leadership.is_unconfirmed(voter);
-        let is_settled = watched.reachable && watched.same_server.is_none() && is_ours;
-        let all_vote = self.voters.iter().all(|watched| !watched.lacks_floor());
+        let is_settled = tracked.reachable && tracked.same_server.is_none() && is_ours;
+        let all_vote = self.voters.iter().all(|tracked| !tracked.lacks_floor());
         (is_settled && all_vote).then_some(incarnation.instance)
     }
 
@@ -61,11 +61,11 @@ impl Candidate {
         pending: &PendingRequest,
         reading: &ClockReading,
     ) -> bool {
-        let watched = &mut self.voters[pending.voter];
-        watched.landed(now, pending.sent);
-        watched.member_silence = None;
-        watched.note_time(reading.time_us, reading.sent, reading.received);
-        watched.time_excess.is_some_and(|excess| excess > CLOCK_TRIP)
+        let tracked = &mut self.voters[pending.voter];
+        tracked.landed(now, pending.sent);
+        tracked.member_silence = None;
+        tracked.note_time(reading.time_us, reading.sent, reading.received);
+        tracked.time_excess.is_some_and(|excess| excess > CLOCK_TRIP)
     }
 }
 

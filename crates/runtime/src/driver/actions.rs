@@ -12,9 +12,9 @@ use quorate_proto::{
 use crate::control::ForeignRecord;
 use crate::driver::{Driver, InertSetting, LatestAttempt, Releasing, WorkState};
 use crate::events::{HolderInfo, rfc3339};
+use crate::handle::LeaderChange;
 use crate::in_flight::{CompletedRequest, SentRequest};
-use crate::leadership::LeaderChange;
-use crate::metrics_sink::{AttemptResult, Fact, OperationKind, end_word, reset_word};
+use crate::metrics_sink::{AttemptResult, MetricEvent, OperationKind, end_word, reset_word};
 use crate::observed::{CandidateActivity, ObservedLeader};
 use crate::port::{VoterPort, Work};
 use crate::predecessor::ObservedRecord;
@@ -28,7 +28,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             Action::Ask {
                 request: VoterRequest { operation: Operation::Confirm { .. } | Operation::Grant { .. }, .. },
                 ..
-            } if self.leadership.is_stuck() => {}
+            } if self.handle.is_stuck() => {}
             Action::Ask { id, voter, ref request } => {
                 return Some(self.ask(now, id, voter, request));
             }
@@ -37,9 +37,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             Action::StopWork { reason } => self.stop_work(now, reason),
             Action::Ended { term, reason } => self.ended(now, term, reason),
             Action::AttemptFailed => {
-                self.metrics_sink.note(Fact::Attempt(AttemptResult::Failed));
-                self.leadership.set_activity(CandidateActivity::Observing);
-                tracing::debug!(election = %self.leadership.candidate_info().election, "attempt failed");
+                self.metrics_sink.note(MetricEvent::Attempt(AttemptResult::Failed));
+                self.handle.set_activity(CandidateActivity::Observing);
+                tracing::debug!(election = %self.handle.candidate_info().election, "attempt failed");
             }
             Action::Verified { request, term } => {
                 self.rounds.answered(request, term);
@@ -50,9 +50,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             Action::EpochReset { kind, floor } => self.epoch_reset(now, kind, floor),
             Action::Halted { kind } => {
                 self.is_halted = true;
-                self.leadership.set_inert_reason(Some(InertReason::Halted));
-                self.leadership.remember(now, "halted", None, reset_word(kind));
-                tracing::error!(election = %self.leadership.candidate_info().election, kind = reset_word(kind),
+                self.handle.set_inert_reason(Some(InertReason::Halted));
+                self.handle.remember(now, "halted", None, reset_word(kind));
+                tracing::error!(election = %self.handle.candidate_info().election, kind = reset_word(kind),
                     "halted: a majority of voters lost their data, and onEpochReset is halt; \
                      to begin a new epoch stop all candidates, run `quorate reset`, and start them");
             }
@@ -78,7 +78,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             self.attempt = Some(LatestAttempt { ballot, begun: now.at, who });
             self.predecessor.attempted(ballot);
             if self.leading_term.is_none() {
-                self.leadership.set_activity(CandidateActivity::Electing);
+                self.handle.set_activity(CandidateActivity::Electing);
             }
         }
         let over = match request.operation {
@@ -95,7 +95,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
 
     /// What voters store about this candidate. `since` is the beginning of the attempt.
     fn describe(&self, now: Now) -> Arc<str> {
-        let info = self.leadership.candidate_info();
+        let info = self.handle.candidate_info();
         let who = HolderInfo {
             identity: Some(info.identity.clone()),
             cluster: info.cluster.clone(),
@@ -114,34 +114,34 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.ran_out = false;
         self.work_state = WorkState::Running;
         if let Some(leaderless) = leaderless {
-            self.leadership.note_gap(term, leaderless);
+            self.handle.note_gap(term, leaderless);
         }
-        self.leadership.elected(now, term, until, why);
+        self.handle.elected(now, term, until, why);
         self.work.start(term);
-        self.metrics_sink.note(Fact::Attempt(AttemptResult::Won));
-        self.metrics_sink.note(Fact::Elected(why));
+        self.metrics_sink.note(MetricEvent::Attempt(AttemptResult::Won));
+        self.metrics_sink.note(MetricEvent::Elected(why));
         if let Some(took) = leaderless {
-            self.metrics_sink.note(Fact::FailedOver { kind: why, took });
+            self.metrics_sink.note(MetricEvent::FailedOver { kind: why, took });
         }
         let (took_ms, validity_ms) = (milliseconds(took), whole_ms(until.observer_elapsed(now.at)));
-        tracing::info!(election = %self.leadership.candidate_info().election, term, reason = why.word(), took_ms, validity_ms,
+        tracing::info!(election = %self.handle.candidate_info().election, term, reason = why.word(), took_ms, validity_ms,
             "elected");
     }
 
     fn extended(&mut self, now: Now, until: Moment) {
-        let Some(before) = self.leadership.claim() else { return };
+        let Some(before) = self.handle.claim() else { return };
         if let Some((took, headroom)) = self.renewals.landed(now.at, before.until, until) {
-            self.metrics_sink.note(Fact::Renewed { took, headroom });
+            self.metrics_sink.note(MetricEvent::Renewed { took, headroom });
         }
-        let Some(claim) = self.leadership.extended(now, until) else { return };
+        let Some(claim) = self.handle.extended(now, until) else { return };
         if claim.sealed && !before.sealed {
             // Past `hard` watchers count this leadership as over. It must not come back under the same term.
-            tracing::warn!(election = %self.leadership.candidate_info().election, term = claim.term,
+            tracing::warn!(election = %self.handle.candidate_info().election, term = claim.term,
                 "a renewal was acknowledged too late to continue: handing over");
             self.resigning.get_or_insert(Cooldown::For(Duration::ZERO));
             self.follow_ups.push_back(Event::Resign { cooldown: Cooldown::For(Duration::ZERO) });
         } else if !before.leads_before_soft(now.at) && !claim.sealed {
-            tracing::info!(election = %self.leadership.candidate_info().election, term = claim.term, "no longer in jeopardy: a renewal was acknowledged");
+            tracing::info!(election = %self.handle.candidate_info().election, term = claim.term, "no longer in jeopardy: a renewal was acknowledged");
         }
     }
 
@@ -153,12 +153,12 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let mut stop = self.work.stop(reason);
         match stop.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(()) => {
-                self.leadership.withdraw(now, reason);
+                self.handle.withdraw(now, reason);
                 self.work_state = WorkState::Idle;
                 self.follow_ups.push_back(Event::WorkStopped);
             }
             Poll::Pending => {
-                self.leadership.give_up(now, reason);
+                self.handle.give_up(now, reason);
                 self.work_state = WorkState::Stopping(stop, reason);
             }
         }
@@ -171,17 +171,17 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
 
     fn ended(&mut self, now: Now, term: Term, reason: EndReason) {
         let reason = self.as_told(reason);
-        self.leadership.withdraw(now, reason);
+        self.handle.withdraw(now, reason);
         self.leading_term = None;
         if let Some(attempt) = &self.attempt {
             self.predecessor.was_ourselves(attempt.ballot, now.at, reason == EndReason::Resigned);
         }
         self.unsettled = Some(term);
         if self.renewals.ended() && reason != EndReason::Resigned {
-            self.metrics_sink.note(Fact::RenewalFailed);
+            self.metrics_sink.note(MetricEvent::RenewalFailed);
         }
-        self.metrics_sink.note(Fact::Ended(reason));
-        let election = &self.leadership.candidate_info().election;
+        self.metrics_sink.note(MetricEvent::Ended(reason));
+        let election = &self.handle.candidate_info().election;
         match reason {
             EndReason::Resigned => {
                 tracing::info!(%election, term, "releasing");
@@ -201,9 +201,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return;
         }
         match self.resigning.take() {
-            Some(Cooldown::ForGood) => self.leadership.set_activity(CandidateActivity::Resigned(None)),
+            Some(Cooldown::ForGood) => self.handle.set_activity(CandidateActivity::Resigned(None)),
             Some(Cooldown::For(pause)) if !pause.is_zero() => {
-                self.leadership.set_activity(CandidateActivity::Resigned(Some(
+                self.handle.set_activity(CandidateActivity::Resigned(Some(
                     quorate_host::clock::now().at.plus(pause),
                 )));
             }
@@ -212,16 +212,16 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     fn epoch_reset(&mut self, now: Now, kind: ResetKind, floor: Term) {
-        let mut shown = (0..self.leadership.candidate_info().voters.len())
+        let mut shown = (0..self.handle.candidate_info().voters.len())
             .filter_map(|voter| self.core.voter(voter).observation);
         if kind == ResetKind::First && shown.any(|shown| shown.location == RecordLocation::Memory) {
-            tracing::info!(election = %self.leadership.candidate_info().election, floor,
+            tracing::info!(election = %self.handle.candidate_info().election, floor,
                 "upgrade: the voters begin to store format 2; their data is kept");
             return;
         }
-        self.metrics_sink.note(Fact::EpochReset(kind));
-        self.leadership.remember(now, "epoch-reset", None, reset_word(kind));
-        let election = &self.leadership.candidate_info().election;
+        self.metrics_sink.note(MetricEvent::EpochReset(kind));
+        self.handle.remember(now, "epoch-reset", None, reset_word(kind));
+        let election = &self.handle.candidate_info().election;
         match kind {
             ResetKind::First => tracing::info!(%election, floor, "first epoch: the voters had no data"),
             ResetKind::Forgotten => tracing::warn!(%election, kind = reset_word(kind), floor,
@@ -237,11 +237,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if std::mem::replace(&mut self.inert, inert) == inert {
             return;
         }
-        let election = &self.leadership.candidate_info().election;
+        let election = &self.handle.candidate_info().election;
         self.found(None);
         match mismatch {
             None => tracing::info!(%election, "no longer inert"),
-            Some(Mismatch::Electorate { voter }) => self.tell_of_another_record(now, voter),
+            Some(Mismatch::Electorate { voter }) => self.log_foreign_record(now, voter),
             Some(Mismatch::Ttl { voter, theirs, ours }) => self.log_rarely(("lock", "ttl"), now.at, || {
                 let (name, theirs_ms, ours_ms) =
                     (self.voter_health.name(voter), whole_ms(theirs), whole_ms(ours));
@@ -256,23 +256,22 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             Mismatch::Electorate { .. } => InertReason::Electorate,
             Mismatch::Ttl { .. } => InertReason::Ttl,
         });
-        self.leadership
-            .set_inert_reason(inert_reason.or_else(|| self.is_halted.then_some(InertReason::Halted)));
-        self.leadership.remember(now, "inert", None, inert_reason.map_or("ended", InertReason::word));
+        self.handle.set_inert_reason(inert_reason.or_else(|| self.is_halted.then_some(InertReason::Halted)));
+        self.handle.remember(now, "inert", None, inert_reason.map_or("ended", InertReason::word));
     }
 
     fn ttls_apart(&self, now: Now, theirs: Duration) {
         let (theirs_ms, ours_ms) = (whole_ms(theirs), whole_ms(self.timing.ttl));
         self.log_rarely(("lock", "former ttl"), now.at, || {
-            tracing::warn!(election = %self.leadership.candidate_info().election, theirs_ms, ours_ms,
+            tracing::warn!(election = %self.handle.candidate_info().election, theirs_ms, ours_ms,
                 "the last holder's ttl differs from this candidate's by more than a factor of two, so a loss of data \
                  at a voter may give two holders; use one ttl for this name");
         });
     }
 
     /// Reports a record that other candidates wrote for other voters or in another format, and logs the remedy.
-    fn tell_of_another_record(&self, now: Now, voter: VoterIndex) {
-        let election = &self.leadership.candidate_info().election;
+    fn log_foreign_record(&self, now: Now, voter: VoterIndex) {
+        let election = &self.handle.candidate_info().election;
         let name = self.voter_health.name(voter);
         if let Some(theirs) = self.voter_health.foreign_format(voter) {
             self.found(Some(ForeignRecord::Format(theirs.to_owned())));
@@ -283,7 +282,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return;
         }
         let theirs = self.voter_health.electorate(voter).unwrap_or("unreadable");
-        let ours = electorate(&self.leadership.candidate_info().voters);
+        let ours = electorate(&self.handle.candidate_info().voters);
         self.found(Some(ForeignRecord::Voters(theirs.to_owned())));
         self.log_rarely(("lock", "electorate"), now.at, || {
             tracing::error!(%election, voter = name, theirs, ours,
@@ -319,9 +318,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         });
         let observed = observed.filter(|leader| leader.is_live(now.at));
         let ballot = observed.as_ref().map(|leader| leader.ballot);
-        let change = self.leadership.observe(now, observed);
-        let election = &self.leadership.candidate_info().election;
-        let until = || self.leadership.leased_until(now);
+        let change = self.handle.observe(now, observed);
+        let election = &self.handle.candidate_info().election;
+        let until = || self.handle.leased_until(now);
         match change {
             LeaderChange::None => {}
             LeaderChange::To(leader) => tracing::info!(%election, term = leader.term,
@@ -331,7 +330,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         // A lock logs this wait as a warning.
         if !self.is_lock
             && ballot.is_some_and(|ballot| self.predecessor.falls_silent(ballot, now.at))
-            && let Some(leader) = self.leadership.leader(now.at)
+            && let Some(leader) = self.handle.leader(now.at)
         {
             let name = leader.identity.as_deref().unwrap_or("unknown");
             tracing::info!(%election, term = leader.term, leader = name, until = until(),

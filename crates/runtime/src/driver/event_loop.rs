@@ -16,9 +16,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::control::{ControlReceiver, DesiredState};
 use crate::driver::{Driver, LatestAttempt, ShutdownState, WorkState};
+use crate::handle::ElectionHandle;
 use crate::in_flight::CompletedRequest;
-use crate::leadership::ElectionHandle;
-use crate::metrics_sink::Fact;
+use crate::metrics_sink::MetricEvent;
 use crate::port::{VoterPort, Work};
 use crate::resigning::Resignation;
 use crate::verify::Rounds;
@@ -36,7 +36,7 @@ enum Woken {
     Answered(CompletedRequest),
     WorkStopped(EndReason),
     Notified(Box<Notification>),
-    Wish(DesiredState),
+    Desired(DesiredState),
     Resign(Resignation),
     Shutdown,
     Alarm,
@@ -59,7 +59,7 @@ pub(crate) struct Running<V: ?Sized, W> {
     notifications: Open<Box<Notification>>,
     resignations: Open<Resignation>,
     /// `None` once its owner is gone.
-    wish: Option<watch::Receiver<DesiredState>>,
+    desired: Option<watch::Receiver<DesiredState>>,
     shutdown: CancellationToken,
 }
 
@@ -83,7 +83,7 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
     pub(crate) fn new(
         core: Candidate,
         settings: &ElectionSettings,
-        leadership: ElectionHandle,
+        handle: ElectionHandle,
         asked: TaskInputs,
         dependencies: Dependencies<V, W>,
     ) -> Result<Box<Self>, ElectionError> {
@@ -92,17 +92,17 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
             member,
             lock_log,
             rounds,
-            control: ControlReceiver { wish, progress },
+            control: ControlReceiver { desired, progress },
             resignations,
         } = asked;
-        let mut driver = Driver::new(core, settings, leadership, voters, work, report, progress);
+        let mut driver = Driver::new(core, settings, handle, voters, work, report, progress);
         (driver.member, driver.lock_log, driver.rounds) = (member, lock_log, rounds);
         Ok(Box::new(Self {
             driver,
             alarm: Alarm::new().map_err(ElectionError::Timer)?,
             notifications: Open(Some(notifications)),
             resignations: Open(Some(resignations)),
-            wish: Some(wish),
+            desired: Some(desired),
             shutdown,
         }))
     }
@@ -111,10 +111,10 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
 pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
     mut running: Box<Running<V, W>>,
 ) -> Result<(), ElectionError> {
-    let Running { driver, alarm, notifications, resignations, wish, shutdown } = &mut *running;
+    let Running { driver, alarm, notifications, resignations, desired, shutdown } = &mut *running;
     // Before the first turn, so that a candidate that should only watch never campaigns.
-    if let Some(wish) = wish {
-        driver.wish(*wish.borrow_and_update());
+    if let Some(desired) = desired {
+        driver.apply_desired(*desired.borrow_and_update());
     }
     driver.turn(Event::Wake);
     driver.verify();
@@ -131,7 +131,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
         let woken = tokio::select! {
             biased;
             answered = driver.in_flight.next() => Woken::Answered(answered),
-            wish = changed(wish) => Woken::Wish(wish),
+            desired = changed(desired) => Woken::Desired(desired),
             reason = stopped(&mut driver.work_state) => Woken::WorkStopped(reason),
             () = shutdown.cancelled(), if !is_ending => Woken::Shutdown,
             rung = alarm.wait(wake, now), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; Woken::Alarm }
@@ -146,14 +146,14 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             Woken::WorkStopped(reason) => driver.work_stopped(reason),
             Woken::Shutdown => driver.shut_down(),
             Woken::Notified(notification) => driver.on_notification(&notification),
-            Woken::Wish(wish) => {
-                driver.wish(wish);
+            Woken::Desired(desired) => {
+                driver.apply_desired(desired);
                 driver.verify();
             }
             Woken::Resign(resignation) => driver.resign(resignation),
             Woken::Alarm => {
                 let late = clock::now().at.observer_elapsed(wake.latest(now));
-                driver.metrics_sink.note(Fact::LoopDelay(late));
+                driver.metrics_sink.note(MetricEvent::LoopDelay(late));
                 driver.turn(Event::Wake);
             }
         }
@@ -161,13 +161,13 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
 }
 
 /// Returns the desired state when it changes. Never returns once the owner is gone.
-async fn changed(wishes: &mut Option<watch::Receiver<DesiredState>>) -> DesiredState {
-    if let Some(wish) = wishes
-        && wish.changed().await.is_ok()
+async fn changed(receiver: &mut Option<watch::Receiver<DesiredState>>) -> DesiredState {
+    if let Some(desired) = receiver
+        && desired.changed().await.is_ok()
     {
-        return *wish.borrow_and_update();
+        return *desired.borrow_and_update();
     }
-    *wishes = None;
+    *receiver = None;
     pending().await
 }
 
@@ -207,7 +207,7 @@ async fn stopped(state: &mut WorkState) -> EndReason {
 impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     fn next_wake(&self, now: Moment) -> Moment {
         let heartbeat = now.plus(self.timing.ttl / TURNS_PER_TTL);
-        let claim = self.leadership.claim();
+        let claim = self.handle.claim();
         let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
         let ending = self.shutdown.as_ref().map(ShutdownState::patience_ends);
         let parting = self.parting_ends.filter(|_| self.is_parting(now));

@@ -69,25 +69,24 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             reachable && observation.is_some_and(|shown| can_vote_without(ballot, &shown))
         };
         let of_use = releasing.asked.iter().filter(is_of_use).count();
-        (!self.is_lock && of_use > self.leadership.candidate_info().quorum()).then_some(REST_WAITS)
+        (!self.is_lock && of_use > self.handle.candidate_info().quorum()).then_some(REST_WAITS)
     }
 
     /// Notes the end of a request. It may be the release after which another candidate can be elected.
     pub(super) fn note_release(&mut self, answered: &CompletedRequest) {
         let Some(releasing) = &mut self.releasing else { return };
         releasing.note(answered);
-        let (term, free) =
-            (releasing.term, self.leadership.candidate_info().voters.len() - releasing.missing());
-        if free >= self.leadership.candidate_info().quorum() {
+        let (term, free) = (releasing.term, self.handle.candidate_info().voters.len() - releasing.missing());
+        if free >= self.handle.candidate_info().quorum() {
             self.progress
                 .send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
         }
     }
 
     /// Logs the result of the release, once no more acknowledgements are expected.
-    pub(super) fn tell_of_release(&mut self) {
+    pub(super) fn log_release(&mut self) {
         let Some(Releasing { term, ballot: _, asked, heard }) = self.releasing.take() else { return };
-        let election = &self.leadership.candidate_info().election;
+        let election = &self.handle.candidate_info().election;
         let silent: Vec<_> = asked.iter().filter(|voter| !heard.contains(voter)).collect();
         if heard.is_empty() {
             tracing::warn!(%election, term,

@@ -14,18 +14,18 @@ use crate::resigning::Resignation;
 
 impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     /// Applies the desired state. The same state twice changes nothing.
-    pub(super) fn wish(&mut self, wish: DesiredState) {
+    pub(super) fn apply_desired(&mut self, desired: DesiredState) {
         if self.shutdown.is_some() {
             return;
         }
-        let DesiredState { campaign, over, defer } = wish;
+        let DesiredState { campaign, over, defer } = desired;
         if std::mem::replace(&mut self.deferring, defer) != defer {
             self.turn(Event::Defer { by: defer });
         }
         let only_watched = std::mem::replace(&mut self.only_watches, !campaign);
         if campaign && only_watched {
             if self.leading_term.is_none() {
-                self.leadership.set_activity(CandidateActivity::Observing);
+                self.handle.set_activity(CandidateActivity::Observing);
             } else if self.resigning.is_some() {
                 self.resigning = Some(Cooldown::For(Duration::ZERO));
             }
@@ -75,7 +75,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             && self.in_flight.open(OperationKind::Release) == 0
             && let Some(term) = self.unsettled.take()
         {
-            self.tell_of_release();
+            self.log_release();
             self.progress.send_modify(|progress| progress.settled = term);
         }
     }

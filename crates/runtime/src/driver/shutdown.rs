@@ -38,7 +38,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if !self.only_watches {
             self.begin_parting(now);
         }
-        self.leadership.drain();
+        self.handle.drain();
         self.resigning = Some(Cooldown::ForGood);
         self.turn(Event::Resign { cooldown: Cooldown::ForGood });
         self.note_resigned();
@@ -50,12 +50,12 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let releasing = self.in_flight.open(OperationKind::Release);
         let Some(ending) = &mut self.shutdown else { return false };
         if !now.is_before(ending.last) {
-            tracing::warn!(election = %self.leadership.candidate_info().election, "gave up waiting for a clean shutdown");
+            tracing::warn!(election = %self.handle.candidate_info().election, "gave up waiting for a clean shutdown");
             return true;
         }
         if is_leading {
             // A stuck gate must not keep the process from ending, once the lease has expired.
-            return self.leading_term.is_none() && self.leadership.is_stuck();
+            return self.leading_term.is_none() && self.handle.is_stuck();
         }
         if releasing > 0 {
             ending.owes_release = false;
@@ -68,7 +68,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let end = *ending.released.get_or_insert_with(|| now.plus(patience));
         let is_late = !now.is_before(end);
         if is_late {
-            self.tell_of_release();
+            self.log_release();
         }
         is_late
     }

@@ -32,14 +32,14 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let is_hopeless = outlook.is_some_and(|outlook| self.is_hopeless(&outlook));
         if std::mem::replace(&mut self.waits, outlook.is_some()) || self.waits {
             let wait = outlook.map(|outlook| self.wait(now, &outlook, is_hopeless));
-            self.leadership.set_wait(wait);
+            self.handle.set_wait(wait);
         }
         match outlook {
             Some(outlook) => self.log_wait(now, &outlook),
             None if self.leading_term.is_some() => self.logged_waits = LoggedWaits::default(),
             None => {}
         }
-        let is_taken = self.leading_term.is_none() && self.leadership.is_taken();
+        let is_taken = self.leading_term.is_none() && self.handle.is_taken();
         let is_outvoted = self.inert.is_some() && self.core.is_outvoted();
         let is_trying = self.is_lock && !self.only_watches || self.is_parting(now);
         self.progress.send_if_modified(|progress| {
@@ -58,7 +58,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     fn wait(&self, now: Moment, outlook: &Outlook, is_hopeless: bool) -> Wait {
-        let is_unnamed = is_hopeless && self.leadership.leader(now).is_none();
+        let is_unnamed = is_hopeless && self.handle.leader(now).is_none();
         Wait {
             ends: now.plus(outlook.wait),
             renewed: outlook.renewed_ago.map(|ago| now.minus(ago)),
@@ -77,9 +77,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return;
         }
         // Next to a leader a young voter may be the last to become eligible, but nobody waits for that.
-        let is_young = !outlook.is_held && self.leadership.leader(now).is_none();
+        let is_young = !outlook.is_held && self.handle.leader(now).is_none();
         let is_news = !std::mem::replace(&mut self.logged_waits.young_voters, is_young) && is_young;
-        let election = &self.leadership.candidate_info().election;
+        let election = &self.handle.candidate_info().election;
         let (ttl_ms, wait_ms) = (whole_ms(self.timing.ttl), whole_ms(outlook.wait));
         if is_news && !self.is_lock {
             tracing::info!(%election, ttl_ms, wait_ms,
@@ -123,7 +123,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     pub(super) fn log_odd_voter(&self, answered: &CompletedRequest) {
         let is_odd = |kind| self.lock_log.is_some() && kind == VoterErrorKind::Mismatch;
         let Some(error) = answered.reply.error.as_ref().filter(|error| is_odd(error.kind)) else { return };
-        let (election, kind) = (&self.leadership.candidate_info().election, error.kind.word());
+        let (election, kind) = (&self.handle.candidate_info().election, error.kind.word());
         self.log_rarely(("lock", "odd voter"), answered.reply.received, || {
             let voter = self.voter_health.name(answered.sent.voter);
             tracing::warn!(%election, voter, kind, "voter error: {error}");
@@ -135,7 +135,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if !self.is_lock {
             return;
         }
-        let voters = (0..self.leadership.candidate_info().voters.len()).map(|voter| self.core.voter(voter));
+        let voters = (0..self.handle.candidate_info().voters.len()).map(|voter| self.core.voter(voter));
         let slowest = voters.filter(|voter| voter.reachable).filter_map(|voter| voter.round_trip).max();
         let limit = (PARTING + 2 * slowest.unwrap_or_default()).min(self.timing.voter_timeout);
         self.parting_ends = Some(now.plus(limit));

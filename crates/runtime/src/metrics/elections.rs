@@ -61,24 +61,24 @@ impl ElectionSeries {
         let is_named = elections.len() <= self.most_named;
         let mut before = std::mem::take(&mut self.seen);
         let (mut led, mut leaderless, mut longest) = (0, 0, Duration::ZERO);
-        for leadership in elections {
-            let name = &leadership.candidate_info().election;
+        for handle in elections {
+            let name = &handle.candidate_info().election;
             let mut seen = before.remove(name).unwrap_or_default();
             if is_named && seen.named.is_none() {
                 seen.named = Some(Named::new(families, name)?);
             } else if !is_named && seen.named.take().is_some() {
                 Named::remove(families, name);
             }
-            led += usize::from(leadership.holds(now.at));
-            let leader = leadership.leader(now.at);
-            let is_missed = leader.is_none() && leadership.pause().is_none();
+            led += usize::from(handle.holds(now.at));
+            let leader = handle.leader(now.at);
+            let is_missed = leader.is_none() && handle.pause().is_none();
             seen.leaderless_since = is_missed.then(|| seen.leaderless_since.unwrap_or(now.at));
             if let Some(since) = seen.leaderless_since {
                 leaderless += 1;
                 longest = longest.max(now.at.observer_elapsed(since));
             }
             if let Some(named) = &seen.named {
-                named.read(leadership, leader.map(|leader| leader.term), now.at);
+                named.read(handle, leader.map(|leader| leader.term), now.at);
             }
             self.seen.insert(name.clone(), seen);
         }
@@ -118,8 +118,8 @@ impl Named {
         [is_leader, master_status, leader_tenure, term, observed_leader]
     }
 
-    fn read(&self, leadership: &ElectionHandle, term: Option<u64>, now: Moment) {
-        let claim = leadership.claim().filter(|claim| claim.holds(now));
+    fn read(&self, handle: &ElectionHandle, term: Option<u64>, now: Moment) {
+        let claim = handle.claim().filter(|claim| claim.holds(now));
         self.is_leader.set(truth(claim.is_some()));
         self.master_status.set(truth(claim.is_some()));
         self.leader_tenure

@@ -8,8 +8,8 @@ use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
 
 use super::families::Families;
 use crate::{
-    AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, Fact, ForeignKey, GateErrorKind,
-    GateName, InertReason, MetricsSink, OperationKind, Pause, StandingWord, VoterErrorKind, WorkEnd,
+    AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
+    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, StandingWord, VoterErrorKind, WorkEnd,
     end_word, reset_word,
 };
 
@@ -114,17 +114,17 @@ impl Series {
 
     /// Sets the series that are no counters; for several elections, to the worst value. All have the same voters.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
-        let led = || elections.iter().filter(|leadership| leadership.holds(now.at));
-        let validity = led().map(|leadership| leadership.remaining(now.at)).min();
+        let led = || elections.iter().filter(|handle| handle.holds(now.at));
+        let validity = led().map(|handle| handle.remaining(now.at)).min();
         self.validity_remaining.set(validity.unwrap_or_default().as_secs_f64());
-        let held = led().map(|leadership| leadership.voters_held(now.at)).min();
+        let held = led().map(|handle| handle.voters_held(now.at)).min();
         self.voters_held.set(small(held.unwrap_or_default()));
         let inert_reason: Vec<_> = elections.iter().filter_map(ElectionHandle::inert_reason).collect();
         self.inert.iter().for_each(|(why, series)| series.set(truth(inert_reason.contains(why))));
         let pauses: Vec<_> = elections.iter().filter_map(ElectionHandle::pause).collect();
         self.paused.set(truth(!pauses.is_empty()));
         self.paused_until.set(pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max));
-        let Some(snapshot) = elections.first().map(|leadership| leadership.snapshot(now)) else { return };
+        let Some(snapshot) = elections.first().map(|handle| handle.snapshot(now)) else { return };
         for (series, voter) in self.voters.iter().zip(&snapshot.voter) {
             series.up.set(truth(voter.reachable));
             series.joining.set(truth(voter.standing == Some(StandingWord::Joining)));
@@ -177,12 +177,12 @@ impl GateSeries {
 }
 
 impl MetricsSink for Series {
-    fn note(&self, fact: Fact) {
-        match fact {
-            Fact::Attempt(AttemptResult::Won) => self.won.inc(),
-            Fact::Attempt(AttemptResult::Failed) => self.failed.inc(),
-            Fact::Elected(why) => of(&self.elected, why, IntCounter::inc),
-            Fact::Ended(why) => {
+    fn note(&self, event: MetricEvent) {
+        match event {
+            MetricEvent::Attempt(AttemptResult::Won) => self.won.inc(),
+            MetricEvent::Attempt(AttemptResult::Failed) => self.failed.inc(),
+            MetricEvent::Elected(why) => of(&self.elected, why, IntCounter::inc),
+            MetricEvent::Ended(why) => {
                 of(&self.ended, why, IntCounter::inc);
                 match why {
                     EndReason::ClockDiverged => self.clock_diverged.inc(),
@@ -190,34 +190,34 @@ impl MetricsSink for Series {
                     _ => {}
                 }
             }
-            Fact::FailedOver { kind, took } => {
+            MetricEvent::FailedOver { kind, took } => {
                 of(&self.failover, kind, |series| series.observe(took.as_secs_f64()));
             }
-            Fact::Renewed { took, headroom } => {
+            MetricEvent::Renewed { took, headroom } => {
                 self.extended.inc();
                 self.renew_duration.observe(took.as_secs_f64());
                 self.renew_headroom.observe(headroom);
             }
-            Fact::RenewalFailed => self.renewal_failed.inc(),
-            Fact::Overrun => self.overruns.inc(),
-            Fact::VoterResponse { voter, operation, took } => self.voter(voter, |series| {
+            MetricEvent::RenewalFailed => self.renewal_failed.inc(),
+            MetricEvent::Overrun => self.overruns.inc(),
+            MetricEvent::VoterResponse { voter, operation, took } => self.voter(voter, |series| {
                 of(&series.request_duration, operation, |series| series.observe(took.as_secs_f64()));
             }),
-            Fact::VoterError { voter, kind } => {
+            MetricEvent::VoterError { voter, kind } => {
                 self.voter(voter, |series| of(&series.errors, kind, IntCounter::inc));
             }
-            Fact::Amnesia { voter } => self.voter(voter, |series| series.amnesia.inc()),
-            Fact::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
-            Fact::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
-            Fact::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
+            MetricEvent::Amnesia { voter } => self.voter(voter, |series| series.amnesia.inc()),
+            MetricEvent::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
+            MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
+            MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             // `voter_up` shows this at each scrape, and failed work is counted when it ends.
-            Fact::WorkFailed { .. } => self.worker_failures.inc(),
-            Fact::Quorum(_) => {}
-            Fact::GateWrote(gate) => of(&self.gates, gate, |series| series.writes.inc()),
-            Fact::GateFailed { gate, kind } => {
+            MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),
+            MetricEvent::Quorum(_) => {}
+            MetricEvent::GateWrote(gate) => of(&self.gates, gate, |series| series.writes.inc()),
+            MetricEvent::GateFailed { gate, kind } => {
                 of(&self.gates, gate, |series| of(&series.failures, kind, IntCounter::inc));
             }
-            Fact::GateFailing { gate, is_failing } => {
+            MetricEvent::GateFailing { gate, is_failing } => {
                 of(&self.gates, gate, |series| series.failing.set(truth(is_failing)));
             }
         }

@@ -7,11 +7,11 @@ use prometheus::proto::{Metric, MetricFamily};
 use quorate_proto::{EndReason, Moment, Now};
 
 use super::*;
-use crate::{AttemptResult, CandidateInfo, ElectionReason, Fact, Margins, VoterErrorKind};
+use crate::{AttemptResult, CandidateInfo, ElectionReason, Margins, MetricEvent, VoterErrorKind};
 
 const PAGE: &str = include_str!("../../../../docs/metrics.md");
 
-fn leadership(election: &str) -> ElectionHandle {
+fn handle(election: &str) -> ElectionHandle {
     let margins = Margins { stop_grace: Duration::from_secs(3), fence_margin: Duration::from_millis(500) };
     let info = CandidateInfo {
         identity: "x".to_owned(),
@@ -23,8 +23,8 @@ fn leadership(election: &str) -> ElectionHandle {
 
 /// The metrics of one election, and the election.
 fn one() -> (Metrics, [ElectionHandle; 1]) {
-    let leadership = leadership("orders");
-    (Metrics::new(leadership.candidate_info(), 1).unwrap(), [leadership])
+    let handle = handle("orders");
+    (Metrics::new(handle.candidate_info(), 1).unwrap(), [handle])
 }
 
 /// The row of a family in docs/metrics.md: name, type, labels with the values of the closed ones, meaning.
@@ -73,7 +73,7 @@ fn every_series_but_the_facts_of_configuration_begins_at_zero() {
     let facts =
         ["ttl_seconds", "start_timestamp", "voters{", "quorum", "build_info", "set_size", "set_leaderless{"];
     for line in text.lines().filter(|line| !line.starts_with('#')) {
-        let is_fact = facts.iter().any(|fact| line.starts_with(&format!("quorate_{fact}")));
+        let is_fact = facts.iter().any(|event| line.starts_with(&format!("quorate_{event}")));
         assert!(is_fact || line.ends_with(" 0"), "{line}");
     }
 }
@@ -82,11 +82,11 @@ fn every_series_but_the_facts_of_configuration_begins_at_zero() {
 fn facts_are_counted_under_their_own_label() {
     let (metrics, elections) = one();
     let series = metrics.metrics_sink();
-    series.note(Fact::Attempt(AttemptResult::Won));
-    series.note(Fact::Elected(ElectionReason::Expired));
-    series.note(Fact::Ended(EndReason::ClockStood));
-    series.note(Fact::VoterError { voter: 1, kind: VoterErrorKind::Timeout });
-    series.note(Fact::Renewed { took: Duration::from_millis(1), headroom: 0.79 });
+    series.note(MetricEvent::Attempt(AttemptResult::Won));
+    series.note(MetricEvent::Elected(ElectionReason::Expired));
+    series.note(MetricEvent::Ended(EndReason::ClockStood));
+    series.note(MetricEvent::VoterError { voter: 1, kind: VoterErrorKind::Timeout });
+    series.note(MetricEvent::Renewed { took: Duration::from_millis(1), headroom: 0.79 });
     let text = metrics.render(&elections).unwrap();
     for line in [
         r#"quorate_elections_total{election="orders",result="won"} 1"#,
@@ -103,16 +103,16 @@ fn facts_are_counted_under_their_own_label() {
 
 #[test]
 fn a_leader_whose_validity_ended_is_no_leader_at_the_scrape_even_if_nobody_said_so() {
-    let (metrics, [leadership]) = one();
+    let (metrics, [handle]) = one();
     let now = clock::now();
-    leadership.elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
+    handle.elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
     let has = |line: &str| {
-        metrics.render(std::slice::from_ref(&leadership)).unwrap().lines().any(|found| found == line)
+        metrics.render(std::slice::from_ref(&handle)).unwrap().lines().any(|found| found == line)
     };
     assert!(has(r#"quorate_is_leader{election="orders"} 1"#));
     assert!(has(r#"quorate_term{election="orders"} 7"#));
     let past = Now { at: Moment::from_nanos(1, 1), ..now };
-    leadership.extended(past, past.at);
+    handle.extended(past, past.at);
     assert!(has(r#"quorate_is_leader{election="orders"} 0"#));
     assert!(has(r#"quorate_leader_tenure_seconds{election="orders"} 0"#));
     assert!(has(r#"quorate_validity_remaining_seconds{election="orders"} 0"#));
@@ -121,8 +121,8 @@ fn a_leader_whose_validity_ended_is_no_leader_at_the_scrape_even_if_nobody_said_
 
 #[test]
 fn several_elections_have_a_few_series_each_up_to_the_limit_and_none_once_their_name_is_gone() {
-    let of = |names: &[&str]| names.iter().map(|name| leadership(name)).collect::<Vec<_>>();
-    let metrics = Metrics::new(leadership("all").candidate_info(), 2).unwrap();
+    let of = |names: &[&str]| names.iter().map(|name| handle(name)).collect::<Vec<_>>();
+    let metrics = Metrics::new(handle("all").candidate_info(), 2).unwrap();
     let (now, elections) = (clock::now(), of(&["a", "b"]));
     elections[1].elected(now, 7, now.at.plus(Duration::from_secs(5)), ElectionReason::Vacant);
     let text = metrics.render(&elections).unwrap();

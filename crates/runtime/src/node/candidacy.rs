@@ -75,12 +75,12 @@ impl Candidacy {
         let task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
         // Before the election begins, so that nobody leads in a pause.
         task.control.defer(*first_wait);
-        task.leadership.report_events_to(ports.events.clone());
+        task.handle.report_events_to(ports.events.clone());
         let seat = SeatId {
-            election: task.leadership.candidate_info().election.clone(),
+            election: task.handle.candidate_info().election.clone(),
             number: seats.fetch_add(1, Ordering::Relaxed),
         };
-        self.change(Change::Join(seat.clone(), task.leadership.clone(), task.control.clone()));
+        self.change(Change::Join(seat.clone(), task.handle.clone(), task.control.clone()));
         let entry = directory.enter(&task, ports.switcher.clone());
         let membership = Membership { candidacy: self.clone(), seat, directory: directory.clone(), entry };
         JoinedElection::new(node, task).with(membership)

@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::future::pending;
 
-use tokio::time::{Instant, sleep_until};
+use quorate_host::clock;
+use quorate_proto::Moment;
 use tokio_util::sync::CancellationToken;
 
 use super::candidacy::Candidacy;
@@ -23,7 +24,7 @@ pub struct ElectionSet {
     waiting: VecDeque<String>,
     /// How many have started in this batch.
     batch: usize,
-    next_batch: Option<Instant>,
+    next_batch: Option<Moment>,
 }
 
 impl ElectionSet {
@@ -48,14 +49,14 @@ impl ElectionSet {
     /// the future loses nothing.
     pub async fn next(&mut self) -> (JoinedElection, CancellationToken) {
         if let Some(next_batch) = self.next_batch {
-            sleep_until(next_batch).await;
+            tokio::time::sleep(next_batch.observer_elapsed(clock::now().at)).await;
             self.next_batch = None;
         }
         let elections = self.started.len() + self.waiting.len();
         let Some(name) = self.waiting.pop_front() else { return pending().await };
         self.batch = (self.batch + 1) % START_AT_ONCE;
         if self.batch == 0 {
-            self.next_batch = Some(Instant::now() + self.template.timing.observe_interval);
+            self.next_batch = Some(clock::now().at.plus(self.template.timing.observe_interval));
         }
         let mut settings = self.template.clone();
         settings.candidate_info.election.clone_from(&name);

@@ -40,7 +40,7 @@ pub(super) struct Membership {
 impl JoinedElection {
     pub(super) fn new(node: &Node, task: ElectionTask) -> Self {
         let (releases, notifications) =
-            ReleaseListener::new(node.scoped(&task.leadership.candidate_info().election));
+            ReleaseListener::new(node.scoped(&task.handle.candidate_info().election));
         Self { task, releases, metrics_sink: Arc::new(()), notifications, membership: None }
     }
 

@@ -10,7 +10,7 @@ use quorate_redis::Note;
 use super::placing::{Seat, Seats};
 use super::roster::CandidateStatus;
 use crate::candidate_info::CandidateInfo;
-use crate::leadership::ElectionHandle;
+use crate::handle::ElectionHandle;
 use crate::status::Phase;
 
 /// A candidate whose requests take longer than half of the voter timeout would lose leases.
@@ -193,21 +193,20 @@ mod tests {
     }
 
     /// The voter responds after this time.
-    fn responds(leadership: &ElectionHandle, round_trip: Duration) {
+    fn responds(handle: &ElectionHandle, round_trip: Duration) {
         let view = VoterView { reachable: true, round_trip: Some(round_trip), ..VoterView::default() };
-        leadership.set_voter(0, VoterState { view, ..VoterState::default() });
+        handle.set_voter(0, VoterState { view, ..VoterState::default() });
     }
 
     #[test]
     fn a_candidate_whose_voters_are_slow_several_times_in_a_row_is_too_far_from_them() {
         const VOTER_TIMEOUT: Duration = Duration::from_secs(1);
         let begun = clock::now();
-        let leadership = alone(begun);
-        let mut own =
-            LocalCandidate::new(1, Preference::default(), leadership.candidate_info(), VOTER_TIMEOUT);
+        let handle = alone(begun);
+        let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), VOTER_TIMEOUT);
         let mut is_far = |milliseconds| {
-            responds(&leadership, Duration::from_millis(milliseconds));
-            own.reconsider(&seats(&leadership), false, false, begun.at);
+            responds(&handle, Duration::from_millis(milliseconds));
+            own.reconsider(&seats(&handle), false, false, begun.at);
             own.candidate.unable.as_ref().is_some_and(|reason| reason.starts_with("it is too far"))
         };
         let slow_once = [501, 501, 501, 501, 501, 500, 501, 502, 503].map(&mut is_far);
@@ -220,17 +219,17 @@ mod tests {
         const AFTER: Duration = Duration::from_mins(10);
         let begun = clock::now();
         let after = |passed| Now { at: begun.at.plus(passed), ..begun };
-        let leadership = alone(begun);
-        responds(&leadership, Duration::ZERO);
+        let handle = alone(begun);
+        responds(&handle, Duration::ZERO);
         let preference = Preference { priority: 100, failback: Some(AFTER) };
-        let mut own = LocalCandidate::new(1, preference, leadership.candidate_info(), TTL);
+        let mut own = LocalCandidate::new(1, preference, handle.candidate_info(), TTL);
         let mut wants_back = |passed| {
-            own.reconsider(&seats(&leadership), false, false, after(passed).at);
+            own.reconsider(&seats(&handle), false, false, after(passed).at);
             own.candidate.wants_back
         };
-        leadership.elected(begun, 7, begun.at.plus(AFTER * 3), ElectionReason::Vacant);
+        handle.elected(begun, 7, begun.at.plus(AFTER * 3), ElectionReason::Vacant);
         assert!(!wants_back(Duration::ZERO) && !wants_back(AFTER * 2), "it leads");
-        leadership.withdraw(after(AFTER * 2), EndReason::Lost);
+        handle.withdraw(after(AFTER * 2), EndReason::Lost);
         assert!(!wants_back(AFTER * 2) && !wants_back(AFTER * 2 + TTL));
         assert!(wants_back(AFTER * 3));
     }

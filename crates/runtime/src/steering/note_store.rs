@@ -28,29 +28,29 @@ enum NoteKind {
     /// The sets of a key prefix that have candidates.
     Sets,
     /// Who led.
-    History(Shelf),
+    History(Bucket),
 }
 
 /// One of the lists in which voters keep the history of a key prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Shelf {
+pub(super) enum Bucket {
     /// That of single elections.
     Singles,
-    /// One of [`SET_SHELVES`] for the elections of sets, by their names. Thousands of them are written by a few
+    /// One of [`SET_BUCKETS`] for the elections of sets, by their names. Thousands of them are written by a few
     /// requests, and do not push out the history of single elections.
     Sets(u8),
 }
 
-/// How many shelves there are for the elections of sets.
-const SET_SHELVES: u8 = 64;
+/// How many buckets there are for the elections of sets.
+const SET_BUCKETS: u8 = 64;
 
-impl Shelf {
+impl Bucket {
     pub(super) fn of_set(election: &str) -> Self {
-        Self::Sets(ring::digest::digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_SHELVES)
+        Self::Sets(ring::digest::digest(&SHA256, election.as_bytes()).as_ref()[0] % SET_BUCKETS)
     }
 
     pub(super) fn all() -> impl Iterator<Item = Self> {
-        (0..SET_SHELVES).map(Self::Sets).chain([Self::Singles])
+        (0..SET_BUCKETS).map(Self::Sets).chain([Self::Singles])
     }
 }
 
@@ -193,7 +193,7 @@ impl NoteStore {
     /// The voters whose notes cannot be read, and why.
     pub async fn unreadable(&self) -> Vec<(String, VoterError)> {
         let read = self
-            .exchange(&[NoteKind::Requests, NoteKind::Candidates, NoteKind::History(Shelf::Singles)], &[])
+            .exchange(&[NoteKind::Requests, NoteKind::Candidates, NoteKind::History(Bucket::Singles)], &[])
             .await;
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
         names.zip(read).filter_map(|(name, read)| Some((name, read.err()?))).collect()
@@ -208,11 +208,11 @@ impl NoteStore {
     /// The same for the history. `lacking` returns what is missing in the notes of a voter.
     pub(super) async fn spread_history(
         &self,
-        shelf: Shelf,
+        bucket: Bucket,
         responses: &[(usize, Vec<Note>)],
         lacking: impl Fn(&[Note]) -> Vec<Note>,
     ) {
-        self.spread_lacking(NoteKind::History(shelf), responses, lacking).await;
+        self.spread_lacking(NoteKind::History(bucket), responses, lacking).await;
     }
 
     async fn spread_lacking(
@@ -266,9 +266,9 @@ impl NoteStore {
         join_all(self.places.iter().map(at)).await
     }
 
-    /// Writes these notes, and returns the shelf of each voter that responds, by the number of the voter.
-    pub(super) async fn history(&self, shelf: Shelf, notes: &[Note]) -> Vec<(usize, Vec<Note>)> {
-        let responses = self.exchange(&[NoteKind::History(shelf)], notes).await.into_iter().enumerate();
+    /// Writes these notes, and returns the bucket of each voter that responds, by the number of the voter.
+    pub(super) async fn history(&self, bucket: Bucket, notes: &[Note]) -> Vec<(usize, Vec<Note>)> {
+        let responses = self.exchange(&[NoteKind::History(bucket)], notes).await.into_iter().enumerate();
         responses.filter_map(|(place, response)| Some((place, response.ok()?.pop()?))).collect()
     }
 
@@ -291,8 +291,8 @@ impl NoteStore {
             NoteKind::Candidates if self.is_several => of_prefix(&format!("candidates:{}", self.set)),
             NoteKind::Candidates => place.scope.notes(NotesAbout::Election, "candidates"),
             NoteKind::Sets => of_prefix("sets"),
-            NoteKind::History(Shelf::Singles) => of_prefix("history"),
-            NoteKind::History(Shelf::Sets(number)) => of_prefix(&format!("history:{number}")),
+            NoteKind::History(Bucket::Singles) => of_prefix("history"),
+            NoteKind::History(Bucket::Sets(number)) => of_prefix(&format!("history:{number}")),
         };
         let kinds: Vec<NotesKey> = kinds.iter().map(key).collect();
         let changes = calls.then(|| place.changes());

@@ -16,7 +16,7 @@ use super::roster::{CandidateStatus, Roster};
 use super::rule::{HandoverReason, Placement, Rivals, View, place};
 use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
-use crate::leadership::ElectionHandle;
+use crate::handle::ElectionHandle;
 
 /// What a candidacy knows at one instant.
 #[derive(Clone, Copy)]
@@ -330,10 +330,10 @@ impl Changes<'_> {
                 // The share logs these.
                 [] | [(_, _, HandoverReason::Balance, _), ..] => {}
                 [(election, term, cause, by)] => {
-                    tracing::info!(%election, term, cause = cause.word(), by, "handing over")
+                    tracing::info!(%election, term, cause = cause.word(), by, "handing over");
                 }
                 [(_, _, cause, by), ..] => {
-                    tracing::info!(elections = same.len(), cause = cause.word(), by, "handing over")
+                    tracing::info!(elections = same.len(), cause = cause.word(), by, "handing over");
                 }
             }
         }

@@ -12,9 +12,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::LAST_NOTES;
 use super::history::{Tenure, concluded, election_of, gathered, has_end, merged};
-use super::note_store::{NoteStore, Shelf};
+use super::note_store::{Bucket, NoteStore};
 use crate::events::{ElectionEvent, ElectionEventKind, rfc3339};
-use crate::leadership::ElectionHandle;
+use crate::handle::ElectionHandle;
 
 /// How long to wait after a change before writing: the voters are busy with an election.
 const WRITE_DELAY: Duration = Duration::from_millis(300);
@@ -23,7 +23,7 @@ const READ_DELAY: Duration = Duration::from_secs(1);
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
 /// that has crashed, or is of an earlier version, never writes.
 const MOST_REREADS: u32 = 20;
-/// The same for a shelf of sets, on which some leader has nearly always crashed.
+/// The same for a bucket of sets, in which some leader has nearly always crashed.
 const MOST_REREADS_OF_SETS: u32 = 2;
 /// All members of a set read after each change, so for each of so many they wait once more.
 const MEMBERS_PER_READ_DELAY: usize = 10;
@@ -36,16 +36,16 @@ const REVIEW_IN_PAUSE: Duration = Duration::from_secs(15);
 
 /// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
 const MOST_OF_ONE: usize = 10;
-/// How many shelves are read or written at a time.
-const SHELVES_AT_ONCE: usize = 8;
+/// How many buckets are read or written at a time.
+const BUCKETS_AT_ONCE: usize = 8;
 
 /// The latest leaderships of an election, or of all of the key prefix, oldest first. `None` if no quorum of voters
 /// responds.
 pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
-    let shelves: Vec<_> =
-        election.map_or_else(|| Shelf::all().collect(), |one| vec![Shelf::Singles, Shelf::of_set(one)]);
+    let buckets: Vec<_> =
+        election.map_or_else(|| Bucket::all().collect(), |one| vec![Bucket::Singles, Bucket::of_set(one)]);
     let mut reading =
-        stream::iter(shelves).map(|shelf| note_store.history(shelf, &[])).buffered(SHELVES_AT_ONCE);
+        stream::iter(buckets).map(|bucket| note_store.history(bucket, &[])).buffered(BUCKETS_AT_ONCE);
     let mut all = Vec::new();
     while let Some(responses) = reading.next().await {
         if responses.len() < note_store.quorum() {
@@ -76,7 +76,7 @@ pub(super) enum Recorded {
         /// It is a single election.
         is_alone: bool,
     },
-    Event(ElectionHandle, ElectionEvent),
+    Event(ElectionHandle, Box<ElectionEvent>),
     /// How many processes share the set.
     Members(usize),
     /// An election of this name has ended.
@@ -89,56 +89,56 @@ pub(super) async fn keep(
     mut queue: mpsc::UnboundedReceiver<Recorded>,
     closing: &CancellationToken,
 ) {
-    let mut shelves = Shelves::default();
+    let mut buckets = Buckets::default();
     loop {
         let now = clock::now().at;
         let left =
-            shelves.all.values().filter_map(|shelf| shelf.due).map(|due| due.observer_elapsed(now)).min();
+            buckets.all.values().filter_map(|bucket| bucket.due).map(|due| due.observer_elapsed(now)).min();
         tokio::select! {
             biased;
             recorded = queue.recv() => match recorded {
-                Some(recorded) => shelves.take_in(recorded),
+                Some(recorded) => buckets.take_in(recorded),
                 None => break,
             },
             () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() && !closing.is_cancelled() => {
                 let now = clock::now().at;
-                let is_due = |shelf: &ShelfRecorder| shelf.due.is_some_and(|due| due.is_at_or_before(now));
-                closing.run_until_cancelled(shelves.write(&note_store, SHELVES_AT_ONCE, is_due)).await;
+                let is_due = |bucket: &BucketRecorder| bucket.due.is_some_and(|due| due.is_at_or_before(now));
+                closing.run_until_cancelled(buckets.write(&note_store, BUCKETS_AT_ONCE, is_due)).await;
             }
         }
     }
     // All at once: each waits for a silent voter.
     let _ = tokio::time::timeout(
         LAST_NOTES,
-        shelves.write(&note_store, usize::MAX, |shelf| !shelf.unwritten.is_empty()),
+        buckets.write(&note_store, usize::MAX, |bucket| !bucket.unwritten.is_empty()),
     )
     .await;
 }
 
 #[derive(Default)]
-struct Shelves {
-    all: BTreeMap<Shelf, ShelfRecorder>,
+struct Buckets {
+    all: BTreeMap<Bucket, BucketRecorder>,
     is_alone: bool,
 }
 
-impl Shelves {
+impl Buckets {
     fn take_in(&mut self, recorded: Recorded) {
         match recorded {
             Recorded::Joined { handle, is_alone } => {
                 self.is_alone = is_alone;
                 let election = handle.candidate_info().election.clone();
-                let shelf = self.of(&election);
-                shelf.elections.entry(election).or_default().push(handle);
-                shelf.changed();
+                let bucket = self.of(&election);
+                bucket.elections.entry(election).or_default().push(handle);
+                bucket.changed();
             }
             Recorded::Event(handle, event) => {
-                self.of(&handle.candidate_info().election).on_event(&handle, &event)
+                self.of(&handle.candidate_info().election).on_event(&handle, &event);
             }
             Recorded::Members(members) => {
                 let slowness = u32::try_from(members / MEMBERS_PER_READ_DELAY).unwrap_or(u32::MAX);
                 self.all
                     .values_mut()
-                    .for_each(|shelf| shelf.further_delay = READ_DELAY.saturating_mul(slowness));
+                    .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
             }
             Recorded::Left(election) => {
                 let elections = &mut self.of(&election).elections;
@@ -151,26 +151,26 @@ impl Shelves {
         }
     }
 
-    fn of(&mut self, election: &str) -> &mut ShelfRecorder {
-        let shelf = if self.is_alone { Shelf::Singles } else { Shelf::of_set(election) };
-        self.all.entry(shelf).or_default()
+    fn of(&mut self, election: &str) -> &mut BucketRecorder {
+        let bucket = if self.is_alone { Bucket::Singles } else { Bucket::of_set(election) };
+        self.all.entry(bucket).or_default()
     }
 
     async fn write(
         &mut self,
         note_store: &NoteStore,
         at_once: usize,
-        is_meant: impl Fn(&ShelfRecorder) -> bool,
+        is_meant: impl Fn(&BucketRecorder) -> bool,
     ) {
         let meant = self.all.iter_mut().filter(|(_, recorder)| is_meant(recorder));
-        let writes: Vec<_> = meant.map(|(shelf, recorder)| recorder.write(note_store, *shelf)).collect();
+        let writes: Vec<_> = meant.map(|(bucket, recorder)| recorder.write(note_store, *bucket)).collect();
         stream::iter(writes).buffer_unordered(at_once).count().await;
     }
 }
 
-/// The elections of a candidacy whose history is on one shelf.
+/// The elections of a candidacy whose history is in one bucket.
 #[derive(Default)]
-struct ShelfRecorder {
+struct BucketRecorder {
     /// By name. A process may have several candidates for one.
     elections: BTreeMap<String, Vec<ElectionHandle>>,
     /// The present leaderships of this process, by election.
@@ -185,7 +185,7 @@ struct ShelfRecorder {
     further_delay: Duration,
 }
 
-impl ShelfRecorder {
+impl BucketRecorder {
     fn on_event(&mut self, handle: &ElectionHandle, event: &ElectionEvent) {
         let (wall_us, info) = (clock::now().wall_us, handle.candidate_info());
         match (event.kind, event.term) {
@@ -238,9 +238,9 @@ impl ShelfRecorder {
     }
 
     /// Writes new notes, reads those of others, and notes when to do so again, if at all.
-    async fn write(&mut self, note_store: &NoteStore, shelf: Shelf) {
+    async fn write(&mut self, note_store: &NoteStore, bucket: Bucket) {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
-        let responses = note_store.history(shelf, &notes).await;
+        let responses = note_store.history(bucket, &notes).await;
         if responses.len() < note_store.quorum() {
             self.due = Some(clock::now().at.plus(RETRY));
             return;
@@ -252,12 +252,13 @@ impl ShelfRecorder {
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
         let surplus =
-            take_surplus(&mut history, if shelf == Shelf::Singles { MOST_NOTES } else { MOST_OF_ONE });
+            take_surplus(&mut history, if bucket == Bucket::Singles { MOST_NOTES } else { MOST_OF_ONE });
         self.known = history.iter().map(Tenure::note).collect();
-        // Leaderships that a full shelf has dropped never appear.
-        let has_room = shelf == Shelf::Singles || responses.iter().all(|(_, notes)| notes.len() < MOST_NOTES);
+        // Leaderships that a full bucket has dropped never appear.
+        let has_room =
+            bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MOST_NOTES);
         self.reads += 1;
-        let most_rereads = if shelf == Shelf::Singles { MOST_REREADS } else { MOST_REREADS_OF_SETS };
+        let most_rereads = if bucket == Bucket::Singles { MOST_REREADS } else { MOST_REREADS_OF_SETS };
         let is_late = self.show(history, &elected) && has_room && self.reads <= most_rereads;
         // The leader gives voters back what they have lost; in a pause, everybody does.
         let is_keeper =
@@ -268,9 +269,9 @@ impl ShelfRecorder {
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.
         if is_keeper && elected.is_empty() {
             let changes = |notes: &[Note]| [removals(&surplus, notes), lacking(&self.known, notes)].concat();
-            note_store.spread_history(shelf, &responses, changes).await;
-        } else if shelf != Shelf::Singles {
-            note_store.spread_history(shelf, &responses, |notes| removals(&surplus, notes)).await;
+            note_store.spread_history(bucket, &responses, changes).await;
+        } else if bucket != Bucket::Singles {
+            note_store.spread_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
     }
@@ -306,7 +307,7 @@ fn is_behind(handle: &ElectionHandle, history: &[Tenure]) -> bool {
     open != leader || history.iter().rev().nth(1).is_some_and(Tenure::is_expired)
 }
 
-/// Keeps the latest `most` leaderships of each election, and as many as a shelf holds. Returns those beyond `most`.
+/// Keeps the latest `most` leaderships of each election, and as many as a bucket holds. Returns those beyond `most`.
 /// `history` is sorted by election and term.
 fn take_surplus(history: &mut Vec<Tenure>, most: usize) -> Vec<Note> {
     let by_election = history.chunk_by(|one, other| one.election == other.election);
@@ -348,7 +349,7 @@ mod tests {
 
     #[test]
     fn while_voters_refuse_notes_no_more_leaderships_are_kept_than_they_would_keep() {
-        let mut record = ShelfRecorder::default();
+        let mut record = BucketRecorder::default();
         for term in 1..=150 {
             record.queue(Tenure { term, ..Tenure::default() });
             record.queue(Tenure { term, to: Some(String::new()), ..Tenure::default() });
@@ -359,8 +360,8 @@ mod tests {
     #[test]
     fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_written() {
         let begun = clock::now();
-        let leadership = ElectionHandle::new(CandidateInfo::example("orders", RETRY), begun);
-        leadership.elected(begun, 7, begun.at.plus(REVIEW), ElectionReason::Vacant);
+        let handle = ElectionHandle::new(CandidateInfo::example("orders", RETRY), begun);
+        handle.elected(begun, 7, begun.at.plus(REVIEW), ElectionReason::Vacant);
         let tenure = |term, ended: Option<&str>| Tenure {
             term,
             to: ended.map(|_| String::new()),
@@ -368,9 +369,9 @@ mod tests {
             ..Tenure::default()
         };
         let (resigned, expired) = (tenure(5, Some("resigned")), tenure(5, Some("expired")));
-        assert!(is_behind(&leadership, &[]) && is_behind(&leadership, std::slice::from_ref(&resigned)));
-        assert!(is_behind(&leadership, &[expired, tenure(7, None)]));
-        assert!(!is_behind(&leadership, &[resigned, tenure(7, None)]));
+        assert!(is_behind(&handle, &[]) && is_behind(&handle, std::slice::from_ref(&resigned)));
+        assert!(is_behind(&handle, &[expired, tenure(7, None)]));
+        assert!(!is_behind(&handle, &[resigned, tenure(7, None)]));
     }
 
     #[test]

@@ -14,7 +14,7 @@ use super::operator_requests::{OperatorRequests, REMEMBERED, Switchover};
 use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
 use crate::events::Leader;
-use crate::leadership::ElectionHandle;
+use crate::handle::ElectionHandle;
 
 /// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
 const LASTS: Duration = Duration::from_mins(70);
@@ -345,18 +345,18 @@ mod tests {
             ..Tenure::default()
         };
         let history = [tenure("b", 8, Some("failed"), Some(2.5)), tenure("c", 9, None, None)];
-        let told = |next, present, history| {
+        let shown = |next, present, history| {
             let outcome = Succession { election: "orders", next, present, history }.outcome(&plan);
             (outcome.is_done, outcome.sentence)
         };
         let stays = [tenure("b", 8, None, Some(2.5))];
         let leads = "b leads term 8, after a with term 7; nobody led for 2.5 ms";
-        assert_eq!(told(&b, Some(&b), &stays), (true, leads.to_owned()));
+        assert_eq!(shown(&b, Some(&b), &stays), (true, leads.to_owned()));
         let brief = "b took over, but its leadership has ended already (failed): c leads term 9";
-        assert_eq!(told(&b, Some(&c), &history), (false, brief.to_owned()));
-        assert_eq!(told(&c, Some(&c), &history), (false, brief.to_owned()));
-        assert!(told(&b, None, &[]).1.ends_with("already: nobody leads now"));
-        assert!(told(&c, Some(&c), &history[1..]).1.starts_with("b did not take over in time: c leads"));
+        assert_eq!(shown(&b, Some(&c), &history), (false, brief.to_owned()));
+        assert_eq!(shown(&c, Some(&c), &history), (false, brief.to_owned()));
+        assert!(shown(&b, None, &[]).1.ends_with("already: nobody leads now"));
+        assert!(shown(&c, Some(&c), &history[1..]).1.starts_with("b did not take over in time: c leads"));
     }
 
     #[test]

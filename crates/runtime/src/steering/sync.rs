@@ -22,7 +22,7 @@ use super::roster::Roster;
 use super::{Change, LAST_NOTES, MISSED, SteeringSettings, all_have_read_after, first_read_limit, interval};
 use crate::directory::{Directory, Mode};
 use crate::events::ElectionEvent;
-use crate::leadership::ElectionHandle;
+use crate::handle::ElectionHandle;
 
 /// An operator request is written to all voters at once. A notified candidate waits this long for the other voters.
 /// Events and new elections come in bursts, too.
@@ -233,7 +233,7 @@ impl Steering {
         let must_read = self.seats.on_event(&handle, &event, &self.requests);
         // Each new leader of a set needs a successor.
         let has_new_leader = self.rebalancer.is_some() && event.leader.is_some();
-        self.record(Recorded::Event(handle, event));
+        self.record(Recorded::Event(handle, Box::new(event)));
         match (must_read, self.outlook.may_change || has_new_leader) {
             (true, _) => Next::Read,
             (false, true) => Next::Decide,

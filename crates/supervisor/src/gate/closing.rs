@@ -55,13 +55,8 @@ pub(crate) struct Closing<'a>(pub(crate) Vec<(GateKind, BoxFuture<'a, ()>)>);
 
 impl Closing<'_> {
     /// Returns when all gates have closed. Marks the leadership as stuck for as long as they are late.
-    pub(crate) async fn wait(
-        mut self,
-        leadership: ElectionHandle,
-        reason: EndReason,
-        drain_timeout: Duration,
-    ) {
-        let (begun, info) = (clock::now().at, leadership.candidate_info());
+    pub(crate) async fn wait(mut self, handle: ElectionHandle, reason: EndReason, drain_timeout: Duration) {
+        let (begun, info) = (clock::now().at, handle.candidate_info());
         let waited = || clock::now().at.observer_elapsed(begun);
         // After a loss the command has until `hard`, however short the drain timeout is.
         let to_stop = if reason == EndReason::Resigned { drain_timeout } else { drain_timeout.max(info.ttl) };
@@ -80,7 +75,7 @@ impl Closing<'_> {
                 break;
             }
         }
-        leadership.set_stuck(true);
+        handle.set_stuck(true);
         let (election, waited_ms) = (&info.election, whole_ms(waited()));
         for (kind, _) in &self.0 {
             tracing::error!(%election, waited_ms, cause = kind.cause(),
@@ -88,7 +83,7 @@ impl Closing<'_> {
                  campaigning until the cause is gone");
         }
         self.closed(|_| true).await;
-        leadership.set_stuck(false);
+        handle.set_stuck(false);
         tracing::info!(%election, waited_ms = whole_ms(waited()), "no longer stuck: the leadership has ended");
     }
 

@@ -96,7 +96,7 @@ fn instant(claim: &Claim) -> Moment {
 ///
 /// The kernel refuses a timer.
 pub async fn run_watchdog(
-    leadership: ElectionHandle,
+    handle: ElectionHandle,
     kind: Watchdog,
     deadline_sender: DeadlineSender,
 ) -> io::Result<()> {
@@ -104,10 +104,10 @@ pub async fn run_watchdog(
         std::future::pending::<()>().await;
     }
     let (mut fence, mut alarm, mut moves) =
-        (Fence::new(kind, deadline_sender)?, Alarm::new()?, leadership.deadline_changes());
+        (Fence::new(kind, deadline_sender)?, Alarm::new()?, handle.deadline_changes());
     loop {
         let now = clock::now().at;
-        match leadership.claim() {
+        match handle.claim() {
             Some(claim) if !claim.is_past_hard(now) => {
                 fence.raise(&claim, now)?;
                 tokio::select! {

@@ -129,7 +129,7 @@ impl CommandPlan {
 /// What a runner depends on.
 pub struct RunnerContext {
     /// The leadership to follow.
-    pub leadership: ElectionHandle,
+    pub handle: ElectionHandle,
     /// Hands leadership over.
     pub resigner: Resigner,
     /// Says whether to campaign.
@@ -143,7 +143,7 @@ pub struct RunnerContext {
 impl RunnerContext {
     /// Notes that the election runs this command. To be called before the election begins.
     pub fn expect_command(&self, plan: &CommandPlan) {
-        self.leadership.expect_work();
+        self.handle.expect_work();
         if plan.roles.is_some() {
             // Here, because the election may begin before the runner has started the first demotion.
             self.apply(Report::Preparing(true));
@@ -154,7 +154,7 @@ impl RunnerContext {
 /// All that a runner knows of its election.
 pub struct ElectionLink {
     /// The lease to follow.
-    pub leadership: ElectionHandle,
+    pub handle: ElectionHandle,
     /// Cancelled when the process must end. The runner cancels it, too.
     pub shutdown: CancellationToken,
     /// Passes a report to the election. Must not block.
@@ -185,8 +185,8 @@ pub fn start(
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     context.expect_command(&plan);
-    let (leadership, shutdown) = (context.leadership.clone(), context.shutdown.clone());
-    let link = ElectionLink { leadership, shutdown, reporter: Box::new(move |report| context.apply(report)) };
+    let (handle, shutdown) = (context.handle.clone(), context.shutdown.clone());
+    let link = ElectionLink { handle, shutdown, reporter: Box::new(move |report| context.apply(report)) };
     start_linked(plan, link, deadline_sender)
 }
 
@@ -218,7 +218,7 @@ fn set_environment(command: &mut Command, environment: &Environment) {
 
 struct Runner {
     plan: CommandPlan,
-    leadership: ElectionHandle,
+    handle: ElectionHandle,
     reporter: Box<dyn Fn(Report) + Send>,
     shutdown: CancellationToken,
     orders: mpsc::Receiver<GateCommand>,
@@ -244,7 +244,7 @@ impl Runner {
         orders: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
-        let ElectionLink { leadership, shutdown, reporter } = link;
+        let ElectionLink { handle, shutdown, reporter } = link;
         Ok(Self {
             children: Children::new()?,
             fence: Fence::new(plan.watchdog, deadline_sender)?,
@@ -255,7 +255,7 @@ impl Runner {
             outcome: None,
             decided: Some(decided),
             plan,
-            leadership,
+            handle,
             reporter,
             shutdown,
             orders,
@@ -278,7 +278,7 @@ impl Runner {
     /// Waits until this candidate leads; no command runs meanwhile. `None`: the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
         let CommandPlan { acquire, hold_at_least, .. } = self.plan;
-        let mut given_up = Box::pin(acquire::given_up(acquire, hold_at_least, self.leadership.clone()));
+        let mut given_up = Box::pin(acquire::given_up(acquire, hold_at_least, self.handle.clone()));
         loop {
             let is_campaigning = self.outcome.is_none() && !self.shutdown.is_cancelled();
             tokio::select! {
@@ -315,7 +315,7 @@ impl Runner {
     /// Variables that the command gets, and those that it must not inherit.
     fn environment(&self, term: Option<Term>) -> Environment {
         let mut environment = self.plan.environment.clone();
-        let election = &self.leadership.candidate_info().election;
+        let election = &self.handle.candidate_info().election;
         environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
         environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
         environment

@@ -39,7 +39,7 @@ fn work_of(gates: Vec<Box<dyn Gate>>) -> Gates {
     let info = CandidateInfo::example("orders", Duration::from_secs(10));
     Gates {
         all: gates,
-        leadership: ElectionHandle::new(info, clock::now()),
+        handle: ElectionHandle::new(info, clock::now()),
         drain_timeout: Duration::from_secs(30),
     }
 }

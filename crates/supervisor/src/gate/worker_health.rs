@@ -72,7 +72,7 @@ impl WorkerHealth {
             let begun = clock::now().at;
             let why = check.until_unhealthy(election, starter, shell).await;
             let now = clock::now().at;
-            let leads = directory.all().iter().any(|entry| entry.leadership.holds(now));
+            let leads = directory.all().iter().any(|entry| entry.handle.holds(now));
             directory.set_worker_healthy(false);
             if leads {
                 let pause = backoff.after(now.observer_elapsed(begun));

@@ -11,7 +11,7 @@ use std::time::Duration;
 use k8s_openapi::jiff::Timestamp;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
-use quorate_runtime::{ElectionHandle, Fact, GateErrorKind, GateName, MetricsSink, WorkEnd, end_word};
+use quorate_runtime::{ElectionHandle, GateErrorKind, GateName, MetricEvent, MetricsSink, WorkEnd, end_word};
 use tokio::sync::mpsc;
 
 use super::kinds::PodEvent;
@@ -87,7 +87,7 @@ impl EventRecorder {
         {
             self.0
                 .metrics_sink
-                .note(Fact::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
+                .note(MetricEvent::GateFailed { gate: GateName::Events, kind: GateErrorKind::Dropped });
         }
     }
 }
@@ -125,7 +125,7 @@ struct ElectionObserver {
 }
 
 impl MetricsSink for ElectionObserver {
-    fn note(&self, fact: Fact) {
+    fn note(&self, fact: MetricEvent) {
         self.next.note(fact);
         if let Some(event) = self.event(fact) {
             self.recorder.record(&self.election.candidate_info().election, event);
@@ -134,19 +134,21 @@ impl MetricsSink for ElectionObserver {
 }
 
 impl ElectionObserver {
-    fn event(&self, fact: Fact) -> Option<PodEvent> {
+    fn event(&self, fact: MetricEvent) -> Option<PodEvent> {
         match fact {
-            Fact::Elected(reason) => {
+            MetricEvent::Elected(reason) => {
                 let term = self.election.claim().map(|claim| claim.term);
                 *lock(&self.term) = term;
                 Some(PodEvent::Elected { term, after: reason.word() })
             }
-            Fact::Ended(EndReason::Resigned) => Some(PodEvent::Released { term: *lock(&self.term) }),
-            Fact::Ended(reason) => Some(PodEvent::Lost { term: *lock(&self.term), why: end_word(reason) }),
-            Fact::EpochReset(kind) => Some(PodEvent::EpochReset(kind)),
-            Fact::WorkFailed { code } => Some(PodEvent::WorkerFailed { code }),
-            Fact::WorkEnded(WorkEnd::Killed) => Some(PodEvent::WorkerKilled),
-            Fact::Quorum(has_quorum) => self.set_quorum(has_quorum),
+            MetricEvent::Ended(EndReason::Resigned) => Some(PodEvent::Released { term: *lock(&self.term) }),
+            MetricEvent::Ended(reason) => {
+                Some(PodEvent::Lost { term: *lock(&self.term), why: end_word(reason) })
+            }
+            MetricEvent::EpochReset(kind) => Some(PodEvent::EpochReset(kind)),
+            MetricEvent::WorkFailed { code } => Some(PodEvent::WorkerFailed { code }),
+            MetricEvent::WorkEnded(WorkEnd::Killed) => Some(PodEvent::WorkerKilled),
+            MetricEvent::Quorum(has_quorum) => self.set_quorum(has_quorum),
             _ => None,
         }
     }

@@ -17,13 +17,13 @@ impl Candidate {
         }
         for voter in 0..self.voters.len() {
             let State::Leading(leadership) = &self.state else { return };
-            let watched = &self.voters[voter];
-            let is_known = watched.reachable && watched.answered.is_some();
-            let Some(watch) = watched.record.as_ref().filter(|_| is_known) else { continue };
+            let tracked = &self.voters[voter];
+            let is_known = tracked.reachable && tracked.answered.is_some();
+            let Some(watch) = tracked.record.as_ref().filter(|_| is_known) else { continue };
             let (ballot, term) = (leadership.ballot, leadership.term);
             let is_ours = leadership.counts(voter) || shows_holder(&watch.observation, ballot);
             if is_ours
-                || watched.same_server.is_some()
+                || tracked.same_server.is_some()
                 || self.is_asking(voter, now.at, |asked| {
                     matches!(asked, RequestKind::Adopt(_) | RequestKind::Grant(_))
                 })

@@ -40,30 +40,30 @@ pub enum Acquire {
 }
 
 /// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`.
-pub(super) async fn given_up(acquire: Acquire, hold: Duration, leadership: ElectionHandle) -> Obstacle {
+pub(super) async fn given_up(acquire: Acquire, hold: Duration, handle: ElectionHandle) -> Obstacle {
     let Acquire::Within(limit) = acquire else { return std::future::pending().await };
-    let ttl = leadership.candidate_info().ttl;
+    let ttl = handle.candidate_info().ttl;
     let Now { at: begun, wall_us: begun_wall_us, .. } = clock::now();
     loop {
         tokio::time::sleep(limit.saturating_sub(clock::now().at.observer_elapsed(begun)).max(LOOK)).await;
         let now = clock::now();
         let waited = now.at.observer_elapsed(begun);
-        if waited < limit || leadership.holds(now.at) {
+        if waited < limit || handle.holds(now.at) {
             continue;
         }
-        let snapshot = leadership.snapshot(now);
+        let snapshot = handle.snapshot(now);
         let is_standing = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
         // A voter or a name service may only be slow at first, and giving up then would skip a nightly job.
         let is_patient = waited > ttl / 2;
         let is_heard =
             is_patient || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
         // If only the leader's ttl does not fit, keep waiting: that leader may have crashed.
-        let may_pass = leadership.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
+        let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
         // Voters report that they are held a moment before the holder is known.
-        let is_taken = leadership.is_taken()
-            && (leadership.leader(now.at).is_some()
+        let is_taken = handle.is_taken()
+            && (handle.leader(now.at).is_some()
                 || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
-        let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && leadership.inert_reason().is_none();
+        let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && handle.inert_reason().is_none();
         let is_decided = is_taken
             || has_waited
             || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
@@ -73,8 +73,8 @@ pub(super) async fn given_up(acquire: Acquire, hold: Duration, leadership: Elect
         }
     }
     let now = clock::now();
-    let snapshot = leadership.snapshot(now);
-    let obstacle = log_obstacle(&leadership, &snapshot, now);
+    let snapshot = handle.snapshot(now);
+    let obstacle = log_obstacle(&handle, &snapshot, now);
     if let Some(leader) = snapshot.leader.as_ref().filter(|_| obstacle == Obstacle::Holder)
         && let Some(age) = age_of_earlier_run(leader.term, begun_wall_us, hold)
     {
@@ -105,12 +105,12 @@ fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> Strin
 }
 
 /// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
-fn log_obstacle(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) -> Obstacle {
+fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, now: Now) -> Obstacle {
     let election = &snapshot.election;
-    let wait = leadership.wait();
+    let wait = handle.wait();
     let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
     let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
-    if let Some(inert_reason) = leadership.inert_reason() {
+    if let Some(inert_reason) = handle.inert_reason() {
         tracing::warn!(%election, "not elected: {}", inert_reason.sentence());
     } else if answering(snapshot) < snapshot.quorum {
         let silent = names(snapshot, |voter| !voter.reachable);
@@ -118,13 +118,13 @@ fn log_obstacle(leadership: &ElectionHandle, snapshot: &Snapshot, now: Now) -> O
             "not elected: fewer than a quorum of voters answer");
     } else if let Some(pause) = &snapshot.pause {
         tracing::warn!(%election, "not elected: {}", pause.sentence());
-    } else if let Some(leader) = leadership.leader(now.at) {
+    } else if let Some(leader) = handle.leader(now.at) {
         let identity = leader.identity.as_deref().unwrap_or("unknown");
-        let until = leadership.leased_until(now);
+        let until = handle.leased_until(now);
         tracing::info!(%election, leader = identity, term = leader.term, until, renewed_ago_ms, retry_in_ms,
             "not elected: another candidate leads until then, and longer if it renews its lease");
         return Obstacle::Holder;
-    } else if leadership.is_taken() {
+    } else if handle.is_taken() {
         let voters = names(snapshot, |voter| voter.foreign_key.is_some());
         let left_ms = snapshot.voter.iter().filter_map(|voter| voter.foreign_key?.ttl_ms).max();
         tracing::info!(%election, voters, left_ms, "not elected: another client holds the lease");
@@ -169,14 +169,13 @@ mod tests {
     #[tokio::test]
     async fn nobody_gives_up_before_it_is_known_who_holds_the_lease() {
         let info = CandidateInfo::example("orders", TTL);
-        let leadership = ElectionHandle::new(info, clock::now());
+        let handle = ElectionHandle::new(info, clock::now());
         for voter in 0..3 {
-            leadership.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
+            handle.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
         }
-        let mut waiting =
-            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, leadership.clone()));
+        let mut waiting = Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, handle.clone()));
         assert!(tokio::time::timeout(LOOK * 50, &mut waiting).await.is_err(), "it would not say why");
-        leadership.set_voter(0, held(LeaseKey::Foreign { left: Some(TTL) }));
+        handle.set_voter(0, held(LeaseKey::Foreign { left: Some(TTL) }));
         assert_eq!(waiting.await, Obstacle::Holder);
     }
 

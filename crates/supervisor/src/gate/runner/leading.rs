@@ -39,7 +39,7 @@ struct Leading {
 impl Runner {
     /// Runs the command for a term, until all its processes have ended.
     pub(super) async fn lead(&mut self, term: Term) {
-        let mut moves = self.leadership.deadline_changes();
+        let mut moves = self.handle.deadline_changes();
         let Some(mut leading) = self.begin(term) else { return };
         let mut unhealthy = self.unhealthy(self.plan.health.clone(), Some(term));
         loop {
@@ -80,8 +80,7 @@ impl Runner {
     ) -> Pin<Box<dyn Future<Output = String>>> {
         let Some(check) = check else { return Box::pin(std::future::pending()) };
         let (starter, task) = (self.children.starter(), self.plan.task.clone());
-        let (election, environment) =
-            (self.leadership.candidate_info().election.clone(), self.environment(term));
+        let (election, environment) = (self.handle.candidate_info().election.clone(), self.environment(term));
         Box::pin(async move {
             let run = |line: &str| {
                 let command = ["sh", "-c", line].map(OsString::from).to_vec();
@@ -97,7 +96,7 @@ impl Runner {
     fn begin(&mut self, term: Term) -> Option<Leading> {
         let now = clock::now();
         let (lease, now) = (self.lease(term, now)?, now.at);
-        let election = &self.leadership.candidate_info().election;
+        let election = &self.handle.candidate_info().election;
         let command = self.command(Some(term));
         let started =
             self.fence.raise(&lease.claim, now).and_then(|()| self.children.starter().start(command));
@@ -143,7 +142,7 @@ impl Runner {
     /// Asks the command to stop, unless it has ended or was asked before. A later reason can only shorten the time.
     fn stop(&self, leading: &mut Leading, reason: EndReason, limit: Limit) {
         if leading.reason.is_none() && leading.work.end.is_none() {
-            tracing::info!(election = %self.leadership.candidate_info().election, reason = end_word(reason), "stopping the work");
+            tracing::info!(election = %self.handle.candidate_info().election, reason = end_word(reason), "stopping the work");
             leading.reason = Some(reason);
             leading.work.ask_to_stop(self.plan.task.stop_signal);
         }
@@ -158,7 +157,7 @@ impl Runner {
 
     pub(super) fn resign_unhealthy(&mut self, work: &ProcessTree, why: &str) {
         let pause = self.plan.backoffs.health.after(clock::now().at.observer_elapsed(work.begun));
-        tracing::warn!(election = %self.leadership.candidate_info().election, term = work.term, why,
+        tracing::warn!(election = %self.handle.candidate_info().election, term = work.term, why,
             pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         self.hand_over(pause, true);
     }
@@ -175,7 +174,7 @@ impl Runner {
             self.end(outcome);
         } else if ending.reason.is_none() && self.plan.on_exit == OnExit::Release {
             let pause = self.back_off(&ending);
-            tracing::info!(election = %self.leadership.candidate_info().election, pause_ms = whole_ms(pause),
+            tracing::info!(election = %self.handle.candidate_info().election, pause_ms = whole_ms(pause),
                 "handing over: the command has ended");
         }
         for done in closing {
@@ -200,7 +199,7 @@ impl Runner {
             (false, Some(_)) => WorkEnd::Stopped,
             (false, None) => WorkEnd::Exited,
         };
-        let (election, term) = (&self.leadership.candidate_info().election, lease.map(|lease| lease.term));
+        let (election, term) = (&self.handle.candidate_info().election, lease.map(|lease| lease.term));
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
         tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
             "command ended, with all its processes");
@@ -224,7 +223,7 @@ impl Runner {
         if ending.reason.is_none() && !ending.was_signalled {
             self.report(Report::JobEnded(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed }));
         } else if self.plan.is_job() {
-            tracing::warn!(election = %self.leadership.candidate_info().election, term, code,
+            tracing::warn!(election = %self.handle.candidate_info().election, term, code,
                 reason = ending.reason.map_or("signal", end_word),
                 "the job was stopped before its end, and may be incomplete");
             self.report(Report::JobEnded(term, JobEnd::Interrupted));

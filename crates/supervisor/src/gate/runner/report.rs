@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Cooldown, Term};
-use quorate_runtime::{Fact, JobEnd, WorkEnd};
+use quorate_runtime::{JobEnd, MetricEvent, WorkEnd};
 use serde::{Deserialize, Serialize};
 
 use super::RunnerContext;
@@ -47,32 +47,32 @@ pub enum Report {
 impl RunnerContext {
     /// Applies a report to the election, its readiness, its metrics and its history. Does not block.
     pub fn apply(&self, report: Report) {
-        let Self { leadership, resigner, control, metrics_sink, shutdown: _ } = self;
+        let Self { handle, resigner, control, metrics_sink, shutdown: _ } = self;
         match report {
             Report::Preparing(is_preparing) => {
-                leadership.set_preparing(is_preparing);
+                handle.set_preparing(is_preparing);
                 if is_preparing { control.stop_campaigning() } else { control.campaign() }
             }
             Report::HandOver { pause, has_failed, backoffs: _ } => {
                 if has_failed {
-                    leadership.work_failed(clock::now().at.plus(pause));
+                    handle.work_failed(clock::now().at.plus(pause));
                 }
                 resigner.resign(Cooldown::For(pause));
             }
             Report::RanOut(term) => resigner.ran_out(term),
             Report::Ended { term, how, code, has_failed } => {
-                metrics_sink.note(Fact::WorkEnded(how));
+                metrics_sink.note(MetricEvent::WorkEnded(how));
                 if has_failed {
-                    metrics_sink.note(Fact::WorkFailed { code });
+                    metrics_sink.note(MetricEvent::WorkFailed { code });
                 }
                 if let Some(term) = term.filter(|_| has_failed) {
-                    leadership.term_failed(term);
+                    handle.term_failed(term);
                 }
                 if code == 0 {
-                    leadership.work_succeeded();
+                    handle.work_succeeded();
                 }
             }
-            Report::JobEnded(term, end) => leadership.job_ended(term, end),
+            Report::JobEnded(term, end) => handle.job_ended(term, end),
         }
     }
 }

@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::directory::Directory;
 use super::events::{Leader, rfc3339};
-use super::leadership::ElectionHandle;
+use super::handle::ElectionHandle;
 use super::status::{Phase, Role};
 
 /// The `/status` document of a candidate that takes part in several elections. Each election also has a longer one.
@@ -49,7 +49,7 @@ impl SetStatus {
             ttl_ms: whole_ms(info.ttl),
             quorum: info.quorum(),
             voters: info.voters.len(),
-            elections: directory.all().iter().map(|entry| entry.leadership.summary(now)).collect(),
+            elections: directory.all().iter().map(|entry| entry.handle.summary(now)).collect(),
         }
     }
 }

@@ -6,7 +6,7 @@
 
 mod ability;
 mod changes;
-mod steered;
+mod operator_state;
 mod watchers;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -18,7 +18,7 @@ use quorate_proto::{Moment, Now, Term, whole_ms};
 use tokio::sync::{broadcast, mpsc, watch};
 
 pub(super) use self::changes::LeaderChange;
-pub(super) use self::steered::Steered;
+pub(super) use self::operator_state::OperatorState;
 use super::candidate_info::CandidateInfo;
 use super::claim::Claim;
 use super::events::{ElectionEvent, Leader, rfc3339};
@@ -186,8 +186,8 @@ impl ElectionHandle {
             leader: self.leader_by(&observations, now.at),
             voter: observations.voter_statuses(&info.voters, claim.is_some(), now.at),
             last_transitions: observations.transitions(),
-            pause: observations.steered.pause.clone(),
-            history: observations.steered.history.clone(),
+            pause: observations.operator_state.pause.clone(),
+            history: observations.operator_state.history.clone(),
         }
     }
 }

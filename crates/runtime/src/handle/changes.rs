@@ -43,9 +43,9 @@ impl ElectionHandle {
         let claim = Claim::new(term, now.at, now.wall_us, until, self.shared.candidate_info.margins);
         self.shared.claim.store(Some(Arc::new(claim)));
         observations.begin_role(now);
-        self.tell(&mut observations, now, ElectionEventKind::Elected, Some(term), Some(why.word()));
+        self.publish(&mut observations, now, ElectionEventKind::Elected, Some(term), Some(why.word()));
         drop(observations);
-        self.tell_moved();
+        self.notify_deadlines();
     }
 
     /// Notes a renewal. Returns the new claim.
@@ -55,12 +55,12 @@ impl ElectionHandle {
         let before = self.claim()?;
         let claim = before.extended(now.at, until, self.shared.candidate_info.margins);
         self.shared.claim.store(Some(Arc::new(claim)));
-        if observations.is_jeopardy_told && !claim.sealed {
-            observations.is_jeopardy_told = false;
-            self.tell(&mut observations, now, ElectionEventKind::Safe, Some(claim.term), Some("renewed"));
+        if observations.is_jeopardy_reported && !claim.sealed {
+            observations.is_jeopardy_reported = false;
+            self.publish(&mut observations, now, ElectionEventKind::Safe, Some(claim.term), Some("renewed"));
         }
         drop(observations);
-        self.tell_moved();
+        self.notify_deadlines();
         Some(claim)
     }
 
@@ -70,7 +70,7 @@ impl ElectionHandle {
         let Some(claim) = self.claim() else { return };
         self.seal(&mut observations, *claim, now, reason);
         drop(observations);
-        self.tell_moved();
+        self.notify_deadlines();
     }
 
     /// For work that cannot resume after a stop. Seals a claim that has passed `soft`, so that no later renewal ends
@@ -84,16 +84,16 @@ impl ElectionHandle {
         }
         self.seal(&mut observations, *claim, now, EndReason::Lapsed);
         drop(observations);
-        self.tell_moved();
+        self.notify_deadlines();
         StopDecision::RanOut
     }
 
     fn seal(&self, observations: &mut Observations, claim: Claim, now: Now, reason: EndReason) {
         self.shared.claim.store(Some(Arc::new(claim.given_up(now.at))));
         observations.activity = CandidateActivity::Stopping;
-        if !observations.is_jeopardy_told {
-            observations.is_jeopardy_told = true;
-            self.tell(
+        if !observations.is_jeopardy_reported {
+            observations.is_jeopardy_reported = true;
+            self.publish(
                 observations,
                 now,
                 ElectionEventKind::Jeopardy,
@@ -112,9 +112,9 @@ impl ElectionHandle {
         observations.begin_role(now);
         let kind =
             if reason == EndReason::Resigned { ElectionEventKind::Released } else { ElectionEventKind::Lost };
-        self.tell(&mut observations, now, kind, Some(claim.term), Some(end_word(reason)));
+        self.publish(&mut observations, now, kind, Some(claim.term), Some(end_word(reason)));
         drop(observations);
-        self.tell_moved();
+        self.notify_deadlines();
         Some(claim)
     }
 
@@ -146,7 +146,7 @@ impl ElectionHandle {
         }
         let leader = self.leader_by(&observations, now.at);
         let term = leader.as_ref().map(|leader| leader.term);
-        self.tell(&mut observations, now, ElectionEventKind::LeaderChanged, term, None);
+        self.publish(&mut observations, now, ElectionEventKind::LeaderChanged, term, None);
         leader.map_or(LeaderChange::ToNobody, LeaderChange::To)
     }
 

@@ -11,7 +11,7 @@ use crate::steering::{HandoverReason, Pause, Tenure};
 
 /// The part of the status that `steering` reads and writes.
 #[derive(Default)]
-pub(crate) struct Steered {
+pub(crate) struct OperatorState {
     pub(crate) pause: Option<Pause>,
     pub(crate) history: Vec<Tenure>,
     /// How long nobody had led before this term.
@@ -40,16 +40,16 @@ impl ElectionHandle {
     /// The present pause, if there is one.
     #[must_use]
     pub fn pause(&self) -> Option<Pause> {
-        self.observations().steered.pause.clone()
+        self.observations().operator_state.pause.clone()
     }
 
     pub(crate) fn is_paused(&self) -> bool {
-        self.observations().steered.pause.is_some()
+        self.observations().operator_state.pause.is_some()
     }
 
     /// Returns whether that is a change.
     pub(crate) fn set_pause(&self, pause: Option<&Pause>) -> bool {
-        let shown = &mut self.observations().steered.pause;
+        let shown = &mut self.observations().operator_state.pause;
         let is_change = shown.as_ref() != pause;
         if is_change {
             *shown = pause.cloned();
@@ -60,21 +60,21 @@ impl ElectionHandle {
     /// Whether this leadership ends for a pause, a switchover, a priority or the balance of a set.
     #[must_use]
     pub fn is_handed_over(&self, term: Term) -> bool {
-        self.observations().steered.cause.as_ref().is_some_and(|(of, ..)| *of == term)
+        self.observations().operator_state.cause.as_ref().is_some_and(|(of, ..)| *of == term)
     }
 
     pub(crate) fn set_history(&self, history: Vec<Tenure>) {
-        self.observations().steered.history = history;
+        self.observations().operator_state.history = history;
     }
 
     /// To be called before the event about the election of this term.
     pub(crate) fn note_gap(&self, term: Term, gap: Duration) {
-        self.observations().steered.gap = Some((term, gap));
+        self.observations().operator_state.gap = Some((term, gap));
     }
 
     /// How long nobody had led before this term, if this candidate knows when the leader before ended.
     pub(crate) fn gap_before(&self, term: Term) -> Option<Duration> {
-        self.observations().steered.gap.filter(|(of, _)| *of == term).map(|(_, gap)| gap)
+        self.observations().operator_state.gap.filter(|(of, _)| *of == term).map(|(_, gap)| gap)
     }
 
     /// When this leadership began, by the wall clock in microseconds.
@@ -85,7 +85,7 @@ impl ElectionHandle {
 
     /// How this leadership ended, unless a later one has ended, too.
     pub(crate) fn end_of(&self, term: Term) -> Option<EndedTerm> {
-        self.observations().steered.ended.clone().filter(|ended| ended.term == term)
+        self.observations().operator_state.ended.clone().filter(|ended| ended.term == term)
     }
 
     /// To be called before the event about the end of the present leadership.
@@ -95,25 +95,25 @@ impl ElectionHandle {
         let late_us = u64::try_from(now.at.observer_elapsed(claim.until).as_micros()).unwrap_or(u64::MAX);
         let (term, from_us, to_us) = (claim.term, claim.since_wall_us, now.wall_us.saturating_sub(late_us));
         let (why, by) = self.cause_of_end(term, end_word(reason));
-        self.observations().steered.ended = Some(EndedTerm { term, from_us, to_us, why, by });
+        self.observations().operator_state.ended = Some(EndedTerm { term, from_us, to_us, why, by });
     }
 
     pub(crate) fn set_cause(&self, term: Term, cause: HandoverReason, by: Option<String>) {
         // A process that is ending hands over for that reason.
         if !self.is_ending() {
-            self.observations().steered.cause = Some((term, cause, by));
+            self.observations().operator_state.cause = Some((term, cause, by));
         }
     }
 
     /// Notes for the history how the job of this term ended. To be called before the lease is released.
     pub fn job_ended(&self, term: Term, end: JobEnd) {
-        self.observations().steered.job = Some((term, end));
+        self.observations().operator_state.job = Some((term, end));
     }
 
     /// Why this leadership ended, and who requested it. More exact than `reason`, which the election's task gives.
     fn cause_of_end(&self, term: Term, reason: &'static str) -> (&'static str, Option<String>) {
         const RESIGNED: &str = "resigned";
-        let job = self.observations().steered.job.filter(|(of, _)| *of == term).map(|(_, end)| end);
+        let job = self.observations().operator_state.job.filter(|(of, _)| *of == term).map(|(_, end)| end);
         // What happens to the lease after the end of a job does not change its result.
         if let Some(end @ (JobEnd::Completed | JobEnd::Failed)) = job {
             return (end.word(), None);
@@ -121,7 +121,7 @@ impl ElectionHandle {
         if reason != RESIGNED {
             return (reason, None);
         }
-        let cause = self.observations().steered.cause.clone().filter(|(of, ..)| *of == term);
+        let cause = self.observations().operator_state.cause.clone().filter(|(of, ..)| *of == term);
         match cause {
             Some((_, cause, by)) => (cause.word(), by),
             None if job.is_some() => (JobEnd::Interrupted.word(), None),

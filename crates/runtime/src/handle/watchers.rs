@@ -44,17 +44,17 @@ impl ElectionHandle {
     /// When to call [`report_jeopardy`](Self::report_jeopardy): at `soft`, unless the jeopardy has been reported.
     #[must_use]
     pub fn next_jeopardy(&self) -> Option<Moment> {
-        let is_told = self.observations().is_jeopardy_told;
-        self.shared.claim.load().as_ref().filter(|_| !is_told).map(|claim| claim.soft)
+        let is_reported = self.observations().is_jeopardy_reported;
+        self.shared.claim.load().as_ref().filter(|_| !is_reported).map(|claim| claim.soft)
     }
 
     /// Reports to watchers and the log that `soft` has passed. Any task may call this, at any time and repeatedly.
     pub fn report_jeopardy(&self, now: Now) {
         let mut observations = self.observations();
         let claim = self.claim().filter(|claim| !claim.leads_before_soft(now.at));
-        if let Some(claim) = claim.filter(|_| !observations.is_jeopardy_told) {
-            observations.is_jeopardy_told = true;
-            self.tell(&mut observations, now, ElectionEventKind::Jeopardy, Some(claim.term), None);
+        if let Some(claim) = claim.filter(|_| !observations.is_jeopardy_reported) {
+            observations.is_jeopardy_reported = true;
+            self.publish(&mut observations, now, ElectionEventKind::Jeopardy, Some(claim.term), None);
             if self.is_stuck() {
                 // It does not try to renew, and has logged that.
                 return;
@@ -72,13 +72,13 @@ impl ElectionHandle {
         self.shared.moved.get_or_init(|| watch::Sender::new(())).subscribe()
     }
 
-    pub(super) fn tell_moved(&self) {
+    pub(super) fn notify_deadlines(&self) {
         if let Some(moved) = self.shared.moved.get() {
             moved.send_replace(());
         }
     }
 
-    pub(super) fn tell(
+    pub(super) fn publish(
         &self,
         observations: &mut Observations,
         now: Now,
@@ -97,7 +97,11 @@ impl ElectionHandle {
         let events =
             ElectionEvent { id: observations.event_id, kind, term, validity_remaining_ms, reason, leader };
         // An error means that nobody listens any more.
-        let _ = steering.map(|steering| steering.send((self.clone(), events.clone())));
-        let _ = watchers.map(|watchers| watchers.send(events));
+        if let Some(steering) = steering {
+            let _ = steering.send((self.clone(), events.clone()));
+        }
+        if let Some(watchers) = watchers {
+            let _ = watchers.send(events);
+        }
     }
 }

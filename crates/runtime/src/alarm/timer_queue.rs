@@ -18,7 +18,7 @@ use tokio::task::AbortHandle;
 pub(super) type Ring = (u64, u64);
 
 /// All alarms of a runtime. Dropped with the last of them.
-pub(super) struct Clockwork {
+pub(super) struct TimerQueue {
     shared: Arc<TimerState>,
     /// Wakes the tasks whose alarms are due.
     ringing: AbortHandle,
@@ -45,28 +45,28 @@ struct PendingRings {
     armed: Option<u64>,
 }
 
-impl Clockwork {
+impl TimerQueue {
     /// The clockwork of the current runtime. A timer works only as long as the runtime that it was made on.
     ///
     /// # Errors
     ///
     /// The kernel has no descriptor or no memory left.
     pub(super) fn present() -> io::Result<Arc<Self>> {
-        static ALL: Mutex<Vec<(runtime::Id, Weak<Clockwork>)>> = Mutex::new(Vec::new());
+        static ALL: Mutex<Vec<(runtime::Id, Weak<TimerQueue>)>> = Mutex::new(Vec::new());
         let runtime = Handle::current();
         let mut all = lock(&ALL);
-        all.retain(|(_, clockwork)| clockwork.strong_count() > 0);
+        all.retain(|(_, timer_queue)| timer_queue.strong_count() > 0);
         let own = all.iter().find(|(id, _)| *id == runtime.id());
-        if let Some(clockwork) = own.and_then(|(_, clockwork)| clockwork.upgrade()) {
-            return Ok(clockwork);
+        if let Some(timer_queue) = own.and_then(|(_, timer_queue)| timer_queue.upgrade()) {
+            return Ok(timer_queue);
         }
         let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
         let timer = watched(TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?)?;
         let shared = Arc::new(TimerState { timer, waiting: Mutex::default() });
         let ringing = runtime.spawn(ring(Arc::clone(&shared))).abort_handle();
-        let clockwork = Arc::new(Self { shared, ringing });
-        all.push((runtime.id(), Arc::downgrade(&clockwork)));
-        Ok(clockwork)
+        let timer_queue = Arc::new(Self { shared, ringing });
+        all.push((runtime.id(), Arc::downgrade(&timer_queue)));
+        Ok(timer_queue)
     }
 
     /// An alarm that rings at this time of `CLOCK_BOOTTIME`.
@@ -96,7 +96,7 @@ impl Clockwork {
     }
 }
 
-impl Drop for Clockwork {
+impl Drop for TimerQueue {
     fn drop(&mut self) {
         self.ringing.abort();
     }

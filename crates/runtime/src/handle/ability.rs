@@ -115,7 +115,7 @@ impl ElectionHandle {
                 .map_or(Duration::ZERO, |(observed, since)| observed.last_sign.observer_elapsed(since)),
         };
         let is_tried = steady >= STEADY_AFTER
-            || observations.steered.pause.is_some()
+            || observations.operator_state.pause.is_some()
             || observations.inert_reason.is_some();
         self.shared.is_work_untried.fetch_and(!is_tried, Ordering::Relaxed);
         !is_tried
