@@ -225,7 +225,7 @@ async fn lead_set(mut elections: Elections, led: Led, end: CancellationToken) {
     while let Some(assignment) = end.run_until_cancelled(elections.next()).await {
         match assignment.unwrap() {
             Assignment::Lead(leadership) => {
-                drop(led.lock().unwrap().insert(leadership.election().to_owned(), leadership))
+                drop(led.lock().unwrap().insert(leadership.election().to_owned(), leadership));
             }
             Assignment::Stop { election, .. } => {
                 let leadership = led.lock().unwrap().remove(&election).unwrap();
