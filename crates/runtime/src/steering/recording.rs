@@ -27,6 +27,8 @@ const MOST_REREADS: u32 = 20;
 const MOST_REREADS_OF_SETS: u32 = 2;
 /// All members of a set read after each change, so for each of so many they wait once more.
 const MEMBERS_PER_READ_DELAY: usize = 10;
+/// About how long the voters need for each of many elections.
+const ELECTION_TAKES: Duration = Duration::from_millis(1);
 /// Interval of attempts to write while fewer than a quorum of voters respond.
 const RETRY: Duration = Duration::from_secs(5);
 /// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
@@ -91,9 +93,7 @@ pub(super) async fn keep(
 ) {
     let mut buckets = Buckets::default();
     loop {
-        let now = clock::now().at;
-        let left =
-            buckets.all.values().filter_map(|bucket| bucket.due).map(|due| due.observer_elapsed(now)).min();
+        let left = buckets.next_write().map(|next| next.observer_elapsed(clock::now().at));
         tokio::select! {
             biased;
             recorded = queue.recv() => match recorded {
@@ -107,6 +107,12 @@ pub(super) async fn keep(
             }
         }
     }
+    let unwritten = buckets.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
+    if unwritten > MOST_NOTES {
+        // The successors are being elected, which keeps the voters busy.
+        let wait = ELECTION_TAKES.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
+        tokio::time::sleep(wait.min(READ_DELAY)).await;
+    }
     // All at once: each waits for a silent voter.
     let _ = tokio::time::timeout(
         LAST_NOTES,
@@ -119,9 +125,16 @@ pub(super) async fn keep(
 struct Buckets {
     all: BTreeMap<Bucket, BucketRecorder>,
     is_alone: bool,
+    last_event: Moment,
 }
 
 impl Buckets {
+    /// A wave of elections goes first, for a while.
+    fn next_write(&self) -> Option<Moment> {
+        let due = self.all.values().filter_map(|bucket| bucket.due).reduce(Moment::earliest)?;
+        Some(due.latest(self.last_event.plus(WRITE_DELAY).earliest(due.plus(READ_DELAY))))
+    }
+
     fn take_in(&mut self, recorded: Recorded) {
         match recorded {
             Recorded::Joined { handle, is_alone } => {
@@ -132,6 +145,7 @@ impl Buckets {
                 bucket.changed();
             }
             Recorded::Event(handle, event) => {
+                self.last_event = clock::now().at;
                 self.of(&handle.candidate_info().election).on_event(&handle, &event);
             }
             Recorded::Members(members) => {
