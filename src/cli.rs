@@ -239,7 +239,7 @@ fn single(
             return command(loaded);
         }
         output::print_error(
-            "election must be one name here: name one by --election; `pause` and `resume` take --all, too",
+            "election must be one name here: name one by --election; `pause`, `resume` and `history` take --all, too",
         );
         Ok(Exit::Configuration)
     }

@@ -587,7 +587,7 @@ spec:
         app.kubernetes.io/instance: "quorate"
         app.kubernetes.io/component: voter
       annotations:
-        quorate.dev/configuration: c2dcf29385860d7996b04d7da6c471ea4c36de0051fb6d917f9d94005b2ecf1e
+        quorate.dev/configuration: 817f9b7f01584ca0707151811af7084f14c97c9761a8d6733f0e2d06158d18e3
         # A server reads its passwords when it starts.
         quorate.dev/password-rotation: "0"
     spec:

@@ -11,6 +11,8 @@ use quorate_agent::TakenPort;
 use quorate_agent::{AgentContext, AgentExtension};
 use quorate_config::{Config, Loaded, Watchdog};
 use quorate_supervisor::gate::fence;
+use quorate_supervisor::gate::health::Probe;
+use quorate_supervisor::gate::runner::ELECTION;
 use quorate_supervisor::gate::worker_health::WorkerHealth;
 use quorate_supervisor::guardian::Task;
 use quorate_supervisor::processes;
@@ -77,8 +79,14 @@ pub(super) fn execute(
     let is_set = loaded.config.election_set.is_some();
     let watchdog = "watchdog: it would end this process, and with it all its elections, because one lease has run out; \
                     leave it out, or use `exec`, which has one for each command";
-    if is_set && kind != Watchdog::None {
-        output::print_error(watchdog);
+    let one_worker = "--health-http: `run` checks one worker for all its elections, and replaces no {election}; \
+                      leave it out, or use `exec`, which checks the command of each";
+    let probe = arguments.health.check().map(|check| check.probe);
+    let has_name =
+        probe.is_some_and(|probe| matches!(probe, Probe::Http(_)) && probe.to_string().contains(ELECTION));
+    let refused = (kind != Watchdog::None).then_some(watchdog).or(has_name.then_some(one_worker));
+    if let Some(sentence) = refused.filter(|_| is_set) {
+        output::print_error(sentence);
         return Ok(Exit::Configuration);
     }
     if let Some(Err((code, sentence))) = arguments.health.cmd.as_deref().map(interpreter::check_line) {

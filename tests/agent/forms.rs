@@ -356,6 +356,10 @@ fn nobody_campaigns_for_a_worker_that_was_never_healthy(form: Form) {
     let (code, response) = agent.ask("/readyz");
     assert!(code == 503 && response.contains("the worker is not healthy"), "{response}");
     assert_eq!(team.history(), [""; 0]);
+    eventually("status says why", || {
+        let status = team.command_about(if form.is_set { "shard-{0..3}" } else { NAME }, &["status"]);
+        status.unwrap_or_else(|said| said).contains("worker is")
+    });
     // Again after an illness.
     for _ in 0..2 {
         std::fs::write(&file, "").unwrap();
@@ -460,4 +464,20 @@ fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_
     eventually("the last one is in the history, too", || {
         team.command_about("tenant-119", &["history"]).unwrap().contains("pause by")
     });
+}
+
+#[test]
+fn run_refuses_a_health_check_for_each_name_and_says_why() {
+    let launch = Launch::new("one", crate::common::candidate::NOWHERE, TTL).election("shard-{0..3}");
+    let refused = launch.flag("--health-http", "http://worker.invalid/shards/{election}").refused(64);
+    assert!(refused.contains("checks one worker for all its elections"), "{refused}");
+}
+
+#[test]
+fn a_set_without_names_is_ready() {
+    let (voters, file) = (Voters::new(3), tempfile::NamedTempFile::new().unwrap());
+    std::fs::write(file.path(), "# none\n").unwrap();
+    let launch = Launch::new("one", voters.urls(), TTL).without("--election=orders");
+    let agent = launch.flag("--election-file", file.path().to_str().unwrap()).start();
+    assert_eq!(agent.code("/readyz"), 200);
 }

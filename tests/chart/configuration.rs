@@ -38,7 +38,8 @@ pub fn assert_taken(name: &str, text: &str) {
         .unwrap();
     let told = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{name}: {told}\n{text}");
-    assert!(told.is_empty(), "{name}: {told}");
+    // Odd names are legal, and get a warning.
+    assert!(told.lines().all(|line| line.starts_with("quorate: the election ")), "{name}: {told}");
 }
 
 #[test]

@@ -108,7 +108,9 @@ fn every_pod_meets_the_restricted_standard_and_has_no_token() {
 }
 
 fn has_gates(values: &std::path::Path) -> bool {
-    values.ends_with("with-gates-values.yaml") || values.ends_with("familiar-names-values.yaml")
+    ["with-gates", "familiar-names", "many-elections"]
+        .iter()
+        .any(|name| values.ends_with(format!("{name}-values.yaml")))
 }
 
 /// Which are tried on an API server (tests/kubernetes).

@@ -3,7 +3,8 @@ elections: ["shard-{0..63}"]
 bundledVoters: {enabled: true}
 priority: 100
 failback: after 10m
-gates: {events: {enabled: true}}
+gates:
+  events: {enabled: true}
 mode: exec
 work:
   image: {repository: registry.example.internal/orders, tag: "1.4"}

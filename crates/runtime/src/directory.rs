@@ -80,6 +80,8 @@ struct DirectoryState {
     away_until_boot_ns: AtomicU64,
     /// The worker of all elections fails its health check. Changed only while `entries` is locked.
     is_unhealthy: AtomicBool,
+    /// The set has no names. Without that, `entries` is empty only until its elections have joined.
+    has_no_names: AtomicBool,
 }
 
 impl Directory {
@@ -96,6 +98,7 @@ impl Directory {
                 entries,
                 away_until_boot_ns,
                 is_unhealthy: AtomicBool::new(false),
+                has_no_names: AtomicBool::new(false),
             }),
         }
     }
@@ -164,6 +167,16 @@ impl Directory {
     #[must_use]
     pub fn is_set(&self) -> bool {
         self.shared.mode != Mode::One
+    }
+
+    /// Whether the process takes part in a set whose list of names is empty.
+    #[must_use]
+    pub fn has_no_names(&self) -> bool {
+        self.shared.has_no_names.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn set_has_no_names(&self, has_no_names: bool) {
+        self.shared.has_no_names.store(has_no_names, Ordering::Relaxed);
     }
 
     /// All elections that there are now, by name.

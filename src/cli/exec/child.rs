@@ -309,11 +309,10 @@ impl ElectionCommand {
     async fn finish(&mut self, mut child: Child, status: io::Result<ExitStatus>) {
         if let Some((term, until)) = child.lease {
             let election = self.election();
-            if let Some(code) = status.as_ref().ok().and_then(ExitStatus::code) {
+            if status.as_ref().ok().and_then(ExitStatus::code).is_some() {
                 tracing::info!(
                     election,
                     term,
-                    code,
                     "the command and all its processes have ended; releasing the lease"
                 );
             } else {

@@ -37,6 +37,8 @@ pub(in crate::cli) struct SetReport {
     leaders: Vec<Share>,
     pub(in crate::cli) without_leader: Vec<String>,
     pub(in crate::cli) elections: Vec<Report>,
+    /// The processes that have this set.
+    candidates: Vec<CandidateReport>,
     /// Whether a quorum of voters responded to every poll.
     #[serde(skip)]
     has_quorum: bool,
@@ -73,11 +75,17 @@ impl<'a> ElectionPoller<'a> {
         };
         let has_quorum = first.has_quorum();
         let others: Vec<&str> = set.names.iter().skip(1).map(String::as_str).collect();
-        let others = tokio::join!(voters.reports(config, &others), notes.read(&mut requests)).0;
+        let notes = notes.of_names(&set.names);
+        let (others, candidates, _) =
+            tokio::join!(voters.reports(config, &others), notes.candidates(), notes.read(&mut requests));
         let all = config.named_election().map(|_| first).into_iter().chain(others);
         let all: Vec<Report> = all.map(|report| with_pause(report, &requests)).collect();
         let has_quorum = has_quorum && all.iter().all(Report::has_quorum);
-        StatusReport::Several(SetReport::new(all, has_quorum))
+        StatusReport::Several(SetReport::new(
+            all,
+            candidates.into_iter().map(CandidateReport::from).collect(),
+            has_quorum,
+        ))
     }
 }
 
@@ -101,6 +109,7 @@ impl StatusReport {
             Self::One(report) => Self::One(Box::new(report.at_rest())),
             Self::Several(set) => Self::Several(SetReport::new(
                 set.elections.iter().map(Report::at_rest).collect(),
+                set.candidates.clone(),
                 set.has_quorum,
             )),
         }
@@ -124,7 +133,7 @@ impl StatusReport {
 }
 
 impl SetReport {
-    fn new(elections: Vec<Report>, has_quorum: bool) -> Self {
+    fn new(elections: Vec<Report>, candidates: Vec<CandidateReport>, has_quorum: bool) -> Self {
         let mut shares: BTreeMap<String, Share> = BTreeMap::new();
         for (leader, election) in
             elections.iter().filter_map(|report| Some((report.leader.as_ref()?, &report.election)))
@@ -136,7 +145,7 @@ impl SetReport {
         }
         let without = elections.iter().filter(|report| report.leader.is_none());
         let without_leader = without.map(|report| report.election.clone()).collect();
-        Self { leaders: shares.into_values().collect(), without_leader, elections, has_quorum }
+        Self { leaders: shares.into_values().collect(), without_leader, elections, candidates, has_quorum }
     }
 
     fn table(&self, paint: Paint) -> String {
@@ -156,12 +165,18 @@ impl SetReport {
         if let Some(first) = self.elections.first() {
             fact("voters", &table::voters(first), first.margin.may_fail.map_or(Mark::Bad, |_| Mark::None));
         }
+        if !self.candidates.is_empty() {
+            let named: Vec<_> = self.candidates.iter().map(CandidateReport::named).collect();
+            fact("processes", &named.join(", "), Mark::None);
+        }
         let rows = self.leaders.iter().map(|share| {
             let names: Vec<_> = share.elections.iter().map(String::as_str).collect();
             (Mark::None, [share.named.clone(), names.len().to_string(), some_of(&names)])
         });
-        text.push('\n');
-        text.push_str(&paint.table(["LEADER", "LEADS", "ELECTIONS"], rows));
+        if !self.leaders.is_empty() {
+            text.push('\n');
+            text.push_str(&paint.table(["LEADER", "LEADS", "ELECTIONS"], rows));
+        }
         let without = || self.elections.iter().filter(|report| report.leader.is_none());
         if without().next().is_some() {
             let why = |report: &Report| {

@@ -128,6 +128,10 @@ pub(super) fn ready(
             (handles().any(|handle| handle.leads_before_soft(now)), LEADING)
         }
         (Some("standby"), _) => (is_able && !handles().any(|handle| handle.holds(now)), "standing by"),
+        // An empty list must not stop a rollout.
+        (Some("any"), _) | (None, Readiness::Candidate) if endpoints.directory.has_no_names() => {
+            (true, "there are no elections to take part in")
+        }
         (Some("any"), _) | (None, Readiness::Candidate) if handles().any(ElectionHandle::is_unhealthy) => {
             let sentence =
                 "the worker is not healthy, or the pause after a handover for that is not over".to_owned();

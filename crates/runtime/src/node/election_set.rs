@@ -42,6 +42,7 @@ impl ElectionSet {
             .for_each(|(_, removed)| removed.cancel());
         self.waiting = names.iter().filter(|name| !self.started.contains_key(*name)).cloned().collect();
         self.batch = 0;
+        self.candidacy.directory().set_has_no_names(names.is_empty());
         self.candidacy.set_names(names);
     }
 

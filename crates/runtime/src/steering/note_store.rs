@@ -93,7 +93,8 @@ impl NoteStore {
     }
 
     /// The notes of the candidates that name these elections.
-    pub(super) fn of_names(mut self, names: &BTreeSet<String>) -> Self {
+    #[must_use]
+    pub fn of_names(mut self, names: &BTreeSet<String>) -> Self {
         let mut all = Context::new(&SHA256);
         for name in names {
             all.update(name.as_bytes());

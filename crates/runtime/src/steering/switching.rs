@@ -270,14 +270,11 @@ fn plan(
     let leads = from.identity.as_deref().unwrap_or_default();
     let target = match is_called(to) {
         0 | 1 if leads == to => return Err(SwitchoverError::LeadsAlready(to.to_owned())),
+        0 if candidates.is_empty() => return Err(SwitchoverError::DeafLeader(leads.to_owned())),
         0 => {
             let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
             names.sort_unstable();
-            let known = if names.is_empty() {
-                "none is known. Sets and libraries of an earlier version cannot be chosen".to_owned()
-            } else {
-                format!("there are {}", names.join(", "))
-            };
+            let known = format!("there are {}", names.join(", "));
             return Err(SwitchoverError::Unknown { wanted: to.to_owned(), known });
         }
         1 => candidates.iter().find(|one| one.identity == to),

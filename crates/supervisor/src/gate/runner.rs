@@ -49,7 +49,7 @@ pub use report::Report;
 pub use roles::Roles;
 
 /// The placeholder for the election's name in the command and the health URL of a set.
-const ELECTION: &str = "{election}";
+pub const ELECTION: &str = "{election}";
 
 /// What happens after the command has ended by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
