@@ -468,7 +468,7 @@ fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_
 
 #[test]
 fn run_refuses_a_health_check_for_each_name_and_says_why() {
-    let launch = Launch::new("one", crate::common::candidate::NOWHERE, TTL).election("shard-{0..3}");
+    let launch = Launch::new("one", quorate_testkit::candidate::NOWHERE, TTL).election("shard-{0..3}");
     let refused = launch.flag("--health-http", "http://worker.invalid/shards/{election}").refused(64);
     assert!(refused.contains("checks one worker for all its elections"), "{refused}");
 }

@@ -70,8 +70,11 @@ impl ElectionSet {
     /// Gives up the share of this process, and ends all elections. The future returns when they have ended, and the
     /// last notes are written.
     pub fn end(self) -> impl Future<Output = ()> + Send + use<> {
-        self.candidacy.change(Change::Withdraw);
         self.started.values().for_each(CancellationToken::cancel);
+        // A single election reports its end by itself, after its release.
+        if self.candidacy.directory().is_set() {
+            self.candidacy.change(Change::Withdraw);
+        }
         self.candidacy.ended()
     }
 }
