@@ -112,6 +112,7 @@ fn a_second_signal_ends_at_once() {
     voters.stop(0..5);
     agent.signal(Signal::SIGTERM);
     eventually("the end has begun", || agent.code("/readyz") == 503);
+    eventually("it releases", || !lines(&agent.log(), "releasing").is_empty());
     assert!(!agent.leads(), "it withdraws its claim before it releases");
     agent.signal(Signal::SIGINT);
     let (code, log) = agent.ended();

@@ -49,12 +49,12 @@ fn shares_and_pauses_a_set(first: Program) {
     eventually("each leads two", || both.iter().all(|agent| led(agent) == 2));
 
     let elected = || both.each_ref().map(|agent| lines(&agent.log(), "elected").len());
+    eventually("both have logged it", || elected()[0] >= 4 && elected()[1] >= 2);
     let (before, line) = (elected(), process::quorate(&["pause", "--all", "--for=1h"], voters.urls()));
     let mut pause = Command::new(first.path());
     pause.args(line.get_args()).args(["--election=shard-0", "--ttl=4s"]);
     process::outcome(pause.output().unwrap()).unwrap();
     assert_eq!((both.each_ref().map(led), elected()), ([0, 0], before), "nobody takes over in the pause");
-    assert!(before.iter().all(|times| *times > 0));
     process::said(&mut process::quorate(&["resume", "--all"], voters.urls()));
     eventually("all are led", || both.iter().map(led).sum::<usize>() == 4);
 
