@@ -3,10 +3,11 @@
 //! They end in native code, because Python may run a signal handler before the first line of any Python function. If
 //! the handler raises, as that of Ctrl-C does, the function has done nothing, and `with` does not call it again: the
 //! lease would stay. So its release begins before any Python code runs.
+//!
+//! Nothing here is cached by `intern!` or `PyOnceLock`. They let go of the interpreter while they fill their cell, and
+//! the child of a fork at that moment would wait for the cell for ever.
 
-use pyo3::intern;
 use pyo3::prelude::*;
-use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyDict, PyList, PyTuple};
 
 use crate::election::Election;
@@ -33,14 +34,14 @@ impl LeaseBlock {
         _traceback: &Bound<'_, PyAny>,
     ) -> PyResult<()> {
         let py = slf.py();
-        let native = slf.getattr(intern!(py, "_native"))?.cast_into::<Lease>()?;
+        let native = slf.getattr("_native")?.cast_into::<Lease>()?;
         // A child of a fork may leave a block that its parent entered. It has nothing to release.
         if !native.get().is_ours() {
             return Ok(());
         }
         let is_lost = native.get().is_lost();
         let releasing = native.get().leave(py, error)?;
-        slf.call_method1(intern!(py, "_left"), (releasing, is_lost && kind.is_none())).map(drop)
+        slf.call_method1("_left", (releasing, is_lost && kind.is_none())).map(drop)
     }
 }
 
@@ -57,7 +58,7 @@ impl LockBlock {
     }
 
     fn __enter__<'py>(slf: &Bound<'py, Self>) -> PyResult<Bound<'py, PyAny>> {
-        let lease = slf.call_method0(intern!(slf.py(), "_take"))?;
+        let lease = slf.call_method0("_take")?;
         inside(slf)?.append((this_thread(slf.py())?, &lease))?;
         Ok(lease)
     }
@@ -69,7 +70,7 @@ impl LockBlock {
         traceback: &Bound<'_, PyAny>,
     ) -> PyResult<()> {
         let lease = leave(&inside(slf)?)?;
-        lease.call_method1(intern!(slf.py(), "__exit__"), (kind, error, traceback)).map(drop)
+        lease.call_method1("__exit__", (kind, error, traceback)).map(drop)
     }
 }
 
@@ -87,9 +88,9 @@ impl ElectionBlock {
 
     #[pyo3(signature = (*_error))]
     fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
-        let native = slf.getattr(intern!(slf.py(), "_native"))?.cast_into::<Election>()?;
+        let native = slf.getattr("_native")?.cast_into::<Election>()?;
         let stopping = native.get().stop()?;
-        slf.call_method1(intern!(slf.py(), "_left"), (stopping,)).map(drop)
+        slf.call_method1("_left", (stopping,)).map(drop)
     }
 }
 
@@ -107,14 +108,14 @@ impl ElectionsBlock {
 
     #[pyo3(signature = (*_error))]
     fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
-        let native = slf.getattr(intern!(slf.py(), "_native"))?.cast_into::<Elections>()?;
+        let native = slf.getattr("_native")?.cast_into::<Elections>()?;
         let stopping = native.get().stop()?;
-        slf.call_method1(intern!(slf.py(), "_left"), (stopping,)).map(drop)
+        slf.call_method1("_left", (stopping,)).map(drop)
     }
 }
 
 fn inside<'py>(lock: &Bound<'py, LockBlock>) -> PyResult<Bound<'py, PyList>> {
-    Ok(lock.getattr(intern!(lock.py(), "_inside"))?.cast_into()?)
+    Ok(lock.getattr("_inside")?.cast_into()?)
 }
 
 /// The lease of the block that this thread entered last, or of the only one: frameworks may leave it in another thread.
@@ -133,6 +134,5 @@ fn leave<'py>(inside: &Bound<'py, PyList>) -> PyResult<Bound<'py, PyAny>> {
 }
 
 fn this_thread(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
-    static GET_IDENT: PyOnceLock<Py<PyAny>> = PyOnceLock::new();
-    GET_IDENT.import(py, "_thread", "get_ident")?.call0()
+    py.import("_thread")?.call_method0("get_ident")
 }

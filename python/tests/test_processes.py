@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import signal
 import socket
+import subprocess
+import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -363,3 +365,34 @@ print("ends")
 """)
     assert program.line() == "ends"
     assert program.ended() == (0, "")
+
+
+FORK_AT_FIRST_BLOCK = """
+import os, signal, sys, threading, time
+from quorate import _native
+
+class Block(_native.LockBlock):
+    def __init__(self):
+        self._inside = []
+    def _take(self):
+        return self
+
+sys.setswitchinterval(1e-6)
+go = threading.Event()
+threading.Thread(target=lambda: go.wait() and Block().__enter__()).start()
+go.set()
+for _ in range(int(sys.argv[1])):
+    time.sleep(0)
+child = os.fork()
+if child == 0:
+    signal.alarm(20)
+    Block().__enter__()
+    os._exit(0)
+sys.exit(os.waitpid(child, 0)[1] != 0)
+"""
+
+
+def test_a_fork_during_the_first_block_of_a_process_leaves_nothing_half_made() -> None:
+    """A race: about one try in twelve meets the first block."""
+    for attempt in range(40):
+        subprocess.run([sys.executable, "-c", FORK_AT_FIRST_BLOCK, str(attempt % 4)], check=True)
