@@ -38,18 +38,18 @@ pub(super) enum Stop {
     Interrupted,
     /// An error of this machine, which says nothing about the protocol.
     #[error(transparent)]
-    Trouble(#[from] anyhow::Error),
+    Failed(#[from] anyhow::Error),
 }
 
 impl From<std::io::Error> for Stop {
     fn from(error: std::io::Error) -> Self {
-        Self::Trouble(error.into())
+        Self::Failed(error.into())
     }
 }
 
 impl From<quorate_local::LocalError> for Stop {
     fn from(error: quorate_local::LocalError) -> Self {
-        Self::Trouble(error.into())
+        Self::Failed(error.into())
     }
 }
 

@@ -77,7 +77,7 @@ fn close(demo: &mut ScriptedDemo, played: Result<(), Stop>, rows: &[Row]) -> any
             return Ok(Outcome::Failed);
         }
         Err(Stop::Broken(sentence)) => sentence,
-        Err(Stop::Trouble(error)) => format!("{error:#}"),
+        Err(Stop::Failed(error)) => format!("{error:#}"),
     };
     demo.printer.bad(&sentence)?;
     demo.show_logs()?;

@@ -6,6 +6,7 @@
 //! read the notes takes part as if there were none.
 
 mod history;
+mod history_query;
 mod local_candidate;
 mod note_store;
 mod notice;
@@ -29,10 +30,10 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 pub use self::history::{Tenure, gap_text};
+pub use self::history_query::{read as read_history, read_settled as read_settled_history};
 pub use self::local_candidate::Preference;
 pub use self::note_store::NoteStore;
 pub use self::operator_requests::{OperatorRequests, Pause, Switchover};
-pub use self::recording::{read as read_history, read_settled as read_settled_history};
 pub use self::refusal::SwitchoverError;
 pub use self::roster::{CandidateStatus, Roster};
 pub use self::rule::HandoverReason;

@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::LAST_NOTES;
-use super::history::{Tenure, concluded, election_of, gathered, has_end, merged};
+use super::history::{Tenure, concluded, election_of, gathered, has_end};
 use super::note_store::{Bucket, NoteStore};
 use crate::events::{ElectionEvent, ElectionEventKind, rfc3339};
 use crate::handle::ElectionHandle;
@@ -19,7 +19,7 @@ use crate::handle::ElectionHandle;
 /// How long to wait after a change before writing: the voters are busy with an election.
 const WRITE_DELAY: Duration = Duration::from_millis(300);
 /// The same for candidates that only read: the leaders have written by then.
-const READ_DELAY: Duration = Duration::from_secs(1);
+pub(super) const READ_DELAY: Duration = Duration::from_secs(1);
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
 /// that has crashed, or is of an earlier version, never writes.
 const MOST_REREADS: u32 = 20;
@@ -39,37 +39,7 @@ const REVIEW_IN_PAUSE: Duration = Duration::from_secs(15);
 /// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
 const MOST_OF_ONE: usize = 10;
 /// How many buckets are read or written at a time.
-const BUCKETS_AT_ONCE: usize = 8;
-
-/// The latest leaderships of an election, or of all of the key prefix, oldest first. `None` if no quorum of voters
-/// responds.
-pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
-    let buckets: Vec<_> =
-        election.map_or_else(|| Bucket::all().collect(), |one| vec![Bucket::Singles, Bucket::of_set(one)]);
-    let mut reading =
-        stream::iter(buckets).map(|bucket| note_store.history(bucket, &[])).buffered(BUCKETS_AT_ONCE);
-    let mut all = Vec::new();
-    while let Some(responses) = reading.next().await {
-        if responses.len() < note_store.quorum() {
-            return None;
-        }
-        all.extend(responses.into_iter().map(|(_, notes)| notes));
-    }
-    let mut history = merged(&all);
-    history.retain(|tenure| election.is_none_or(|one| one == tenure.election));
-    Some(history)
-}
-
-/// The same, once a leader that has just ended has had the time to write down why.
-pub async fn read_settled(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<Tenure>> {
-    let history = read(note_store, election).await?;
-    let wall_us = clock::now().wall_us;
-    if !history.iter().any(|tenure| tenure.is_unsettled(wall_us)) {
-        return Some(history);
-    }
-    tokio::time::sleep(READ_DELAY).await;
-    read(note_store, election).await
-}
+pub(super) const BUCKETS_AT_ONCE: usize = 8;
 
 /// What the recorder learns about the elections of a candidacy.
 pub(super) enum Recorded {
