@@ -235,10 +235,11 @@ bench: ## measure Quorate and its alternatives side by side, on this machine
 	bench/run.sh
 
 .PHONY: bench-python
-bench-python: wheel ## Redis locks for Python side by side, and what each says after a pause of its process
+bench-python: wheel ## Redis locks for Python side by side: alone, after a pause of the process, and under contention
 	@scripts/tools.sh server neighbours
 	$(UNPACK)
 	$(PYTHON) bench/python.py
+	$(PYTHON) bench/python_turns.py
 
 # Only the last step differs from the dynamic program, which finds names that need a library of the host's.
 .PHONY: static
