@@ -115,8 +115,12 @@ extraEnv: []
 
 ## @param prometheusRule.labels More labels, by which an operator selects it
 ## @param prometheusRule.runbookUrl What the runbook links begin with; empty: no links
-## @param prometheusRule.alerts By alert, without the prefix: `NoLeader: {enabled: false}`, `{for: 2m}`, `{severity: info}`
+## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
+## @param prometheusRule.alertAnnotations More annotations on every alert
+## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations` (docs/metrics.md)
 prometheusRule:
   labels: {}
   runbookUrl: ""
+  alertLabels: {}
+  alertAnnotations: {}
   alerts: {}

@@ -312,31 +312,51 @@ networkPolicy:
 ## @param podMonitor.enabled Make a PodMonitor of the Prometheus operator
 ## @param podMonitor.interval How often to scrape
 ## @param podMonitor.labels More labels, by which an operator selects it
+## @param podMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
+## @param podMonitor.relabelings Rules that change the labels of a target before the scrape
+## @param podMonitor.metricRelabelings Rules that change or drop series after the scrape
 podMonitor:
   enabled: false
   interval: 15s
   labels: {}
+  scrapeTimeout: ""
+  relabelings: []
+  metricRelabelings: []
 ## @param serviceMonitor.enabled Make a ServiceMonitor instead, for an operator that knows only those
 ## @param serviceMonitor.interval How often to scrape
 ## @param serviceMonitor.labels More labels, by which an operator selects it
+## @param serviceMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
+## @param serviceMonitor.relabelings Rules that change the labels of a target before the scrape
+## @param serviceMonitor.metricRelabelings Rules that change or drop series after the scrape
 serviceMonitor:
   enabled: false
   interval: 15s
   labels: {}
+  scrapeTimeout: ""
+  relabelings: []
+  metricRelabelings: []
 ## @param prometheusRule.enabled Make a PrometheusRule with the alerts
 ## @param prometheusRule.labels More labels, by which an operator selects it
 ## @param prometheusRule.runbookUrl What the runbook links begin with; empty: no links
-## @param prometheusRule.alerts By alert, without the prefix: `NoLeader: {enabled: false}`, `{for: 2m}`, `{severity: info}`
+## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
+## @param prometheusRule.alertAnnotations More annotations on every alert
+## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself: `true`, `false`, or `auto` for a release with `replicas=0`
+## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations` (docs/metrics.md)
 prometheusRule:
   enabled: false
   labels: {}
   runbookUrl: ""
+  alertLabels: {}
+  alertAnnotations: {}
+  injected: auto
   alerts: {}
 ## @param dashboard.enabled Make a ConfigMap with the Grafana dashboard
 ## @param dashboard.labels.grafana_dashboard A label by which a Grafana sidecar finds it; more may be added
+## @param dashboard.annotations Annotations of the ConfigMap, such as the folder for a Grafana sidecar
 dashboard:
   enabled: false
   labels: {grafana_dashboard: "1"}
+  annotations: {}
 
 ## @section Check
 

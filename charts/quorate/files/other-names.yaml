@@ -13,9 +13,6 @@ expose the Service of the leader with an Ingress in extraObjects: [ingress]
 Kubernetes gives the Service its address; use service.loadBalancerIP to choose one outside of the cluster:
   [service.clusterIP, service.externalIPs]
 Kubernetes keeps ten revisions, which run nothing: [revisionHistoryLimit]
-make a PodMonitor or ServiceMonitor of your own in extraObjects:
-  [podMonitor.metricRelabelings, podMonitor.relabelings, podMonitor.scrapeTimeout, serviceMonitor.metricRelabelings,
-   serviceMonitor.relabelings, serviceMonitor.scrapeTimeout]
 set replicas; more candidates do not share the work: [autoscaling]
 the chart sets it, as readiness needs it: [deploymentStrategy, strategy, updateStrategy]
 the chart sets it, so that a quorum stays: [bundledVoters.podDisruptionBudget, bundledVoters.updateStrategy]

@@ -3,7 +3,11 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "quorate.fullname" . }}-dashboard
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labelsWith" (list . .Values.dashboard.labels) | nindent 4 }}
+  {{- with .Values.dashboard.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 data:
   quorate.json: |-
     {{- .Files.Get "files/dashboard.json" | nindent 4 }}

@@ -3,12 +3,12 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "quorate.fullname" . }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labelsWith" (list . .Values.podMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels: {{- include "quorate.candidate" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
-      path: /metrics
-      interval: {{ .Values.podMonitor.interval }}
+      {{- include "quorate.scraping" .Values.podMonitor | nindent 6 }}
 {{- end }}

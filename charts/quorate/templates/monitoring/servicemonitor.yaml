@@ -3,6 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "quorate.fullname" . }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labelsWith" (list . .Values.serviceMonitor.labels) | nindent 4 }}
 spec:
   # The Service of all candidates, and not the one that leads to the leader: nobody is scraped twice.
@@ -10,6 +11,5 @@ spec:
     matchLabels: {{- include "quorate.candidate" . | nindent 6 }}
   endpoints:
     - port: http
-      path: /metrics
-      interval: {{ .Values.serviceMonitor.interval }}
+      {{- include "quorate.scraping" .Values.serviceMonitor | nindent 6 }}
 {{- end }}
