@@ -12,8 +12,10 @@ for values in deploy/values/*.yaml; do
     {
         printf '# Rendered from charts/quorate with %s by scripts/render-manifests.sh: change those, not this.\n' "$values"
         grep '^#' "$values"
-        # The test and the labels of a release have no meaning without Helm.
+        # The test, the labels of a release and what its upgrades compare have no meaning without Helm. The namespace is left to
+        # kubectl or Kustomize.
         .tools/chart/bin/helm-4 template quorate charts/quorate --namespace default --values "$values" --skip-tests |
-            sed -e '/helm.sh\/chart:/d' -e '/app.kubernetes.io\/managed-by:/d'
+            sed -e '/helm.sh\/chart:/d' -e '/app.kubernetes.io\/managed-by:/d' -e '/^  namespace: /d' \
+                -e '/^  annotations:$/{N;/What the next upgrade/{N;N;N;d}}'
     } >"$folder/$name.yaml"
 done

@@ -147,22 +147,17 @@ metadata:
     app.kubernetes.io/instance: "quorate"
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/part-of: quorate
-  annotations:
-    # What the next upgrade is compared with.
-    quorate.dev/election: "quorate/default-quorate"
-    quorate.dev/voters: "voter-0=redis://quorate-voter-0.quorate-voters.default.svc:6379 voter-1=redis://quorate-voter-1.quorate-voters.default.svc:6379 voter-2=redis://quorate-voter-2.quorate-voters.default.svc:6379"
-    quorate.dev/ttl-ms: "10000"
 data:
   quorate.yaml: |
     election: "default-quorate"
     keyPrefix: "quorate"
     voters:
       - name: "voter-0"
-        url: "redis://quorate-voter-0.quorate-voters.default.svc:6379"
+        url: "redis://quorate-voter-0.quorate-voters:6379"
       - name: "voter-1"
-        url: "redis://quorate-voter-1.quorate-voters.default.svc:6379"
+        url: "redis://quorate-voter-1.quorate-voters:6379"
       - name: "voter-2"
-        url: "redis://quorate-voter-2.quorate-voters.default.svc:6379"
+        url: "redis://quorate-voter-2.quorate-voters:6379"
     auth:
       username: "quorate"
       passwordFile: /etc/quorate-secrets/auth/password
@@ -469,7 +464,7 @@ spec:
         app.kubernetes.io/component: candidate
       annotations:
         # Only Secrets are read again while a candidate runs; any other change rolls it.
-        quorate.dev/configuration: f8ecafde87c06a70d2b17a94fbd50c08106eacfb3503c3c1b6e8af0f68f9ec63
+        quorate.dev/configuration: b0a49652fa9aa854a0b012891c93f3126630c525d4cacdaec0239bd3920d1c1d
     spec:
       serviceAccountName: quorate
       # For gates, and for work that asks for it.
@@ -594,6 +589,8 @@ spec:
       serviceAccountName: quorate
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # A probe that times out leaves orphans. A server as process 1 would not reap them; the Pod's sandbox does.
+      shareProcessNamespace: true
       terminationGracePeriodSeconds: 34
       securityContext:
         runAsNonRoot: true
@@ -613,10 +610,10 @@ spec:
             - {name: PORT, value: "6379"}
             - {name: PROGRAM, value: "valkey"}
             - {name: SECRETS, value: "/etc/quorate-secrets"}
-            - {name: VOTERS, value: "quorate-voter-0.quorate-voters.default.svc:6379 quorate-voter-1.quorate-voters.default.svc:6379 quorate-voter-2.quorate-voters.default.svc:6379"}
+            - {name: VOTERS, value: "quorate-voter-0.quorate-voters:6379 quorate-voter-1.quorate-voters:6379 quorate-voter-2.quorate-voters:6379"}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: SELF, value: "$(POD_NAME).quorate-voters.default.svc:6379"}
+            - {name: SELF, value: "$(POD_NAME).quorate-voters:6379"}
           ports:
             - {name: redis, containerPort: 6379}
           livenessProbe:

@@ -78,11 +78,6 @@ metadata:
     app.kubernetes.io/instance: "quorate"
     app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/part-of: quorate
-  annotations:
-    # What the next upgrade is compared with.
-    quorate.dev/election: "quorate/default-quorate"
-    quorate.dev/voters: "a=redis://redis-a:6379 b=redis://redis-b:6379 c=redis://redis-c:6379"
-    quorate.dev/ttl-ms: "10000"
 data:
   quorate.yaml: |
     election: "default-quorate"

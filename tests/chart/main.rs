@@ -16,6 +16,7 @@ mod manual;
 mod monitored;
 mod monitoring;
 mod named;
+mod placed;
 mod platforms;
 mod python_worker;
 mod refused;

@@ -141,7 +141,7 @@ fn bundled_voters_let_it_in() {
     assert_eq!(object(&voters, "Deployment", "")["spec"]["replicas"], 0);
     let rules = &object(&voters, "NetworkPolicy", "-voters")["spec"]["ingress"];
     let wanted = rules[1]["from"][0]["podSelector"]["matchLabels"].as_object().unwrap();
-    let values = format!("quorate={}", sidecar["quorate"]).replace(".shop.", ".space.");
+    let values = format!("quorate={}", sidecar["quorate"]);
     let all = objects(&Consumer::new("helm-4").rendered("helm-4", &["--set-json", &values]));
     let labels = &object(&all, "Deployment", "")["spec"]["template"]["metadata"]["labels"];
     assert!(!wanted.is_empty() && wanted.iter().all(|(key, value)| labels[key] == *value), "{wanted:?}");

@@ -114,7 +114,7 @@ failback: {{ .Values.failback }}
 voters:
 {{- range $index, $voter := include "quorate-sidecar.voters" . | fromYamlArray }}
   - name: {{ $voter.name | quote }}
-    url: {{ $voter.url | quote }}
+    url: {{ $voter.localUrl | default $voter.url | quote }}
 {{- with $voter.auth }}
     auth: {{- include "quorate-sidecar.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
 {{- end }}
@@ -422,6 +422,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "quorate-sidecar.fullname" . }}-fixed
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate-sidecar.labels" . | nindent 4 }}
   annotations:
     # Argo CD applies it before the rest, and stops there if it is refused.

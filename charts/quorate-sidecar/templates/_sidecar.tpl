@@ -7,6 +7,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "quorate-sidecar.fullname" . }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate-sidecar.labels" . | nindent 4 }}
   annotations:
     # What the next upgrade is compared with.
@@ -31,6 +32,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "quorate-sidecar.fullname" . }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate-sidecar.labels" . | nindent 4 }}
     {{- with .Values.prometheusRule.labels }}
     {{- toYaml . | nindent 4 }}

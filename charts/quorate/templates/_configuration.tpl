@@ -21,7 +21,7 @@ failback: {{ .Values.failback }}
 voters:
 {{- range $index, $voter := include "quorate.voters" . | fromYamlArray }}
   - name: {{ $voter.name | quote }}
-    url: {{ $voter.url | quote }}
+    url: {{ $voter.localUrl | default $voter.url | quote }}
 {{- with $voter.auth }}
     auth: {{- include "quorate.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
 {{- end }}

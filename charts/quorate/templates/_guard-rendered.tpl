@@ -7,6 +7,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "quorate.fullname" . }}-fixed
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
   annotations:
     # Argo CD applies it before the rest, and stops there if it is refused.

@@ -51,6 +51,7 @@ apiVersion: {{ index . 1 }}
 kind: {{ (index . 2).kind }}
 metadata:
   name: {{ (index . 2).metadata.name }}
+  namespace: {{ (index . 0).Release.Namespace | quote }}
   labels: {{- include "quorate.labels" (index . 0) | nindent 4 }}
   annotations:
     helm.sh/hook: {{ index . 3 | trim }}

@@ -14,6 +14,12 @@
 {{- end -}}
 {{- end -}}
 
+{{/* The StatefulSet of the voters. With more than 52 characters it would get no Pods: their revision label has the name and a hash. */}}
+{{- define "quorate.voterName" -}}
+{{- $full := include "quorate.fullname" . -}}
+{{- gt (len $full) 46 | ternary (printf "%s-%s" (trunc 37 $full | trimSuffix "-") (sha256sum $full | trunc 8)) $full -}}-voter
+{{- end -}}
+
 {{- define "quorate.election" -}}
 {{- default (printf "%s-%s" .Release.Namespace .Release.Name) .Values.election -}}
 {{- end -}}

@@ -1,10 +1,14 @@
-{{/* The voters, your own or the bundled ones, as one list. Returns YAML. */}}
+{{/* The voters, your own or the bundled ones, as one list. Returns YAML. Upgrades compare `url`. Pods use `localUrl`, which holds in
+whatever namespace the manifests are applied, if they have the cluster's search domains. */}}
 {{- define "quorate.voters" -}}
 {{- if .Values.bundledVoters.enabled -}}
-{{- $full := include "quorate.fullname" . -}}
 {{- range $index := until (int .Values.bundledVoters.replicas) }}
+{{- $host := printf "%s-%d.%s-voters" (include "quorate.voterName" $) $index (include "quorate.fullname" $) }}
 - name: voter-{{ $index }}
-  url: redis://{{ $full }}-voter-{{ $index }}.{{ $full }}-voters.{{ $.Release.Namespace }}.svc:6379
+  url: redis://{{ $host }}.{{ $.Release.Namespace }}.svc:6379
+  {{- if not (has $.Values.dnsPolicy (list "None" "Default")) }}
+  localUrl: redis://{{ $host }}:6379
+  {{- end }}
 {{- end }}
 {{- else -}}
 {{- .Values.voters | toYaml -}}

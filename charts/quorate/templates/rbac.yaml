@@ -7,6 +7,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: {{ $full }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 rules:
   {{- if or $gates.podLabel.enabled $gates.podDeletionCost.enabled }}
@@ -39,8 +40,9 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
 metadata:
   name: {{ $full }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $full }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ include "quorate.serviceAccount" . }}, namespace: {{ .Release.Namespace }}}
+  - {kind: ServiceAccount, name: {{ include "quorate.serviceAccount" . }}, namespace: {{ .Release.Namespace | quote }}}
 {{- end }}

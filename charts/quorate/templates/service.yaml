@@ -3,6 +3,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "quorate.fullname" . }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
     app.kubernetes.io/component: candidate
   {{- /* Those of a load balancer are for the Service of the leader alone. */}}
@@ -30,6 +31,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "quorate.fullname" . }}-leader
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
     app.kubernetes.io/component: leader
   {{- with .Values.service.annotations }}

@@ -3,6 +3,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "quorate.fullname" . }}-check
+  namespace: {{ .Release.Namespace | quote }}
   {{- $labels := merge (dict "app.kubernetes.io/component" "check") (default dict (default dict .Values.check).podLabels) }}
   labels: {{- include "quorate.labelsWith" (list . $labels) | nindent 4 }}
   annotations:

@@ -1,18 +1,20 @@
 {{- if .Values.bundledVoters.enabled }}
 {{- $voters := .Values.bundledVoters }}
 {{- $full := include "quorate.fullname" . }}
+{{- $name := include "quorate.voterName" . }}
 {{- $forgottenAfter := mulf (include "quorate.ttl" . | float64) 0.00102 | ceil | int64 | add1 }}
 {{- /* A voter that rejoins needs a ttl and the time of its start. */}}
 {{- $patience := mul 2 $forgottenAfter }}
 {{- $servers := list }}
-{{- range include "quorate.voters" . | fromYamlArray }}{{ $servers = append $servers (trimPrefix "redis://" .url) }}{{ end }}
+{{- range until (int $voters.replicas) }}{{ $servers = append $servers (printf "%s-%d.%s-voters:6379" $name . $full) }}{{ end }}
 {{- $environment := dict "PROGRAM" $voters.image.program "SECRETS" "/etc/quorate-secrets" "KEY_PREFIX" .Values.keyPrefix "PORT" "6379"
     "FORGOTTEN_AFTER" $forgottenAfter "PATIENCE" $patience "VOTERS" (join " " $servers) }}
 # Independent servers, each a primary of its own without replicas: a voter forgets with its Pod, and is let in again.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $full }}-voter
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
     app.kubernetes.io/component: voter
 spec:
@@ -40,6 +42,8 @@ spec:
       serviceAccountName: {{ include "quorate.serviceAccount" . }}
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # A probe that times out leaves orphans. A server as process 1 would not reap them; the Pod's sandbox does.
+      shareProcessNamespace: true
       terminationGracePeriodSeconds: {{ add $patience 10 }}
       {{- with include "quorate.everyPod" . }}
       {{- . | trim | nindent 6 }}
@@ -60,7 +64,7 @@ spec:
             {{- end }}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: SELF, value: {{ first $servers | replace (printf "%s-voter-0" $full) "$(POD_NAME)" | quote }}}
+            - {name: SELF, value: "$(POD_NAME).{{ $full }}-voters:6379"}
           ports:
             - {name: redis, containerPort: 6379}
           livenessProbe:

@@ -2,6 +2,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: {{ .Release.Name }}-orders
+  namespace: {{ .Release.Namespace | quote }}
   labels: {app.kubernetes.io/name: orders, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
   replicas: {{ .Values.replicas }}

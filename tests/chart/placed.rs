@@ -1,0 +1,64 @@
+//! Where the objects go and what they are called: any namespace, and any name that Helm takes for a release.
+
+use std::collections::BTreeSet;
+use std::fs;
+
+use quorate_testkit::process::said;
+use serde_json::Value;
+
+use super::harness::{IN_THE_BOX, chart, in_the_box, object, objects, package, rendered_with, tool, values};
+use super::sidecar::Consumer;
+
+fn name(object: &Value) -> &str {
+    object["metadata"]["name"].as_str().unwrap()
+}
+
+/// Kubernetes labels the pods of a `StatefulSet` with its name, a dash and ten characters, and a label has at most 63.
+#[test]
+fn voters_get_pods_whatever_the_length_of_the_release_name() {
+    let mut names = BTreeSet::new();
+    for length in [38, 39, 40, 41, 53] {
+        let release = "r".repeat(length);
+        let all = objects(&said(tool("helm-4").args(["template", &release]).arg(chart()).args(IN_THE_BOX)));
+        assert!(all.iter().all(|one| name(one).len() <= 63), "{length}");
+        let full = format!("{release}-quorate");
+        let full = &full[..full.len().min(49)];
+        assert_eq!(name(object(&all, "Deployment", "")), full, "as it was released");
+        let voters = object(&all, "StatefulSet", "");
+        assert!(name(voters).len() <= 52 && names.insert(name(voters).to_owned()), "{}", name(voters));
+        assert_eq!(name(voters) == format!("{full}-voter"), length == 38, "a name that fits stays");
+        let host = format!("{}-2.{}:6379", name(voters), voters["spec"]["serviceName"].as_str().unwrap());
+        for user in [voters, &object(&all, "ConfigMap", full)["data"]] {
+            assert!(user.to_string().contains(&host), "{host} is not in {user}");
+        }
+    }
+}
+
+#[test]
+fn every_object_says_its_namespace() {
+    let mut text = Consumer::new("helm-4").rendered("helm-4", &["--set", "monitoring=true"]);
+    for file in ["familiar-names", "in-the-box", "with-gates"] {
+        text += &rendered_with("helm-4", &values(file), &[]);
+    }
+    let is_ours = |one: &&Value| !one["apiVersion"].as_str().unwrap().starts_with("monitoring");
+    for one in objects(&text).iter().filter(is_ours) {
+        assert_eq!(one["metadata"]["namespace"], "space", "{} {}", one["kind"], name(one));
+    }
+}
+
+/// Kustomize changes `metadata.namespace`, and no address.
+#[test]
+fn pods_find_bundled_voters_in_any_namespace() {
+    let used = |more: &[&str]| {
+        let all = in_the_box("helm-4", more);
+        all.iter().map(|one| format!("{}{}", one["spec"], one["data"])).collect::<String>()
+    };
+    assert!(!used(&[]).contains(".space"));
+    // Such pods may lack the search domain of their namespace.
+    assert!(used(&["--set", "dnsPolicy=None"]).contains("voters.space.svc:6379"));
+    for file in fs::read_dir(package().join("deploy/manifests")).unwrap() {
+        let text = fs::read_to_string(file.unwrap().path()).unwrap();
+        assert!(!text.contains(".svc"));
+        assert!(objects(&text).iter().all(|one| one["metadata"]["namespace"].is_null()));
+    }
+}
