@@ -2,6 +2,33 @@
 # Three candidates and three bundled voters. The password is a Secret that you make first:
 #   kubectl create secret generic quorate-voters --from-literal=password=… --from-literal=previousPassword=…
 ---
+# Source: quorate/templates/injected.yaml
+# It selects the voters. A policy that selected the injected Pods would cut them off from all that it does not list.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: quorate-injected
+  namespace: "default"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/part-of: quorate
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: quorate
+      app.kubernetes.io/instance: "quorate"
+      app.kubernetes.io/component: voter
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels:
+              quorate.dev/release: quorate
+      ports:
+        - {port: redis, protocol: TCP}
+---
 # Source: quorate/templates/networkpolicy.yaml
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -171,6 +198,42 @@ data:
     log:
       format: json
       level: info
+---
+# Source: quorate/templates/injected.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: quorate-injected
+  namespace: "default"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/part-of: quorate
+data:
+  # The flags that this release needs.
+  command: "quorate inject --release quorate"
+  # Each workload brings its own election, readiness and port.
+  quorate.yaml: |
+    auth:
+      passwordFile: /etc/quorate-secrets/auth/password
+      previousPasswordFile: /etc/quorate-secrets/auth/previousPassword
+      username: quorate
+    keyPrefix: quorate
+    log:
+      format: json
+      level: info
+    onEpochReset: continue
+    timing:
+      drainTimeout: 30s
+      preset: lan
+    voters:
+    - name: voter-0
+      url: redis://quorate-voter-0.quorate-voters.default.svc:6379
+    - name: voter-1
+      url: redis://quorate-voter-1.quorate-voters.default.svc:6379
+    - name: voter-2
+      url: redis://quorate-voter-2.quorate-voters.default.svc:6379
 ---
 # Source: quorate/templates/voters/configmap.yaml
 apiVersion: v1

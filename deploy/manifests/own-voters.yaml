@@ -102,6 +102,41 @@ data:
       format: json
       level: info
 ---
+# Source: quorate/templates/injected.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: quorate-injected
+  namespace: "default"
+  labels:
+    app.kubernetes.io/name: quorate
+    app.kubernetes.io/instance: "quorate"
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/part-of: quorate
+data:
+  # The flags that this release needs.
+  command: "quorate inject --release quorate --secret auth=quorate"
+  # Each workload brings its own election, readiness and port.
+  quorate.yaml: |
+    auth:
+      passwordFile: /etc/quorate-secrets/auth/password
+      username: quorate
+    keyPrefix: quorate
+    log:
+      format: json
+      level: info
+    onEpochReset: continue
+    timing:
+      drainTimeout: 30s
+      preset: lan
+    voters:
+    - name: a
+      url: redis://redis-a:6379
+    - name: b
+      url: redis://redis-b:6379
+    - name: c
+      url: redis://redis-c:6379
+---
 # Source: quorate/templates/service.yaml
 # Every candidate's endpoints, Ready or not: for scraping, and for asking who leads.
 apiVersion: v1

@@ -57,14 +57,14 @@ fn monitors_have_known_fields_only_and_select_each_candidate_once() {
     };
 
     let all = objects(&rendered_with("helm-4", &values("own-voters"), &[]));
-    let monitor = object(&all, "PodMonitor", "");
+    let monitor = object(&all, "PodMonitor", "quorate");
     assert_eq!(keys(&monitor["spec"]), ["podMetricsEndpoints", "selector"]);
     assert_eq!(keys(&monitor["spec"]["podMetricsEndpoints"][0]), ["interval", "path", "port"]);
     assert_eq!(monitor["spec"]["selector"], object(&all, "Deployment", "")["spec"]["selector"]);
     assert_eq!(monitor["spec"]["podMetricsEndpoints"][0]["port"], port(&all));
 
     let all = objects(&rendered_with("helm-4", &values("wrapped-work"), &[]));
-    let monitor = object(&all, "ServiceMonitor", "");
+    let monitor = object(&all, "ServiceMonitor", "quorate");
     assert_eq!(keys(&monitor["spec"]), ["endpoints", "selector"]);
     assert_eq!(keys(&monitor["spec"]["endpoints"][0]), ["interval", "path", "port"]);
     let wanted = monitor["spec"]["selector"]["matchLabels"].as_object().unwrap();

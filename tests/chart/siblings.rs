@@ -133,7 +133,7 @@ fn an_alias_in_camel_case_makes_valid_names() {
             let values = format!("{alias}: {VOTERS}\n");
             write(folder.path(), "parent", &dependency(&chart, alias), &values, template_of_parent);
             let all = objects(&template::<&str>("helm-4", folder.path(), &[]).unwrap());
-            assert_eq!(object(&all, "ConfigMap", "")["metadata"]["name"], name);
+            assert_eq!(object(&all, "ConfigMap", name)["metadata"]["name"], name);
             let is_valid =
                 |name: &&str| name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
             let wrong: Vec<_> = all.iter().flat_map(names).filter(|name| !is_valid(name)).collect();

@@ -1,0 +1,94 @@
+{{- /* What the release offers to Pods that `quorate inject` has changed. That command asks no cluster, so it relies on these names:
+the ConfigMap `…-injected`, the Secret `…-voters`, the label `quorate.dev/release` and the port `quorate`. */ -}}
+{{- $full := include "quorate.fullname" . -}}
+{{- $name := printf "%s-injected" $full -}}
+{{- $injected := dict "quorate.dev/release" .Release.Name | toYaml -}}
+{{- $flags := list "--release" .Release.Name -}}
+{{- if or .Values.fullnameOverride (ne (include "quorate.name" .) "quorate") -}}
+{{- $flags = concat $flags (list "--fullname" $full) -}}
+{{- end -}}
+{{- range $use, $secret := include "quorate.secrets" . | fromYaml -}}
+{{- if ne $secret (printf "%s-voters" $full) | or (ne $use "auth") -}}
+{{- $flags = concat $flags (list "--secret" (printf "%s=%s" $use $secret)) -}}
+{{- end -}}
+{{- end -}}
+{{- $all := include "quorate.configuration" . | fromYaml -}}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+data:
+  # The flags that this release needs.
+  command: {{ printf "quorate inject %s" (join " " $flags) | quote }}
+  # Each workload brings its own election, readiness and port.
+  quorate.yaml: |
+    {{- pick $all "keyPrefix" "cluster" "priority" "failback" "voters" "allowSingleVoter" "auth" "tls" "timing" "onEpochReset" "log" | toYaml | nindent 4 }}
+{{- if and .Values.bundledVoters.enabled .Values.networkPolicy.enabled }}
+---
+# It selects the voters. A policy that selected the injected Pods would cut them off from all that it does not list.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+spec:
+  podSelector:
+    matchLabels: {{- include "quorate.voter" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: {{- $injected | nindent 14 }}
+      ports:
+        - {port: redis, protocol: TCP}
+{{- end }}
+{{- if .Values.serviceMonitor.enabled }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+    app.kubernetes.io/component: injected
+spec:
+  type: ClusterIP
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- $injected | nindent 4 }}
+  ports:
+    - {name: quorate, port: 9797, targetPort: quorate}
+{{- end }}
+{{- range $kind, $monitor := dict "PodMonitor" .Values.podMonitor "ServiceMonitor" .Values.serviceMonitor }}
+{{- if $monitor.enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: {{ $kind }}
+metadata:
+  name: {{ $name }}
+  namespace: {{ $.Release.Namespace | quote }}
+  labels: {{- include "quorate.labelsWith" (list $ $monitor.labels) | nindent 4 }}
+spec:
+  # Their series get the label quorate_dev_release.
+  podTargetLabels: [quorate.dev/release]
+  selector:
+    {{- if eq $kind "PodMonitor" }}
+    matchLabels: {{- $injected | nindent 6 }}
+  podMetricsEndpoints:
+    {{- else }}
+    matchLabels: {{- include "quorate.selector" $ | nindent 6 }}
+      app.kubernetes.io/component: injected
+  endpoints:
+    {{- end }}
+    - port: quorate
+      path: /metrics
+      {{- range $key, $value := pick $monitor "interval" "scrapeTimeout" "relabelings" "metricRelabelings" }}
+      {{- if $value }}
+      {{- dict $key $value | toYaml | nindent 6 }}
+      {{- end }}
+      {{- end }}
+{{- end }}
+{{- end }}
