@@ -14,6 +14,7 @@ import quorate.compat
 import redis
 import redlock
 from conftest import PATIENCE, Program, Servers, connections
+from quorate._clients import url_of
 
 
 @pytest.fixture(params=[redlock, quorate.compat], ids=["redlock-py", "compat"])
@@ -109,17 +110,18 @@ def test_while_a_program_moves_both_exclude_each_other(one: Servers) -> None:
     ],
 )
 def test_arguments_of_redis_py_become_a_url(connection: dict[str, object], url: str) -> None:
-    assert quorate.compat._url(connection) == url
+    assert url_of(connection) == url
     quorate.compat.Redlock([connection])
+
+
+def test_servers_get_their_names_by_address() -> None:
+    urls = ["redis://:z@redis-a/1?client_name=z@z", "rediss://redis-b", "redis://a:a@redis-c?db=1"]
+    assert quorate.compat.Redlock(urls[::-1])._voters._servers == dict(zip("abc", urls))
 
 
 def test_a_user_without_a_password_is_refused() -> None:
     with pytest.raises(quorate.SettingError, match="username needs a password"):
         quorate.compat.Redlock([{"username": "a"}])
-
-
-class Tunnel(redis.Connection):
-    """A kind of connection that finds its server by itself."""
 
 
 # None of these tests takes a lock, so nothing is connected.
@@ -132,8 +134,7 @@ class Tunnel(redis.Connection):
         ({"host": None}, "host of a server is empty"),
         ({"host": ""}, "host of a server is empty"),
         ({"host": "redis-a", "port": None}, "port of a server is empty"),
-        ({"host": "redis-a", "credential_provider": object()}, "credential_provider cannot be taken over"),
-        (redis.Redis(connection_pool=redis.ConnectionPool(connection_class=Tunnel)), "Tunnel names no host"),
+        ({"host": "redis-a", "credential_provider": object()}, "has the option credential_provider, but"),
         (("redis-a", 6379), "not tuple"),
         (b"redis://redis-a", "not bytes"),
         (None, "not NoneType"),
@@ -146,9 +147,9 @@ def test_what_names_no_server_for_certain_is_refused(connection: object, message
 
 def test_a_pool_in_a_dictionary_names_the_server() -> None:
     pool = redis.ConnectionPool(host="redis-a", port=6380, db=2)
-    assert quorate.compat._url({"connection_pool": pool}) == "redis://redis-a:6380/2"
+    assert url_of({"connection_pool": pool}) == "redis://redis-a:6380/2"
 
 
 def test_every_argument_of_redis_py_is_known() -> None:
     arguments = dict.fromkeys(inspect.signature(redis.Redis).parameters)
-    assert quorate.compat._url({**arguments, "host": "redis-a", "port": 6380}) == "redis://redis-a:6380/0"
+    assert url_of({**arguments, "host": "redis-a", "port": 6380}) == "redis://redis-a:6380/0"

@@ -15,7 +15,6 @@ from datetime import timedelta
 
 import pytest
 import quorate
-import redis
 from conftest import Servers, eventually
 
 
@@ -230,8 +229,8 @@ def test_a_wrong_url_is_refused_without_its_password() -> None:
     assert "secret" not in str(swapped.value)
     with pytest.raises(ValueError, match="must be 1, 3, 5, 7 or 9"):
         quorate.Voters({"a": "redis://a", "b": "redis://b"})
-    with pytest.raises(quorate.SettingError, match="by the settings for them"):
-        quorate.Voters("redis://a/0?ssl_cert_reqs=none")
+    with pytest.raises(quorate.SettingError, match="always checks the server's certificate"):
+        quorate.Voters("rediss://a/0?ssl_cert_reqs=none")
     with pytest.raises(quorate.SettingError, match="password must be a str"):
         quorate.Voters("redis://a", password=5)  # type: ignore[arg-type]
     with pytest.raises(quorate.SettingError, match="both given"):
@@ -240,9 +239,8 @@ def test_a_wrong_url_is_refused_without_its_password() -> None:
         quorate.Voters("redis://a", client_certificate="a.pem")  # type: ignore[arg-type]
     with pytest.raises(quorate.SettingError, match="ca_file must be a path, not int"):
         quorate.Voters("redis://a", ca_file=5)  # type: ignore[arg-type]
-    for servers in (["redis://a", "redis://b", "redis://c"], redis.Redis(unix_socket_path="/nowhere")):
-        with pytest.raises(quorate.SettingError, match=f"not {type(servers).__name__}: give .* or a dictionary"):
-            quorate.Voters(servers)  # type: ignore[arg-type]
+    with pytest.raises(quorate.SettingError, match=r"not list: give .* or a dictionary"):
+        quorate.Voters(["redis://a", "redis://b", "redis://c"])
 
 
 def test_logs_go_to_logging(one: Servers, caplog: pytest.LogCaptureFixture) -> None:

@@ -58,7 +58,7 @@ def test_a_client_of_sentinel_is_refused(one: Servers, tmp_path: Path) -> None:
             for connection in (client, {"connection_pool": client.connection_pool}):
                 with pytest.raises(quorate.SettingError, match="Sentinel cannot be taken over: give an address that"):
                     quorate.compat.Redlock([connection])
-            with pytest.raises(quorate.SettingError, match="not Sentinel"):
+            with pytest.raises(quorate.SettingError, match="Sentinel cannot be taken over"):
                 quorate.compat.Redlock([sentinel])
         finally:
             process.kill()
@@ -74,23 +74,6 @@ def test_a_misspelt_dictionary_is_refused(one: Servers) -> None:
     assert "s3cret" not in str(refused.value)
 
 
-@shows("the password for a Unix socket")
-def test_the_password_for_a_socket_is_that_of_voters(tmp_path_factory: pytest.TempPathFactory) -> None:
-    folder = tmp_path_factory.mktemp("unix")
-    path = str(folder / "socket")
-    server = Server(folder, "--unixsocket", path)
-    try:
-        server.client.config_set("requirepass", "secret")
-        connection = {"unix_socket_path": path, "password": "secret"}
-        assert redlock.Redlock([connection]).lock("socket", 60_000)
-        with pytest.raises(quorate.SettingError, match=r"Unix socket cannot be taken over: make a quorate\.Voters"):
-            quorate.compat.Redlock([connection])
-        manager = quorate.compat.Redlock(quorate.Voters(f"unix://{path}", password="secret"))
-        eventually("it is locked", lambda: manager.lock("socket", 2000))
-    finally:
-        server.end()
-
-
 @shows("certificates")
 def test_certificates_are_those_of_voters(tmp_path: Path) -> None:
     key, certificate, port = str(tmp_path / "key.pem"), str(tmp_path / "certificate.pem"), free_port()
@@ -102,7 +85,7 @@ def test_certificates_are_those_of_voters(tmp_path: Path) -> None:
     try:
         connection = {"host": "127.0.0.1", "port": port, "ssl": True, "ssl_ca_certs": certificate}
         assert redlock.Redlock([connection]).lock("tls", 60_000)
-        with pytest.raises(quorate.SettingError, match=r"ssl_ca_certs cannot be taken over: make a quorate\.Voters"):
+        with pytest.raises(quorate.SettingError, match="ssl_ca_certs, but Quorate takes no files from a URL"):
             quorate.compat.Redlock([connection])
         voters = quorate.Voters(f"rediss://127.0.0.1:{port}", ca_file=certificate)
         manager = quorate.compat.Redlock(voters)

@@ -3,11 +3,14 @@
 //! A URL may have a password, so no error repeats it. What is shown is an [`Endpoint`] or an [`Address`], which have
 //! none.
 
+mod query;
+
 use std::fmt;
 use std::path::PathBuf;
 
 use url::{Host, ParseError, Url};
 
+use self::query::{Options, either};
 use super::naming::InvalidText;
 use super::secret::{MASK, Secret};
 use super::settings::{Address, Credentials, Endpoint, PasswordSource, TlsSettings};
@@ -18,14 +21,18 @@ const DEFAULT_PORT: u16 = 6379;
 const DATABASE_LIMIT: u32 = 2_147_483_647;
 /// `sun_path` has 108 bytes with the closing zero.
 const SOCKET_PATH_LIMIT_BYTES: usize = 107;
+/// No host has this name.
+const SOCKET_HOST: &str = "~";
 
 fn complaint<T>(rule: &str, remedy: &'static str) -> Result<T, InvalidText> {
     Err(InvalidText { rule: rule.to_owned(), remedy })
 }
 
 impl Endpoint {
-    /// Parses `redis://[user[:password]@]host[:port][/DB]`, the same with `rediss://`, or `unix:///path[?db=DB]`. User,
-    /// password and path are percent-encoded. The TLS settings are the default ones.
+    /// Parses `redis://[user[:password]@]host[:port][/DB]`, the same with `rediss://`, or
+    /// `unix://[user[:password]@]/path`, each with the options of redis-py in its query. `valkey://` and `valkeys://`
+    /// are other names for the first two. User, password, path and options are percent-encoded. The TLS settings are
+    /// the default ones.
     ///
     /// # Errors
     ///
@@ -36,7 +43,7 @@ impl Endpoint {
         if text.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return complaint("must not contain blanks or control characters", "percent-encode them, as %20");
         }
-        let url = match Url::parse(text) {
+        let url = match Url::parse(&with_socket_host(text)) {
             Ok(url) => url,
             Err(ParseError::InvalidPort) => {
                 return complaint(
@@ -54,14 +61,21 @@ impl Endpoint {
         if url.fragment().is_some() {
             return complaint("must not have a fragment", "percent-encode a `#` as %23");
         }
-        match url.scheme() {
-            "redis" | "rediss" => network(&url),
-            "unix" => socket(&url),
-            _ => complaint(
-                "has a scheme that is not one of redis://, rediss:// and unix://",
-                "use redis:// for plain TCP, rediss:// for TLS, unix:// for a socket",
-            ),
-        }
+        let is_tls = match url.scheme() {
+            "redis" | "valkey" | "unix" => false,
+            "rediss" | "valkeys" => true,
+            _ => {
+                return complaint(
+                    "has a scheme that is not one of redis://, rediss:// and unix://",
+                    "use redis:// for plain TCP, rediss:// for TLS, unix:// for a socket",
+                );
+            }
+        };
+        let options = Options::parse(url.query().unwrap_or_default(), is_tls)?;
+        let (address, in_path) =
+            if url.scheme() == "unix" { (socket(&url)?, None) } else { network(&url, is_tls)? };
+        let database = either("db", in_path, options.get("db").map(database).transpose()?)?.unwrap_or(0);
+        Ok((Self { address, database }, credentials(&url, &options)?))
     }
 
     /// As a URL, with `password` (a mask) if one is given.
@@ -70,8 +84,8 @@ impl Endpoint {
         let Self { address, database } = self;
         let user = password.map_or_else(String::new, |password| format!(":{password}@"));
         match (address, database) {
-            (Address::Unix { .. }, 0) => address.to_string(),
-            (Address::Unix { .. }, number) => format!("{address}?db={number}"),
+            (Address::Unix { .. }, 0) => address.text(&user),
+            (Address::Unix { .. }, number) => format!("{}?db={number}", address.text(&user)),
             (_, 0) => address.text(&user),
             (_, number) => format!("{}/{number}", address.text(&user)),
         }
@@ -84,7 +98,7 @@ impl Address {
         match self {
             Self::Tcp { host, port } => format!("redis://{user}{}:{port}", bracketed(host)),
             Self::Tls { host, port, tls: _ } => format!("rediss://{user}{}:{port}", bracketed(host)),
-            Self::Unix { path } => format!("unix://{}", path.display()),
+            Self::Unix { path } => format!("unix://{user}{}", path.display()),
         }
     }
 }
@@ -101,13 +115,16 @@ impl fmt::Display for Endpoint {
     }
 }
 
-fn network(url: &Url) -> Result<(Endpoint, Credentials), InvalidText> {
-    if url.query().is_some() {
-        return complaint(
-            "must not have a query",
-            "write a database as redis://host:port/3, and give credentials and certificates by the settings for them",
-        );
+/// The library refuses credentials without a host, so a socket's URL with credentials gets [`SOCKET_HOST`].
+fn with_socket_host(text: &str) -> String {
+    match text.strip_prefix("unix://").and_then(|rest| rest.split_once('/')) {
+        Some((user, path)) if user.ends_with('@') => format!("unix://{user}{SOCKET_HOST}/{path}"),
+        _ => text.to_owned(),
     }
+}
+
+/// The address, and the database if the path names one.
+fn network(url: &Url, is_tls: bool) -> Result<(Address, Option<u32>), InvalidText> {
     let host = match url.host() {
         Some(Host::Domain(name)) if !name.is_empty() => plain_host(name)?,
         Some(Host::Ipv4(ip)) => ip.to_string(),
@@ -119,16 +136,21 @@ fn network(url: &Url) -> Result<(Endpoint, Credentials), InvalidText> {
         return complaint("has port 0", "give the port of the server, 1 to 65535");
     }
     let database = match url.path().trim_start_matches('/') {
-        "" => 0,
-        number => database(number)?,
+        "" => None,
+        number => Some(database(number)?),
     };
-    let address = if url.scheme() == "rediss" {
+    let address = if is_tls {
         Address::Tls { host, port, tls: TlsSettings::default() }
     } else {
         Address::Tcp { host, port }
     };
-    let username = decoded(url.username())?;
-    let password = url.password().map(decoded).transpose()?.flatten();
+    Ok((address, database))
+}
+
+fn credentials(url: &Url, options: &Options) -> Result<Credentials, InvalidText> {
+    let one = |name, before| either(name, decoded(before)?, options.get(name).map(str::to_owned));
+    let username = one("username", url.username())?;
+    let password = one("password", url.password().unwrap_or_default())?;
     if password.as_deref() == Some(MASK) {
         return complaint(
             "has `***` in place of its password, as a configuration that was printed does",
@@ -136,7 +158,7 @@ fn network(url: &Url) -> Result<(Endpoint, Credentials), InvalidText> {
         );
     }
     let password = password.map(|text| PasswordSource::Literal(Secret::new(text)));
-    Ok((Endpoint { address, database }, Credentials { username, password, previous_password_file: None }))
+    Ok(Credentials { username, password, previous_password_file: None })
 }
 
 fn plain_host(name: &str) -> Result<String, InvalidText> {
@@ -151,20 +173,14 @@ fn plain_host(name: &str) -> Result<String, InvalidText> {
     }
 }
 
-fn socket(url: &Url) -> Result<(Endpoint, Credentials), InvalidText> {
+fn socket(url: &Url) -> Result<Address, InvalidText> {
     let remedy = "write unix:///run/redis.sock, with ?db=N for a database";
-    if url.host().is_some() || !url.username().is_empty() || url.password().is_some() {
-        return complaint("must have no host and no credentials after unix://", remedy);
+    if url.host_str().is_some_and(|host| host != SOCKET_HOST) {
+        return complaint("must have no host after unix://", remedy);
     }
-    let database = match url.query().map(|query| query.strip_prefix("db=")) {
-        None => 0,
-        Some(Some(number)) => database(number)?,
-        Some(None) => return complaint("has a query that is not db=N", remedy),
-    };
     match decoded(url.path())? {
         Some(path) if path.len() <= SOCKET_PATH_LIMIT_BYTES && path.len() > 1 => {
-            let address = Address::Unix { path: PathBuf::from(path) };
-            Ok((Endpoint { address, database }, Credentials::default()))
+            Ok(Address::Unix { path: PathBuf::from(path) })
         }
         _ => complaint(&format!("must have a path of 2 to {SOCKET_PATH_LIMIT_BYTES} bytes"), remedy),
     }
@@ -235,7 +251,6 @@ mod tests {
             ("redis://host:99999", "from 1 to 65535"),
             ("redis://host/three", "number from 0"),
             ("redis://host/-1", "number from 0"),
-            ("redis://host?timeout=3", "must not have a query"),
             ("redis://host#x", "must not have a fragment"),
             ("unix://relative/path", "unix:///run/redis.sock"),
             ("unix:///", "must have a path"),
@@ -255,5 +270,7 @@ mod tests {
         }
         let (endpoint, _) = Endpoint::parse("rediss://u:p@host:1/7").unwrap();
         assert_eq!(endpoint.url(Some("***")), "rediss://:***@host:1/7");
+        let (endpoint, _) = Endpoint::parse("unix:///r.sock?password=p&db=1").unwrap();
+        assert_eq!(endpoint.url(Some("***")), "unix://:***@/r.sock?db=1");
     }
 }

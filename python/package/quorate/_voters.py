@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from functools import partial
 from os import PathLike
 from typing import Any, Literal, Union
 
 from . import _native
+from ._clients import urls_by_name
 from ._election import Election
 from ._elections import Elections, names_of
 from ._lock import Lock
@@ -17,8 +18,6 @@ from .errors import SettingError
 
 Path = Union[str, "PathLike[str]"]
 
-#: What a single server is called. The list of names is stored there, and all programs must give the same one.
-_ONLY = "a"
 #: The largest priority, and the largest weight.
 _LARGEST = 1000
 
@@ -29,7 +28,8 @@ class Voters:
     >>> quorate.Voters({"a": "redis://redis-a:6379", "b": "redis://redis-b:6379", "c": "redis://redis-c:6379"})
     <Voters a, b, c>
 
-    URLs are `redis://host:port`, `rediss://host:port` or `unix:///path`, with `user:password@` where needed. All
+    URLs are `redis://host:port`, `rediss://host:port` or `unix:///path`, with `user:password@` and the options of
+    redis-py where needed. A client or a pool of redis-py or valkey-py, or a cache of Django, can stand for a URL. All
     programs give the same names. Make one object for a process: its locks and elections share one connection to each
     server. Nothing is connected before it is needed. A child of a fork, and a process that gets the object by pickle,
     has connections of its own.
@@ -37,7 +37,7 @@ class Voters:
 
     def __init__(
         self,
-        servers: str | Mapping[str, str],
+        servers: object,
         *,
         username: str | None = None,
         password: str | None = None,
@@ -53,17 +53,7 @@ class Voters:
         For `rediss://`: `ca_file` has the only authorities to trust, `client_certificate` is the chain and its key, all
         PEM, and `server_name` is the name in the servers' certificates, if it is not that of the URL.
         """
-        # A client of redis-py can be made a dictionary, too: by KEYS and a GET of every key.
-        if not isinstance(servers, (str, Mapping)):
-            remedy = (
-                'give "redis://localhost:6379", or a dictionary such as {"a": "redis://redis-a:6379", "b": …, "c": …}'
-            )
-            raise SettingError(f"the servers must be one URL, or URLs by name, not {type(servers).__name__}: {remedy}")
-        self._servers = {_ONLY: servers} if isinstance(servers, str) else dict(servers)
-        for voter, url in self._servers.items():
-            if not isinstance(voter, str) or not isinstance(url, str):
-                raise SettingError('the voters must be URLs by name, all of them str: {"a": "redis://redis-a:6379", …}')
-            texts(name=voter, url=url)
+        self._servers = urls_by_name(servers)
         optional_texts(username=username, password=password, server_name=server_name)
         if password is not None and password_file is not None:
             raise SettingError("password and password_file are both given: remove one of them")

@@ -9,10 +9,11 @@ from __future__ import annotations
 import os
 import re
 from collections.abc import Iterable, Mapping
-from typing import Any, Literal, NamedTuple, Union
-from urllib.parse import quote, unquote, urlsplit
+from typing import Literal, NamedTuple
+from urllib.parse import unquote
 
 from . import _native
+from ._clients import url_of
 from ._voters import Voters
 from ._waiting import LOGGER, finish
 from .errors import (
@@ -34,16 +35,8 @@ _LEASE_KEY = re.compile(r"quorate:\{([^{}]+)\}:lease")
 _NAMES = "abcdefghi"
 #: Of the cause that a voter is missing: other programs know that server by another name.
 _OTHER_VOTERS = "its data belongs to another configuration"
-#: The arguments of `redis.Redis` from version 2 to 8, except for those that begin with `ssl_`; and `path` of its pools.
-_ARGUMENTS = frozenset(
-    """
-    cache cache_config charset client_name connection_pool credential_provider db decode_responses driver_info encoding
-    encoding_errors errors event_dispatcher health_check_interval host legacy_responses lib_name lib_version
-    maint_notifications_config max_connections oss_cluster_maint_notifications_handler password path port protocol
-    redis_connect_func retry retry_on_error retry_on_timeout single_connection_client socket_connect_timeout
-    socket_keepalive socket_keepalive_options socket_read_size socket_timeout ssl unix_socket_path username
-    """.split()  # noqa: SIM905
-)
+#: What a URL has around its address and path.
+_AROUND_ADDRESS = re.compile(r"^[^/]*//([^/?#]*@)?|[?#].*")
 
 
 class Lock(NamedTuple):
@@ -70,11 +63,11 @@ class Redlock:
 
     def __init__(
         self,
-        connection_list: Union[Voters, Iterable[Any]],
+        connection_list: object,
         retry_count: int | None = None,
         retry_delay: float | None = None,
     ) -> None:
-        """Servers as URLs, as dictionaries of redis-py's arguments, or as clients of redis-py; or `Voters`."""
+        """A list of URLs, of dictionaries of redis-py's arguments, or of clients; one of them; or `Voters`."""
         self._voters = connection_list if isinstance(connection_list, Voters) else _voters(connection_list)
         self.retry_count = retry_count or self.default_retry_count
         self.retry_delay = retry_delay or self.default_retry_delay
@@ -132,67 +125,13 @@ class Redlock:
             finish(lease.release())
 
 
-def _voters(connections: Iterable[Any]) -> Voters:
-    if isinstance(connections, str):
-        connections = [connections]
+def _voters(connections: object) -> Voters:
+    if isinstance(connections, (str, bytes, Mapping)) or not isinstance(connections, Iterable):
+        return Voters(url_of(connections))
     # By address, because redlock-py does not mind the order, and a server keeps its name for good.
-    urls = sorted(map(_url, connections), key=lambda url: urlsplit(url).netloc.rpartition("@")[2] + urlsplit(url).path)
+    urls = sorted(map(url_of, connections), key=lambda url: _AROUND_ADDRESS.sub("", url))
     if len(urls) == 1:
         return Voters(urls[0])
     if len(urls) > len(_NAMES):
         raise SettingError(f"{len(urls)} servers are too many: give 1, 3, 5, 7 or 9")
     return Voters(dict(zip(_NAMES, urls)))
-
-
-def _settings(connection: Any) -> dict[str, Any]:
-    """The arguments of redis-py. Refuses all for which its default, localhost:6379, may not be what is meant."""
-    if not isinstance(connection, Mapping):
-        pool: Any = getattr(connection, "connection_pool", None)
-    else:
-        unknown = [key for key in connection if key not in _ARGUMENTS and not str(key).startswith("ssl_")]
-        if unknown:
-            remedy = 'correct the dictionary, such as {"host": "redis-a", "port": 6379}, or give a URL in its place'
-            raise SettingError(f"redis-py has no argument {', '.join(map(repr, unknown))}: {remedy}")
-        # With a pool, redis-py ignores the other arguments.
-        if (pool := connection.get("connection_pool")) is None:
-            return dict(connection)
-    if not (hasattr(pool, "connection_kwargs") and hasattr(pool, "connection_class")):
-        kinds = "a URL, a dictionary of redis-py's arguments, or a client of redis-py for one server"
-        raise SettingError(f"a server must be {kinds}, not {type(connection).__name__}")
-    settings = dict(pool.connection_kwargs)
-    names = [kind.__name__ for kind in getattr(pool.connection_class, "__mro__", [type(pool.connection_class)])]
-    if any("Sentinel" in name for name in names):
-        remedy = "give an address that always leads to the primary, such as that of a proxy"
-        raise SettingError(f"a client of Sentinel cannot be taken over: {remedy}")
-    if names[0] not in ("Connection", "SSLConnection") and not (settings.get("host") or settings.get("path")):
-        raise SettingError(f"a client with {names[0]} names no host: give the URL of its server in its place")
-    return {**settings, "ssl": any("SSL" in name for name in names)}
-
-
-def _url(connection: Any) -> str:
-    if isinstance(connection, str):
-        return connection
-    settings = _settings(connection)
-    unknown = sorted(name for name, value in settings.items() if name.startswith("ssl_") and value)
-    if unknown:
-        remedy = "make a quorate.Voters with ca_file and client_certificate, and give it in place of the list"
-        raise SettingError(f"{', '.join(unknown)} cannot be taken over: {remedy}")
-    if settings.get("credential_provider"):
-        remedy = "make a quorate.Voters with password_file, and give it in place of the list"
-        raise SettingError(f"credential_provider cannot be taken over: {remedy}")
-    path = settings.get("unix_socket_path") or settings.get("path")
-    database = settings.get("db") or 0
-    user, password = settings.get("username") or "", settings.get("password")
-    if path and (user or password):
-        remedy = "make a quorate.Voters with them, and give it in place of the list"
-        raise SettingError(f"the credentials for a Unix socket cannot be taken over: {remedy}")
-    if path:
-        return f"unix://{quote(path)}?db={database}"
-    credentials = f"{quote(user, safe='')}:{quote(password or '', safe='')}@" if user or password else ""
-    host, port = settings.get("host", "localhost"), settings.get("port", 6379)
-    if not (host and port):
-        # As from an environment variable that is not set.
-        raise SettingError(f"the {'port' if host else 'host'} of a server is empty: give it a value")
-    # An IPv6 address needs brackets in a URL.
-    place = f"[{host}]" if ":" in host else host
-    return f"redis{'s' if settings.get('ssl') else ''}://{credentials}{place}:{port}/{database}"

@@ -82,12 +82,12 @@ fn a_url_that_leads_nowhere_is_refused() {
         ("redis://host/name", "number from 0 to"),
         ("redis://host/-1", "number from 0 to"),
         ("redis://host/99999999999", "number from 0 to"),
-        ("redis://host?a=b", "must not have a query"),
+        ("redis://host?a=b", "has an unknown option, a"),
         ("redis://ho st", "must not contain blanks"),
         ("redis://h%C3%A9", "names a host with other characters"),
         ("unix://host/r.sock", "must have no host"),
         ("unix://", "must have a path"),
-        ("unix:///r.sock?password=x", "has a query that is not db=N"),
+        ("unix:///r.sock?ssl=true", "its scheme says the opposite"),
     ] {
         let text = voters(&["redis://one", "redis://two", url]);
         Setting::file(&text).refused_with(&["voters[2].url", rule, "quorate.yaml:5:"]);
@@ -310,7 +310,7 @@ fn a_password_in_a_url_that_is_refused_is_not_repeated() {
         format!("redis://u:{PASSWORD}@host/x"),
         format!("redis://:{PASSWORD}/@host"),
         format!("u:{PASSWORD}@host"),
-        format!("redis://host?password={PASSWORD}"),
+        format!("redis://host?password={PASSWORD}&db=x"),
         format!("redis://:{PASSWORD}%zz@host"),
     ] {
         Setting::file(&voters(&["redis://one", "redis://two", &url])).refused_with(&["voters[2].url", "***"]);
