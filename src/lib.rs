@@ -84,7 +84,7 @@ mod library;
 pub use library::Metrics;
 pub use library::{
     Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Event, EventKind,
-    Events, Leadership, Lock, LockBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
+    Events, Leadership, Lock, LockBuilder, Locks, LocksBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };
 pub use quorate_proto::{EndReason, ResetPolicy, Term};
 pub use quorate_runtime::{

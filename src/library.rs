@@ -23,7 +23,7 @@ pub use self::elections::{Assignment, Balance, Elections, ElectionsBuilder};
 pub use self::error::{Error, NotAcquired};
 pub use self::events::{Event, EventKind, Events};
 pub use self::leadership::Leadership;
-pub use self::lock::{Lock, LockBuilder};
+pub use self::lock::{Lock, LockBuilder, Locks, LocksBuilder};
 #[cfg(feature = "metrics")]
 pub use self::metrics::Metrics;
 pub use self::onlooker::Onlooker;

@@ -8,7 +8,7 @@ use quorate_proto::{
     DEFAULT_TTL, LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
     required_ttl,
 };
-use quorate_redis::{DEFAULT_KEY_PREFIX, check_election, check_key_prefix, check_text_for_people};
+use quorate_redis::{DEFAULT_KEY_PREFIX, check_election, check_key_prefix, check_text_for_people, slot_name};
 use quorate_runtime::{
     self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
 };
@@ -36,6 +36,8 @@ pub(super) static SILENCE: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(N
 #[must_use]
 pub struct ElectionBuilder {
     election: String,
+    /// Which slot of a lock with a limit; else 0.
+    slot: usize,
     identity: Option<String>,
     cluster: Option<String>,
     address: Option<String>,
@@ -64,6 +66,7 @@ impl ElectionBuilder {
     pub(super) fn new(election: String) -> Self {
         Self {
             election,
+            slot: 0,
             identity: None,
             cluster: None,
             address: None,
@@ -183,7 +186,7 @@ impl ElectionBuilder {
     /// and settings that do not fit, because there may be thousands of locks a second, and the caller gets every error.
     pub(super) fn start_lock(self, voters: &Voters, is_one_try: bool) -> Result<Election, Error> {
         let dispatch = tracing::dispatcher::get_default(Dispatch::clone);
-        let settings = self.settings(voters, &self.election, true)?;
+        let settings = self.lock_settings(voters)?;
         let voter_timeout = settings.timing.voter_timeout;
         let joined = voters.node(&self.key_prefix).lock(settings, LockLog { dispatch, is_one_try });
         let (election, run) = Election::new(joined, voter_timeout);
@@ -209,6 +212,25 @@ impl ElectionBuilder {
             Ok(((set, directory.clone()), Some(directory)))
         })?;
         Ok(StartedSet { set, directory, timing: settings.timing, in_metrics })
+    }
+
+    /// The same candidate for another lock, or for another slot of a lock.
+    pub(super) fn for_lock(&self, name: Option<&str>, slot: usize) -> Self {
+        Self { election: name.unwrap_or(&self.election).to_owned(), slot, ..self.clone() }
+    }
+
+    /// The checked name of a lock, whichever the slot.
+    pub(super) fn lock_name(&self) -> Result<String, Error> {
+        check_election(&self.election).map_err(|unfit| Error::unfit("lock", &self.election, unfit))
+    }
+
+    pub(super) fn prefix(&self) -> &str {
+        &self.key_prefix
+    }
+
+    /// The checked settings of a lock.
+    pub(super) fn lock_settings(&self, voters: &Voters) -> Result<driver::ElectionSettings, Error> {
+        self.settings(voters, &self.election, true)
     }
 
     /// Calls `start` with the sink for this candidate's metrics, which then show the directory that it returns.
@@ -256,7 +278,7 @@ impl ElectionBuilder {
         }
         let (timing, margins) = self.timing()?;
         let info = CandidateInfo {
-            election,
+            election: slot_name(&election, self.slot),
             identity: self.identity.clone().map_or_else(host_name, Ok)?,
             cluster: self.cluster.clone(),
             namespace: None,

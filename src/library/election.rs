@@ -23,7 +23,7 @@ use super::onlooker::Onlooker;
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The requests that a single try waits for: connect, poll, grant and confirm.
-const REQUESTS_OF_ONE_TRY: u32 = 4;
+pub(super) const REQUESTS_OF_ONE_TRY: u32 = 4;
 
 /// What ends a campaign before its limit, besides a list of voters that is wrong.
 #[derive(Clone, Copy, PartialEq, Eq)]

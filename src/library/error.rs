@@ -67,6 +67,22 @@ pub enum Error {
         /// another kind of Redis lock, or too few voters have shown the holder yet.
         holder: Option<Box<Leader>>,
     },
+    /// Others have all slots of a lock with a [`limit`](crate::LockBuilder::limit) above 1.
+    #[error("all {} slots of {lock} are locked, by {}", holders.len(), named(holders))]
+    AllLocked {
+        /// Its name.
+        lock: String,
+        /// The holder of each slot, as in [`Error::Locked`].
+        holders: Vec<Option<Leader>>,
+    },
+    /// The voters that respond do not show whether somebody [has the lock](crate::LockBuilder::holder).
+    #[error("cannot tell who has {lock}, because too few voters answer: {}", listed(missing))]
+    HolderUnknown {
+        /// The lock's name.
+        lock: String,
+        /// Each voter that does not respond, by name, and why.
+        missing: BTreeMap<String, String>,
+    },
     /// Fewer than a majority of the voters respond, so nobody can lock anything.
     #[error("{lock} cannot be locked, because too few voters answer: {}", listed(missing))]
     VotersMissing {
@@ -192,6 +208,14 @@ fn by(holder: &Leader) -> String {
         renewed.unwrap_or_default(),
         retry.unwrap_or_default()
     )
+}
+
+fn named(holders: &[Option<Leader>]) -> String {
+    let name = |holder: &Option<Leader>| match holder {
+        Some(Leader { identity: Some(identity), term, .. }) => format!("{identity} (term {term})"),
+        _ => "somebody unknown".to_owned(),
+    };
+    holders.iter().map(name).collect::<Vec<_>>().join(", ")
 }
 
 fn listed(missing: &BTreeMap<String, String>) -> String {

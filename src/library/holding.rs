@@ -2,7 +2,8 @@
 //!
 //! Promise: the election's task releases nothing before the last clone of a [`Leadership`](super::Leadership) is
 //! dropped. Unless the program said that its work has stopped, it also waits until every validity that the program was
-//! told has passed. Each change is one step under one lock, so a leadership that is being given up is never handed out.
+//! told has passed. Only a lock with `hold_at_most` is released while clones exist, once they all report its end.
+//! Each change is one step under one lock, so a leadership that is being given up is never handed out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,7 +104,7 @@ impl LeadershipSlot {
 }
 
 /// Returns when the first clock has reached this instant, which ends a validity.
-async fn pass(until: Moment) {
+pub(super) async fn pass(until: Moment) {
     loop {
         let now = clock::now().at;
         if !now.is_before(until) {

@@ -1,14 +1,17 @@
 //! A leadership that a program holds.
 
+mod hold_limit;
+
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{Claim, ElectionProgress};
 
+use self::hold_limit::HoldLimit;
 use super::election::SharedElection;
 use super::holding::SlotState;
 
@@ -38,12 +41,19 @@ struct LeadershipGuard {
     is_resigned: AtomicBool,
     /// The latest end of the validity that [`Leadership::remaining`] has reported.
     promised: Mutex<Option<Moment>>,
+    /// Only for a lock with `hold_at_most`.
+    limit: OnceLock<HoldLimit>,
 }
 
 impl Leadership {
     pub(super) fn new(term: Term, inner: Arc<SharedElection>) -> Self {
-        let hold =
-            LeadershipGuard { term, inner, is_resigned: AtomicBool::new(false), promised: Mutex::default() };
+        let hold = LeadershipGuard {
+            term,
+            inner,
+            is_resigned: AtomicBool::new(false),
+            promised: Mutex::default(),
+            limit: OnceLock::new(),
+        };
         Self { guard: Arc::new(hold) }
     }
 
@@ -73,6 +83,7 @@ impl Leadership {
         let inner = &self.guard.inner;
         matches!(inner.slot.state(), SlotState::Held { ending: None, .. })
             && inner.time_to_work(self.guard.term).is_some()
+            && self.guard.limit.get().is_none_or(HoldLimit::allows_work)
     }
 
     /// How long this program certainly leads from now on, renewed or not; zero if it does not lead. Use it to limit the
@@ -102,8 +113,9 @@ impl Leadership {
     ///
     /// May be called by any number of tasks, and dropping the future changes nothing.
     pub async fn wait(&self) -> EndReason {
-        // There is always a reason, because this clone holds the leadership.
-        self.guard.inner.must_stop(self.guard.term).await.unwrap_or(EndReason::Resigned)
+        let reason = self.guard.inner.must_stop(self.guard.term).await;
+        // This clone holds the leadership, so there is always a reason, unless its limit has released it.
+        reason.or_else(|| self.guard.limit.get()?.reason()).unwrap_or(EndReason::Resigned)
     }
 
     /// Resigns: [`wait`](Self::wait) returns everywhere, and when all other clones are gone the lease is released and
@@ -153,8 +165,10 @@ impl fmt::Debug for Leadership {
 }
 
 impl LeadershipGuard {
-    fn claim(&self) -> Option<Arc<Claim>> {
-        self.inner.claim_of(self.term)
+    /// The claim as the program is told it.
+    fn claim(&self) -> Option<Claim> {
+        let claim = *self.inner.claim_of(self.term)?;
+        Some(self.limit.get().map_or(claim, |limit| limit.shorten(claim)))
     }
 }
 

@@ -4,12 +4,20 @@
 //! one name exclude each other. In addition a lock has a limit for the wait, errors that name the holder, and a guard
 //! that releases it when it goes out of scope.
 
+mod holder;
+mod own;
+mod several;
+mod slots;
+
 use std::fmt;
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use quorate_proto::EndReason;
 
+use self::own::HeldLock;
+pub(super) use self::own::HeldLocks;
+pub use self::several::{Locks, LocksBuilder};
 use super::builder::{ElectionBuilder, SILENCE};
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
@@ -35,7 +43,13 @@ impl Voters {
     pub fn lock(&self, name: impl Into<String>) -> LockBuilder {
         // Not in a task: if the process forks during the initialization, the child gets a mutex that nobody unlocks.
         LazyLock::force(&SILENCE);
-        LockBuilder { candidate: ElectionBuilder::new(name.into()), voters: self.clone(), wait: None }
+        LockBuilder {
+            candidate: ElectionBuilder::new(name.into()),
+            voters: self.clone(),
+            wait: None,
+            hold_at_most: None,
+            limit: 1,
+        }
     }
 }
 
@@ -46,6 +60,15 @@ pub struct LockBuilder {
     candidate: ElectionBuilder,
     voters: Voters,
     wait: Option<Duration>,
+    hold_at_most: Option<Duration>,
+    limit: usize,
+}
+
+/// What a taker does about another holder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum IfHeld {
+    Wait,
+    GiveUp,
 }
 
 impl LockBuilder {
@@ -64,6 +87,14 @@ impl LockBuilder {
     /// waits for longer than twice its own.
     pub fn ttl(mut self, ttl: Duration) -> Self {
         self.candidate = self.candidate.ttl(ttl);
+        self
+    }
+
+    /// Ends the lock of work that hangs. So long after the lock was taken, [`Lock::lost`] returns
+    /// [`EndReason::HeldTooLong`]. The work then has 0.35 of the ttl to stop. After that [`Lock::holds`] is false and the
+    /// lock is released, even if it was not dropped. [`Lock::remaining`] never reaches beyond that instant.
+    pub fn hold_at_most(mut self, longest: Duration) -> Self {
+        self.hold_at_most = Some(longest);
         self
     }
 
@@ -87,8 +118,9 @@ impl LockBuilder {
     ///
     /// # Errors
     ///
-    /// Once the limit of [`wait`](Self::wait) has passed: [`Error::Locked`], [`Error::VotersMissing`],
-    /// [`Error::VotersStarted`] or [`Error::Undecided`]. At once: [`Error::Setting`], [`Error::NoRuntime`],
+    /// Once the limit of [`wait`](Self::wait) has passed: [`Error::Locked`], [`Error::AllLocked`],
+    /// [`Error::VotersMissing`], [`Error::VotersStarted`] or [`Error::Undecided`].
+    /// At once: [`Error::Setting`], [`Error::NoRuntime`],
     /// [`Error::OtherVoters`], [`Error::OtherFormat`].
     pub async fn take(self) -> Result<Lock, Error> {
         self.take_explained().await.map_err(|refused| refused.error)
@@ -100,12 +132,7 @@ impl LockBuilder {
     ///
     /// The same, in a [`NotAcquired`].
     pub async fn take_explained(self) -> Result<Lock, NotAcquired> {
-        let mut election = self.candidate.start_lock(&self.voters, self.wait == Some(Duration::ZERO))?;
-        let leadership = match self.wait {
-            Some(limit) => election.campaign_explained(limit).await?,
-            None => election.campaign_patiently().await?,
-        };
-        Ok(Lock { leadership })
+        self.acquire(IfHeld::Wait).await
     }
 
     /// Takes the lock if it is free, and gives up as soon as another holder is seen.
@@ -127,10 +154,47 @@ impl LockBuilder {
     ///
     /// The same, in a [`NotAcquired`].
     pub async fn try_take_explained(self) -> Result<Lock, NotAcquired> {
-        let limit = self.wait.filter(|limit| !limit.is_zero());
-        let mut election = self.candidate.start_lock(&self.voters, limit.is_none())?;
-        Ok(Lock { leadership: election.try_once(limit).await? })
+        self.acquire(IfHeld::GiveUp).await
     }
+
+    async fn acquire(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
+        self.check_limit()?;
+        self.check_hold()?;
+        let lock = self.warn_if_own(if_held, self.take_any_slot(if_held)).await?;
+        lock.leadership.hold_at_most(self.hold_at_most);
+        Ok(lock)
+    }
+
+    /// Takes one name at the voters. Every way to lock comes here.
+    async fn take_slot(
+        &self,
+        slot: usize,
+        if_held: IfHeld,
+        wait: Option<Duration>,
+    ) -> Result<Lock, NotAcquired> {
+        let is_one_try = is_one_try(if_held, wait);
+        let mut election = self.candidate.for_lock(None, slot).start_lock(&self.voters, is_one_try)?;
+        let leadership = match (if_held, wait) {
+            _ if is_one_try => election.try_once(None).await?,
+            (IfHeld::GiveUp, _) => election.try_once(wait).await?,
+            (IfHeld::Wait, Some(limit)) => election.campaign_explained(limit).await?,
+            (IfHeld::Wait, None) => election.campaign_patiently().await?,
+        };
+        Ok(Lock { _held: self.note_held(&leadership), leadership, slot })
+    }
+
+    fn check_hold(&self) -> Result<(), Error> {
+        if self.hold_at_most == Some(Duration::ZERO) {
+            let remedy = "give the longest time that the work may take, or leave it out";
+            return Err(Error::setting("hold_at_most", "must be more than zero", remedy));
+        }
+        Ok(())
+    }
+}
+
+/// Whether a taker waits for nothing but responses.
+fn is_one_try(if_held: IfHeld, wait: Option<Duration>) -> bool {
+    wait.map_or(if_held == IfHeld::GiveUp, |limit| limit.is_zero())
 }
 
 /// A lock that this program has, until it is released or goes out of scope.
@@ -143,9 +207,24 @@ impl LockBuilder {
 #[must_use = "a lock is released when it is dropped"]
 pub struct Lock {
     leadership: Leadership,
+    slot: usize,
+    _held: HeldLock,
 }
 
 impl Lock {
+    /// The name that is locked, in composed characters (NFC). Terms are ordered within one such name. With a
+    /// [`limit`](LockBuilder::limit) it is the name of the slot: `exports`, `exports #1`, `exports #2`.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        self.leadership.election()
+    }
+
+    /// Which slot this is: from 0 to one less than the [`limit`](LockBuilder::limit). No two holders have the same.
+    #[must_use]
+    pub fn slot(&self) -> usize {
+        self.slot
+    }
+
     /// The fencing token: larger than that of everybody who had the lock before. Send it with every write, and let the
     /// resource refuse smaller ones. Stays below 2⁵³.
     #[must_use]
@@ -179,8 +258,9 @@ impl Lock {
         self.leadership.verify().await
     }
 
-    /// Returns the reason when the lock is lost or about to be: the voters could not be reached for too long, or this
-    /// process did not run. Stop the work then. At least three tenths of the ttl are left for that, unless the process
+    /// Returns the reason when the lock is lost or about to be: the voters could not be reached for too long, this
+    /// process did not run, or [`hold_at_most`](LockBuilder::hold_at_most) has passed. Stop the work then.
+    /// At least three tenths of the ttl are left for that, unless the process
     /// was suspended or a majority of voters lost its data.
     pub async fn lost(&self) -> EndReason {
         self.leadership.wait().await
@@ -203,6 +283,6 @@ impl Drop for Lock {
 
 impl fmt::Debug for Lock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Lock").field("leadership", &self.leadership).finish()
+        f.debug_struct("Lock").field("leadership", &self.leadership).finish_non_exhaustive()
     }
 }

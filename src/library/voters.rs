@@ -14,6 +14,7 @@ use quorate_redis::{
 use quorate_runtime::Node;
 
 use super::error::Error;
+use super::lock::HeldLocks;
 
 /// The independent Redis servers that grant leases, and one connection to each.
 ///
@@ -26,6 +27,8 @@ pub struct Voters {
     names: Arc<[Arc<str>]>,
     /// By key prefix.
     nodes: Arc<Mutex<BTreeMap<String, Node>>>,
+    /// The locks that this program holds at these voters.
+    pub(super) held: Arc<HeldLocks>,
 }
 
 impl Voters {
@@ -46,7 +49,12 @@ impl Voters {
 
     fn of(voters: impl Iterator<Item = Voter>) -> Self {
         let all: Arc<[_]> = voters.collect();
-        Self { names: all.iter().map(|voter| voter.name().into()).collect(), all, nodes: Arc::default() }
+        Self {
+            names: all.iter().map(|voter| voter.name().into()).collect(),
+            all,
+            nodes: Arc::default(),
+            held: Arc::default(),
+        }
     }
 
     /// Voters with more settings: credentials, certificates, or a single voter.

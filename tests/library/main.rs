@@ -4,6 +4,7 @@
 mod asking;
 mod example;
 mod giving_up;
+mod lock_forms;
 mod locks;
 mod many;
 mod names;

@@ -122,6 +122,8 @@ pub enum EndReason {
     ClockDiverged,
     /// The voters' clocks ran on while the leader's stood still.
     ClockStood,
+    /// A lock was held for as long as its `hold_at_most` allows.
+    HeldTooLong,
 }
 
 /// The word for an end in JSON, logs and labels.
@@ -133,6 +135,7 @@ pub fn end_word(reason: EndReason) -> &'static str {
         EndReason::Lost => "lost",
         EndReason::ClockDiverged => "clock_diverged",
         EndReason::ClockStood => "clock_stood",
+        EndReason::HeldTooLong => "held_too_long",
     }
 }
 

@@ -46,8 +46,8 @@ pub use self::admin::{Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::inspection::Inspection;
 pub use self::naming::{
-    InvalidText, check_election, check_key_prefix, check_text_for_people, check_voter, is_dns_label,
-    object_name,
+    InvalidText, MOST_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
+    is_dns_label, object_name, slot_name,
 };
 pub use self::notes::{
     LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,

@@ -127,7 +127,7 @@ impl Node {
     }
 
     /// Each voter, with the keys of this election.
-    fn scoped(&self, election: &str) -> impl Iterator<Item = ScopedVoter> {
+    pub fn scoped(&self, election: &str) -> impl Iterator<Item = ScopedVoter> {
         let NodeState { voters, key_prefix, .. } = &*self.shared;
         let scope = Scope::new(key_prefix, election, voters.iter().map(Voter::name), "");
         voters.iter().map(move |voter| ScopedVoter { voter: voter.clone(), scope: scope.at(voter.name()) })

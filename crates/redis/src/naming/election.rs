@@ -24,6 +24,16 @@ const URL_BEGINNINGS: [&str; 3] = ["redis://", "rediss://", "unix://"];
 /// Used for names without an ASCII letter or digit.
 const SLUG_OF_OTHERS: &str = "election";
 
+/// The most slots of one name. A process that waits for a slot polls all of them.
+pub const MOST_SLOTS: usize = 64;
+
+/// The name of a slot of a lock that several may hold. Slot 0 is the lock itself, and no name depends on the number of
+/// slots. The others read `exports #1`, with a no-break space: [`check_election`] refuses that in the names of users.
+#[must_use]
+pub fn slot_name(checked_name: &str, slot: usize) -> String {
+    if slot == 0 { checked_name.to_owned() } else { format!("{checked_name}\u{a0}#{slot}") }
+}
+
 /// Checks an election's name and returns it in composed characters (NFC): some programs write `é` as `e` and an accent,
 /// which looks the same.
 ///

@@ -1,0 +1,80 @@
+//! The end of a lock that is held for too long.
+//!
+//! Promise: the lease is released only after every clone of the leadership reports its end. The end is fixed before the
+//! program gets the lock, and no validity that the program is told reaches beyond it. The clocks decide that, not the
+//! timer: a timer that is late only delays the release.
+
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment};
+use quorate_runtime::Claim;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::instrument::WithSubscriber;
+use tracing::warn;
+
+use super::{Leadership, LeadershipGuard};
+use crate::library::holding::{SlotState, pass};
+
+pub(super) struct HoldLimit {
+    /// From here on the work must be stopping.
+    soft: Moment,
+    /// The end of the validity.
+    until: Moment,
+    /// Why the work had to stop; set before the release.
+    reason: Arc<OnceLock<EndReason>>,
+    _timer: AbortOnDropHandle<()>,
+}
+
+impl HoldLimit {
+    pub(super) fn allows_work(&self) -> bool {
+        clock::now().at.is_before(self.soft)
+    }
+
+    pub(super) fn shorten(&self, claim: Claim) -> Claim {
+        Claim { until: claim.until.earliest(self.until), ..claim }
+    }
+
+    pub(super) fn reason(&self) -> Option<EndReason> {
+        self.reason.get().copied()
+    }
+}
+
+impl Leadership {
+    /// Tells the work to stop after `longest`, and releases the lease after the usual time to stop. Call it once, before
+    /// the program gets this leadership.
+    pub(in crate::library) fn hold_at_most(&self, longest: Option<Duration>) {
+        let Some(longest) = longest else { return };
+        let margins = self.guard.inner.handle.candidate_info().margins;
+        let soft = clock::now().at.plus(longest);
+        let until = soft.plus(margins.stop_grace + margins.fence_margin);
+        self.guard.limit.get_or_init(|| {
+            let (guard, reason) = (Arc::downgrade(&self.guard), Arc::new(OnceLock::new()));
+            let noted = Arc::clone(&reason);
+            let timer = async move {
+                pass(soft).await;
+                stop_work(&guard, longest, &noted);
+                pass(until).await;
+                if let Some(guard) = guard.upgrade() {
+                    guard.inner.slot.let_go(None);
+                }
+            };
+            let timer = AbortOnDropHandle::new(tokio::spawn(timer.with_current_subscriber()));
+            HoldLimit { soft, until, reason, _timer: timer }
+        });
+    }
+}
+
+fn stop_work(guard: &Weak<LeadershipGuard>, longest: Duration, reason: &OnceLock<EndReason>) {
+    let Some(guard) = guard.upgrade() else { return };
+    let LeadershipGuard { term, inner, .. } = &*guard;
+    inner.slot.end(*term, EndReason::HeldTooLong);
+    inner.control.end(*term);
+    if let SlotState::Held { ending: Some(first), .. } = inner.slot.state()
+        && *reason.get_or_init(|| first) == EndReason::HeldTooLong
+    {
+        warn!(election = %inner.handle.candidate_info().election, term,
+            "the lock ends, because it was held for {longest:?} (hold_at_most): its work may hang");
+    }
+}

@@ -1,0 +1,144 @@
+//! Who has a lock, without taking it.
+//!
+//! One poll of each voter, as `quorate status` sends it. No candidate is started, so asking does not count as a use of
+//! new servers, and delays no taker. The result is about the past as soon as it is returned.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::{join_all, try_join_all};
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use quorate_proto::{Ballot, LeaseKey, Operation, VoterResponse, quorum_of};
+use quorate_redis::Reply;
+use quorate_runtime::{HolderInfo, Leader, ScopedVoter};
+
+use super::LockBuilder;
+use crate::library::election::REQUESTS_OF_ONE_TRY;
+use crate::library::error::Error;
+
+/// What the voters have shown of one name.
+#[derive(Default)]
+struct Tally {
+    /// For each holder, how many voters have its lease.
+    held: Vec<(Ballot, Leader, usize)>,
+    /// How many voters have the key of another kind of Redis lock.
+    foreign: usize,
+    free: usize,
+    /// The voters that show nothing, and why.
+    missing: BTreeMap<String, String>,
+}
+
+enum Verdict {
+    Free,
+    Held(Leader),
+    Foreign,
+}
+
+impl LockBuilder {
+    /// Asks the voters who has the lock, and does not take it. `None`: nobody. With a [`limit`](Self::limit) it is the
+    /// holder of the lowest slot that is held.
+    ///
+    /// That takes one round trip, or a fifth of the ttl if voters do not respond. A process that has crashed counts as
+    /// the holder until its lease has expired. Use the result to show it: only taking the lock excludes others.
+    ///
+    /// # Errors
+    ///
+    /// [`Error::HolderUnknown`] if the voters cannot tell. [`Error::Locked`] without a holder if another kind of Redis
+    /// lock has the name. [`Error::Setting`], [`Error::NoRuntime`].
+    pub async fn holder(&self) -> Result<Option<Leader>, Error> {
+        Ok(self.holders().await?.into_iter().flatten().next())
+    }
+
+    /// The [`holder`](Self::holder) of each slot.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub async fn holders(&self) -> Result<Vec<Option<Leader>>, Error> {
+        self.check_limit()?;
+        try_join_all((0..self.limit).map(|slot| self.holder_of(slot))).await
+    }
+
+    /// Whether a taker would find the lock held: with a [`limit`](Self::limit), all of its slots.
+    ///
+    /// # Errors
+    ///
+    /// As [`holder`](Self::holder), but another kind of Redis lock counts as a holder.
+    pub async fn is_locked(&self) -> Result<bool, Error> {
+        self.check_limit()?;
+        let mut result = Ok(true);
+        for holder in join_all((0..self.limit).map(|slot| self.holder_of(slot))).await {
+            match holder {
+                Ok(None) => return Ok(false),
+                Ok(Some(_)) | Err(Error::Locked { .. }) => {}
+                Err(error) => result = result.and(Err(error)),
+            }
+        }
+        result
+    }
+
+    async fn holder_of(&self, slot: usize) -> Result<Option<Leader>, Error> {
+        let settings = self.candidate.for_lock(None, slot).lock_settings(&self.voters)?;
+        let (lock, timeout) =
+            (settings.candidate_info.election, settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY);
+        let poll = |ScopedVoter { voter, scope }| async move {
+            let reply = voter.ask(&scope, &Operation::observe(None).into(), "", timeout).await;
+            (voter, reply)
+        };
+        let mut polls: FuturesUnordered<_> =
+            self.voters.node(self.candidate.prefix()).scoped(&lock).map(poll).collect();
+        let (mut tally, voters) = (Tally::default(), polls.len());
+        while let Some((voter, reply)) = polls.next().await {
+            tally.add(voter.name(), reply);
+            match tally.verdict(voters) {
+                Some(Verdict::Free) => return Ok(None),
+                Some(Verdict::Held(holder)) => return Ok(Some(holder)),
+                Some(Verdict::Foreign) => return Err(Error::Locked { lock, holder: None }),
+                None => {}
+            }
+        }
+        Err(Error::HolderUnknown { lock, missing: tally.missing })
+    }
+}
+
+impl Tally {
+    fn add(&mut self, voter: &str, Reply { response, details, error, .. }: Reply) {
+        let shown = match response {
+            VoterResponse::Observed(shown) => shown,
+            // A server without data, such as a new one.
+            VoterResponse::Amnesia => return self.free += 1,
+            _ => {
+                let cause = error.map_or_else(|| "no answer".to_owned(), |error| error.to_string());
+                self.missing.insert(voter.to_owned(), cause);
+                return;
+            }
+        };
+        match (shown.key, shown.seen.holder.filter(|_| !shown.seen.released)) {
+            (LeaseKey::Foreign { .. }, _) => self.foreign += 1,
+            (LeaseKey::Holders { .. }, Some(ballot)) => {
+                if let Some((_, holder, voters)) = self.held.iter_mut().find(|(known, ..)| *known == ballot) {
+                    // An adopted voter may store a later term. Each quorum has a voter that elected the holder.
+                    holder.term = holder.term.min(shown.term);
+                    *voters += 1;
+                } else {
+                    let who = HolderInfo::parse(&details.unwrap_or_default().who);
+                    self.held.push((ballot, who.leading(shown.term), 1));
+                }
+            }
+            (LeaseKey::Holders { .. } | LeaseKey::Free, _) => self.free += 1,
+        }
+    }
+
+    /// `None` while the voters that have shown nothing could complete somebody's quorum.
+    fn verdict(&self, voters: usize) -> Option<Verdict> {
+        let quorum = quorum_of(voters);
+        if let Some((_, holder, _)) = self.held.iter().find(|(.., held)| *held >= quorum) {
+            return Some(Verdict::Held(holder.clone()));
+        }
+        if self.foreign >= quorum {
+            return Some(Verdict::Foreign);
+        }
+        let shares = || self.held.iter().map(|(.., held)| *held).chain([self.foreign]);
+        let unknown = voters - self.free - shares().sum::<usize>();
+        shares().all(|share| share + unknown < quorum).then_some(Verdict::Free)
+    }
+}

@@ -1,0 +1,110 @@
+//! Warns a task that waits for a lock that it has taken itself.
+//!
+//! That is usually a deadlock, but not always: the guard may have moved to another task, or another future of the same
+//! task may release it. So the wait goes on, and only one that does not end soon is logged.
+
+use std::collections::HashMap;
+use std::pin::pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, ThreadId};
+use std::time::Duration;
+
+use quorate_proto::Term;
+use tokio::task;
+use tracing::warn;
+
+use super::{IfHeld, Lock, LockBuilder, is_one_try};
+use crate::library::error::NotAcquired;
+use crate::library::leadership::Leadership;
+
+/// Long enough for a guard that has moved to be released by short work, short enough for a person who watches.
+const PATIENCE: Duration = Duration::from_secs(1);
+
+/// Who took each lock that a program holds.
+#[derive(Default)]
+pub(in crate::library) struct HeldLocks(Mutex<HashMap<Key, (Taker, Term)>>);
+
+/// An entry of [`HeldLocks`], until this is dropped.
+pub(super) struct HeldLock {
+    all: Arc<HeldLocks>,
+    key: Key,
+    term: Term,
+}
+
+/// The key prefix and the name.
+type Key = (String, String);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Taker {
+    Task(task::Id),
+    /// The future of `block_on`, such as `main`.
+    Thread(ThreadId),
+}
+
+impl HeldLocks {
+    fn entries(&self) -> MutexGuard<'_, HashMap<Key, (Taker, Term)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for HeldLock {
+    fn drop(&mut self) {
+        let mut entries = self.all.entries();
+        // After a loss the program may have taken the name again.
+        if entries.get(&self.key).is_some_and(|(_, term)| *term == self.term) {
+            entries.remove(&self.key);
+        }
+    }
+}
+
+impl Taker {
+    fn current() -> Self {
+        task::try_id().map_or_else(|| Self::Thread(thread::current().id()), Self::Task)
+    }
+}
+
+impl LockBuilder {
+    pub(super) fn note_held(&self, leadership: &Leadership) -> HeldLock {
+        let key = (self.candidate.prefix().to_owned(), leadership.election().to_owned());
+        let (all, term) = (Arc::clone(&self.voters.held), leadership.term());
+        all.entries().insert(key.clone(), (Taker::current(), term));
+        HeldLock { all, key, term }
+    }
+
+    /// Runs `taking`, and logs once if it waits for locks that this task has taken.
+    pub(super) async fn warn_if_own(
+        &self,
+        if_held: IfHeld,
+        taking: impl Future<Output = Result<Lock, NotAcquired>>,
+    ) -> Result<Lock, NotAcquired> {
+        let mut taking = pin!(taking);
+        if if_held == IfHeld::GiveUp || is_one_try(if_held, self.wait) {
+            return taking.await;
+        }
+        let Some(before) = self.own_terms() else { return taking.await };
+        let early = tokio::time::timeout(PATIENCE, &mut taking).await;
+        if !matches!(early, Ok(Ok(_)))
+            && self.own_terms() == Some(before)
+            && let Ok(election) = self.candidate.lock_name()
+        {
+            warn!(%election,
+                "possible deadlock: this task waits for a lock that it has taken itself and not released; locks are \
+                 not re-entrant, so pass the `Lock` on instead of taking it again");
+        }
+        match early {
+            Ok(result) => result,
+            Err(_) => taking.await,
+        }
+    }
+
+    /// The term of each slot, if this task has taken them all.
+    fn own_terms(&self) -> Option<Vec<Term>> {
+        let (name, taker) = (self.candidate.lock_name().ok()?, Taker::current());
+        let entries = self.voters.held.entries();
+        let own_term = |slot| {
+            let key = (self.candidate.prefix().to_owned(), quorate_redis::slot_name(&name, slot));
+            entries.get(&key).filter(|(by, _)| *by == taker).map(|(_, term)| *term)
+        };
+        (0..self.limit).map(own_term).collect()
+    }
+}
