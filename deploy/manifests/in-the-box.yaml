@@ -8,7 +8,6 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: quorate-injected
-  namespace: "default"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
@@ -204,7 +203,6 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: quorate-injected
-  namespace: "default"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"
@@ -229,11 +227,11 @@ data:
       preset: lan
     voters:
     - name: voter-0
-      url: redis://quorate-voter-0.quorate-voters.default.svc:6379
+      url: redis://quorate-voter-0.quorate-voters:6379
     - name: voter-1
-      url: redis://quorate-voter-1.quorate-voters.default.svc:6379
+      url: redis://quorate-voter-1.quorate-voters:6379
     - name: voter-2
-      url: redis://quorate-voter-2.quorate-voters.default.svc:6379
+      url: redis://quorate-voter-2.quorate-voters:6379
 ---
 # Source: quorate/templates/voters/configmap.yaml
 apiVersion: v1

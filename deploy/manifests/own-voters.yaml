@@ -107,7 +107,6 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: quorate-injected
-  namespace: "default"
   labels:
     app.kubernetes.io/name: quorate
     app.kubernetes.io/instance: "quorate"

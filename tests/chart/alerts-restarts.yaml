@@ -23,7 +23,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: Leadership changes hands too often.
-              description: The lease of n/l was won 6 times in 15 minutes.
+              description: The leader of n/l changed 6 times in 15 minutes, not counting rollouts.
 
   - name: the only candidate restarts and wins between two scrapes, so that its counter stays at 1
     interval: 15s
@@ -42,7 +42,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: Leadership changes hands too often.
-              description: The lease of n/l was won 4 times in 15 minutes.
+              description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
 
   - name: each leader is killed before it is scraped, and only a standby sees the terms
     interval: 15s
@@ -61,7 +61,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: Leadership changes hands too often.
-              description: The lease of n/l was won 4 times in 15 minutes.
+              description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
 
   - name: each leader is a new pod that is scraped once
     interval: 15s
@@ -82,7 +82,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: Leadership changes hands too often.
-              description: The lease of n/l was won 4 times in 15 minutes.
+              description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
 
   - name: an installation, and at once a rollout that hands over three times
     interval: 15s

@@ -8,7 +8,7 @@ use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::harness::{in_the_box, object, package, tool};
+use super::harness::{IN_THE_BOX, chart, in_the_box, object, package, template, tool};
 
 /// The rules of an election `l`, with what else is set.
 pub fn spec(more: &[&str]) -> Value {
@@ -17,7 +17,21 @@ pub fn spec(more: &[&str]) -> Value {
 }
 
 fn alerts(spec: &Value) -> Vec<&Value> {
-    spec["groups"][0]["rules"].as_array().unwrap().iter().collect()
+    rules(spec).into_iter().filter(|rule| rule["alert"].is_string()).collect()
+}
+
+/// Alerts and recording rules, of all groups.
+fn rules(spec: &Value) -> Vec<&Value> {
+    spec["groups"].as_array().unwrap().iter().flat_map(|group| group["rules"].as_array().unwrap()).collect()
+}
+
+fn alert<'a>(spec: &'a Value, name: &str) -> &'a Value {
+    alerts(spec).into_iter().find(|alert| alert["alert"] == format!("Quorate{name}")).unwrap()
+}
+
+/// The names of the series that the rules record.
+pub fn recorded() -> BTreeSet<String> {
+    rules(&spec(&[])).iter().filter_map(|rule| rule["record"].as_str()).map(str::to_owned).collect()
 }
 
 /// promtool takes these groups of rules, and every case comes out as it should.
@@ -26,10 +40,14 @@ pub fn assert_tested(rules: &Value) {
 }
 
 fn assert_tested_by(cases: &str, rules: &Value) {
+    assert_cases(&fs::read_to_string(package().join("tests/chart").join(cases)).unwrap(), rules);
+}
+
+pub fn assert_cases(cases: &str, rules: &Value) {
     let folder = tempfile::tempdir().unwrap();
     // JSON is YAML.
     fs::write(folder.path().join("rules.yaml"), rules.to_string()).unwrap();
-    fs::copy(package().join("tests/chart").join(cases), folder.path().join("alerts.yaml")).unwrap();
+    fs::write(folder.path().join("alerts.yaml"), cases).unwrap();
     for arguments in [["check", "rules", "rules.yaml"], ["test", "rules", "alerts.yaml"]] {
         said(tool("promtool").args(arguments).current_dir(folder.path()));
     }
@@ -45,11 +63,18 @@ fn promtool_runs_the_cases_of_restarts_and_of_pods_that_come_and_go() {
     assert_tested_by("alerts-restarts.yaml", &spec(&[]));
 }
 
-const SEVERAL: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
+pub const SEVERAL: [&str; 2] = ["--set-json", r#"elections=["shard-{0..63}"]"#];
 
 #[test]
 fn promtool_runs_the_cases_of_a_set() {
     assert_tested_by("alerts-several.yaml", &spec(&SEVERAL));
+}
+
+pub const INJECTED: [&str; 4] = ["--set", "replicas=0", "--namespace", "n"];
+
+#[test]
+fn promtool_runs_the_cases_of_injected_pods() {
+    assert_tested_by("alerts-injected.yaml", &spec(&INJECTED));
 }
 
 #[test]
@@ -93,20 +118,86 @@ fn each_can_be_switched_off_and_changed() {
 #[test]
 fn nobody_is_paged_for_a_crash_under_a_long_ttl_or_for_a_standby_that_nobody_asked_for() {
     let rules = spec(&["--set", "timing.ttl=2m", "--set", "replicas=1"]);
-    let all = alerts(&rules);
-    let no_leader = all.iter().find(|alert| alert["alert"] == "QuorateNoLeader").unwrap();
-    assert_eq!(no_leader["for"], "360000ms");
-    assert!(all.iter().all(|alert| alert["alert"] != "QuorateNoStandby"));
+    assert_eq!(alert(&rules, "NoLeader")["for"], "360000ms");
+    assert!(alerts(&rules).iter().all(|alert| alert["alert"] != "QuorateNoStandby"));
 }
 
-/// A clean rollout may hand over once for each candidate.
 #[test]
-fn a_rollout_of_many_candidates_is_no_churn() {
-    for (replicas, threshold) in [(0, 4), (1, 4), (3, 4), (4, 5), (7, 8)] {
-        let rules = spec(&["--set", &format!("replicas={replicas}")]);
-        let all = alerts(&rules);
-        let churn = all.iter().find(|alert| alert["alert"] == "QuorateLeaseChurn").unwrap();
-        assert!(churn["expr"].as_str().unwrap().ends_with(&format!(">= {threshold}")), "{replicas}: {churn}");
+fn every_threshold_and_window_can_be_set() {
+    let listed = fs::read_to_string(chart().join("files/alerts.yaml")).unwrap();
+    let listed: Vec<Value> = serde_yaml::from_str(&listed).unwrap();
+    let names: Vec<_> = listed
+        .iter()
+        .filter(|rule| rule["window"].is_string())
+        .map(|rule| rule["alert"].as_str().unwrap())
+        .collect();
+    assert_eq!(names.len(), 8);
+    // Helm makes text of a fraction that comes from --set.
+    let set = |name| {
+        format!("--set=prometheusRule.alerts.{name}.threshold=1.75,prometheusRule.alerts.{name}.window=47s")
+    };
+    let arguments: Vec<_> = names.iter().map(set).collect();
+    let spec = spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+    let figure = rules(&spec).into_iter().find(|rule| rule["record"] == "quorate:lease_churn").unwrap();
+    for name in names {
+        let rule = alert(&spec, name);
+        let counted = if name == "LeaseChurn" { figure } else { rule }["expr"].as_str().unwrap();
+        assert!(rule["expr"].as_str().unwrap().contains("1.75") && counted.contains("[47s"), "{rule}");
+        assert!(!counted.contains("m]") && !counted.contains("m:"), "{counted}");
+    }
+    assert!(alert(&spec, "LeaseChurn")["annotations"].to_string().contains("in 47 seconds"));
+}
+
+#[test]
+fn labels_and_annotations_of_one_alert_win_over_those_of_all() {
+    let values = json!({
+        "alertLabels": {"team": "payments", "page": "true"},
+        "alertAnnotations": {"dashboard": "https://grafana.example/d/quorate?var-election={{ $labels.election }}"},
+        "alerts": {"LeaseChurn": {"labels": {"team": "platform"}, "annotations": {"summary": "It's $window: \"x\""}}},
+    });
+    let arguments = values.as_object().unwrap().iter();
+    let arguments: Vec<_> =
+        arguments.map(|(key, value)| format!("--set-json=prometheusRule.{key}={value}")).collect();
+    let spec = spec(&arguments.iter().map(String::as_str).collect::<Vec<_>>());
+    let churn = alert(&spec, "LeaseChurn");
+    assert_eq!(churn["labels"], json!({"severity": "warning", "team": "platform", "page": "true"}));
+    assert_eq!(churn["annotations"]["summary"], values["alerts"]["LeaseChurn"]["annotations"]["summary"]);
+    for other in alerts(&spec).into_iter().filter(|other| *other != churn) {
+        assert_eq!(other["labels"]["team"], "payments", "{other}");
+        assert_eq!(other["annotations"]["dashboard"], values["alertAnnotations"]["dashboard"]);
+    }
+}
+
+#[test]
+fn a_setting_that_would_be_ignored_or_never_clear_is_refused() {
+    for (setting, reason) in [
+        ("NoLeader.threshold=2", "this alert has no threshold"),
+        ("LeaseChurn.threshold=0", "would never clear"),
+        ("LeaseChurn.window=5s", "take 10s to 24h"),
+    ] {
+        let set = format!("--set=prometheusRule.enabled=true,prometheusRule.alerts.{setting}");
+        let refusal = template("helm-4", &chart(), &[&IN_THE_BOX[..], &[&set]].concat()).unwrap_err();
+        assert!(refusal.contains(setting) && refusal.contains(reason), "{refusal}");
+    }
+}
+
+#[test]
+fn monitors_take_relabelings() {
+    let rules = json!([{"action": "labeldrop", "regex": "container"}]);
+    for (values, kind, endpoints) in [
+        ("podMonitor", "PodMonitor", "podMetricsEndpoints"),
+        ("serviceMonitor", "ServiceMonitor", "endpoints"),
+    ] {
+        let given = json!({"enabled": true, "interval": "9s", "scrapeTimeout": "4s", "relabelings": rules, "metricRelabelings": rules});
+        let all = in_the_box("helm-4", &["--namespace", "shop", "--set-json", &format!("{values}={given}")]);
+        let monitors: Vec<_> = all.iter().filter(|one| one["kind"] == kind).collect();
+        assert!(!monitors.is_empty());
+        for monitor in monitors {
+            assert_eq!(monitor["metadata"]["namespace"], "shop");
+            for key in ["interval", "scrapeTimeout", "relabelings", "metricRelabelings"] {
+                assert_eq!(monitor["spec"][endpoints][0][key], given[key], "{monitor}");
+            }
+        }
     }
 }
 
@@ -121,8 +212,9 @@ fn every_alert_has_a_runbook() {
 
 /// The names of series in an expression.
 pub fn series(expression: &str) -> BTreeSet<String> {
-    let words = expression.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
-    words.filter(|word| word.starts_with("quorate_")).map(str::to_owned).collect()
+    let words = expression.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_:".contains(letter));
+    let is_series = |word: &&str| word.starts_with("quorate") && *word != "quorate_dev_release";
+    words.filter(is_series).map(str::to_owned).collect()
 }
 
 /// The names of series that a real candidate exports once it has led; with a gate, whether or not the cluster is there.
@@ -144,11 +236,11 @@ pub fn exported() -> BTreeSet<String> {
 
 #[test]
 fn every_series_of_a_rule_exists() {
-    let exported = exported();
-    for alert in alerts(&spec(&[])).into_iter().chain(alerts(&spec(&SEVERAL))) {
+    let exported = &exported() | &recorded();
+    for alert in rules(&spec(&[])).into_iter().chain(rules(&spec(&SEVERAL))) {
         let named = series(alert["expr"].as_str().unwrap());
         assert!(!named.is_empty(), "{alert}");
         let absent: Vec<_> = named.difference(&exported).collect();
-        assert!(absent.is_empty(), "{}: {absent:?}", alert["alert"]);
+        assert!(absent.is_empty(), "{alert}: {absent:?}");
     }
 }

@@ -140,7 +140,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: Leadership changes hands too often.
-              description: The lease of n/l was won 4 times in 15 minutes.
+              description: The leader of n/l changed 4 times in 15 minutes, not counting rollouts.
 
   - name: a clean rolling restart of three candidates is no churn
     interval: 15s
@@ -217,7 +217,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l}
             exp_annotations:
               summary: Renewals take long.
-              description: The p99 of renewals of n/l is 497.5ms, more than half of the default timeout of a voter.
+              description: The p99 of renewals of n/l is 497.5ms, more than 0.025 of the ttl.
       - eval_time: 20m
         alertname: QuorateRenewHeadroomLow
         exp_alerts:
@@ -229,7 +229,6 @@ tests:
   - name: clocks, sleep, and memories
     interval: 15s
     input_series:
-      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x60'}
       - {series: 'quorate_clock_trips_total{namespace="n",election="l",pod="a",kind="stood"}', values: '0x20 1x40'}
       - {series: 'quorate_clock_trips_total{namespace="n",election="l",pod="a",kind="diverged"}', values: '0x60'}
       - {series: 'quorate_voter_clock_offset_seconds{namespace="n",election="l",pod="a",voter="r1"}', values: '0.01x20 60x40'}
@@ -252,7 +251,7 @@ tests:
           - exp_labels: {severity: warning, namespace: n, election: l, voter: r1}
             exp_annotations:
               summary: A voter's clock was stepped.
-              description: The clock of voter r1 of n/l moved by 59.99s in five minutes, or that of the candidate did.
+              description: The clock of voter r1 of n/l moved by 59.99s in 5 minutes, or that of the candidate did.
       - eval_time: 8m
         alertname: QuorateOverrun
         exp_alerts:
@@ -274,8 +273,15 @@ tests:
             exp_annotations:
               summary: A majority of the voters lost their data.
               description: The election n/l began a new epoch (forgotten). Terms still grow, unless wall clocks were set back meanwhile.
-      - {eval_time: 9m, alertname: QuorateNoStandby}
-      - eval_time: 12m
+
+  - name: the standby is gone for good
+    interval: 15s
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="a"}', values: '1x80'}
+      - {series: 'quorate_is_leader{namespace="n",election="l",pod="b"}', values: '0x24 stale'}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: QuorateNoStandby}
+      - eval_time: 18m
         alertname: QuorateNoStandby
         exp_alerts:
           - exp_labels: {severity: warning, namespace: n, election: l}

@@ -4,6 +4,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
 mod alerts;
+mod alerts_churn;
 mod asking;
 mod configuration;
 mod dashboard;

@@ -94,7 +94,8 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     assert_eq!(monitoring.fired(), [""; 0], "a clean rolling restart");
     assert!(monitoring.heard().is_empty());
 
-    (0..3).for_each(|_| deployment.resign());
+    // The threshold is four. Three replaced pods excuse three changes, of which the restart took one, and the first election is none.
+    (0..6).for_each(|_| deployment.resign());
     eventually("the alert arrives", || !monitoring.heard().is_empty());
     let heard = monitoring.heard();
     assert_eq!(heard[0]["labels"]["alertname"], "QuorateLeaseChurn", "{heard:?}");
@@ -114,7 +115,7 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
 /// The container of a new pod restarts: the same target, whose counter of victories is never above 1.
 #[test]
 fn a_crash_loop_of_a_new_pod_is_churn() {
-    /// Four victories are churn. Two processes within one step of the rule may count as one.
+    /// Four victories after the first are churn. Two processes within one step of the rule may count as one.
     const MOST_KILLS: usize = 10;
     let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
     let voters = Voters::experienced(3, TTL);
@@ -128,7 +129,7 @@ fn a_crash_loop_of_a_new_pod_is_churn() {
         let query = format!("quorate_is_leader == 1 and quorate_start_timestamp_seconds == {start}");
         eventually("Prometheus has seen it", || !monitoring.query(&query).is_empty());
         if monitoring.fired().iter().any(|alert| alert == "QuorateLeaseChurn") {
-            assert!(kills >= 3, "after {kills} kills");
+            assert!(kills >= 4, "after {kills} kills");
             break;
         }
         assert!(kills < MOST_KILLS, "no alert");

@@ -1,23 +1,33 @@
-# The alerts. `$election` becomes the release's election, `$churn` four, or one more than there are candidates where they are
-# more: a clean rollout may hand over once for each. `forTtls`: hold on for at least so many ttls.
-# `needs: standbys`: only where there is more than one candidate. `several`: what differs for a set of elections, which `$election`
-# names then; `$patience` is a minute in seconds, or three ttls if they are longer.
-# `$outage` is 300 s more, the longest that Kubernetes waits before it restarts a container; `$outages` is that with its unit.
-# `$increase(COUNTER[15m])` is an increase() that is exact also if processes restart: see the template "increase".
+# The alerts. `threshold`, `window`, `for` and `severity` are defaults that prometheusRule.alerts replaces.
+#
+# forTtls      wait for at least so many ttls
+# needs        left out unless the release has `pods`, or `standbys`
+# uncounted    a further condition where the chart does not know the number of candidates
+# figure       the name and expression of a series that is recorded, with its threshold, for the alert and the dashboard
+# parts        pieces of an expression, each used as $NAME on a line of its own
+# several      what differs for a set of elections
+# injected     what differs for the pods of `quorate inject`
+#
+# $scope       the matchers of the election, of the set, or of the injected pods
+# $perPod      a series that each candidate has once
+# $window      also in $words, in $seconds, and a minute $longer
+# $patience    a minute in seconds, or three ttls if they are longer
+# $outage      300 s more, the longest that Kubernetes waits before it restarts a container; $outages has the unit
+# $increase(COUNTER[$window])    an increase() that is exact also if processes restart: see the template "increase"
 - alert: NoLeader
   # While no candidate is scraped, the last scrapes count: otherwise a crash loop of all candidates would reset this alert and
   # MetricsAbsent in turn. In a pause nobody is to lead.
   expr: |
     (
-        max by (namespace, election) (quorate_observed_leader{election="$election"})
+        max by (namespace, election) (quorate_observed_leader{$scope})
       or
-        max by (namespace, election) (last_over_time(quorate_observed_leader{election="$election"}[6m]))
+        max by (namespace, election) (last_over_time(quorate_observed_leader{$scope}[6m]))
     ) == 0
     unless on (namespace, election)
     (
-        max by (namespace, election) (quorate_paused{election="$election"})
+        max by (namespace, election) (quorate_paused{$scope})
       or
-        max by (namespace, election) (last_over_time(quorate_paused{election="$election"}[6m]))
+        max by (namespace, election) (last_over_time(quorate_paused{$scope}[6m]))
     ) == 1
   for: 1m
   forTtls: 3
@@ -27,12 +37,12 @@
   several:
     # The seconds begin at 0 in each process. So the second half is for crash loops: no scrape has shown a leader for each election.
     expr: |
-      min by (namespace, election) (quorate_set_leaderless_seconds{election="$election"}) > $patience
+      min by (namespace, election) (quorate_set_leaderless_seconds{$scope}) > $patience
       or
       (
-          $outage * sgn(min by (namespace, election) (min_over_time(quorate_set_leaderless{election="$election"}[$outages]))) > 0
+          $outage * sgn(min by (namespace, election) (min_over_time(quorate_set_leaderless{$scope}[$outages]))) > 0
         and
-          min by (namespace, election) (last_over_time(quorate_set_leaderless{election="$election"}[$outages] offset $outages))
+          min by (namespace, election) (last_over_time(quorate_set_leaderless{$scope}[$outages] offset $outages))
       )
     for: ""
     forTtls: 0
@@ -44,13 +54,13 @@
   # for the latency of scrapes.
   expr: |
     count by (namespace, election) (
-        (timestamp(quorate_is_leader{election="$election"}) and quorate_is_leader{election="$election"} == 1)
+        (timestamp(quorate_is_leader{$scope}) and quorate_is_leader{$scope} == 1)
       > on (namespace, election) group_left ()
         (
           max by (namespace, election) (
-              (timestamp(quorate_leader_tenure_seconds{election="$election"}) - quorate_leader_tenure_seconds{election="$election"})
+              (timestamp(quorate_leader_tenure_seconds{$scope}) - quorate_leader_tenure_seconds{$scope})
             and
-              quorate_is_leader{election="$election"} == 1
+              quorate_is_leader{$scope} == 1
           ) + 1
         )
     ) > 1
@@ -62,55 +72,141 @@
     # led for a whole minute counts.
     expr: |
       sum by (namespace, election) (
-          min_over_time(quorate_set_led{election="$election"}[1m])
+          min_over_time(quorate_set_led{$scope}[1m])
         and
-          quorate_set_led{election="$election"}
+          quorate_set_led{$scope}
         and
-          quorate_set_led{election="$election"} offset 1m
+          quorate_set_led{$scope} offset 1m
       )
         > on (namespace, election)
-      max by (namespace, election) (quorate_set_size{election="$election"})
+      max by (namespace, election) (quorate_set_size{$scope})
     for: 2m
     summary: There are more leaders than elections.
     description: 'The candidates of {{ $labels.namespace }}/{{ $labels.election }} lead {{ $value }} elections, more than there are.'
 - alert: Overrun
   expr: |
     sum by (namespace, election) (
-      $increase(quorate_overruns_total{election="$election"}[15m])
-    ) > 0
+      $increase(quorate_overruns_total{$scope}[$window])
+    ) >= $threshold
+  threshold: 1
+  window: 15m
   severity: critical
   summary: A leader was suspended past the end of its lease.
   description: A leader of {{ $labels.namespace }}/{{ $labels.election }} was suspended or starved of CPU past the end of its lease. Work that does not check terms may have overlapped with that of the next leader.
 - alert: LeaseChurn
-  # Two counts, and each may miss elections, so the larger one is taken. The winners' counters miss a leader that is killed before
-  # it is scraped. The new terms that any candidate has seen miss a leadership between two scrapes, and a set has none. The first
-  # election of an installation is no change.
-  expr: |
-    sum by (namespace, election) (
-        max by (namespace, election) (
-            sum by (namespace, election, result) (
-              $increase(quorate_elections_total{election="$election",result="won"}[15m])
-            )
-          or
-            count by (namespace, election) (
-                count_over_time(count_values by (namespace, election) ("term", quorate_term{election="$election"} > 0)[15m:5s])
-              unless
-                count_values by (namespace, election) ("term", last_over_time(quorate_term{election="$election"}[1h] offset 15m))
-            )
-        )
-      or
-        -1 * sgn(max by (namespace, election, kind) (
-          $increase(quorate_epoch_resets_total{election="$election",kind="first"}[15m])
-        ))
-    ) >= $churn
+  expr: quorate:lease_churn{$scope} >= $threshold
+  threshold: 4
+  window: 15m
   severity: warning
   summary: Leadership changes hands too often.
-  description: The lease of {{ $labels.namespace }}/{{ $labels.election }} was won {{ $value | humanize }} times in 15 minutes.
+  description: The leader of {{ $labels.namespace }}/{{ $labels.election }} changed {{ $value | humanize }} times in $words, not counting rollouts.
+  # The changes of leader, less one for each pod that a rollout replaced. Leases that expired always count.
+  # Changes are counted in two ways, and the larger count is taken: the winners' counters miss a leader that is killed before it
+  # is scraped, and the terms that any candidate has seen miss a leadership between two scrapes. The first election is no change.
+  figure:
+    name: quorate:lease_churn
+    expr: |
+      clamp_min(max by (namespace, election) (
+          sum by (namespace, election) (
+              max by (namespace, election) (
+                  label_replace(sum by (namespace, election) (
+                      $won
+                    or
+                      -1 * group by (namespace, election) (
+                          max_over_time(quorate_term{$scope}[$window]) > 0
+                        unless on (namespace, election)
+                          max_over_time(quorate_term{$scope}[1h] offset $longer) > 0
+                      )
+                  ), "part", "won", "", "")
+                or
+                  count by (namespace, election) (
+                    count_over_time(count_values by (namespace, election) ("term", last_over_time(quorate_term{$scope}[5s]) > 0)[$window:5s])
+                  ) - 1
+              )
+            or
+              -1 * label_replace(
+                $replaced
+              , "part", "replaced", "", "")
+          )
+        or
+          sum by (namespace, election, reason) (
+            $increase(quorate_transitions_total{$scope,reason="elected_expired"}[$window])
+          )
+      ), 0)
+  parts:
+    won: |
+      sum by (namespace, election, result) (
+        $increase(quorate_elections_total{$scope,result="won"}[$window])
+      )
+    # The pods of a Deployment have their ReplicaSet in their names: all but those of the newest pod's count as replaced. Of other
+    # workloads, the pods that are gone do, but no more than ran at one time.
+    replaced: |
+      count by (namespace, election) (
+          $ofDeployment
+        unless on (namespace, election, replica_set)
+          topk by (namespace, election) (1,
+            $ofDeployment
+          )
+      )
+      or
+      min by (namespace, election) (
+          label_replace(count by (namespace, election) (
+            $gone
+          ), "part", "gone", "", "")
+        or
+          max_over_time(count by (namespace, election) (quorate_start_timestamp_seconds{$scope})[$longer:15s])
+      ) and on (namespace, election) (
+        $gone
+      )
+    gone: |
+      last_over_time(quorate_start_timestamp_seconds{$scope,pod!~".+-[4-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer])
+        unless
+      quorate_start_timestamp_seconds{$scope}
+    ofDeployment: |
+      label_replace(
+        last_over_time(quorate_start_timestamp_seconds{$scope,pod=~".+-[4-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer]),
+        "replica_set", "$1", "pod", "(.+)-.+"
+      )
+  several:
+    description: >-
+      {{ with $labels.shard }}The leader of {{ . }} in{{ else }}On average, the leader of each election of{{ end }}
+      {{ $labels.namespace }}/{{ $labels.election }} changed {{ $value | humanize }} times in $words, not counting rollouts.
+    # By shard, where shards have series of their own; otherwise the average. A shard may move when a pod joins, and when one leaves:
+    # twice for each replaced pod, and once for each pod by which the set grew or shrank, an installation included.
+    figure:
+      expr: |
+        clamp_min(
+            (
+                count by (namespace, election, shard) (
+                  count_over_time(count_values by (namespace, election, shard) ("term",
+                      label_replace(last_over_time(quorate_term[5s]) > 0, "shard", "$1", "election", "(.*)")
+                    * ignoring (election, shard) group_left (election)
+                      sgn(last_over_time(quorate_set_size{$scope}[5s]))
+                  )[$window:5s])
+                ) - 1
+              or on (namespace, election)
+                  $won
+                / on (namespace, election)
+                  (max by (namespace, election) (max_over_time(quorate_set_size{$scope}[$window])) > 0)
+            )
+          - on (namespace, election) group_left ()
+            sum by (namespace, election) (
+                2 * label_replace(
+                  $replaced
+                , "part", "replaced", "", "")
+              or
+                label_replace(max_over_time(count by (namespace, election) (quorate_set_size{$scope})[$longer:15s]), "part", "most", "", "")
+              or
+                -1 * min_over_time(count by (namespace, election) (quorate_set_size{$scope})[$longer:15s])
+                  and on (namespace, election)
+                quorate_set_size{$scope} offset $longer
+            )
+        , 0)
 - alert: QuorumLost
   # By target, not by pod: for a moment a pod and its replacement may have the same name.
   expr: |
     max by (namespace, election) (
-      sum without (voter) (quorate_voter_up{election="$election"}) - quorate_quorum{election="$election"}
+      sum without (voter) (quorate_voter_up{$scope}) - quorate_quorum{$scope}
     ) < 0
   for: 30s
   severity: critical
@@ -120,52 +216,60 @@
   # One voter alone never has any margin. A candidate that has just started reaches no voter, and must not hide the others.
   expr: |
     min by (namespace, election) (
-      sum without (voter) (quorate_voter_up{election="$election"}) - quorate_quorum{election="$election"} == 0
+      sum without (voter) (quorate_voter_up{$scope}) - quorate_quorum{$scope} == 0
     )
     and
-    max by (namespace, election) (quorate_voters{election="$election"}) > 1
+    max by (namespace, election) (quorate_voters{$scope}) > 1
   for: 5m
   severity: warning
   summary: If one more voter fails, nobody can lead.
   description: A candidate of {{ $labels.namespace }}/{{ $labels.election }} reaches exactly a quorum of voters.
 - alert: RenewHeadroomLow
   expr: |
-    sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{election="$election",le="0.3"}[10m]))
+    sum by (namespace, election) (rate(quorate_renew_headroom_ratio_bucket{$scope,le="0.3"}[$window]))
       /
-    sum by (namespace, election) (rate(quorate_renew_headroom_ratio_count{election="$election"}[10m]))
-      > 0.05
+    sum by (namespace, election) (rate(quorate_renew_headroom_ratio_count{$scope}[$window]))
+      > $threshold
   for: 5m
+  threshold: 0.05
+  window: 10m
   severity: warning
   summary: Renewals succeed only shortly before the end of the lease.
   description: '{{ $value | humanizePercentage }} of the renewals of {{ $labels.namespace }}/{{ $labels.election }} succeeded with less than 30 % of the ttl left.'
 - alert: RenewSlow
   # Voters are waited for a twentieth of the ttl: half of that is slow.
   expr: |
-    histogram_quantile(0.99, sum by (namespace, election, le) (rate(quorate_renew_duration_seconds_bucket{election="$election"}[5m])))
+    histogram_quantile(0.99, sum by (namespace, election, le) (rate(quorate_renew_duration_seconds_bucket{$scope}[$window])))
       > on (namespace, election)
-    0.025 * min by (namespace, election) (quorate_ttl_seconds{election="$election"})
+    $threshold * min by (namespace, election) (quorate_ttl_seconds{$scope})
   for: 5m
+  threshold: 0.025
+  window: 5m
   severity: warning
   summary: Renewals take long.
-  description: The p99 of renewals of {{ $labels.namespace }}/{{ $labels.election }} is {{ $value | humanizeDuration }}, more than half of the default timeout of a voter.
+  description: The p99 of renewals of {{ $labels.namespace }}/{{ $labels.election }} is {{ $value | humanizeDuration }}, more than $threshold of the ttl.
 - alert: VoterAmnesia
   # The first value of a candidate that does not export its start may be from the first start of the voters, which is no loss.
   expr: |
     max by (namespace, election, voter) (
-        $increase(quorate_voter_amnesia_total{election="$election"}[15m])
+        $increase(quorate_voter_amnesia_total{$scope}[$window])
       and ignoring (voter)
-        last_over_time(quorate_start_timestamp_seconds{election="$election"}[15m])
+        last_over_time(quorate_start_timestamp_seconds{$scope}[$window])
       or
-        increase(quorate_voter_amnesia_total{election="$election"}[15m])
-    ) > 0
+        increase(quorate_voter_amnesia_total{$scope}[$window])
+    ) >= $threshold
+  threshold: 1
+  window: 15m
   severity: warning
   summary: A voter lost its data.
   description: Voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} restarted, was flushed, or lost its data. It rejoins by itself. If a majority loses its data at once, nobody leads for a ttl.
 - alert: ClockTrip
   expr: |
     sum by (namespace, election, pod) (
-      $increase(quorate_clock_trips_total{election="$election"}[15m])
-    ) > 0
+      $increase(quorate_clock_trips_total{$scope}[$window])
+    ) >= $threshold
+  threshold: 1
+  window: 15m
   severity: warning
   summary: A leader gave up because its clocks could not be trusted.
   description: Candidate {{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} found that its clocks disagree or stopped.
@@ -173,45 +277,41 @@
   # The offset is 0 until a new process has reached the voter. Not delta(), which extrapolates what a young series shows.
   expr: |
     max by (namespace, election, voter) (
-        max_over_time((quorate_voter_clock_offset_seconds{election="$election"} unless quorate_voter_up{election="$election"} == 0)[5m:15s])
+        max_over_time((quorate_voter_clock_offset_seconds{$scope} unless quorate_voter_up{$scope} == 0)[$window:15s])
       -
-        min_over_time((quorate_voter_clock_offset_seconds{election="$election"} unless quorate_voter_up{election="$election"} == 0)[5m:15s])
-    ) > 1
+        min_over_time((quorate_voter_clock_offset_seconds{$scope} unless quorate_voter_up{$scope} == 0)[$window:15s])
+    ) > $threshold
+  threshold: 1
+  window: 5m
   severity: warning
   summary: A voter's clock was stepped.
-  description: The clock of voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} moved by {{ $value | humanizeDuration }} in five minutes, or that of the candidate did.
+  description: The clock of voter {{ $labels.voter }} of {{ $labels.namespace }}/{{ $labels.election }} moved by {{ $value | humanizeDuration }} in $words, or that of the candidate did.
 - alert: NoStandby
   # A standby that never stays for two minutes does not reset the alert, except in the first minutes of an installation.
   expr: |
-    count by (namespace, election) (quorate_is_leader{election="$election"}) < 2
+    count by (namespace, election) ($perPod{$scope}) < 2
     or
     (
-        min_over_time(count by (namespace, election) (quorate_is_leader{election="$election"})[2m:15s]) < 2
+        min_over_time(count by (namespace, election) ($perPod{$scope})[2m:15s]) < 2
       and
-        count by (namespace, election) (quorate_is_leader{election="$election"} offset 5m)
+        count by (namespace, election) ($perPod{$scope} offset 5m)
     )
   for: 10m
   severity: warning
   needs: standbys
+  # One replica may be all that is wanted. So there must have been a standby lately, for longer than a rollout adds one.
+  uncounted: |
+    max_over_time((sum_over_time((count by (namespace, election) ($perPod{$scope}) > bool 1)[5m:1m]))[6h:1m]) >= 5
   summary: There is no standby.
   description: Only one candidate of {{ $labels.namespace }}/{{ $labels.election }} is running. If it ends, nobody takes over.
-  several:
-    expr: |
-      count by (namespace, election) (quorate_set_size{election="$election"}) < 2
-      or
-      (
-          min_over_time(count by (namespace, election) (quorate_set_size{election="$election"})[2m:15s]) < 2
-        and
-          count by (namespace, election) (quorate_set_size{election="$election"} offset 5m)
-      )
 - alert: CandidateInert
-  expr: max by (namespace, pod, election, reason) (quorate_inert{election="$election"}) == 1
+  expr: max by (namespace, pod, election, reason) (quorate_inert{$scope}) == 1
   for: 5m
   severity: warning
   summary: A candidate cannot be elected.
   description: '{{ $labels.pod }} of {{ $labels.namespace }}/{{ $labels.election }} stays inert ({{ $labels.reason }}). If the others end, nobody takes over.'
 - alert: GateFailing
-  expr: max by (namespace, pod, election, gate) (quorate_gate_failing{election="$election"}) == 1
+  expr: max by (namespace, pod, election, gate) (quorate_gate_failing{$scope}) == 1
   for: 5m
   severity: warning
   summary: The cluster does not show who leads.
@@ -219,16 +319,24 @@
 - alert: EpochReset
   expr: |
     sum by (namespace, election, kind) (
-      $increase(quorate_epoch_resets_total{election="$election",kind!="first"}[30m])
-    ) > 0
+      $increase(quorate_epoch_resets_total{$scope,kind!="first"}[$window])
+    ) >= $threshold
+  threshold: 1
+  window: 30m
   severity: critical
   summary: A majority of the voters lost their data.
   description: The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). Terms still grow, unless wall clocks were set back meanwhile.
 - alert: MetricsAbsent
-  expr: absent(quorate_is_leader{election="$election"})
+  expr: absent($perPod{$scope})
   for: 5m
   severity: critical
+  needs: pods
   summary: No candidate is scraped.
   description: There are no metrics of election {{ $labels.election }}, so no other alert of this group can fire.
-  several:
-    expr: absent(quorate_set_size{election="$election"})
+  injected:
+    # Their elections are not known here, and there may be none. So this looks for workloads whose pods exist and do not respond.
+    expr: |
+      max by (namespace, workload) (
+        label_replace(up{$scope}, "workload", "$1", "pod", "(.+?)(-[4-9bcdf]{5,10})?(-[a-z0-9]+)?")
+      ) == 0
+    description: No pod of {{ $labels.namespace }}/{{ $labels.workload }} can be scraped, so no other alert can fire for its election.

@@ -1,77 +1,147 @@
-{{/* By how much the counter ${2} has grown in ${3} minutes, as the replacement of a regular expression; ${1} is the indentation.
+{{/* By how much the counter ${2} has grown in the window, as the replacement of a regular expression; ${1} is the indentation.
 increase() misses the first value of a series, misses a restart after which the counter is as high as before, and extrapolates.
 This adds up steps of five seconds. From each sample it subtracts the first of these that exists:
 - the sample before, if that is of the same process
 - the sample itself, if the process is older than the window: it is scraped for the first time, and its events may be old
 - nothing. */}}
 {{- define "quorate.increase" -}}
-{{- $start := `quorate_start_timestamp_seconds{election="$$election"}` -}}
+{{- $start := `quorate_start_timestamp_seconds{$$scope}` -}}
 ${1}sum_over_time((
 ${1}  last_over_time(${2}[5s]) - (
 ${1}      last_over_time(${2}[1h] offset 5s) <= last_over_time(${2}[5s])
-${1}        unless ignoring (kind, result, voter)
+${1}        unless ignoring (kind, reason, result, voter)
 ${1}      last_over_time({{ $start }}[1h] offset 5s) != last_over_time({{ $start }}[5s])
 ${1}    or
 ${1}      last_over_time(${2}[5s])
-${1}        and ignoring (kind, result, voter)
-${1}      time() - last_over_time({{ $start }}[5s]) > ${3} * 60
+${1}        and ignoring (kind, reason, result, voter)
+${1}      time() - last_over_time({{ $start }}[5s]) > $$seconds
 ${1}    or
 ${1}      0 * last_over_time(${2}[5s])
 ${1}  )
-${1})[${3}m:5s])
+${1})[$$window:5s])
 {{- end -}}
 
-{{/* The alerts of one election, or of a set. A single candidate has no standbys; where their number is not known there are some. */}}
-{{- define "quorate.ruleGroups" -}}
-{{- $ttl := include "quorate.ttl" . | int64 -}}
-{{- $replicas := include "quorate.replicas" . | default "3" | int -}}
-{{- $hasStandbys := gt $replicas 1 -}}
-{{- $churn := max 4 (add1 $replicas) -}}
-{{- $known := list -}}
-{{- $election := include "quorate.election" . -}}
-{{/* As the text of a matcher. */}}
-{{- $matched := $election | replace "\\" "\\\\" | replace "\"" "\\\"" -}}
-{{- $patience := max 60 (div (mul 3 $ttl) 1000) | toString -}}
-{{- $outage := add $patience 300 | toString -}}
-{{- $threshold := toString $churn -}}
-{{- if .Values.elections -}}
-{{/* Each election may be handed over as often. */}}
-{{- $threshold = printf "on (namespace, election) %d * max by (namespace, election) (last_over_time(quorate_set_size{election=\"$election\"}[15m]))" $churn -}}
+{{/* A text of files/alerts.yaml with its placeholders filled. Takes the text, the rule and the group. */}}
+{{- define "quorate.ruleText" -}}
+{{- $text := index . 0 -}}
+{{- $rule := index . 1 -}}
+{{- $group := index . 2 -}}
+{{/* Twice, because parts have parts. */}}
+{{- range until 2 -}}
+{{- range $line := regexFindAll `(?m)^ *\$[a-zA-Z]+$` $text -1 -}}
+{{- $part := get $rule.parts (trim $line | trimPrefix "$") | trim | indent (sub (len $line) (len (trim $line)) | int) -}}
+{{- $text = replace (printf "\n%s\n" $line) (printf "\n%s\n" $part) $text -}}
 {{- end -}}
-- name: {{ printf `quorate.%s` $election | quote }}
-  rules:
-    {{- range $rule := .Files.Get "files/alerts.yaml" | fromYamlArray }}
-    {{- $known = append $known $rule.alert }}
-    {{- if $.Values.elections }}
-    {{- $rule = mergeOverwrite (deepCopy $rule) (default dict $rule.several) }}
-    {{- end }}
-    {{- $own := get $.Values.prometheusRule.alerts $rule.alert | default dict }}
-    {{- $wanted := or $hasStandbys (ne (default "" $rule.needs) "standbys") }}
-    {{- if dig "enabled" $wanted $own }}
-    - alert: Quorate{{ $rule.alert }}
-      expr: |-
-        {{- $expr := regexReplaceAll `( *)\$increase\((.+)\[([0-9]+)m\]\)` $rule.expr (include "quorate.increase" $) }}
-        {{- $expr | replace "$churn" $threshold | replace "$patience" $patience | replace "$outage" $outage | replace "$election" $matched | trim | nindent 8 }}
-      {{- $least := mul (int (default 0 $rule.forTtls)) $ttl }}
-      {{- if $own.for }}
-      for: {{ $own.for }}
-      {{- else if gt $least (include "quorate.milliseconds" (default "0s" $rule.for) | int64) }}
-      for: {{ $least }}ms
-      {{- else if $rule.for }}
-      for: {{ $rule.for }}
-      {{- end }}
-      labels: {severity: {{ default $rule.severity $own.severity }}}
-      annotations:
-        summary: {{ $rule.summary | quote }}
-        description: {{ $rule.description | quote }}
-        {{- with $.Values.prometheusRule.runbookUrl }}
-        runbook_url: {{ printf "%s#quorate%s" . (lower $rule.alert) | quote }}
-        {{- end }}
-    {{- end }}
-    {{- end }}
-{{- range $name, $_ := .Values.prometheusRule.alerts }}
-{{- if not (has $name $known) }}
-{{- fail (printf "quorate: prometheusRule.alerts has %s, and there is no such alert: there are %s" $name (join ", " $known)) }}
+{{- end -}}
+{{- $text = regexReplaceAll `( *)\$increase\((.+)\[\$window\]\)` $text (include "quorate.increase" .) -}}
+{{- with $rule.window -}}
+{{- $seconds := div (include "quorate.milliseconds" .) 1000 -}}
+{{- $number := regexFind "[0-9]+" . -}}
+{{- $unit := get (dict "s" "second" "m" "minute" "h" "hour") (trimPrefix $number .) -}}
+{{- $text = $text | replace "$window" . | replace "$seconds" (toString $seconds) | replace "$longer" (printf "%ds" (add $seconds 60)) -}}
+{{- $text = $text | replace "$words" (printf "%s %s%s" $number $unit (eq $number "1" | ternary "" "s")) -}}
+{{- end -}}
+{{- $patience := max 60 (div (mul 3 $group.ttl) 1000) -}}
+{{- $text = $text | replace "$patience" (toString $patience) | replace "$outage" (add $patience 300 | toString) -}}
+{{- $text = $text | replace "$perPod" (eq $group.variant "several" | ternary "quorate_set_size" "quorate_is_leader") -}}
+{{/* The scope last: the name of an election may look like a placeholder. */}}
+{{- $text | replace "$threshold" (toString $rule.threshold) | replace "$scope" $group.scope | trim -}}
+{{- end -}}
+
+{{/* One alert, after the series that it records. Takes the values of prometheusRule, the rule and the group. */}}
+{{- define "quorate.rule" -}}
+{{- $values := index . 0 -}}
+{{- $rule := index . 1 -}}
+{{- $group := index . 2 -}}
+{{- with $rule.figure }}
+{{- $threshold := printf "0 * %s{$scope} + $threshold" .name }}
+{{- range $name, $expr := dict .name .expr (printf "%s_threshold" .name) $threshold }}
+- record: {{ $name }}
+  expr: |-
+    {{- include "quorate.ruleText" (list $expr $rule $group) | nindent 4 }}
+  {{- with $group.labels }}
+  labels: {{- toYaml . | nindent 4 }}
+  {{- end }}
 {{- end }}
+{{- end }}
+{{- $expr := $rule.expr }}
+{{- if and $rule.uncounted (not $group.replicas) }}
+{{- $expr = printf "(\n%s\n)\nand\n%s" (trim $expr | indent 2) $rule.uncounted }}
+{{- end }}
+- alert: Quorate{{ $rule.alert }}
+  expr: |-
+    {{- include "quorate.ruleText" (list $expr $rule $group) | nindent 4 }}
+  {{- $least := mul (int (default 0 $rule.forTtls)) $group.ttl }}
+  {{- if gt $least (include "quorate.milliseconds" (default "0s" $rule.for) | int64) }}
+  for: {{ $least }}ms
+  {{- else if $rule.for }}
+  for: {{ $rule.for }}
+  {{- end }}
+  {{- $annotations := dict "summary" $rule.summary "description" (include "quorate.ruleText" (list $rule.description $rule $group)) }}
+  {{- with $values.runbookUrl }}
+  {{- $_ := set $annotations "runbook_url" (printf "%s#quorate%s" . (lower $rule.alert)) }}
+  {{- end }}
+  {{- $own := get $values.alerts $rule.alert | default dict }}
+  {{- $labels := mergeOverwrite (dict "severity" $rule.severity) (default dict $values.alertLabels) (pick $own "severity") }}
+  labels: {{- mergeOverwrite $labels (default dict $own.labels) $group.labels | toYaml | nindent 4 }}
+  annotations:
+    {{- range $name, $text := mergeOverwrite $annotations (default dict $values.alertAnnotations) (default dict $own.annotations) }}
+    {{ quote $name }}: {{ quote $text }}
+    {{- end }}
+{{- end -}}
+
+{{/* Refuses settings of alerts that would be ignored, or never let an alert clear. Takes prometheusRule.alerts and the rules. */}}
+{{- define "quorate.guardAlerts" -}}
+{{- $known := dict -}}
+{{- range index . 1 }}{{ $_ := set $known .alert . }}{{ end -}}
+{{- range $name, $own := index . 0 -}}
+{{- if not (hasKey $known $name) -}}
+{{- fail (printf "quorate: prometheusRule.alerts has %s, and there is no such alert: there are %s" $name (keys $known | sortAlpha | join ", ")) -}}
+{{- end -}}
+{{- range $key, $value := pick (default dict $own) "threshold" "window" -}}
+{{- $setting := printf "quorate: prometheusRule.alerts.%s.%s=%v" $name $key $value -}}
+{{- $milliseconds := include "quorate.milliseconds" (toString $value) | int64 -}}
+{{- if not (hasKey (get $known $name) $key) -}}
+{{- fail (printf "%s: this alert has no %s; `for` sets how long it waits" $setting $key) -}}
+{{- else if and (eq $key "threshold") (le (float64 $value) 0.0) -}}
+{{- fail (printf "%s: the alert would never clear; take a number above 0" $setting) -}}
+{{- else if and (eq $key "window") (or (lt $milliseconds 10000) (gt $milliseconds 86400000)) -}}
+{{- fail (printf "%s: events are counted in steps of 5s; take 10s to 24h" $setting) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The alerts of the release's election or set, and those of the pods that `quorate inject` made its candidates. */}}
+{{- define "quorate.ruleGroups" -}}
+{{- $values := .Values.prometheusRule -}}
+{{- $rules := .Files.Get "files/alerts.yaml" | fromYamlArray -}}
+{{- include "quorate.guardAlerts" (list $values.alerts $rules) -}}
+{{- $election := include "quorate.election" . -}}
+{{- $matched := $election | replace "\\" "\\\\" | replace "\"" "\\\"" -}}
+{{/* Empty if the number is not known. */}}
+{{- $replicas := include "quorate.replicas" . -}}
+{{- $groups := list (dict "name" (printf "quorate.%s" $election) "scope" (printf `election="%s"` $matched) "labels" dict
+      "variant" (empty .Values.elections | ternary "" "several") "replicas" $replicas) -}}
+{{- $injected := dig "injected" "auto" $values | toString -}}
+{{- if or (eq $injected "true") (and (eq $injected "auto") (eq $replicas "0")) -}}
+{{- $scope := printf `namespace="%s",quorate_dev_release="%s",election!="%s"` .Release.Namespace .Release.Name $matched -}}
+{{- $groups = append $groups (dict "name" (printf "quorate-injected.%s" .Release.Name) "scope" $scope
+      "labels" (dict "quorate_dev_release" .Release.Name) "variant" "injected" "replicas" "") -}}
+{{- end -}}
+{{- range $index, $group := $groups }}
+{{- $_ := set $group "ttl" (include "quorate.ttl" $ | int64) }}
+{{- if $index }}{{ "\n" }}{{ end -}}
+- name: {{ quote $group.name }}
+  rules:
+    {{- range $rule := $rules }}
+    {{- $own := get $values.alerts $rule.alert | default dict }}
+    {{- $rule = mergeOverwrite (deepCopy $rule) (get $rule $group.variant | default dict | deepCopy) (pick $own "threshold" "window" "for") }}
+    {{- if $own.for }}{{ $_ := unset $rule "forTtls" }}{{ end }}
+    {{- $least := get (dict "pods" 1 "standbys" 2) (default "" $rule.needs) | int }}
+    {{- if dig "enabled" (or (not $group.replicas) (ge (int $group.replicas) $least)) $own }}
+    {{- include "quorate.rule" (list $values $rule $group) | trim | nindent 4 }}
+    {{- end }}
+    {{- end }}
 {{- end }}
 {{- end -}}

@@ -1,0 +1,55 @@
+# Tests of the alerts of the release `release` in the namespace `n` with replicas=0, whose candidates come from `quorate inject`;
+# promtool runs them. Their churn is in alerts_churn.rs.
+rule_files: [rules.yaml]
+evaluation_interval: 1m
+tests:
+  - name: without pods of its own nothing fires, whatever other releases do
+    interval: 1m
+    input_series:
+      - {series: 'quorate_observed_leader{namespace="n",quorate_dev_release="other",election="x",pod="a"}', values: '0x20'}
+      - {series: 'quorate_observed_leader{namespace="m",quorate_dev_release="release",election="y",pod="a"}', values: '0x20'}
+      - {series: 'up{namespace="m",quorate_dev_release="release",pod="a"}', values: '0x20'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS[1h])', eval_time: 20m, exp_samples: []}
+
+  - name: one of two Deployments has no leader
+    interval: 1m
+    input_series:
+      - {series: 'quorate_observed_leader{namespace="n",quorate_dev_release="release",election="billing",pod="a"}', values: '0x5'}
+      - {series: 'quorate_observed_leader{namespace="n",quorate_dev_release="release",election="mail",pod="b"}', values: '1x5'}
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: QuorateNoLeader
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: n, election: billing, quorate_dev_release: release}
+            exp_annotations:
+              summary: Nobody leads.
+              description: No candidate of n/billing has seen a leader for a minute or longer.
+
+  - name: one Deployment has lost its standby; another has one replica, and two during a rollout
+    interval: 1m
+    input_series:
+      - {series: 'quorate_is_leader{namespace="n",quorate_dev_release="release",election="billing",pod="a"}', values: '1x20'}
+      - {series: 'quorate_is_leader{namespace="n",quorate_dev_release="release",election="billing",pod="b"}', values: '0x6 stale'}
+      - {series: 'quorate_is_leader{namespace="n",quorate_dev_release="release",election="mail",pod="c"}', values: '1x2 stale'}
+      - {series: 'quorate_is_leader{namespace="n",quorate_dev_release="release",election="mail",pod="d"}', values: '_ 0 0 1x17'}
+    promql_expr_test:
+      - expr: 'group by (alertname, election) (count_over_time(ALERTS{alertstate="firing"}[1h]))'
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="QuorateNoStandby",election="billing"}', value: 1}]
+
+  - name: no pod of one Deployment responds, until it is deleted
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="my-billing-5d4f6b7c8d-x2k9q"}', values: '0x8 stale'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="mail-0"}', values: '0x10'}
+      - {series: 'up{namespace="n",quorate_dev_release="release",pod="mail-1"}', values: '1x10'}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: QuorateMetricsAbsent
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: n, workload: my-billing, quorate_dev_release: release}
+            exp_annotations:
+              summary: No candidate is scraped.
+              description: No pod of n/my-billing can be scraped, so no other alert can fire for its election.
+      - {eval_time: 10m, alertname: QuorateMetricsAbsent}
