@@ -3,9 +3,11 @@
 mod child;
 mod commands;
 mod follow;
+mod hold;
 mod link;
 mod program;
 mod roles;
+mod slots;
 
 use std::ffi::{OsStr, OsString};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -25,7 +27,7 @@ use quorate_supervisor::gate::runner::{
 use quorate_supervisor::guardian::{DeadlineSender, Isolation, Task};
 use quorate_supervisor::processes;
 
-use super::flags::{ConfigFlags, time};
+use super::flags::{ConfigFlags, positive, time};
 use super::health_flags::HealthFlags;
 use super::{Exit, Supervision, interpreter, output, supervision};
 
@@ -65,6 +67,20 @@ pub(super) struct ExecArguments {
         value_parser = time
     )]
     hold_at_least: Duration,
+    /// Stop the command after this time, and kill it timing.stopGrace later, so that work that hangs does not keep the
+    /// lease. It then counts as having ended with 124 [default: never]
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
+    hold_at_most: Option<Duration>,
+    #[arg(
+        long,
+        help = "Let up to N processes run the command at a time, 1 to 64. Each has a slot of its own, from 0 to N - 1, \
+                which the command finds in QUORATE_SLOT",
+        default_value = "1",
+        allow_hyphen_values = true,
+        value_name = "N",
+        value_parser = slots::limit
+    )]
+    limit: usize,
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once; auto: if
     /// one can be made, and shows no more of /proc than this process sees
     #[arg(long, value_enum, default_value_t = Namespace::Auto)]
@@ -110,6 +126,10 @@ Examples:
   /usr/local/bin/quorate exec --election nightly --acquire-timeout 0 \\
     --on-exit exit --hold-at-least 1m -- /usr/local/bin/report
 
+  # at most three exports at a time, each for an hour at most
+  quorate exec --election export --limit 3 --hold-at-most 1h \\
+    --on-exit exit -- ./export
+
   # a worker for each of 64 shards, spread over the machines that run this
   quorate exec --config quorate.yaml --election=shard-{0..63} \\
     -- ./worker --shard {election}
@@ -122,7 +142,7 @@ Examples:
   quorate exec --config quorate.yaml \\
     --health-http http://localhost:8080/healthz -- ./worker
 
-The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_IDENTITY, QUORATE_ADDRESS and, where there is one, \
+The command finds QUORATE_TERM, QUORATE_ELECTION, QUORATE_SLOT, QUORATE_IDENTITY, QUORATE_ADDRESS and, where there is one, \
 QUORATE_STATUS_FILE in its environment. Pass the term to whatever you write to, and let it refuse smaller ones.
 
 When leadership ends the command gets the stop signal, and is killed with everything it has started before anybody \
@@ -132,7 +152,7 @@ If the command ends within timing.drainTimeout after one of them, exec ends too 
 command SIGHUP and SIGQUIT end exec.
 
 A command that ends by itself is run again, after its leader has handed over. With --on-exit exit, and after SIGTERM, exec \
-ends with the command's code (125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \
+ends with the command's code (124: stopped by --hold-at-most, 125: Quorate's launcher failed, 126: cannot be run, 127: not found, 128 + n: by signal n). It \
 ends with 75 if it was not elected in time or leadership was lost, and with 69 if no quorum of voters answered in \
 that time.";
 
@@ -149,8 +169,12 @@ pub(super) fn execute(
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
     let is_set = loaded.config.election_set.is_some();
-    let refusal = commands::refusal(arguments).filter(|_| is_set);
-    if let Some(sentence) = refusal.or_else(|| roles::refusal(arguments)) {
+    let refusal = commands::refusal(arguments)
+        .filter(|_| is_set)
+        .or_else(|| roles::refusal(arguments))
+        .or_else(|| hold::refusal(arguments))
+        .or_else(|| slots::refusal(arguments, &loaded.config));
+    if let Some(sentence) = refusal {
         output::print_error(sentence);
         return Ok(Exit::Configuration);
     }
@@ -168,8 +192,11 @@ pub(super) fn execute(
     // The command must not inherit an ignored stop signal.
     processes::unignore(arguments.stop_signal).context("--stop-signal cannot be used")?;
     let isolation = choose_isolation(arguments.pid_namespace)?;
-    let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
+    let (mut config, _written_at_the_end) = quorate_agent::begin(loaded)?;
     supervision::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
+    if arguments.limit > 1 {
+        config.election_set = Some(slots::elections(&config.election, arguments.limit));
+    }
     let is_lock = arguments.acquire_timeout.is_some();
     quorate_agent::campaign(
         &config,
@@ -180,6 +207,8 @@ pub(super) fn execute(
             let plan = plan(&config, arguments, isolation, address);
             if is_set {
                 commands::extension(plan, config.log, shutdown)
+            } else if arguments.limit > 1 {
+                Ok(slots::extension(plan, &config.election, arguments, deadline_sender, shutdown))
             } else {
                 Ok(single_extension(plan, arguments, deadline_sender))
             }
@@ -221,6 +250,7 @@ fn exit(outcome: ExecOutcome, on_exit: WhenExited, conflict_code: Option<u8>) ->
         ExecOutcome::ShutDown => Exit::Success,
         ExecOutcome::Command(ended) => Exit::Command(ended.code),
         ExecOutcome::NotElected(Obstacle::Holder) => conflict_code.map_or(Exit::NotElected, Exit::Command),
+        ExecOutcome::NotElected(Obstacle::Itself) => Exit::Configuration,
         ExecOutcome::NotElected(Obstacle::NoQuorum) => Exit::NoQuorum,
         ExecOutcome::NotElected(Obstacle::Other) | ExecOutcome::Lost => Exit::NotElected,
     }
@@ -285,6 +315,7 @@ fn plan(
         isolation,
         watchdog: watchdog(config),
         hold_at_least: arguments.hold_at_least,
+        hold_at_most: arguments.hold_at_most,
         health: health.check(),
         backoffs: Backoffs::new(health.backoff),
     }

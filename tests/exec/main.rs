@@ -11,6 +11,7 @@ mod guarded;
 mod harness;
 mod health;
 mod jobs;
+mod limits;
 mod roles;
 mod set_options;
 mod several;

@@ -20,6 +20,8 @@ const PREFIX: &str = "QUORATE_";
 
 /// Variables that `quorate exec` passes to its command and that belong to no key. At least one of them is always set.
 const HANDED_TO_WORK: [&str; 2] = ["QUORATE_TERM", "QUORATE_ADDRESS"];
+/// Further variables that it passes, and that belong to no key.
+const ALSO_HANDED_TO_WORK: [&str; 2] = ["QUORATE_SLOT", "QUORATE_HELD"];
 /// Keys whose variables it passes to its command with another meaning.
 const WEAK_IN_WORK: [&str; 2] = ["election", "identity"];
 const IGNORED_IN_WORK: &str = "statusFile";
@@ -114,7 +116,9 @@ fn warning(name: &str) -> Option<String> {
 
 fn is_injected(name: &str) -> bool {
     let is_key = || KEYS.iter().any(|key| keys::environment_name(key.path) == name);
-    HANDED_TO_WORK.contains(&name) || ((name.contains("_SERVICE_") || name.contains("_PORT")) && !is_key())
+    HANDED_TO_WORK.contains(&name)
+        || ALSO_HANDED_TO_WORK.contains(&name)
+        || ((name.contains("_SERVICE_") || name.contains("_PORT")) && !is_key())
 }
 
 /// Joins voters that were written one a line by commas, and removes the line end after passwords from Secrets.
@@ -141,6 +145,8 @@ mod tests {
             "QUORATE_VOTER_0_SERVICE_HOST",
             "QUORATE_TERM",
             "QUORATE_ADDRESS",
+            "QUORATE_SLOT",
+            "QUORATE_HELD",
             "QUORATE_IDENTITY",
             "QUORATE_CONFIG",
             "PATH",

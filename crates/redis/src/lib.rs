@@ -47,7 +47,7 @@ pub use self::error::{VoterError, VoterErrorKind};
 pub use self::inspection::Inspection;
 pub use self::naming::{
     InvalidText, MOST_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
-    is_dns_label, object_name, slot_name,
+    is_dns_label, object_name, slot_name, without_slot,
 };
 pub use self::notes::{
     LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,

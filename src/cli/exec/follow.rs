@@ -123,6 +123,7 @@ impl Follower {
             shutdown: shutdown.clone(),
             // The receiver is dropped only when the process exits.
             reporter: Box::new(move |report| _ = sender.send(report)),
+            slots: None,
         };
         // For this thread, and for the command's thread, which it starts.
         plan.task.nice = processes::raise_priority();

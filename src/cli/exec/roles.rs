@@ -51,6 +51,11 @@ pub(super) fn refusal(arguments: &ExecArguments) -> Option<&'static str> {
             !arguments.hold_at_least.is_zero(),
             "--hold-at-least: it is for jobs, and not for a command that can be promoted",
         ),
+        (
+            arguments.hold_at_most.is_some(),
+            "--hold-at-most: it is for jobs, and not for a command that can be promoted",
+        ),
+        (arguments.limit > 1, "--limit: only the leader's command is promoted, and there is one leader"),
     ];
     is_given.into_iter().find_map(|(is_given, sentence)| is_given.then_some(sentence))
 }

@@ -34,6 +34,12 @@ pub fn slot_name(checked_name: &str, slot: usize) -> String {
     if slot == 0 { checked_name.to_owned() } else { format!("{checked_name}\u{a0}#{slot}") }
 }
 
+/// The name that the user gave: the inverse of [`slot_name`].
+#[must_use]
+pub fn without_slot(election: &str) -> &str {
+    election.split_once('\u{a0}').map_or(election, |(name, _)| name)
+}
+
 /// Checks an election's name and returns it in composed characters (NFC): some programs write `é` as `e` and an accent,
 /// which looks the same.
 ///

@@ -152,9 +152,11 @@ impl Seats {
             changes: Changes::default(),
         };
         for (SeatId { election, .. }, seat) in &mut self.all {
-            if named.contains(election.as_str()) {
+            // The pause of a name is one of all its slots.
+            let name = quorate_redis::without_slot(election);
+            if named.contains(name) {
                 decision.outlook.may_change = true;
-                let (pause, switchover) = (requests.pause(election, now), requests.switchover(election, now));
+                let (pause, switchover) = (requests.pause(name, now), requests.switchover(election, now));
                 decision.apply(election, seat, pause.as_ref(), switchover);
             } else {
                 decision.apply(election, seat, pause_of_all.as_ref(), None);

@@ -12,10 +12,12 @@ mod cleanup;
 mod keeping;
 mod leading;
 mod lease;
+mod nesting;
 mod policy;
 mod promotable;
 mod report;
 mod roles;
+mod slots;
 mod stopping;
 mod work;
 
@@ -28,6 +30,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_proto::{Moment, Term};
+use quorate_redis::without_slot;
 use quorate_runtime::{Alarm, CandidateControl, ElectionHandle, MetricsSink, Resigner};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
@@ -47,6 +50,7 @@ pub use acquire::{Acquire, Obstacle};
 pub use policy::Backoffs;
 pub use report::Report;
 pub use roles::Roles;
+pub use slots::{Slots, SlotsBuilder};
 
 /// The placeholder for the election's name in the command and the health URL of a set.
 pub const ELECTION: &str = "{election}";
@@ -97,6 +101,8 @@ pub struct CommandPlan {
     pub watchdog: Watchdog,
     /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.
     pub hold_at_least: Duration,
+    /// How long the command may run for one term.
+    pub hold_at_most: Option<Duration>,
     /// The health check.
     pub health: Option<Check>,
     /// The pauses after the command has ended or was unhealthy.
@@ -159,6 +165,8 @@ pub struct ElectionLink {
     pub shutdown: CancellationToken,
     /// Passes a report to the election. Must not block.
     pub reporter: Box<dyn Fn(Report) + Send>,
+    /// With `--limit`: all slots. The lease to follow is then that of the slot that was won.
+    pub slots: Option<Slots>,
 }
 
 /// Why `exec` ends.
@@ -186,7 +194,12 @@ pub fn start(
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     context.expect_command(&plan);
     let (handle, shutdown) = (context.handle.clone(), context.shutdown.clone());
-    let link = ElectionLink { handle, shutdown, reporter: Box::new(move |report| context.apply(report)) };
+    let link = ElectionLink {
+        handle,
+        shutdown,
+        reporter: Box::new(move |report| context.apply(report)),
+        slots: None,
+    };
     start_linked(plan, link, deadline_sender)
 }
 
@@ -220,6 +233,7 @@ struct Runner {
     plan: CommandPlan,
     handle: ElectionHandle,
     reporter: Box<dyn Fn(Report) + Send>,
+    slots: Option<Slots>,
     shutdown: CancellationToken,
     orders: mpsc::Receiver<GateCommand>,
     forwards: Forwards,
@@ -244,7 +258,7 @@ impl Runner {
         orders: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
-        let ElectionLink { handle, shutdown, reporter } = link;
+        let ElectionLink { handle, shutdown, reporter, slots } = link;
         Ok(Self {
             children: Children::new()?,
             fence: Fence::new(plan.watchdog, deadline_sender)?,
@@ -257,6 +271,7 @@ impl Runner {
             plan,
             handle,
             reporter,
+            slots,
             shutdown,
             orders,
         })
@@ -278,13 +293,19 @@ impl Runner {
     /// Waits until this candidate leads; no command runs meanwhile. `None`: the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
         let CommandPlan { acquire, hold_at_least, .. } = self.plan;
-        let mut given_up = Box::pin(acquire::given_up(acquire, hold_at_least, self.handle.clone()));
+        let handles = self.slots.as_ref().map_or_else(|| vec![self.handle.clone()], Slots::handles);
+        let mut given_up = Box::pin(acquire::given_up(acquire, hold_at_least, handles));
         loop {
             let is_campaigning = self.outcome.is_none() && !self.shutdown.is_cancelled();
             tokio::select! {
                 biased;
                 order = self.orders.recv() => match order? {
-                    GateCommand::Open(term) if is_campaigning => return Some(term),
+                    GateCommand::Open(term) if is_campaigning => {
+                        if let Some(slots) = &self.slots {
+                            self.handle = slots.won().1;
+                        }
+                        return Some(term);
+                    }
                     // `Close` follows at once.
                     GateCommand::Open(_) => {}
                     GateCommand::Close(_, done) => drop(done.send(())),
@@ -316,7 +337,10 @@ impl Runner {
     fn environment(&self, term: Option<Term>) -> Environment {
         let mut environment = self.plan.environment.clone();
         let election = &self.handle.candidate_info().election;
-        environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
+        let (name, slot) = (without_slot(election), self.slots.as_ref().map_or(0, |slots| slots.won().0));
+        environment.push(("QUORATE_ELECTION".to_owned(), Some(name.into())));
+        environment.push(("QUORATE_SLOT".to_owned(), Some(slot.to_string().into())));
+        environment.extend(term.map(|term| nesting::variable(election, term)));
         environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
         environment
     }

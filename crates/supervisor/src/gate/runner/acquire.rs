@@ -7,6 +7,8 @@ use quorate_proto::{Now, Term, whole_ms};
 use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus};
 use serde::{Deserialize, Serialize};
 
+use super::nesting::{self, OuterLeases};
+
 /// Between two checks whether another candidate leads. An election takes less than a millisecond.
 const LOOK: Duration = Duration::from_millis(2);
 
@@ -22,6 +24,8 @@ const OLDEST_OF_THIS_RUN: Duration = Duration::from_secs(50);
 pub enum Obstacle {
     /// Another candidate or client holds the lease.
     Holder,
+    /// The `exec` whose command has started this one holds the lease, so the wait would never end.
+    Itself,
     /// Fewer than a quorum of voters answer.
     NoQuorum,
     /// Anything else, such as a pause: nobody is known to do the work.
@@ -39,42 +43,66 @@ pub enum Acquire {
     Within(Duration),
 }
 
-/// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`.
-pub(super) async fn given_up(acquire: Acquire, hold: Duration, handle: ElectionHandle) -> Obstacle {
-    let Acquire::Within(limit) = acquire else { return std::future::pending().await };
-    let ttl = handle.candidate_info().ttl;
-    let Now { at: begun, wall_us: begun_wall_us, .. } = clock::now();
-    loop {
-        tokio::time::sleep(limit.saturating_sub(clock::now().at.observer_elapsed(begun)).max(LOOK)).await;
-        let now = clock::now();
-        let waited = now.at.observer_elapsed(begun);
-        if waited < limit || handle.holds(now.at) {
-            continue;
+/// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`. `slots` has the
+/// election, or each of those of which any one will do.
+pub(super) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<ElectionHandle>) -> Obstacle {
+    let (begun, outer) = (clock::now(), OuterLeases::inherited());
+    let limit = match acquire {
+        Acquire::Within(limit) => limit,
+        Acquire::Forever => Duration::MAX,
+    };
+    let waited = || clock::now().at.observer_elapsed(begun.at);
+    let is_over = async {
+        loop {
+            tokio::time::sleep(limit.saturating_sub(waited()).max(LOOK)).await;
+            if slots.iter().all(|handle| is_decided(handle, limit, waited())) {
+                break;
+            }
         }
-        let snapshot = handle.snapshot(now);
-        let is_standing = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
-        // A voter or a name service may only be slow at first, and giving up then would skip a nightly job.
-        let is_patient = waited > ttl / 2;
-        let is_heard =
-            is_patient || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
-        // If only the leader's ttl does not fit, keep waiting: that leader may have crashed.
-        let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
-        // Voters report that they are held a moment before the holder is known.
-        let is_taken = handle.is_taken()
-            && (handle.leader(now.at).is_some()
-                || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
-        let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && handle.inert_reason().is_none();
-        let is_decided = is_taken
-            || has_waited
-            || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
-            || is_patient && answering(&snapshot) < snapshot.quorum;
-        if is_standing && is_decided {
-            break;
-        }
+    };
+    let is_nested = tokio::select! {
+        () = outer.seen_to_hold(&slots) => true,
+        () = is_over => outer.hold(&slots),
+    };
+    if let Some(first) = slots.first().filter(|_| is_nested) {
+        nesting::log_refusal(&first.candidate_info().election);
+        // With a limit the wait would have ended in the same way, only later.
+        return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
     }
+    let mut obstacles = slots.iter().map(|handle| explain(handle, begun.wall_us, hold));
+    obstacles.find(|obstacle| *obstacle != Obstacle::Holder).unwrap_or(Obstacle::Holder)
+}
+
+/// Whether there is no reason to wait for this election any longer.
+fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> bool {
+    let (ttl, now) = (handle.candidate_info().ttl, clock::now());
+    if waited < limit || handle.holds(now.at) {
+        return false;
+    }
+    let snapshot = handle.snapshot(now);
+    let is_standing = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
+    // A voter or a name service may only be slow at first, and giving up then would skip a nightly job.
+    let is_patient = waited > ttl / 2;
+    let is_heard = is_patient || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
+    // If only the leader's ttl does not fit, keep waiting: that leader may have crashed.
+    let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
+    // Voters report that they are held a moment before the holder is known.
+    let is_taken = handle.is_taken()
+        && (handle.leader(now.at).is_some()
+            || snapshot.voter.iter().any(|voter| voter.foreign_key.is_some()));
+    let has_waited = waited > limit + ttl * TTLS_TO_DECIDE && handle.inert_reason().is_none();
+    let is_decided = is_taken
+        || has_waited
+        || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
+        || is_patient && answering(&snapshot) < snapshot.quorum;
+    is_standing && is_decided
+}
+
+/// Logs why this candidate was not elected.
+fn explain(handle: &ElectionHandle, begun_wall_us: u64, hold: Duration) -> Obstacle {
     let now = clock::now();
     let snapshot = handle.snapshot(now);
-    let obstacle = log_obstacle(&handle, &snapshot, now);
+    let obstacle = log_obstacle(handle, &snapshot, now);
     if let Some(leader) = snapshot.leader.as_ref().filter(|_| obstacle == Obstacle::Holder)
         && let Some(age) = age_of_earlier_run(leader.term, begun_wall_us, hold)
     {
@@ -173,7 +201,8 @@ mod tests {
         for voter in 0..3 {
             handle.set_voter(voter, held(LeaseKey::Holders { left: TTL }));
         }
-        let mut waiting = Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, handle.clone()));
+        let mut waiting =
+            Box::pin(given_up(Acquire::Within(Duration::ZERO), Duration::ZERO, vec![handle.clone()]));
         assert!(tokio::time::timeout(LOOK * 50, &mut waiting).await.is_err(), "it would not say why");
         handle.set_voter(0, held(LeaseKey::Foreign { left: Some(TTL) }));
         assert_eq!(waiting.await, Obstacle::Holder);

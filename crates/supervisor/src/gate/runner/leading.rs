@@ -17,6 +17,9 @@ use crate::gate::health::Check;
 use crate::guardian::{Isolation, Task, work_command};
 use crate::processes::ProcessExit;
 
+/// The exit code of a command that `--hold-at-most` has stopped, as `timeout` has it.
+const OVERDUE: ProcessExit = ProcessExit { code: 124, signal: None };
+
 pub(super) struct CommandExit {
     pub(super) ended: ProcessExit,
     /// Why it was stopped; `None`: it ended by itself.
@@ -34,6 +37,8 @@ struct Leading {
     /// When the work is killed, once it has to end.
     limit: Option<Limit>,
     reason: Option<EndReason>,
+    /// The end of `--hold-at-most`, until it has passed.
+    due: Option<Moment>,
 }
 
 impl Runner {
@@ -111,7 +116,13 @@ impl Runner {
         tracing::info!(%election, term, pid = child.pid.as_raw(), "command started");
         self.has_started = true;
         let work = ProcessTree::new(child, Some(term), now);
-        Some(Leading { lease, work, limit: None, reason: None })
+        Some(Leading {
+            lease,
+            work,
+            limit: None,
+            reason: None,
+            due: self.plan.hold_at_most.map(|longest| now.plus(longest)),
+        })
     }
 
     /// Applies renewals, and stops or kills the work when its deadlines have passed.
@@ -126,6 +137,9 @@ impl Runner {
             && let Some((reason, limit)) = self.check_soft_deadline(&mut leading.lease, now)
         {
             self.stop(leading, reason, limit);
+        }
+        if leading.due.take_if(|due| !now.at.is_before(*due)).is_some() {
+            self.stop_overdue(leading, now.at);
         }
         leading.work.ask_leftovers(self.plan.task.stop_signal);
         let claim = &leading.lease.claim;
@@ -144,9 +158,24 @@ impl Runner {
         if leading.reason.is_none() && leading.work.end.is_none() {
             tracing::info!(election = %self.handle.candidate_info().election, reason = end_word(reason), "stopping the work");
             leading.reason = Some(reason);
+            if !leading.work.is_overdue {
+                leading.work.ask_to_stop(self.plan.task.stop_signal);
+            }
+        }
+        leading.limit_by(limit);
+    }
+
+    /// Stops a command that has run for `--hold-at-most`: it counts as one that has failed. Work that is being stopped
+    /// already only gets less time.
+    fn stop_overdue(&self, leading: &mut Leading, now: Moment) {
+        if leading.limit.is_none() {
+            tracing::warn!(election = %self.handle.candidate_info().election, term = leading.lease.term,
+                hold_at_most_ms = self.plan.hold_at_most.map(whole_ms),
+                "stopping the command: it has run for as long as --hold-at-most allows");
+            leading.work.is_overdue = true;
             leading.work.ask_to_stop(self.plan.task.stop_signal);
         }
-        leading.limit = Some(leading.limit.map_or(limit, |before| before.and(limit)));
+        leading.limit_by(Limit::after(now, self.plan.task.stop_grace));
     }
 
     fn handle_command(&mut self, leading: &mut Leading, order: Option<GateCommand>) {
@@ -192,12 +221,12 @@ impl Runner {
     ) -> CommandExit {
         self.lower_fence();
         let now = clock::now().at;
-        let ended = work.end.unwrap_or_else(ProcessExit::unknown);
+        let ended = if work.is_overdue { OVERDUE } else { work.end.unwrap_or_else(ProcessExit::unknown) };
         let was_killed = work.was_killed();
         let how = match (was_killed, reason) {
             (true, _) => WorkEnd::Killed,
-            (false, Some(_)) => WorkEnd::Stopped,
-            (false, None) => WorkEnd::Exited,
+            (false, None) if !work.is_overdue => WorkEnd::Exited,
+            (false, _) => WorkEnd::Stopped,
         };
         let (election, term) = (&self.handle.candidate_info().election, lease.map(|lease| lease.term));
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
@@ -212,15 +241,17 @@ impl Runner {
         let lasted = now.observer_elapsed(work.begun);
         let ending = CommandExit { ended, reason, was_signalled, was_killed, lasted };
         if let Some(term) = term.filter(|_| self.plan.on_exit == OnExit::Exit) {
-            self.report_job(term, &ending);
+            self.report_job(term, &ending, work.is_overdue);
         }
         ending
     }
 
     /// Reports for the history how a command ended that is not run again. A service that was stopped is no news.
-    fn report_job(&self, term: Term, ending: &CommandExit) {
+    fn report_job(&self, term: Term, ending: &CommandExit, is_overdue: bool) {
         let code = ending.ended.code;
-        if ending.reason.is_none() && !ending.was_signalled {
+        if is_overdue {
+            self.report(Report::JobEnded(term, JobEnd::Interrupted));
+        } else if ending.reason.is_none() && !ending.was_signalled {
             self.report(Report::JobEnded(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed }));
         } else if self.plan.is_job() {
             tracing::warn!(election = %self.handle.candidate_info().election, term, code,
@@ -240,11 +271,16 @@ impl Runner {
 impl Leading {
     /// When to check the deadlines again, at the latest.
     fn wake(&self, now: Moment) -> Moment {
-        match self.limit {
+        let wake = match self.limit {
             _ if self.work.was_killed() => now.plus(SWEEP_PAUSE),
             Some(limit) => limit.instant(&self.lease.claim),
             None => self.lease.claim.soft,
-        }
+        };
+        self.due.map_or(wake, |due| due.earliest(wake))
+    }
+
+    fn limit_by(&mut self, limit: Limit) {
+        self.limit = Some(self.limit.map_or(limit, |before| before.and(limit)));
     }
 }
 

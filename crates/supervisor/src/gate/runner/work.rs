@@ -25,6 +25,8 @@ pub(super) struct ProcessTree {
     ended: oneshot::Receiver<ProcessExit>,
     /// How the command itself ended. Processes that it started may be left.
     pub(super) end: Option<ProcessExit>,
+    /// It was asked to stop because `--hold-at-most` has passed.
+    pub(super) is_overdue: bool,
     ended_at: Moment,
     asked_leftovers: bool,
     killed: Option<Moment>,
@@ -43,6 +45,7 @@ impl ProcessTree {
             begun: now,
             ended,
             end: None,
+            is_overdue: false,
             ended_at: now,
             asked_leftovers: false,
             killed: None,
@@ -64,10 +67,10 @@ impl ProcessTree {
         self.killed.is_some()
     }
 
-    /// True once: when the command has ended, and processes that it left behind have not exited after their kill.
+    /// True once: when the command has ended or is overdue, and its processes have not exited after their kill.
     pub(super) fn becomes_stuck(&mut self, now: Moment) -> bool {
         let is_late = self.killed.is_some_and(|killed| now.observer_elapsed(killed) > SETTLE_TIME);
-        self.end.is_some() && is_late && !std::mem::replace(&mut self.is_stuck, true)
+        (self.end.is_some() || self.is_overdue) && is_late && !std::mem::replace(&mut self.is_stuck, true)
     }
 
     pub(super) fn ask_to_stop(&mut self, stop_signal: Signal) {

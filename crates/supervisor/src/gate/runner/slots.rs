@@ -1,0 +1,237 @@
+//! One command for any one of several elections: the slots of `exec --limit`.
+//!
+//! Promise: the runner's gate is open for at most one slot, whose lease is released only after that gate has closed. A
+//! second slot that is won meanwhile is released at once. The rest only decides for which slots to campaign: for one
+//! more whenever all that were tried are held. A process that asked for all at once would hold every free slot for a
+//! moment, and other processes would give up.
+
+use std::convert::Infallible;
+use std::io;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_redis::slot_name;
+use quorate_runtime::{BoxFuture, ElectionHandle, Phase};
+use tokio::sync::{Notify, oneshot};
+use tokio_util::sync::CancellationToken;
+
+use super::{CommandPlan, ElectionLink, ExecOutcome, Report, RunnerContext, start_linked};
+use crate::gate::{Gate, GateKind};
+use crate::guardian::DeadlineSender;
+
+/// Between two checks whether to campaign for another slot. Not while the command runs, or all slots are awaited.
+const LOOK: Duration = Duration::from_millis(5);
+
+/// The elections of all slots. Clones share them.
+#[derive(Clone)]
+pub struct Slots {
+    /// In the order of the slots.
+    all: Arc<[RunnerContext]>,
+    choice: Arc<Choice>,
+}
+
+/// Collects the elections of the slots, which begin one by one.
+pub struct SlotsBuilder {
+    name: String,
+    contexts: Vec<Option<RunnerContext>>,
+    choice: Arc<Choice>,
+    /// The runner ends when its gate is dropped, so [`Slots`], which the runner has, must not keep it.
+    running: Arc<Mutex<Option<Running>>>,
+}
+
+struct Running {
+    gate: Box<dyn Gate>,
+    slots: Slots,
+}
+
+struct Choice {
+    state: Mutex<State>,
+    closed: Notify,
+}
+
+struct State {
+    /// For each slot, whether this process campaigns for it.
+    is_wanted: Vec<bool>,
+    /// The slot for which the runner's gate was opened last.
+    won: usize,
+    /// That gate has not closed yet.
+    is_open: bool,
+}
+
+struct SlotGate {
+    slot: usize,
+    running: Arc<Mutex<Option<Running>>>,
+    /// The present leadership of this slot has opened the runner's gate.
+    has_opened: bool,
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Slots {
+    /// For the slots 0 to `limit` − 1 of this name.
+    #[must_use]
+    pub fn builder(name: &str, limit: usize) -> SlotsBuilder {
+        let state = Mutex::new(State { is_wanted: vec![false; limit], won: 0, is_open: false });
+        SlotsBuilder {
+            name: name.into(),
+            contexts: std::iter::repeat_with(|| None).take(limit).collect(),
+            choice: Arc::new(Choice { state, closed: Notify::new() }),
+            running: Arc::default(),
+        }
+    }
+
+    /// Decides for which slots the process campaigns, until it ends.
+    pub async fn campaign(&self, shutdown: &CancellationToken) -> Infallible {
+        while !shutdown.is_cancelled() {
+            if self.want_more(clock::now().at) {
+                tokio::time::sleep(LOOK).await;
+            } else {
+                self.choice.closed.notified().await;
+            }
+        }
+        std::future::pending().await
+    }
+
+    /// Campaigns for further slots if others hold all that are wanted. Returns whether that may have to be repeated.
+    fn want_more(&self, now: Moment) -> bool {
+        let mut state = lock(&self.choice.state);
+        if state.is_open {
+            return false;
+        }
+        // After a handover the pause of that slot applies to all.
+        let is_hopeless =
+            |handle: &ElectionHandle| is_held(handle, now) && handle.phase(now) != Phase::Resigned;
+        if self
+            .all
+            .iter()
+            .zip(&state.is_wanted)
+            .all(|(slot, is_wanted)| !is_wanted || is_hopeless(&slot.handle))
+        {
+            for (slot, is_wanted) in self.all.iter().zip(&mut state.is_wanted).filter(|(_, wanted)| !**wanted)
+            {
+                *is_wanted = true;
+                slot.control.campaign();
+                if !is_held(&slot.handle, now) {
+                    break;
+                }
+            }
+        }
+        state.is_wanted.contains(&false)
+    }
+
+    /// Whether the command may run for this slot, which has just been won. Stops the campaigns that are not needed.
+    fn choose(&self, won: usize) -> bool {
+        let mut state = lock(&self.choice.state);
+        let is_chosen = !state.is_open && state.is_wanted[won];
+        if is_chosen {
+            (state.won, state.is_open) = (won, true);
+        }
+        let is_spare = |slot: &usize| if is_chosen { *slot != won } else { *slot == won };
+        for slot in (0..self.all.len()).filter(is_spare) {
+            state.is_wanted[slot] = false;
+            self.all[slot].control.stop_campaigning();
+        }
+        is_chosen
+    }
+
+    fn report(&self, report: Report) {
+        if let Report::HandOver { pause, has_failed: true, .. } = report {
+            // There is one command, so it has failed for all slots.
+            self.all.iter().for_each(|slot| slot.handle.work_failed(clock::now().at.plus(pause)));
+        }
+        self.all[self.won().0].apply(report);
+    }
+
+    /// The slot that was won last, and its election.
+    pub(super) fn won(&self) -> (usize, ElectionHandle) {
+        let won = lock(&self.choice.state).won;
+        (won, self.all[won].handle.clone())
+    }
+
+    pub(super) fn handles(&self) -> Vec<ElectionHandle> {
+        self.all.iter().map(|slot| slot.handle.clone()).collect()
+    }
+}
+
+/// Whether another process has this slot, or has crashed with it.
+fn is_held(handle: &ElectionHandle, now: Moment) -> bool {
+    let has_holder =
+        || handle.leader(now).is_some() || handle.wait().is_some_and(|wait| wait.holder.is_some());
+    handle.claim().is_none() && (handle.is_taken() || has_holder())
+}
+
+impl SlotsBuilder {
+    /// Adds the election of a slot before it begins, and returns its gate. `None`: it is no slot of this name.
+    pub fn add(&mut self, context: RunnerContext) -> Option<Box<dyn Gate>> {
+        let election = &context.handle.candidate_info().election;
+        let slot = (0..self.contexts.len()).find(|slot| slot_name(&self.name, *slot) == *election)?;
+        context.control.stop_campaigning();
+        context.handle.expect_work();
+        self.contexts[slot] = Some(context);
+        Some(Box::new(SlotGate { slot, running: Arc::clone(&self.running), has_opened: false }))
+    }
+
+    /// The slots, once: when all have been added.
+    pub fn complete(&mut self) -> Option<Slots> {
+        self.contexts.iter().all(Option::is_some).then(|| Slots {
+            all: self.contexts.iter_mut().filter_map(Option::take).collect(),
+            choice: Arc::clone(&self.choice),
+        })
+    }
+
+    /// Starts the runner, as [`start`](super::start) does. Nothing is won before [`Slots::campaign`] runs.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub fn start(
+        &self,
+        slots: &Slots,
+        plan: CommandPlan,
+        deadline_sender: DeadlineSender,
+    ) -> io::Result<oneshot::Receiver<ExecOutcome>> {
+        let (first, reported) = (&slots.all[0], slots.clone());
+        let link = ElectionLink {
+            handle: first.handle.clone(),
+            shutdown: first.shutdown.clone(),
+            reporter: Box::new(move |report| reported.report(report)),
+            slots: Some(slots.clone()),
+        };
+        let (gate, outcome) = start_linked(plan, link, deadline_sender)?;
+        *lock(&self.running) = Some(Running { gate, slots: slots.clone() });
+        Ok(outcome)
+    }
+}
+
+impl Gate for SlotGate {
+    fn kind(&self) -> GateKind {
+        GateKind::Command
+    }
+
+    fn open(&mut self, term: Term) {
+        if let Some(Running { gate, slots }) = &mut *lock(&self.running)
+            && slots.choose(self.slot)
+        {
+            self.has_opened = true;
+            gate.open(term);
+        }
+    }
+
+    fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
+        let mut running = lock(&self.running);
+        let has_opened = std::mem::take(&mut self.has_opened);
+        let Some(Running { gate, slots }) = running.as_mut().filter(|_| has_opened) else {
+            return Box::pin(async {});
+        };
+        let (closed, choice) = (gate.close(reason), Arc::clone(&slots.choice));
+        Box::pin(async move {
+            closed.await;
+            lock(&choice.state).is_open = false;
+            choice.closed.notify_one();
+        })
+    }
+}

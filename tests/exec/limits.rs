@@ -1,0 +1,163 @@
+//! Limits of how long a command runs and of how many run, and an `exec` inside one of the same name.
+
+use std::fs;
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Agent, count, eventually, lines, throughout};
+use quorate_testkit::process::quorate;
+
+use crate::harness::Stage;
+use crate::{ENDLESS, STEADY};
+
+/// Notes its slot, and runs until the test creates `end.IDENTITY` with an exit code.
+const WORK: &str = r#"
+    echo "$QUORATE_ELECTION $QUORATE_SLOT" >> "runs.$QUORATE_IDENTITY"
+    until test -s "end.$QUORATE_IDENTITY"; do sleep 0.05; done
+    exit "$(cat "end.$QUORATE_IDENTITY")""#;
+
+fn runs(stage: &Stage, agent: &Agent) -> String {
+    stage.text(&format!("runs.{}", agent.identity))
+}
+
+fn running(stage: &Stage, identity: &str, options: &[&str]) -> Agent {
+    let agent = stage.exec(identity, options, WORK);
+    eventually("it runs", || !runs(stage, &agent).is_empty());
+    agent
+}
+
+#[test]
+fn a_job_that_hangs_is_asked_to_stop_and_killed_and_its_lease_is_released() {
+    let stage = Stage::new(ENDLESS);
+    let job = ["--on-exit", "exit", "--acquire-timeout", "0", "--hold-at-most", "1s"];
+    // One that ends well when it is asked to has not finished its work either.
+    for line in ["trap '' TERM; sleep 600", "trap 'exit 0' TERM; sleep 600 & wait"] {
+        let (code, log) = stage.exec("hung", &job, line).ended();
+        assert_eq!((code, count(&log, "stopping the command: it has run")), (Some(124), 1), "{log}");
+        assert!(stage.work("hung").is_empty());
+    }
+    let (code, log) = stage.exec("quick", &["--on-exit", "exit", "--hold-at-most", "1h"], "exit 7").ended();
+    assert_eq!(code, Some(7), "{log}");
+}
+
+#[test]
+fn each_command_of_a_set_is_stopped_at_its_limit_and_runs_again() {
+    let stage = Stage::new(ENDLESS);
+    let agent =
+        stage.launch("one", &["--hold-at-most", "100ms"], "exec sleep 600").election("shard-{0..1}").start();
+    for name in ["shard-0", "shard-1"] {
+        eventually("it has failed twice", || {
+            let failures = lines(&agent.log(), "the command failed");
+            failures.iter().filter(|line| line["election"] == name && line["code"] == 124).count() >= 2
+        });
+    }
+}
+
+#[test]
+fn a_limit_admits_so_many_commands_and_a_waiter_gets_the_slot_that_is_released() {
+    let stage = Stage::new(ENDLESS);
+    let once = ["--limit", "3", "--on-exit", "exit", "--acquire-timeout", "0", "--conflict-exit-code", "9"];
+    // Without a limit it has slot 0.
+    let plain = running(&stage, "plain", &[]);
+    let mut jobs = Vec::from(["a", "b"].map(|identity| stage.exec(identity, &once, WORK)));
+    eventually("both run", || jobs.iter().all(|job| !runs(&stage, job).is_empty()));
+    jobs.sort_by_key(|job| runs(&stage, job));
+    let slots = [&plain, &jobs[0], &jobs[1]].map(|agent| runs(&stage, agent));
+    assert_eq!(slots, ["orders 0\n", "orders 1\n", "orders 2\n"]);
+
+    let (code, log) = stage.exec("late", &once, WORK).ended();
+    let holders = lines(&log, "not elected: another candidate leads");
+    let holders: Vec<_> = holders.iter().map(|line| line["leader"].as_str().unwrap()).collect();
+    assert_eq!((code, holders), (Some(9), vec!["plain", &jobs[0].identity, &jobs[1].identity]), "{log}");
+
+    let waiter = stage.exec("waiter", &["--limit", "3"], WORK);
+    throughout(Duration::from_millis(300), || assert_eq!(runs(&stage, &waiter), ""));
+    for (job, code) in jobs.into_iter().zip([5, 0]) {
+        fs::write(stage.path(&format!("end.{}", job.identity)), code.to_string()).unwrap();
+        assert_eq!(job.ended().0, Some(code));
+        eventually("the waiter runs", || runs(&stage, &waiter) == "orders 1\n");
+    }
+    // It takes no second slot.
+    assert_eq!(runs(&stage, &running(&stage, "next", &once)), "orders 2\n");
+    assert_eq!(waiter.code("/readyz?role=leader"), 200);
+    assert_eq!(waiter.end().0, Some(143));
+}
+
+#[test]
+fn a_pause_a_resignation_and_a_backoff_apply_to_all_slots() {
+    let stage = Stage::new(STEADY);
+    let operate = |words: &[&str]| {
+        let output =
+            quorate(&[words, &["--election=orders"]].concat(), stage.voters.urls()).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    };
+    let check = format!("--health-cmd=test ! -e {}.$QUORATE_IDENTITY", stage.file("sick"));
+    let options =
+        ["--limit=3", &check, "--health-interval=100ms", "--health-start-period=0", "--health-backoff=1h"];
+    let agents = ["a", "b"].map(|identity| running(&stage, identity, &options));
+    let have_run_twice = || agents.iter().all(|agent| runs(&stage, agent).lines().count() == 2);
+    operate(&["pause", "--for", "1h"]);
+    eventually("both have stopped", || agents.iter().all(|agent| count(&agent.log(), "command ended") == 1));
+    operate(&["resume"]);
+    eventually("both run again", have_run_twice);
+
+    // Other processes take their slots, and the third is free.
+    let others = ["c", "d"].map(|identity| stage.exec(identity, &["--limit=2"], WORK));
+    fs::write(stage.path("sick.a"), "").unwrap();
+    agents[1].resign(&["--for", "1h"]);
+    eventually("the others run", || others.iter().all(|other| !runs(&stage, other).is_empty()));
+    throughout(Duration::from_millis(700), || assert!(have_run_twice()));
+}
+
+#[test]
+fn an_exec_inside_one_of_the_same_name_is_refused_instead_of_waiting_for_itself() {
+    let stage = Stage::new(ENDLESS);
+    let voters: Vec<_> =
+        stage.voters.urls().iter().map(|(name, url)| format!("--voter={name}={url}")).collect();
+    let exec = format!(
+        "{} exec {} --ttl 2m --listen 127.0.0.1:0 --on-exit exit",
+        env!("CARGO_BIN_EXE_quorate"),
+        voters.join(" ")
+    );
+    let line = format!(
+        "{exec} -- true; echo $? >> codes
+        {exec} --acquire-timeout 1h -- true; echo $? >> codes
+        {exec} --election other -- {exec} --election orders -- true; echo $? >> codes
+        {exec} --limit 2 -- true; echo $? >> codes
+        printf %s \"$QUORATE_HELD\" > held"
+    );
+    let (_, log) = stage.exec("outer", &["--on-exit", "exit"], &format!("({line}) 2> inner.log")).ended();
+    let inner = stage.text("inner.log");
+    assert_eq!(stage.text("codes"), "64\n75\n64\n0\n", "{log}{inner}");
+    assert_eq!(inner.matches("would wait for itself").count(), 3, "{inner}");
+    assert!(!inner.contains("is unknown and ignored"), "{inner}");
+
+    // A job that `at` starts later has the same variable, and waits for another holder.
+    let holder = running(&stage, "holder", &[]);
+    let later = stage.launch("later", &[], WORK).environment("QUORATE_HELD", &stage.text("held")).start();
+    eventually("it sees the holder", || later.sees("holder"));
+    throughout(Duration::from_millis(100), || assert_eq!(count(&later.log(), "not elected"), 0));
+    holder.end();
+    eventually("it runs", || !runs(&stage, &later).is_empty());
+}
+
+#[test]
+fn limits_that_cannot_be_kept_are_refused() {
+    let roles = "--promote=true --demote=true";
+    for (options, code, why) in [
+        ("--limit=0".to_owned(), 2, "must be 1 to 64"),
+        ("--limit=65".to_owned(), 2, "must be 1 to 64"),
+        ("--hold-at-most=0".to_owned(), 2, "must be more than 0"),
+        ("--hold-at-most=1s --hold-at-least=2s".to_owned(), 64, "shorter than --hold-at-least"),
+        ("--hold-at-most=1s --on-exit=hold".to_owned(), 64, "keeps the lease without a limit"),
+        (format!("--hold-at-most=1s {roles}"), 64, "it is for jobs"),
+        (format!("--limit=2 {roles}"), 64, "there is one leader"),
+        ("--limit=2 --priority=1".to_owned(), 64, "slots go to any candidate"),
+        ("--limit=2 --election=b".to_owned(), 64, "it is for one name"),
+    ] {
+        let words: Vec<_> = ["exec", "--election=a"].into_iter().chain(options.split(' ')).collect();
+        let output =
+            quorate(&words, quorate_testkit::candidate::NOWHERE).args(["--", "/bin/true"]).output().unwrap();
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(code) && said.contains(why), "{options}: {said}");
+    }
+}
