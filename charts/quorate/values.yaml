@@ -20,40 +20,60 @@ cluster: ""
 priority: 0
 ## @param failback Whether one of them takes over from a leader with a lower priority: `never`, or `after 10m` in good health
 failback: never
-## @param replicas Candidates; one leads, the others stand by
+## @param replicas Candidates; one leads, the others stand by. 0: none, also with `replicaCount` or `autoscaling`; the release then serves `quorate inject`
 replicas: 3
-## @param replicaCount Another name for `replicas`
+## @param replicaCount Another name for `replicas`, and stronger
 replicaCount: ""
+autoscaling:
+  ## @param autoscaling.enabled Let a HorizontalPodAutoscaler set the number of candidates. It is for `elections`: with one election, more Pods only stand by
+  enabled: false
+  ## @param autoscaling.minReplicas The lowest number
+  minReplicas: 2
+  ## @param autoscaling.maxReplicas The highest number; Pods beyond the number of elections lead nothing
+  maxReplicas: 10
+  ## @param autoscaling.targetCPUUtilizationPercentage The target for CPU, in percent of the request; 80 if there is no target at all
+  targetCPUUtilizationPercentage: ""
+  ## @param autoscaling.targetMemoryUtilizationPercentage The target for memory, in percent of the request
+  targetMemoryUtilizationPercentage: ""
+  ## @param autoscaling.metrics More targets, such as the length of a queue
+  metrics: []
+  ## @param autoscaling.behavior How fast it scales. Each step hands elections over
+  behavior: {}
 
 ## @section What is run
 
 ## @param mode `standalone`: candidates alone, which work asks; `exec`: your own container, whose command runs while its candidate leads
 mode: standalone
-## @param work.image.repository The image of your work, for `mode: exec`; Quorate's program is brought to it
-## @param work.image.tag Its tag
-## @param work.image.digest Its digest, `sha256:…`; stronger than the tag
-## @param work.image.pullPolicy When the image is pulled
-## @param work.command The whole command line, started when elected and stopped before anybody else can lead
-## @param work.options Options of `quorate exec`: `["--health-http", "http://localhost:8080/healthz"]`, `["--stop-signal", "INT"]`
-## @param work.statusFile Keep a status file for the work, at `/run/quorate/status`
-## @param work.ports Ports of the work, `{name, containerPort, protocol}`; `…-leader` leads to them where there is one
-## @param work.envFrom More environment, from ConfigMaps and Secrets; single variables: `extraEnv`
-## @param work.resources What the work and its candidate ask for and may use. No CPU limit: throttling loses leases
-## @param work.securityContext Over the restricted one: `{runAsUser: 1000}`, `{readOnlyRootFilesystem: false}`; `{enabled: false}` leaves all of it out
 work:
   image:
+    ## @param work.image.repository The image of your work, for `mode: exec`; Quorate's program is brought to it
     repository: ""
+    ## @param work.image.registry Its registry; empty: the one in `repository`, else `global.imageRegistry`
+    registry: ""
+    ## @param work.image.tag Its tag
     tag: ""
+    ## @param work.image.digest Its digest, `sha256:…`; stronger than the tag
     digest: ""
+    ## @param work.image.pullPolicy When the image is pulled
     pullPolicy: IfNotPresent
+  ## @param work.command The whole command line, started when elected and stopped before anybody else can lead
   command: []
+  ## @param work.args Appended to `work.command`
+  args: []
+  ## @param work.options Options of `quorate exec`: `["--health-http", "http://localhost:8080/healthz"]`, `["--stop-signal", "INT"]`
   options: []
+  ## @param work.statusFile Keep a status file for the work, at `/run/quorate/status`
   statusFile: false
+  ## @param work.ports Ports of the work, `{name, containerPort, protocol}`; `…-leader` leads to them where there is one
   ports: []
+  ## @param work.env Environment of the work, after `extraEnv`
+  env: []
+  ## @param work.envFrom More environment, from ConfigMaps and Secrets
   envFrom: []
+  ## @param work.resources What the work and its candidate ask for and may use; empty: `resources`. No CPU limit: throttling loses leases
   resources: {}
+  ## @param work.securityContext Over the restricted one: `{runAsUser: 1000}`, `{readOnlyRootFilesystem: false}`; `{enabled: false}` leaves all of it out
   securityContext: {}
-
 ## @param extraArgs More options of `quorate run`, for `mode: standalone`
 extraArgs: []
 
@@ -65,98 +85,111 @@ extraArgs: []
 voters: []
 ## @param allowSingleVoter Allow one single voter, whose every restart loses the memory of the election
 allowSingleVoter: false
-## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, the election or the prefix (docs/voters.md)
+## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, the election or the prefix
 votersChanged: ""
-## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD, `helm template`): passwords must then come from an existing Secret, and an immutable ConfigMap guards the voters (docs/platforms.md)
+## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD, `helm template`): passwords must then come from an existing Secret, and an immutable ConfigMap guards the voters
 renderedOnly: false
-## @param auth.existingSecret The Secret with the password on the voters; empty: no password
-## @param auth.username The user on the voters; empty: the user `default`
-## @param auth.passwordKey The key of the password in the Secret
-## @param auth.previousPasswordKey The key of the password that voters accepted before, tried too; empty: none
 auth:
+  ## @param auth.existingSecret The Secret with the password on the voters; empty: no password
   existingSecret: ""
+  ## @param auth.username The user on the voters; empty: the user `default`
   username: ""
+  ## @param auth.passwordKey The key of the password in the Secret
   passwordKey: password
+  ## @param auth.previousPasswordKey The key of the password that voters accepted before, tried too; empty: none
   previousPasswordKey: ""
-## @param tls.existingSecret A Secret with the authorities (and our certificate) for `rediss://` voters; empty: public authorities
-## @param tls.caKey The key of the authorities in the Secret
-## @param tls.certKey The key of our certificate; empty: none is shown
-## @param tls.keyKey The key of our certificate's key
-## @param tls.serverName The name that the voters' certificates must have; empty: the host of the URL
 tls:
+  ## @param tls.existingSecret A Secret with the authorities (and our certificate) for `rediss://` voters; empty: public authorities
   existingSecret: ""
+  ## @param tls.caKey The key of the authorities in the Secret
   caKey: ca.crt
+  ## @param tls.certKey The key of our certificate; empty: none is shown
   certKey: ""
+  ## @param tls.keyKey The key of our certificate's key
   keyKey: ""
+  ## @param tls.serverName The name that the voters' certificates must have; empty: the host of the URL
   serverName: ""
 
 ## @section Bundled voters
 
-## @param bundledVoters.enabled Run the voters as a StatefulSet of independent servers next to the candidates
-## @param bundledVoters.replicas 3 or 5
-## @param bundledVoters.image.repository The image of the server: Valkey 8.1, Redis 7.0 or Redis 6.2
-## @param bundledVoters.image.tag Its tag
-## @param bundledVoters.image.digest Its digest, `sha256:…`; stronger than the tag
-## @param bundledVoters.image.pullPolicy When the image is pulled
-## @param bundledVoters.image.program The prefix of the programs in the image: `valkey` or `redis`
-## @param bundledVoters.existingSecret A Secret with the keys `password` and `previousPassword`, of which the second may be empty. Without a name the chart makes one. What only renders (`helm template`, Argo CD) would make new ones each time: name one there
-## @param bundledVoters.passwordRotation A larger number makes a new password and keeps the old one as the previous one; the voters restart one by one and accept both (docs/kubernetes.md). In a Secret of your own, first move the password to `previousPassword` and put the new one in its place
-## @param bundledVoters.resources.requests.cpu What each server asks for
-## @param bundledVoters.resources.requests.memory What each server asks for
-## @param bundledVoters.resources.limits.memory What each server may use
-## @param bundledVoters.extraIngress More rules for who may reach the voters: candidates of another release, sidecars
-## @param bundledVoters.extraEgress More rules for what the voters may reach: the control plane of a service mesh
-## @param bundledVoters.podLabels Labels of the Pods
-## @param bundledVoters.podAnnotations Annotations of the Pods
-## @param bundledVoters.affinity Affinity of the Pods. The preference for different nodes is joined to it
-## @param bundledVoters.topologySpreadConstraints More spread constraints; without a `labelSelector` they count the voters
-## @param bundledVoters.nodeSelector Labels of the nodes
-## @param bundledVoters.tolerations Taints that are tolerated
-## @param bundledVoters.priorityClassName The priority class
 bundledVoters:
+  ## @param bundledVoters.enabled Run the voters as a StatefulSet of independent servers next to the candidates
   enabled: false
+  ## @param bundledVoters.replicas 3 or 5
   replicas: 3
   image:
+    ## @param bundledVoters.image.repository The image of the server: Valkey 8.1, Redis 7.0 or Redis 6.2
     repository: valkey/valkey
+    ## @param bundledVoters.image.registry Its registry; empty: the one in `repository`, else `global.imageRegistry`
+    registry: ""
+    ## @param bundledVoters.image.tag Its tag
     tag: "8.1"
+    ## @param bundledVoters.image.digest Its digest, `sha256:…`; stronger than the tag
     digest: ""
+    ## @param bundledVoters.image.pullPolicy When the image is pulled
     pullPolicy: IfNotPresent
+    ## @param bundledVoters.image.program The prefix of the programs in the image: `valkey` or `redis`
     program: valkey
+  ## @param bundledVoters.existingSecret A Secret with the keys `password` and `previousPassword`, of which the second may be empty. Without a name the chart makes one. What only renders (`helm template`, Argo CD) would make new ones each time: name one there
   existingSecret: ""
+  ## @param bundledVoters.passwordRotation A larger number makes a new password and keeps the old one as the previous one; the voters restart one by one and accept both. In a Secret of your own, first move the password to `previousPassword` and put the new one in its place
   passwordRotation: 0
   resources:
-    requests: {cpu: 50m, memory: 32Mi}
-    limits: {memory: 96Mi}
+    requests:
+      ## @param bundledVoters.resources.requests.cpu What each server asks for
+      cpu: 50m
+      ## @param bundledVoters.resources.requests.memory What each server asks for
+      memory: 32Mi
+    limits:
+      ## @param bundledVoters.resources.limits.memory What each server may use
+      memory: 96Mi
+  ## @param bundledVoters.livenessProbe Timings of this probe, over `{periodSeconds: 10, failureThreshold: 6}`
+  livenessProbe: {}
+  ## @param bundledVoters.readinessProbe Timings of this probe, over `{periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 1}`
+  readinessProbe: {}
+  ## @param bundledVoters.podSecurityContext Over the restricted one of the Pods, like `podSecurityContext`
+  podSecurityContext: {}
+  ## @param bundledVoters.securityContext Over the restricted one of the servers, like `securityContext`
+  securityContext: {}
+  ## @param bundledVoters.extraIngress More rules for who may reach the voters: candidates of another release, sidecars
   extraIngress: []
+  ## @param bundledVoters.extraEgress More rules for what the voters may reach: the control plane of a service mesh
   extraEgress: []
+  ## @param bundledVoters.podLabels Labels of the Pods
   podLabels: {}
+  ## @param bundledVoters.podAnnotations Annotations of the Pods
   podAnnotations: {}
+  ## @param bundledVoters.affinity Affinity of the Pods. The preference for different nodes is joined to it
   affinity: {}
+  ## @param bundledVoters.topologySpreadConstraints More spread constraints; without a `labelSelector` they count the voters
   topologySpreadConstraints: []
+  ## @param bundledVoters.nodeSelector Labels of the nodes
   nodeSelector: {}
+  ## @param bundledVoters.tolerations Taints that are tolerated
   tolerations: []
+  ## @param bundledVoters.priorityClassName The priority class
   priorityClassName: ""
 
 ## @section How the candidates behave
 
-## @param timing.preset A name for a ttl: `fast` (5s), `lan` (10s) or `regions` (30s)
-## @param timing.ttl How long a lease lasts, 1s to 10m; empty: the preset's. All below derive from it where they are empty
-## @param timing.renewInterval How often the leader renews; a fifth of the ttl
-## @param timing.observeInterval How often standbys poll the voters; a twentieth of the ttl
-## @param timing.voterTimeout How long to wait for a voter; a twentieth of the ttl
-## @param timing.stopGrace Time for the work to stop when leadership is being lost; three tenths of the ttl
-## @param timing.fenceMargin Kept free before the lease ends; a twentieth of the ttl
-## @param timing.drainTimeout Time for the work to stop when a candidate shuts down
 timing:
+  ## @param timing.preset A name for a ttl: `fast` (5s), `lan` (10s) or `regions` (30s)
   preset: lan
+  ## @param timing.ttl How long a lease lasts, 1s to 10m; empty: the preset's. All below derive from it where they are empty
   ttl: ""
+  ## @param timing.renewInterval How often the leader renews; a fifth of the ttl
   renewInterval: ""
+  ## @param timing.observeInterval How often standbys poll the voters; a twentieth of the ttl
   observeInterval: ""
+  ## @param timing.voterTimeout How long to wait for a voter; a twentieth of the ttl
   voterTimeout: ""
+  ## @param timing.stopGrace Time for the work to stop when leadership is being lost; three tenths of the ttl
   stopGrace: ""
+  ## @param timing.fenceMargin Kept free before the lease ends; a twentieth of the ttl
   fenceMargin: ""
+  ## @param timing.drainTimeout Time for the work to stop when a candidate shuts down
   drainTimeout: 30s
-## @param readiness Which Pods are Ready: `candidate`, or `leader` (only ever one Pod is Ready: read docs/kubernetes.md first)
+## @param readiness Which Pods are Ready: `candidate`, or `leader` for the leader alone. Readiness gates traffic, and stops no work
 readiness: candidate
 ## @param watchdog What ends work that has not stopped in time: `none`, `exit` or `kill`; empty: `kill` in mode `exec`, else `none`
 watchdog: ""
@@ -164,76 +197,106 @@ watchdog: ""
 hardFence: ""
 ## @param onEpochReset `continue`, or `halt` until a person acts, if a majority of voters lost its data
 onEpochReset: continue
-## @param log.format `json` or `plain`
-## @param log.level `error`, `warn`, `info`, `debug` or `trace`
 log:
+  ## @param log.format `json` or `plain`
   format: json
+  ## @param log.level `error`, `warn`, `info`, `debug` or `trace`
   level: info
 
 ## @section Show the leader in the cluster
 
-## @param gates.podLabel.enabled Label the leader's Pod, and make `…-leader` a Service that selects it
-## @param gates.podLabel.key The key of that label, whose value is `leader`
-## @param gates.endpointSlice.enabled Make `…-leader` a Service without selector, whose endpoints the leader writes; stronger than podLabel
-## @param gates.podDeletionCost.enabled Let a rollout delete the leader's Pod last
-## @param gates.events.enabled Report elections as Events about the Pods
-## @param gates.leaseMirror.enabled Show the leader in a Lease; nobody is elected by it
-## @param gates.leaseMirror.name The name of the Lease; empty: the election's, with a hash where Kubernetes would not take it
 gates:
-  podLabel: {enabled: false, key: quorate.dev/role}
-  endpointSlice: {enabled: false}
-  podDeletionCost: {enabled: false}
-  events: {enabled: false}
-  leaseMirror: {enabled: false, name: ""}
-## @param rbac.create Whether to make the Role and its binding that the gates need; without a gate there is none
+  podLabel:
+    ## @param gates.podLabel.enabled Label the leader's Pod, and make `…-leader` a Service that selects it
+    enabled: false
+    ## @param gates.podLabel.key The key of that label, whose value is `leader`
+    key: quorate.dev/role
+  endpointSlice:
+    ## @param gates.endpointSlice.enabled Make `…-leader` a Service without selector, whose endpoints the leader writes; stronger than podLabel
+    enabled: false
+  podDeletionCost:
+    ## @param gates.podDeletionCost.enabled Let a rollout delete the leader's Pod last
+    enabled: false
+  events:
+    ## @param gates.events.enabled Report elections as Events about the Pods
+    enabled: false
+  leaseMirror:
+    ## @param gates.leaseMirror.enabled Show the leader in a Lease; nobody is elected by it
+    enabled: false
+    ## @param gates.leaseMirror.name The name of the Lease; empty: the election's, with a hash where Kubernetes would not take it
+    name: ""
 rbac:
+  ## @param rbac.create Whether to make the Role and its binding that the gates need; without a gate there is none
   create: true
 
 ## @section Pods
 
-## @param image.repository The image of Quorate
-## @param image.tag Its tag; empty: the chart's appVersion
-## @param image.digest Its digest, `sha256:…`; stronger than the tag
-## @param image.pullPolicy When the image is pulled
 image:
+  ## @param image.repository The image of Quorate
   repository: quorate
+  ## @param image.registry Its registry; empty: the one in `repository`, else `global.imageRegistry`
+  registry: ""
+  ## @param image.tag Its tag; empty: the chart's appVersion
   tag: ""
+  ## @param image.digest Its digest, `sha256:…`; stronger than the tag
   digest: ""
+  ## @param image.pullPolicy When the image is pulled
   pullPolicy: IfNotPresent
 ## @param imagePullSecrets Secrets for the registry, as names or as `{name}`
 imagePullSecrets: []
-## @param resources.requests.cpu What each candidate asks for. No CPU limit: throttling loses leases
-## @param resources.requests.memory What each candidate asks for
-## @param resources.limits.memory What each candidate may use
 resources:
-  requests: {cpu: 20m, memory: 24Mi}
-  limits: {memory: 64Mi}
-## @param terminationGracePeriodSeconds Empty: as long as timing.drainTimeout and timing.stopGrace need; a shorter one is refused
+  requests:
+    ## @param resources.requests.cpu What each candidate asks for. No CPU limit: throttling loses leases
+    cpu: 20m
+    ## @param resources.requests.memory What each candidate asks for
+    memory: 24Mi
+  limits:
+    ## @param resources.limits.memory What each candidate may use. Work that has no `work.resources` gets any limit but this default
+    memory: 64Mi
+## @param startupProbe Timings of a startup probe, such as `{failureThreshold: 30}`; empty: there is none
+startupProbe: {}
+## @param livenessProbe Timings of this probe, over `{periodSeconds: 10, failureThreshold: 3}`
+livenessProbe: {}
+## @param readinessProbe Timings of this probe, over `{periodSeconds: 5, failureThreshold: 1}`; the period is 1 with `readiness: leader`
+readinessProbe: {}
+## @param lifecycle Hooks of the candidate's container. Add the time of `preStop` to `terminationGracePeriodSeconds`
+lifecycle: {}
+## @param terminationGracePeriodSeconds Empty: as long as `timing.drainTimeout` and `timing.stopGrace` need
 terminationGracePeriodSeconds: ""
+## @param strategy Over `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`, or `{type: Recreate}`. With `readiness: leader`, `maxUnavailable` is and must be 100%
+strategy: {}
+## @param updateStrategy Another name for `strategy`
+updateStrategy: {}
+## @param revisionHistoryLimit How many old ReplicaSets are kept; empty: Kubernetes' 10
+revisionHistoryLimit: ""
 ## @param minReadySeconds How long a new candidate must have been Ready before a rollout goes on
 minReadySeconds: 0
-## @param progressDeadlineSeconds How long a rollout may stand still before it counts as failed; empty: Kubernetes' 600, or none with `readiness: leader`
+## @param progressDeadlineSeconds How long a rollout may make no progress before it counts as failed; empty: Kubernetes' 600. Not used with `readiness: leader`
 progressDeadlineSeconds: ""
-## @param spread.hosts Over hosts: `DoNotSchedule`, `ScheduleAnyway` or `none`
-## @param spread.zones Over zones: `DoNotSchedule`, `ScheduleAnyway` or `none`
 spread:
+  ## @param spread.hosts Over hosts: `DoNotSchedule`, `ScheduleAnyway` or `none`
   hosts: DoNotSchedule
+  ## @param spread.zones Over zones: `DoNotSchedule`, `ScheduleAnyway` or `none`
   zones: ScheduleAnyway
 ## @param topologySpreadConstraints More spread constraints; without a `labelSelector` they count the candidates
 topologySpreadConstraints: []
-## @param podDisruptionBudget.enabled `auto`: where readiness is `candidate` and there are two or more; `true` or `false`
-## @param podDisruptionBudget.maxUnavailable How many candidates may be down
 podDisruptionBudget:
+  ## @param podDisruptionBudget.enabled `auto`: where readiness is `candidate` and there are two or more; `true` or `false`
   enabled: auto
+  ## @param podDisruptionBudget.maxUnavailable How many candidates may be down
   maxUnavailable: 1
-## @param serviceAccount.create Whether to make a ServiceAccount; without a gate it has no rights
-## @param serviceAccount.name Its name; empty: the full name, or `default` where none is made
-## @param serviceAccount.annotations Its annotations
-## @param serviceAccount.automount Whether candidates get its token. `auto`: if a gate needs it; `true`: always, for work that speaks with the API server; `false`: never
+  ## @param podDisruptionBudget.minAvailable How many must stay, instead of `maxUnavailable`
+  minAvailable: ""
 serviceAccount:
+  ## @param serviceAccount.create Whether to make a ServiceAccount; without a gate it has no rights
   create: true
+  ## @param serviceAccount.name Its name; empty: the full name, or `default` where none is made
   name: ""
+  ## @param serviceAccount.annotations Its annotations
   annotations: {}
+  ## @param serviceAccount.labels More labels of it
+  labels: {}
+  ## @param serviceAccount.automount Whether candidates get its token. `auto`: if a gate needs it; `true`: always, for work that speaks with the API server; `false`: never
   automount: auto
 ## @param openshift `auto`: if the cluster has OpenShift's API; `true` or `false`. Leaves users and groups to the platform, and asks for the right that the gate endpointSlice needs there
 openshift: auto
@@ -241,8 +304,12 @@ openshift: auto
 podSecurityContext: {}
 ## @param securityContext Over the restricted one of the containers that run Quorate, with `enabled` as above; `work.securityContext` is stronger
 securityContext: {}
+## @param containerSecurityContext Another name for `securityContext`
+containerSecurityContext: {}
 ## @param commonLabels Labels of all objects and Pods
 commonLabels: {}
+## @param deploymentAnnotations Annotations of the Deployment
+deploymentAnnotations: {}
 ## @param podAnnotations Annotations of the Pods
 podAnnotations: {}
 ## @param podLabels Labels of the Pods
@@ -267,10 +334,16 @@ dnsConfig: {}
 hostAliases: []
 ## @param extraEnv More environment of the candidates
 extraEnv: []
+## @param envFrom More environment of the candidates, from ConfigMaps and Secrets
+envFrom: []
 ## @param extraVolumes More volumes of the Pods
 extraVolumes: []
 ## @param extraVolumeMounts More mounts of the candidates
 extraVolumeMounts: []
+## @param volumes Another name for `extraVolumes`
+volumes: []
+## @param volumeMounts Another name for `extraVolumeMounts`
+volumeMounts: []
 ## @param initContainers More containers that run before the candidates
 initContainers: []
 ## @param extraContainers More containers next to the candidates
@@ -280,88 +353,95 @@ extraObjects: []
 
 ## @section Network
 
-## @param service.port The port of the HTTP endpoints; below 1024 the Pods get the sysctl that opens it to all users
-## @param service.type The type of the Service that leads to the leader: `ClusterIP`, `NodePort` or `LoadBalancer`. It exposes `/status` and `/metrics`, too
-## @param service.nodePort The port of that Service on the nodes, for the types `NodePort` and `LoadBalancer`; empty: one that Kubernetes chooses
-## @param service.loadBalancerIP The address of that Service, for the type `LoadBalancer`, where the cloud lets you choose it
-## @param service.loadBalancerClass Which load balancer serves it, where the cluster has several
-## @param service.loadBalancerSourceRanges The networks whose clients the load balancer lets in, such as `203.0.113.0/24`; empty: all
-## @param service.externalTrafficPolicy `Local`: the leader sees the addresses of clients; `Cluster`: it sees those of nodes; empty: Kubernetes' `Cluster`
-## @param service.annotations Annotations of the Services
 service:
+  ## @param service.port The port of the HTTP endpoints; below 1024 the Pods get the sysctl that opens it to all users
   port: 9797
+  ## @param service.type The type of the Service that leads to the leader: `ClusterIP`, `NodePort` or `LoadBalancer`. It exposes `/status` and `/metrics`, too
   type: ClusterIP
+  ## @param service.nodePort The port of that Service on the nodes, for the types `NodePort` and `LoadBalancer`; empty: one that Kubernetes chooses
   nodePort: ""
+  ## @param service.loadBalancerIP The address of that Service, for the type `LoadBalancer`, where the cloud lets you choose it
   loadBalancerIP: ""
+  ## @param service.loadBalancerClass Which load balancer serves it, where the cluster has several
   loadBalancerClass: ""
+  ## @param service.loadBalancerSourceRanges The networks whose clients the load balancer lets in, such as `203.0.113.0/24`; empty: all
   loadBalancerSourceRanges: []
+  ## @param service.externalTrafficPolicy `Local`: the leader sees the addresses of clients; `Cluster`: it sees those of nodes; empty: Kubernetes' `Cluster`
   externalTrafficPolicy: ""
+  ## @param service.annotations Annotations of the Services
   annotations: {}
-## @param networkPolicy.enabled Let candidates reach DNS, the ports of the voters and, with a gate, the API server only; in mode `exec` only where extraEgress says what else the work reaches
-## @param networkPolicy.apiServerPorts [array] The ports of the API server: 443 and 6443, as its Service and it have them
-## @param networkPolicy.extraEgress More rules for what candidates and their work may reach
-## @param networkPolicy.extraIngress More rules for who may reach candidates and their work: the proxies of a service mesh
+  ## @param service.labels More labels of the Services
+  labels: {}
+  ## @param service.ipFamilyPolicy `SingleStack`, `PreferDualStack` or `RequireDualStack`; empty: the cluster's default
+  ipFamilyPolicy: ""
+  ## @param service.ipFamilies `IPv4`, `IPv6` or both, in their order
+  ipFamilies: []
 networkPolicy:
+  ## @param networkPolicy.enabled Let candidates reach DNS, the ports of the voters and, with a gate, the API server only; in mode `exec` only where extraEgress says what else the work reaches
   enabled: true
+  ## @param networkPolicy.apiServerPorts [array] The ports of the API server: 443 and 6443, as its Service and it have them
   apiServerPorts: [443, 6443]
+  ## @param networkPolicy.extraEgress More rules for what candidates and their work may reach
   extraEgress: []
+  ## @param networkPolicy.extraIngress More rules for who may reach candidates and their work: the proxies of a service mesh
   extraIngress: []
 
 ## @section Metrics, alerts, dashboard
 
-## @param podMonitor.enabled Make a PodMonitor of the Prometheus operator
-## @param podMonitor.interval How often to scrape
-## @param podMonitor.labels More labels, by which an operator selects it
-## @param podMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
-## @param podMonitor.relabelings Rules that change the labels of a target before the scrape
-## @param podMonitor.metricRelabelings Rules that change or drop series after the scrape
 podMonitor:
+  ## @param podMonitor.enabled Make a PodMonitor of the Prometheus operator
   enabled: false
+  ## @param podMonitor.interval How often to scrape
   interval: 15s
+  ## @param podMonitor.labels More labels, by which an operator selects it
   labels: {}
+  ## @param podMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
   scrapeTimeout: ""
+  ## @param podMonitor.relabelings Rules that change the labels of a target before the scrape
   relabelings: []
+  ## @param podMonitor.metricRelabelings Rules that change or drop series after the scrape
   metricRelabelings: []
-## @param serviceMonitor.enabled Make a ServiceMonitor instead, for an operator that knows only those
-## @param serviceMonitor.interval How often to scrape
-## @param serviceMonitor.labels More labels, by which an operator selects it
-## @param serviceMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
-## @param serviceMonitor.relabelings Rules that change the labels of a target before the scrape
-## @param serviceMonitor.metricRelabelings Rules that change or drop series after the scrape
 serviceMonitor:
+  ## @param serviceMonitor.enabled Make a ServiceMonitor instead, for an operator that knows only those
   enabled: false
+  ## @param serviceMonitor.interval How often to scrape
   interval: 15s
+  ## @param serviceMonitor.labels More labels, by which an operator selects it
   labels: {}
+  ## @param serviceMonitor.scrapeTimeout How long a scrape may take; empty: as Prometheus is configured
   scrapeTimeout: ""
+  ## @param serviceMonitor.relabelings Rules that change the labels of a target before the scrape
   relabelings: []
+  ## @param serviceMonitor.metricRelabelings Rules that change or drop series after the scrape
   metricRelabelings: []
-## @param prometheusRule.enabled Make a PrometheusRule with the alerts
-## @param prometheusRule.labels More labels, by which an operator selects it
-## @param prometheusRule.runbookUrl What the runbook links begin with; empty: no links
-## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
-## @param prometheusRule.alertAnnotations More annotations on every alert
-## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself: `true`, `false`, or `auto` for a release with `replicas=0`
-## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations` (docs/metrics.md)
 prometheusRule:
+  ## @param prometheusRule.enabled Make a PrometheusRule with the alerts
   enabled: false
+  ## @param prometheusRule.labels More labels, by which an operator selects it
   labels: {}
+  ## @param prometheusRule.runbookUrl What the runbook links begin with; empty: no links
   runbookUrl: ""
+  ## @param prometheusRule.alertLabels Labels on every alert, by which Alertmanager routes it: `{team: payments}`
   alertLabels: {}
+  ## @param prometheusRule.alertAnnotations More annotations on every alert
   alertAnnotations: {}
+  ## @param prometheusRule.injected Whether the alerts cover the Pods of `quorate inject`, each election by itself: `true`, `false`, or `auto` for a release with `replicas=0`
   injected: auto
+  ## @param prometheusRule.alerts By alert, without the prefix: `LeaseChurn: {threshold: 6, window: 30m}`. Also `enabled`, `for`, `severity`, `labels` and `annotations`
   alerts: {}
-## @param dashboard.enabled Make a ConfigMap with the Grafana dashboard
-## @param dashboard.labels.grafana_dashboard A label by which a Grafana sidecar finds it; more may be added
-## @param dashboard.annotations Annotations of the ConfigMap, such as the folder for a Grafana sidecar
 dashboard:
+  ## @param dashboard.enabled Make a ConfigMap with the Grafana dashboard
   enabled: false
-  labels: {grafana_dashboard: "1"}
+  labels:
+    ## @param dashboard.labels.grafana_dashboard A label by which a Grafana sidecar finds it; more may be added
+    grafana_dashboard: "1"
+  ## @param dashboard.annotations Annotations of the ConfigMap, such as the folder for a Grafana sidecar
   annotations: {}
 
 ## @section Check
 
-## @param check.podLabels Labels of the Pod of `helm test`
-## @param check.podAnnotations Annotations of the Pod of `helm test`
 check:
+  ## @param check.podLabels Labels of the Pod of `helm test`
   podLabels: {}
+  ## @param check.podAnnotations Annotations of the Pod of `helm test`
   podAnnotations: {}

@@ -157,10 +157,10 @@ kind: ServiceAccount
 metadata:
   name: quorate
   labels:
+    app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
-    app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/part-of: quorate
+    app.kubernetes.io/version: 0.1.0
 automountServiceAccountToken: false
 ---
 # Source: quorate/templates/configmap.yaml
@@ -455,10 +455,10 @@ kind: Service
 metadata:
   name: quorate
   labels:
+    app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
-    app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/part-of: quorate
+    app.kubernetes.io/version: 0.1.0
     app.kubernetes.io/component: candidate
 spec:
   type: ClusterIP
@@ -507,16 +507,16 @@ metadata:
     app.kubernetes.io/component: candidate
 spec:
   replicas: 3
+  strategy:
+    type: RollingUpdate
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: quorate
       app.kubernetes.io/instance: "quorate"
       app.kubernetes.io/component: candidate
-  strategy:
-    type: RollingUpdate
-    rollingUpdate:
-      maxUnavailable: 1
-      maxSurge: 1
   template:
     metadata:
       labels:
@@ -575,12 +575,12 @@ spec:
           # /livez never fails because a voter is down: restarting a candidate would not help.
           livenessProbe:
             httpGet: {path: /livez, port: http}
-            periodSeconds: 10
             failureThreshold: 3
+            periodSeconds: 10
           readinessProbe:
             httpGet: {path: /readyz, port: http}
-            periodSeconds: 5
             failureThreshold: 1
+            periodSeconds: 5
           volumeMounts:
             - {name: configuration, mountPath: /etc/quorate, readOnly: true}
             - {name: auth, mountPath: /etc/quorate-secrets/auth, readOnly: true}
@@ -654,11 +654,12 @@ spec:
       shareProcessNamespace: true
       terminationGracePeriodSeconds: 34
       securityContext:
+        fsGroup: 65532
+        runAsGroup: 65532
         runAsNonRoot: true
         runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        seccompProfile: {type: RuntimeDefault}
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: voter
           image: docker.io/valkey/valkey:8.1
@@ -679,13 +680,13 @@ spec:
             - {name: redis, containerPort: 6379}
           livenessProbe:
             tcpSocket: {port: redis}
-            periodSeconds: 10
             failureThreshold: 6
+            periodSeconds: 10
           readinessProbe:
             exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}
+            failureThreshold: 1
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 1
           # An update does not wait for a voter that is missing, and the disruption budget is not asked.
           lifecycle:
             preStop:
@@ -698,8 +699,10 @@ spec:
               memory: 32Mi
           securityContext:
             allowPrivilegeEscalation: false
+            capabilities:
+              drop:
+              - ALL
             readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: scripts, mountPath: /etc/quorate-voter, readOnly: true}
             - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}

@@ -1,6 +1,7 @@
 # Rendered from charts/quorate with deploy/values/own-voters.yaml by scripts/render-manifests.sh: change those, not this.
 # Three candidates over three servers of your own: change names and addresses. The password is a Secret that you make first:
 #   kubectl create secret generic quorate --from-literal=password=…
+# Installations that share the servers and the name of the election have one leader together, in whatever namespace.
 ---
 # Source: quorate/templates/networkpolicy.yaml
 apiVersion: networking.k8s.io/v1
@@ -62,10 +63,10 @@ kind: ServiceAccount
 metadata:
   name: quorate
   labels:
+    app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
-    app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/part-of: quorate
+    app.kubernetes.io/version: 0.1.0
 automountServiceAccountToken: false
 ---
 # Source: quorate/templates/configmap.yaml
@@ -143,10 +144,10 @@ kind: Service
 metadata:
   name: quorate
   labels:
+    app.kubernetes.io/instance: quorate
     app.kubernetes.io/name: quorate
-    app.kubernetes.io/instance: "quorate"
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/part-of: quorate
+    app.kubernetes.io/version: 0.1.0
     app.kubernetes.io/component: candidate
 spec:
   type: ClusterIP
@@ -172,16 +173,16 @@ metadata:
     app.kubernetes.io/component: candidate
 spec:
   replicas: 3
+  strategy:
+    type: RollingUpdate
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: quorate
       app.kubernetes.io/instance: "quorate"
       app.kubernetes.io/component: candidate
-  strategy:
-    type: RollingUpdate
-    rollingUpdate:
-      maxUnavailable: 1
-      maxSurge: 1
   template:
     metadata:
       labels:
@@ -240,12 +241,12 @@ spec:
           # /livez never fails because a voter is down: restarting a candidate would not help.
           livenessProbe:
             httpGet: {path: /livez, port: http}
-            periodSeconds: 10
             failureThreshold: 3
+            periodSeconds: 10
           readinessProbe:
             httpGet: {path: /readyz, port: http}
-            periodSeconds: 5
             failureThreshold: 1
+            periodSeconds: 5
           volumeMounts:
             - {name: configuration, mountPath: /etc/quorate, readOnly: true}
             - {name: auth, mountPath: /etc/quorate-secrets/auth, readOnly: true}

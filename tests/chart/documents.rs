@@ -122,3 +122,18 @@ fn files_of_the_same_time_make_the_same_package() {
         assert!(packaged() == packaged(), "{}", chart.display());
     }
 }
+
+/// A package has neither the repository's pages nor the other chart.
+#[test]
+fn a_readme_links_to_nothing_outside_of_its_package() {
+    for chart in [chart(), library()] {
+        let readme = fs::read_to_string(chart.join("README.md")).unwrap();
+        for target in readme.split("](").skip(1).map(|rest| rest.split([')', '#']).next().unwrap()) {
+            let is_packaged = !target.contains("..") && chart.join(target).exists();
+            assert!(is_packaged || target.starts_with("https://"), "{}: {target}", chart.display());
+        }
+        for heading in ["Prerequisites", "Upgrade", "Uninstall"] {
+            assert!(readme.contains(&format!("\n## {heading}\n")), "{}: {heading}", chart.display());
+        }
+    }
+}

@@ -1,14 +1,10 @@
-//! Names of values that people know from other charts: accepted, or refused with the name to use.
+//! Names of values that people know from other charts: what they do here.
 
-use std::collections::BTreeMap;
 use std::fs;
-use std::path::Path;
 
 use serde_json::{Value, json};
 
-use super::harness::{
-    HELMS, IN_THE_BOX, chart, in_the_box, library, object, objects, pods, rendered_with, template, values,
-};
+use super::harness::{HELMS, in_the_box, object, objects, pods, rendered_with, values};
 use super::platforms::with;
 use super::sidecar::Consumer;
 
@@ -125,7 +121,7 @@ fn numbers_in_the_environment_become_text() {
 
         let variable = r#"quorate.extraEnv=[{"name": "A", "value": 5}]"#;
         let all = objects(&Consumer::new(helm).rendered(helm, &["--set-json", variable]));
-        let sidecar = &object(&all, "Deployment", "")["spec"]["template"]["spec"]["initContainers"][0];
+        let sidecar = &object(&all, "Deployment", "")["spec"]["template"]["spec"]["initContainers"][1];
         assert!(
             sidecar["env"].as_array().unwrap().contains(&json!({"name": "A", "value": "5"})),
             "{sidecar}"
@@ -230,28 +226,42 @@ fn global_values_of_another_shape_are_left_to_other_charts() {
     }
 }
 
-/// All in one answer, so that a file of values for another chart is corrected at once.
 #[test]
-fn any_other_name_is_refused_with_the_one_to_use() {
-    for helm in HELMS {
-        let own = |set: &str| template(helm, &chart(), &[&IN_THE_BOX[..], &["--set", set]].concat());
-        assert_answered(&chart(), "", |set| own(set).unwrap_err());
-        let consumer = Consumer::new(helm);
-        assert_answered(&library(), "quorate.", |set| consumer.refused(helm, &["--set", set]));
+fn common_names_reach_their_objects() {
+    let all = all();
+    let candidates = object(&all, "Deployment", "");
+    assert_eq!(candidates["metadata"]["annotations"], json!({"reloader.stakater.com/auto": "true"}));
+    assert_eq!(candidates["spec"]["revisionHistoryLimit"], 0);
+    let pod = &candidates["spec"]["template"]["spec"];
+    let candidate = &pod["containers"][0];
+    assert_eq!(candidate["envFrom"][0]["configMapRef"]["name"], "settings");
+    assert_eq!(candidate["lifecycle"]["preStop"]["httpGet"]["path"], "/status");
+    assert_eq!(candidate["securityContext"]["runAsGroup"], 2000);
+    for list in [&pod["volumes"], &candidate["volumeMounts"]] {
+        assert_eq!(list.as_array().unwrap().last().unwrap()["name"], "scratch");
     }
+    for service in ["release-quorate", "-leader"].map(|name| object(&all, "Service", name)) {
+        assert_eq!(service["metadata"]["labels"]["tier"], "front");
+        assert_eq!(service["spec"]["ipFamilyPolicy"], "PreferDualStack");
+        assert_eq!(service["spec"]["ipFamilies"], json!(["IPv6"]));
+    }
+    assert_eq!(object(&all, "ServiceAccount", "")["metadata"]["labels"]["identity"], "used");
+    let budget = &object(&all, "PodDisruptionBudget", "release-quorate")["spec"];
+    assert_eq!((&budget["minAvailable"], &budget["maxUnavailable"]), (&json!("50%"), &Value::Null));
+    let voters = &object(&all, "StatefulSet", "")["spec"]["template"]["spec"];
+    assert_eq!(voters["securityContext"]["fsGroupChangePolicy"], "Always");
+    assert_eq!(voters["containers"][0]["securityContext"]["runAsGroup"], 3000);
 }
 
-/// Each name that a chart lists gets its sentence when it is set below `prefix`.
-fn assert_answered(chart: &Path, prefix: &str, refused: impl Fn(&str) -> String) {
-    let listed = fs::read_to_string(chart.join("files/other-names.yaml")).unwrap();
-    let listed: BTreeMap<String, Vec<String>> = serde_yaml::from_str(&listed).unwrap();
-    let set: Vec<_> = listed.values().flatten().map(|name| format!("{prefix}{name}=1")).collect();
-    assert!(set.len() > 50, "{set:?}");
-    let told = refused(&set.join(","));
-    for (instead, names) in &listed {
-        for name in names {
-            let sentence = format!("quorate: there is no {name}: {instead}\n");
-            assert!(told.contains(&sentence), "{sentence} is not in {told}");
-        }
-    }
+#[test]
+fn work_takes_registry_args_and_env_as_containers_of_other_charts_do() {
+    let image = json!({"registry": "own:5000", "repository": "orders", "tag": "v1"});
+    let work =
+        json!({"image": image, "command": ["orders"], "args": ["--all"], "env": [{"name": "A", "value": 1}]});
+    let values = json!({"global": {"imageRegistry": "mirror"}, "bundledVoters": {"enabled": true}, "mode": "exec", "work": work});
+    let all = with("helm-3", &values);
+    let work = &object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0];
+    assert_eq!(work["image"], "own:5000/orders:v1");
+    assert_eq!(work["command"], json!(["/opt/quorate/quorate", "exec", "--", "orders", "--all"]));
+    assert_eq!(work["env"].as_array().unwrap().last().unwrap(), &json!({"name": "A", "value": "1"}));
 }

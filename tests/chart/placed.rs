@@ -37,11 +37,10 @@ fn voters_get_pods_whatever_the_length_of_the_release_name() {
 #[test]
 fn every_object_says_its_namespace() {
     let mut text = Consumer::new("helm-4").rendered("helm-4", &["--set", "monitoring=true"]);
-    for file in ["familiar-names", "in-the-box", "with-gates"] {
+    for file in ["familiar-names", "in-the-box", "own-voters", "with-gates", "wrapped-work"] {
         text += &rendered_with("helm-4", &values(file), &[]);
     }
-    let is_ours = |one: &&Value| !one["apiVersion"].as_str().unwrap().starts_with("monitoring");
-    for one in objects(&text).iter().filter(is_ours) {
+    for one in &objects(&text) {
         assert_eq!(one["metadata"]["namespace"], "space", "{} {}", one["kind"], name(one));
     }
 }
@@ -51,7 +50,7 @@ fn every_object_says_its_namespace() {
 fn pods_find_bundled_voters_in_any_namespace() {
     let used = |more: &[&str]| {
         let all = in_the_box("helm-4", more);
-        all.iter().map(|one| format!("{}{}", one["spec"], one["data"])).collect::<String>()
+        all.iter().flat_map(|one| [&one["spec"], &one["data"]]).map(Value::to_string).collect::<String>()
     };
     assert!(!used(&[]).contains(".space"));
     // Such pods may lack the search domain of their namespace.

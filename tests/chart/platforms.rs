@@ -171,7 +171,7 @@ fn the_sidecar_chart_guards_its_voters_in_the_same_way() {
 /// A proxy that starts after the init containers would keep the sidecar from being reached, and be kept from starting.
 #[test]
 fn the_sidecar_s_startup_probe_can_be_switched_off() {
-    let call = |more: &[&str]| pod(&sidecar_example(more), "Deployment")["spec"]["initContainers"][0].clone();
+    let call = |more: &[&str]| pod(&sidecar_example(more), "Deployment")["spec"]["initContainers"][1].clone();
     assert!(call(&[])["startupProbe"].is_object());
     let sidecar = call(&["--set", "quorate.startupProbe.enabled=false", "--set", "quorate.openshift=true"]);
     assert!(sidecar["startupProbe"].is_null() && sidecar["livenessProbe"].is_object(), "{sidecar}");

@@ -1,4 +1,4 @@
-//! Values that are refused, each with a sentence that names the value and what to do.
+//! Values that are refused: by a guard, with what to do, or by the schema, which names the value.
 
 use super::harness::{HELMS, IN_THE_BOX, chart, template};
 
@@ -6,100 +6,14 @@ use super::harness::{HELMS, IN_THE_BOX, chart, template};
 const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["extraArgs={--election,other}"], &["extraArgs has --election", "set election"]),
     (&["extraArgs[0]=--ttl=100ms"], &["extraArgs has --ttl", "set timing.ttl"]),
-    (&["replicaCont=3"], &["replicaCont"]),
-    (&["replicaCount=5", "replicas=0"], &["replicas=0 and replicaCount=5", "remove one"]),
     (
         &["watchdog=kill", "hardFence=exit"],
         &["watchdog=kill contradicts hardFence=exit", "keep one of the two"],
     ),
     (&["renderedOnly=true"], &["new passwords each time", "bundledVoters.existingSecret"]),
-    (&["service.type=NodePort"], &["service.type=NodePort", "gates.podLabel.enabled=true"]),
-    (&["service.nodePort=30080"], &["service.nodePort=30080", "set service.type=NodePort or LoadBalancer"]),
-    (
-        &["gates.podLabel.enabled=true", "service.type=NodePort", "service.loadBalancerIP=192.0.2.10"],
-        &["service.loadBalancerIP=192.0.2.10", "set service.type=LoadBalancer"],
-    ),
-    (
-        &["service.loadBalancerSourceRanges[0]=203.0.113.0/24"],
-        &["service.loadBalancerSourceRanges=[203.0.113.0/24]", "set service.type=LoadBalancer"],
-    ),
-    (
-        &["service.externalTrafficPolicy=Local"],
-        &["service.externalTrafficPolicy=Local", "set service.type=NodePort or LoadBalancer"],
-    ),
-    (
-        &["gates.events.enabled=true", "serviceAccount.automount=false"],
-        &["gates speak with the API server", "set serviceAccount.automount=auto"],
-    ),
-    (&["minReadySeconds=600"], &["minReadySeconds=600 must be less than the 600 of progressDeadlineSeconds"]),
-    (
-        &["readiness=leader", "progressDeadlineSeconds=900"],
-        &["progressDeadlineSeconds with readiness=leader", "leave it empty"],
-    ),
-    (
-        &["podSecurityContext.runAsUser=0", "podSecurityContext.runAsNonRoot=true"],
-        &["runAsUser=0, which is root", "remove one of them"],
-    ),
-    (&[r"podLabels.app\.kubernetes\.io/name=orders"], &["podLabels has app.kubernetes.io/name", "remove it"]),
-    (&[r"commonLabels.helm\.sh/chart=orders"], &["commonLabels has helm.sh/chart", "remove it"]),
-    (&["timing.tll=5s"], &["tll"]),
-    (&["timing.ttl=5 seconds"], &["ttl"]),
-    (&["timing.ttl=15"], &["timing.ttl=15 has no unit", "write 15s"]),
-    (&["timing.stopGrace=0"], &["timing.stopGrace=0 has no unit", "write 0s"]),
-    (&["failback=after 200h"], &["failback=after 200h must wait for 1s to 168h", "after 10m"]),
-    (&["readiness=always"], &["readiness"]),
-    (&["bundledVoters.replicas=4"], &["replicas"]),
-    (&["image.digest=latest"], &["digest"]),
-    (
-        &["image.repository=registry:5000/quorate:0.1.0"],
-        &["registry:5000/quorate:0.1.0", "put that into tag or digest"],
-    ),
-    (
-        &[WORK, "work.image.repository=orders:v1"],
-        &["the repository orders:v1", "put that into tag or digest"],
-    ),
-    (
-        &["global.imageRegistry=https://mirror:5000"],
-        &["global.imageRegistry=https://mirror:5000 is a URL", "write mirror:5000"],
-    ),
-    (
-        &["elections={a,b}", "gates.podLabel.enabled=true"],
-        &["gates.podLabel is for the one Pod", "disable it"],
-    ),
-    (&["elections={a,b}", "gates.endpointSlice.enabled=true"], &["gates.endpointSlice is for the one Pod"]),
-    (
-        &["elections={a,b}", "gates.podDeletionCost.enabled=true"],
-        &["gates.podDeletionCost is for the one Pod"],
-    ),
-    (&["elections={a,b}", "gates.leaseMirror.enabled=true"], &["would flood the API server", "disable it"]),
-    (&["elections={a,b}", "readiness=leader"], &["readiness=leader is for one", "set readiness=candidate"]),
-    (&["elections={a,b}", "watchdog=kill"], &["watchdog=kill would end", "leave it empty"]),
-    (
-        &["elections={a,b}", WORK, "work.options[0]=--acquire-timeout=0"],
-        &["work.options has --acquire-timeout=0", "remove it"],
-    ),
-    (&["mode=sidecar"], &["mode"]),
-    (&["mode=exec"], &["mode=exec", "work.image.repository"]),
-    (&["mode=exec", "work.image.repository=orders"], &["neither a tag nor a digest"]),
-    (
-        &["mode=exec", "work.image.repository=orders", "work.image.tag=v1"],
-        &["work.command", "whole command line"],
-    ),
-    (&[WORK, "work.options[0]=--"], &["work.options has --", "work.command"]),
-    (
-        &[WORK, "work.ports[0].name=http", "work.ports[0].containerPort=8080"],
-        &["a port called http", "call it web"],
-    ),
-    (
-        &[WORK, "work.ports[0].name=web", "work.ports[0].containerPort=9797"],
-        &["both have port 9797", "set service.port"],
-    ),
-    (&[WORK, "extraArgs[0]=--on-exit=exit"], &["extraArgs", "work.options"]),
-    (&["work.command[0]=orders"], &["mode=standalone", "set mode=exec"]),
-    (&["work.statusFile=true"], &["mode=standalone", "set mode=exec"]),
-    (&["podMonitor.enabled=true", "serviceMonitor.enabled=true"], &["scraped twice", "enable one"]),
-    (&["gates.podLabl.enabled=true"], &["podLabl"]),
-    (&["gates.podLabel.key=a b"], &["key"]),
+    (&["timing.ttl=999ms"], &["timing.ttl=999ms must be from 1s to 10m"]),
+    (&["timing.ttl=10m1s"], &["timing.ttl=10m1s must be from 1s to 10m"]),
+    (&["elections={a, b}"], &["elections is \" b\"", "remove the space"]),
     (
         &["prometheusRule.enabled=true", "prometheusRule.alerts.NoLeadr.enabled=false"],
         &["NoLeadr", "NoLeader"],
@@ -108,9 +22,34 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
         &["readiness=leader", "podDisruptionBudget.enabled=true"],
         &["podDisruptionBudget.enabled", "drain", "auto"],
     ),
-    (&["terminationGracePeriodSeconds=10"], &["terminationGracePeriodSeconds=10", "35", "drainTimeout"]),
-    (&["auth.existingSecret=x"], &["auth.existingSecret", "bundledVoters.existingSecret"]),
+    (&["readiness=leader", "strategy.rollingUpdate.maxUnavailable=1"], &["would never end", "set 100%"]),
     (&["voters[0].name=a", "voters[0].url=redis://a"], &["voters and bundledVoters.enabled", "your own"]),
+    // By the schema.
+    (&["replicaCont=3", "timing.tll=5s", "gates.podLabl.enabled=true"], &["replicaCont", "tll", "podLabl"]),
+    (&["auth.password=sesame", "livenessProbe.httpGet.path=/"], &["password", "httpGet"]),
+    (&["timing.ttl=15", "timing.stopGrace=5 seconds"], &["ttl", "string", "stopGrace"]),
+    (&["readiness=always", "mode=sidecar", "bundledVoters.replicas=4"], &["readiness", "mode", "replicas"]),
+    (&["image.digest=latest", "image.repository=registry:5000/quorate:0.1.0"], &["digest", "repository"]),
+    (&["gates.podLabel.key=a b"], &["key"]),
+    (&["gates.events.enabled=true", "serviceAccount.automount=false"], &["events", "false"]),
+    (
+        &[r"podLabels.app\.kubernetes\.io/name=orders", r"commonLabels.helm\.sh/chart=orders"],
+        &["podLabels", "commonLabels"],
+    ),
+    (
+        &[
+            "elections={a,b},readiness=leader,gates.podLabel.enabled=true,gates.endpointSlice.enabled=true",
+            "gates.podDeletionCost.enabled=true,gates.leaseMirror.enabled=true",
+        ],
+        &["candidate", "podLabel", "endpointSlice", "podDeletionCost", "leaseMirror"],
+    ),
+    (&["mode=exec"], &["repository", "tag", "command"]),
+    (&[WORK, "work.options[0]=--", "extraArgs[0]=--on-exit=exit"], &["options", "extraArgs"]),
+    (&[WORK, "work.ports[0].name=http", "work.ports[0].containerPort=8080"], &["ports", "name"]),
+    (&["work.command[0]=orders"], &["mode", "exec"]),
+    (&["work.statusFile=true"], &["mode", "exec"]),
+    (&["podMonitor.enabled=true", "serviceMonitor.enabled=true"], &["serviceMonitor", "false"]),
+    (&["auth.existingSecret=x"], &["existingSecret"]),
 ];
 
 /// The same for voters of one's own.

@@ -94,8 +94,8 @@ fn the_sidecar_is_a_native_one_with_all_that_its_configuration_names() {
     ));
     let template = &object(&all, "Deployment", "")["spec"]["template"];
     let pod = &template["spec"];
-    let sidecar = &pod["initContainers"][0];
-    assert_eq!((&sidecar["restartPolicy"], &sidecar["args"]), (&json!("Always"), &json!(["run"])));
+    let sidecar = &pod["initContainers"][1];
+    assert_eq!((&sidecar["restartPolicy"], &sidecar["args"][0]), (&json!("Always"), &json!("run")));
     let text = object(&all, "ConfigMap", "-quorate")["data"]["quorate.yaml"].as_str().unwrap();
     assert_taken("sidecar", text);
     assert_mounted(text, sidecar, pod);
@@ -123,7 +123,7 @@ fn several_elections_may_change_without_a_restart() {
     let pods = |all| &object(all, "Deployment", "")["spec"]["template"];
     let (text, pod) = (data(&all)["quorate.yaml"].as_str().unwrap(), &pods(&all)["spec"]);
     assert_taken("several elections", text);
-    assert_mounted(text, &pod["initContainers"][0], pod);
+    assert_mounted(text, &pod["initContainers"][1], pod);
     assert!(text.contains("electionFile: /etc/quorate/elections\n"), "{text}");
     assert_eq!(data(&all)["elections"], "shard-{0..3}\nreports");
     assert_eq!(data(&changed)["elections"], "shard-{0..7}");
@@ -168,7 +168,7 @@ fn its_alerts_are_the_chart_s() {
     assert_tested(&object(&all, "PrometheusRule", "-quorate")["spec"]);
     let port = &object(&all, "PodMonitor", "")["spec"]["podMetricsEndpoints"][0]["port"];
     let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
-    assert_eq!(port, &pod["initContainers"][0]["ports"][0]["name"]);
+    assert_eq!(port, &pod["initContainers"][1]["ports"][0]["name"]);
 }
 
 #[test]
@@ -185,10 +185,12 @@ fn values_that_would_hurt_are_refused() {
         assert!(told.contains("electoin"), "{told}");
         let told = refused(r#"quorate.timing.drainTimeout="30s""#);
         assert!(told.contains("drainTimeout"), "the worker drains, not the sidecar: {told}");
-        let told = refused("quorate.timing.voterTimeout=1");
-        assert!(told.contains("timing.voterTimeout=1 has no unit: write 1s"), "{told}");
+        let told = refused(r#"quorate.extraArgs=["--voter=d=redis://d"]"#);
+        assert!(told.contains("extraArgs has --voter"), "{told}");
+        let told = refused(r#"quorate.health={"image": "", "http": "http://127.0.0.1"}"#);
+        assert!(told.contains("image") && told.contains("http"), "{told}");
         let told = refused(r#"quorate.timing.ttl="20m""#);
-        assert!(told.contains("timing.ttl=20m must be whole milliseconds from 1s to 10m"), "{told}");
+        assert!(told.contains("timing.ttl=20m must be from 1s to 10m"), "{told}");
         let long = refused(&format!(r#"quorate.election="{}""#, "s".repeat(201)));
         assert!(long.contains("longer than 200 bytes: set quorate.election"), "{long}");
     }
@@ -259,7 +261,7 @@ fn two_of_them_share_a_pod() {
         let both = |text: &str| {
             let line = |line: &str| {
                 let is_ours = line.contains(".Subcharts.quorate") && line.trim_start().starts_with("{{");
-                let is_ours = is_ours && !line.contains("{{- if ");
+                let is_ours = is_ours && !line.contains("{{- if ") && !line.contains(".rollout");
                 let again = line.replace(".Subcharts.quorate", ".Subcharts.audit");
                 if is_ours { format!("{line}\n---\n{again}\n") } else { format!("{line}\n") }
             };

@@ -401,6 +401,10 @@ fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
         let value = |name: &str| {
             environment.iter().find(|one| one["name"] == name).unwrap()["value"].as_str().unwrap_or_default()
         };
+        assert_eq!(
+            pod["shareProcessNamespace"], true,
+            "so that orphans of the hook and the probe are reaped"
+        );
         assert_eq!(value("PATIENCE"), patience.to_string());
         assert!(pod["terminationGracePeriodSeconds"].as_u64().unwrap() > patience + 5, "and then it ends");
         let voters: Vec<_> = value("VOTERS").split(' ').collect();

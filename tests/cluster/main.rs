@@ -17,6 +17,7 @@ mod ours;
 mod release;
 mod rollouts;
 mod several;
+mod sidecar;
 mod two_clusters;
 mod watch;
 mod work;

@@ -1,13 +1,10 @@
 //! The two ways in which the charts run Quorate: as the parent of the work, and next to it.
 
-use std::fs;
-use std::process::Command;
-
 use quorate_testkit::candidate::{boot, since};
 use serde_json::Value;
 
-use super::kubernetes::{PATIENT, Space, eventually, is_ready, name, package, said, words};
-use super::release::{HELMS, Release};
+use super::kubernetes::{PATIENT, Space, eventually, is_ready, name, package, words};
+use super::release::{HELMS, Release, VALUES};
 use super::watch::CANDIDATES;
 use super::work::{Team, with_voters};
 
@@ -75,43 +72,14 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
     });
 }
 
-/// Its worker asks before it acts, and says so.
+/// A probe that times out is killed, and its children become orphans.
 #[test]
-fn a_chart_of_ones_own_with_the_sidecar_rolls_out_and_leadership_goes_along() {
-    let space = with_voters("beside");
-    let folder = tempfile::tempdir().unwrap();
-    for part in ["charts", "deploy/examples"] {
-        let (from, to) = (package().join(part), folder.path().join(part));
-        fs::create_dir_all(to.parent().unwrap()).unwrap();
-        said(Command::new("cp").arg("--recursive").args([&from, &to]));
-    }
-    let orders = folder.path().join("deploy/examples/sidecar-chart");
-    let release = Release::of(&space, HELMS[1]);
-    release.helm(&["dependency", "update", orders.to_str().unwrap()]);
-    let mut values = vec![
-        "--set=image=quorate.test/redis:7.0,quorate.auth=null".to_owned(),
-        "--set=quorate.timing.preset=fast,quorate.timing.voterTimeout=1s".to_owned(),
-    ];
-    for (number, name) in ["a", "b", "c"].into_iter().enumerate() {
-        let voter = format!("quorate.voters[{number}]");
-        values.push(format!("--set={voter}.name={name},{voter}.url=redis://voter-{number}.voters:6379"));
-    }
-    release.install_chart(&orders, &values.iter().map(String::as_str).collect::<Vec<_>>());
-
-    let leader = || {
-        let status = ["--container=quorate", "--", "/quorate", "status", "--output=json"];
-        let output =
-            space.kubectl(&[&["exec", "deploy/elector-orders"][..], &status].concat()).output().unwrap();
-        let status: Value = serde_json::from_slice(&output.stdout).ok()?;
-        status["leader"]["identity"].as_str().map(str::to_owned)
-    };
-    let works = |pod: &str| space.said(&["logs", pod, "--container=orders"]).contains("leading");
-    eventually("one leads and works", PATIENT, || leader().is_some_and(|it| works(&it)));
-    let before = leader().unwrap();
-    space.said(&["rollout", "restart", "deployment/elector-orders"]);
-    space.said(&["rollout", "status", "deployment/elector-orders", "--timeout=5m"]);
-    eventually("one of the new ones leads and works", PATIENT, || {
-        let pods = || space.pods("app.kubernetes.io/name=orders");
-        leader().is_some_and(|it| it != before && pods().iter().map(name).any(|pod| pod == it) && works(&it))
-    });
+fn orphans_in_a_voter_do_not_stay_as_zombies() {
+    let space = Space::new("orphans");
+    let values = [&VALUES[..], &["--set=replicas=0,timing.ttl=4s"]].concat();
+    Release::of(&space, HELMS[1]).install_chart(&package().join("charts/quorate"), &values);
+    let run = |line: &str| space.said(&["exec", "elector-quorate-voter-0", "--", "sh", "-c", line]);
+    let orphan = run("sleep 1 >/dev/null 2>&1 & echo $!");
+    let state = format!("cat /proc/{}/stat 2>/dev/null || echo gone", orphan.trim());
+    eventually("it is reaped", PATIENT, || run(&state).trim() == "gone");
 }

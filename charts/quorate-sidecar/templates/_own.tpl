@@ -46,28 +46,23 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "quorate-sidecar.replicas" -}}
 {{- end -}}
 
-{{- define "quorate-sidecar.image" -}}
-{{- $repository := include "quorate-sidecar.repository" (list . .Values.image.repository) -}}
-{{- if .Values.image.digest -}}
-{{- printf "%s@%s" $repository .Values.image.digest -}}
-{{- else -}}
-{{- printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) -}}
-{{- end -}}
-{{- end -}}
-
 {{- define "quorate-sidecar.guards" -}}
-{{- include "quorate-sidecar.guardNames" . -}}
 {{- if not .Values.voters -}}
 {{- fail (printf "quorate: no voters: name 3, 5, 7 or 9 independent Redis servers in %s.voters" .Chart.Name) -}}
 {{- end -}}
-{{- include "quorate-sidecar.guardTiming" . -}}
 {{- include "quorate-sidecar.guardVoters" . -}}
-{{- include "quorate-sidecar.guardElection" (list (include "quorate-sidecar.election" .) (printf "%s.election" .Chart.Name)) -}}
-{{- include "quorate-sidecar.guardElections" (list . (printf "%s.elections" .Chart.Name)) -}}
+{{- include "quorate-sidecar.guardElections" (list . (printf "%s." .Chart.Name)) -}}
 {{- include "quorate-sidecar.guardUpgrade" . -}}
 {{- include "quorate-sidecar.guardSiblings" . -}}
 {{- end -}}
 
 {{/* For gates, the parent chart sets QUORATE_GATES_… and grants the rights. */}}
 {{- define "quorate-sidecar.gates" -}}
+{{- end -}}
+
+{{/* What the sidecar's containers may do, whatever the Pod's own context says, which is the worker's. */}}
+{{- define "quorate-sidecar.securityContext" -}}
+{{- $context := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "runAsNonRoot" true
+    "capabilities" (dict "drop" (list "ALL")) "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- mergeOverwrite $context (include "quorate-sidecar.user" . | fromYaml) (default dict .Values.securityContext) | toYaml -}}
 {{- end -}}

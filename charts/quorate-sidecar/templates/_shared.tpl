@@ -2,24 +2,17 @@
 
 {{/* What differs between clusters: registries, and who assigns users; and what Kubernetes asks of names and texts. */}}
 
-{{/* The repository of an image, at `global.imageRegistry` unless it names a registry itself. Other charts may have another use for
-that value: anything but text is left to them. Takes the root and the repository. */}}
-{{- define "quorate-sidecar.repository" -}}
-{{- $registry := (default dict (index . 0).Values.global).imageRegistry -}}
-{{- $repository := index . 1 -}}
-{{- $host := splitList "/" $repository | first -}}
-{{- $isNamed := and (contains "/" $repository) (or (contains "." $host) (contains ":" $host) (eq $host "localhost")) -}}
-{{- if regexMatch ":[^/]*$" $repository -}}
-{{- fail (printf "quorate: the repository %s of an image has a tag or digest in it: put that into tag or digest, next to repository" $repository) -}}
+{{/* An image by digest or tag, at `global.imageRegistry` unless it names a registry. Other charts may have another use for that value:
+anything but text is left to them. Takes the root, the values of the image and the default tag. */}}
+{{- define "quorate-sidecar.image" -}}
+{{- $image := index . 1 -}}
+{{- $registry := $image.registry -}}
+{{- $shared := ((first .).Values.global).imageRegistry -}}
+{{- if and (not $registry) (kindIs "string" $shared) (not (regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository)) -}}
+{{- $registry = $shared -}}
 {{- end -}}
-{{- if and $registry (kindIs "string" $registry) (not $isNamed) -}}
-{{- if contains "://" $registry -}}
-{{- fail (printf "quorate: global.imageRegistry=%s is a URL, and names of images have none: write %s" $registry (splitList "://" $registry | last)) -}}
-{{- end -}}
-{{- printf "%s/%s" (trimSuffix "/" $registry) $repository -}}
-{{- else -}}
-{{- $repository -}}
-{{- end -}}
+{{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
+{{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default (last .) }}{{ end -}}
 {{- end -}}
 
 {{/* Not empty where OpenShift assigns users and groups, and refuses those that a Pod asks for. */}}
@@ -59,28 +52,23 @@ else. */}}
 
 {{/* A Go-like duration in whole milliseconds. */}}
 {{- define "quorate-sidecar.milliseconds" -}}
-{{- include "quorate-sidecar.exactMilliseconds" . | float64 | ceil | int64 -}}
-{{- end -}}
-
-{{- define "quorate-sidecar.exactMilliseconds" -}}
 {{- $sum := 0.0 -}}
 {{- range regexFindAll "[0-9.]+(ms|s|m|h)" . -1 -}}
 {{- $unit := regexFind "(ms|s|m|h)$" . -}}
 {{- $one := get (dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0) $unit -}}
 {{- $sum = addf $sum (mulf (trimSuffix $unit . | float64) $one) -}}
 {{- end -}}
-{{- $sum -}}
+{{- ceil $sum | int64 -}}
 {{- end -}}
 
-{{/* Whatever reads durations asks for this one first. The schema lets numbers pass, so that the answer can name the unit. */}}
+{{/* In milliseconds. Bundled voters wait for two ttls before they stop, so a ttl out of range would hold up its own correction. */}}
 {{- define "quorate-sidecar.ttl" -}}
-{{- range $key, $value := .Values.timing -}}
-{{- if not (kindIs "string" $value) -}}
-{{- fail (printf "quorate: timing.%s=%v has no unit: write %vs for seconds, or ms, m or h" $key $value $value) -}}
-{{- end -}}
-{{- end -}}
 {{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
-{{- include "quorate-sidecar.milliseconds" (default $preset .Values.timing.ttl) -}}
+{{- $ttl := include "quorate-sidecar.milliseconds" (default $preset .Values.timing.ttl) | int64 -}}
+{{- if or (lt $ttl 1000) (gt $ttl 600000) -}}
+{{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m" .Values.timing.ttl) -}}
+{{- end -}}
+{{- $ttl -}}
 {{- end -}}
 
 {{/* Seconds from SIGTERM to the end of a candidate, at the longest: drain, stop, release, and two to spare. */}}
@@ -171,6 +159,26 @@ elections: {{ kindIs "string" . | ternary (list .) . | join "\n" | quote }}
 {{- end -}}
 {{- end -}}
 
+{{/* Under the `spec` of a Deployment: how its Pods are replaced. With `readiness: leader` only one of them is ever Ready, so a rollout
+must not wait for another, and must have no deadline. */}}
+{{- define "quorate-sidecar.rollout" -}}
+{{- $isGated := eq (toString .Values.readiness) "leader" -}}
+{{- $own := .Values.strategy | default .Values.updateStrategy | default dict -}}
+{{- $rolling := mergeOverwrite (dict "maxSurge" 1 "maxUnavailable" (ternary "100%" 1 $isGated)) (default dict $own.rollingUpdate) -}}
+{{- if eq (toString $own.type) "Recreate" -}}
+strategy: {type: Recreate}
+{{- else if and $isGated (ne (toString $rolling.maxUnavailable) "100%") -}}
+{{- fail (printf "quorate: maxUnavailable=%v with readiness=leader: only the leader is ever Ready, so a rollout would never end: remove it from strategy, or set 100%%" $rolling.maxUnavailable) -}}
+{{- else -}}
+strategy:
+  type: RollingUpdate
+  rollingUpdate: {{- toYaml $rolling | nindent 4 }}
+{{- end }}
+{{- with ternary 2147483647 .Values.progressDeadlineSeconds $isGated }}
+progressDeadlineSeconds: {{ int64 . }}
+{{- end }}
+{{- end -}}
+
 {{/* What is made of the list of voters. */}}
 
 {{/* What of the voters may not change under a running election: names and addresses, without credentials. */}}
@@ -248,27 +256,13 @@ serverName: {{ . | quote }}
 {{- $secrets | toYaml -}}
 {{- end -}}
 
-{{/* Names that other charts have for what has another name here, each with what to use. The schema lets them pass, so that one answer
-can name all of them. */}}
-{{- define "quorate-sidecar.guardNames" -}}
-{{- $root := . -}}
-{{- $refused := list -}}
-{{- range $instead, $names := .Files.Get "files/other-names.yaml" | fromYaml -}}
-{{- range $name := $names -}}
-{{- $at := $root.Values -}}
-{{- range splitList "." $name | initial -}}{{- $at = default dict (get $at .) -}}{{- end -}}
-{{- if hasKey $at (splitList "." $name | last) -}}
-{{- $refused = printf "quorate: there is no %s: %s" $name $instead | append $refused -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- with $refused }}{{ sortAlpha . | join "\n" | fail }}{{ end -}}
-{{- end -}}
-
-{{/* As candidates judge the name, so that no Pod has to refuse it. Takes the name and the value that sets it. */}}
-{{- define "quorate-sidecar.guardElection" -}}
-{{- $name := index . 0 -}}
-{{- $key := index . 1 -}}
+{{/* Refuses the names that candidates refuse: an upgrade would take the correction for another election. Takes the root and the path
+to its values. */}}
+{{- define "quorate-sidecar.guardElections" -}}
+{{- $root := first . -}}
+{{- $set := default list $root.Values.elections -}}
+{{- range $index, $name := prepend (kindIs "string" $set | ternary (list $set) $set) (include "quorate-sidecar.election" $root) -}}
+{{- $key := print (last $) (eq $index 0 | ternary "election" "elections") -}}
 {{- if gt (len $name) 200 -}}
 {{- fail (printf "quorate: the election would be called %s, which is longer than 200 bytes: set %s" $name $key) -}}
 {{- else if regexMatch `^ | $` $name -}}
@@ -279,56 +273,9 @@ can name all of them. */}}
 {{- fail (printf "quorate: %s is %+q and has an invisible character: remove it, because two names that look the same would be two elections" $key $name) -}}
 {{- end -}}
 {{- end -}}
-
-{{/* The same for each of several. Takes the root and the value that sets them. */}}
-{{- define "quorate-sidecar.guardElections" -}}
-{{- $key := index . 1 -}}
-{{- with (index . 0).Values.elections -}}
-{{- range kindIs "string" . | ternary (list .) . -}}
-{{- include "quorate-sidecar.guardElection" (list . $key) -}}
-{{- end -}}
-{{- end -}}
 {{- end -}}
 
-{{/* As candidates judge their timing (docs/configuration.md): what they refuse would be installed, and none of them would start. */}}
-{{- define "quorate-sidecar.guardTiming" -}}
-{{- $timing := .Values.timing -}}
-{{- $ttl := include "quorate-sidecar.ttl" . | int64 -}}
-{{- if or (lt $ttl 1000) (gt $ttl 600000) (not (regexMatch `^[0-9]+$` (include "quorate-sidecar.exactMilliseconds" (default "10s" $timing.ttl)))) -}}
-{{- fail (printf "quorate: timing.ttl=%s must be whole milliseconds from 1s to 10m" $timing.ttl) -}}
-{{- end -}}
-{{/* For each: the shortest, the longest, what that is, and what candidates take without it. */}}
-{{- $limits := dict
-    "renewInterval" (list 10 (divf $ttl 2) "half of the ttl" (divf $ttl 5))
-    "observeInterval" (list 10 (divf $ttl 4) "a quarter of the ttl" (divf $ttl 20))
-    "voterTimeout" (list 10 (divf $ttl 4) "a quarter of the ttl" (max 50 (divf $ttl 20 | int64)))
-    "stopGrace" (list 0 (divf $ttl 2) "half of the ttl" (mulf $ttl 0.3))
-    "fenceMargin" (list 10 (divf $ttl 4) "a quarter of the ttl" (divf $ttl 20))
-    "drainTimeout" (list 0 3600000 "1h" 0) -}}
-{{- $taken := dict -}}
-{{- range $key, $limit := $limits -}}
-{{- $value := index $limit 3 | float64 -}}
-{{- with get $timing $key -}}
-{{- $value = include "quorate-sidecar.exactMilliseconds" . | float64 -}}
-{{- if or (lt $value (index $limit 0 | float64)) (gt $value (index $limit 1 | float64)) -}}
-{{- fail (printf "quorate: timing.%s=%s must be %vms to %s (%vms): leave it empty to derive it from the ttl" $key . (index $limit 0) (index $limit 2) (index $limit 1)) -}}
-{{- end -}}
-{{- end -}}
-{{- $_ := set $taken $key $value -}}
-{{- end -}}
-{{- if hasPrefix "after " (toString .Values.failback) -}}
-{{- $wait := include "quorate-sidecar.exactMilliseconds" .Values.failback | float64 -}}
-{{- if or (lt $wait 1000.0) (gt $wait 604800000.0) -}}
-{{- fail (printf "quorate: failback=%s must wait for 1s to 168h: write `after 10m`, for example" .Values.failback) -}}
-{{- end -}}
-{{- end -}}
-{{- $needed := addf (mulf 2 $taken.renewInterval) $taken.voterTimeout $taken.stopGrace $taken.fenceMargin (mulf $ttl 0.01) 2 -}}
-{{- if ge $needed (float64 $ttl) -}}
-{{- fail (printf "quorate: timing leaves no room for one missed renewal, because 2 × renewInterval + voterTimeout + stopGrace + fenceMargin + the clocks' margin make %vms, which must be less than the ttl of %dms: raise timing.ttl, or lower or remove the others" $needed $ttl) -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Who may not be a voter, and how many there must be. */}}
+{{/* Refuses the lists of voters that candidates refuse: an upgrade would take the correction for other voters. */}}
 {{- define "quorate-sidecar.guardVoters" -}}
 {{- $voters := include "quorate-sidecar.voters" . | fromYamlArray -}}
 {{- $count := len $voters -}}
@@ -363,6 +310,13 @@ can name all of them. */}}
 
 {{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
 {{- define "quorate-sidecar.guardUpgrade" -}}
+{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- range .Values.extraArgs -}}
+{{- $flag := splitList "=" . | first -}}
+{{- with get $compared $flag -}}
+{{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+{{- end -}}
+{{- end -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
 {{- include "quorate-sidecar.guardChange" (list . (dig "metadata" "annotations" dict $installed)) -}}
 {{- end -}}

@@ -48,10 +48,40 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
 
 {{/* Under `initContainers`, before those that need to know who leads. */}}
 {{- define "quorate-sidecar.container" -}}
-- name: {{ include "quorate-sidecar.alias" . }}
-  image: {{ include "quorate-sidecar.image" . }}
+{{- $health := default dict .Values.health -}}
+{{- $image := include "quorate-sidecar.image" (list . .Values.image .Chart.AppVersion) -}}
+{{- if $health.command -}}
+# Quorate's image has no shell for health.command, so the program is brought to an image that has one.
+- name: {{ include "quorate-sidecar.alias" . }}-install
+  image: {{ $image }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
-  args: [run]
+  args: [install, /opt/quorate]
+  resources: {{- toYaml .Values.resources | nindent 4 }}
+  securityContext: {{- include "quorate-sidecar.securityContext" . | nindent 4 }}
+  volumeMounts:
+    - {name: {{ include "quorate-sidecar.alias" . }}-program, mountPath: /opt/quorate}
+{{ end -}}
+- name: {{ include "quorate-sidecar.alias" . }}
+  {{- if $health.command }}
+  image: {{ $health.image | quote }}
+  command: [/opt/quorate/quorate]
+  {{- else }}
+  image: {{ $image }}
+  {{- end }}
+  imagePullPolicy: {{ .Values.image.pullPolicy }}
+  args:
+    - run
+    {{- if or $health.http $health.command }}
+    {{- range $key, $value := omit $health "image" }}
+    {{- if $value }}
+    {{- /* Kubernetes would read $$ and $(NAME). */}}
+    - {{ printf "--health-%s=%v" (eq $key "command" | ternary "cmd" (kebabcase $key)) $value | replace "$" "$$" | quote }}
+    {{- end }}
+    {{- end }}
+    {{- end }}
+    {{- with .Values.extraArgs }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
   # A native sidecar: starts before the worker and ends after it, so the lease is given back when the work has stopped.
   restartPolicy: Always
   env:
@@ -68,29 +98,18 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
   # The worker is started when its questions are answered.
   startupProbe:
     httpGet: {path: /livez, port: {{ .Values.service.port }}}
-    periodSeconds: 1
-    failureThreshold: 60
+    {{- mergeOverwrite (dict "periodSeconds" 1 "failureThreshold" 60) (omit (default dict .Values.startupProbe) "enabled") | toYaml | nindent 4 }}
   {{- end }}
   # /livez never fails because a voter is down: restarting a candidate would not help.
   livenessProbe:
     httpGet: {path: /livez, port: {{ .Values.service.port }}}
-    periodSeconds: 10
-    failureThreshold: 3
+    {{- mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 3) (default dict .Values.livenessProbe) | toYaml | nindent 4 }}
   readinessProbe:
     httpGet: {path: /readyz, port: {{ .Values.service.port }}}
-    periodSeconds: 5
-    failureThreshold: 1
+    {{- $period := eq (toString .Values.readiness) "leader" | ternary 1 5 }}
+    {{- mergeOverwrite (dict "periodSeconds" $period "failureThreshold" 1) (default dict .Values.readinessProbe) | toYaml | nindent 4 }}
   resources: {{- toYaml .Values.resources | nindent 4 }}
-  # Whatever the Pod's own context says, which is the worker's.
-  securityContext:
-    allowPrivilegeEscalation: false
-    readOnlyRootFilesystem: true
-    runAsNonRoot: true
-    {{- with include "quorate-sidecar.user" . }}
-    {{- trim . | nindent 4 }}
-    {{- end }}
-    capabilities: {drop: [ALL]}
-    seccompProfile: {type: RuntimeDefault}
+  securityContext: {{- include "quorate-sidecar.securityContext" . | nindent 4 }}
   volumeMounts:
     - {name: {{ include "quorate-sidecar.alias" . }}-configuration, mountPath: /etc/quorate, readOnly: true}
     {{- with include "quorate-sidecar.statusFile" . }}
@@ -99,12 +118,22 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
     {{- range $directory, $_ := include "quorate-sidecar.secrets" . | fromYaml }}
     - {name: {{ include "quorate-sidecar.alias" $ }}-{{ $directory }}, mountPath: /etc/quorate-secrets/{{ $directory }}, readOnly: true}
     {{- end }}
+    {{- if $health.command }}
+    - {name: {{ include "quorate-sidecar.alias" . }}-program, mountPath: /opt/quorate, readOnly: true}
+    {{- end }}
+    {{- with .Values.extraVolumeMounts }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
 {{- end -}}
 
 {{/* Under `volumes`. Only the sidecar mounts the Secrets, whatever user it is. */}}
 {{- define "quorate-sidecar.volumes" -}}
 - name: {{ include "quorate-sidecar.alias" . }}-configuration
   configMap: {name: {{ include "quorate-sidecar.fullname" . }}}
+{{- if (.Values.health).command }}
+- name: {{ include "quorate-sidecar.alias" . }}-program
+  emptyDir: {sizeLimit: 64Mi}
+{{- end }}
 {{- if .Values.statusFile }}
 - name: {{ include "quorate-sidecar.alias" . }}-status
   emptyDir: {medium: Memory, sizeLimit: 1Mi}

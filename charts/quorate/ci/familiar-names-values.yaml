@@ -7,6 +7,8 @@ openshift: true
 bundledVoters:
   enabled: true
   existingSecret: voters
+  podSecurityContext: {fsGroupChangePolicy: Always}
+  securityContext: {runAsGroup: 3000}
   podLabels: {team: orders, sidecar.istio.io/inject: "false"}
   podAnnotations: {linkerd.io/inject: disabled}
   affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, preference: {matchExpressions: [{key: quiet, operator: Exists}]}}]}}
@@ -40,10 +42,21 @@ service:
   loadBalancerClass: example.com/internal
   loadBalancerSourceRanges: [203.0.113.0/24]
   externalTrafficPolicy: Local
+  labels: {tier: front}
+  ipFamilyPolicy: PreferDualStack
+  ipFamilies: [IPv6]
 extraVolumes: [{name: cache, emptyDir: {}}]
 extraVolumeMounts: [{name: cache, mountPath: /cache}]
-serviceAccount: {automount: true}
+serviceAccount: {automount: true, labels: {identity: used}}
 minReadySeconds: 5
 progressDeadlineSeconds: 900
 networkPolicy: {extraIngress: [{ports: [{port: 4143, protocol: TCP}]}]}
 check: {podLabels: {sidecar.istio.io/inject: "false"}, podAnnotations: {linkerd.io/inject: disabled}}
+deploymentAnnotations: {reloader.stakater.com/auto: "true"}
+revisionHistoryLimit: 0
+envFrom: [{configMapRef: {name: settings}}]
+lifecycle: {preStop: {httpGet: {path: /status, port: http}}}
+containerSecurityContext: {runAsGroup: 2000}
+volumes: [{name: scratch, emptyDir: {}}]
+volumeMounts: [{name: scratch, mountPath: /scratch}]
+podDisruptionBudget: {minAvailable: 50%}

@@ -30,7 +30,7 @@ extraVolumeMounts: [{name: more, mountPath: /more}]
 extraObjects:
   - apiVersion: v1
     kind: ConfigMap
-    metadata: {name: '{{ include "quorate.fullname" . }}-more'}
+    metadata: {name: '{{ include "quorate.fullname" . }}-more', namespace: '{{ .Release.Namespace }}'}
 service: {port: 9898, annotations: {note: "yes"}}
 networkPolicy: {extraEgress: [{ports: [{port: 443, protocol: TCP}]}]}
 podMonitor: {enabled: true, interval: 30s, labels: {release: prometheus}}

@@ -1,5 +1,12 @@
 {{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
 {{- define "quorate.guardUpgrade" -}}
+{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- range .Values.extraArgs -}}
+{{- $flag := splitList "=" . | first -}}
+{{- with get $compared $flag -}}
+{{- fail (printf "quorate: extraArgs has %s, where the chart cannot see a change that makes two leaders: set %s" $flag .) -}}
+{{- end -}}
+{{- end -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.fullname" .) -}}
 {{- include "quorate.guardChange" (list . (dig "metadata" "annotations" dict $installed)) -}}
 {{- end -}}

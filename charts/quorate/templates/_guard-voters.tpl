@@ -1,4 +1,4 @@
-{{/* Who may not be a voter, and how many there must be. */}}
+{{/* Refuses the lists of voters that candidates refuse: an upgrade would take the correction for other voters. */}}
 {{- define "quorate.guardVoters" -}}
 {{- $voters := include "quorate.voters" . | fromYamlArray -}}
 {{- $count := len $voters -}}

@@ -67,102 +67,14 @@ app.kubernetes.io/component: voter
 {{- default (ternary (include "quorate.fullname" .) "default" .Values.serviceAccount.create) .Values.serviceAccount.name -}}
 {{- end -}}
 
-{{/* Candidates: `replicaCount` is what many charts call their number. */}}
+{{/* The number of candidates, or the autoscaler's lowest. `replicas: 0` always stops all of them, as a change of voters needs it. */}}
 {{- define "quorate.replicas" -}}
-{{- if and (kindIs "invalid" .Values.replicaCount | not) (ne (toString .Values.replicaCount) "") -}}
-{{- .Values.replicaCount -}}
+{{- $count := has .Values.replicaCount (list nil "") | ternary .Values.replicas .Values.replicaCount -}}
+{{- if or (eq (toString .Values.replicas) "0") (eq (toString $count) "0") -}}
+0
+{{- else if (.Values.autoscaling).enabled -}}
+{{- .Values.autoscaling.minReplicas | default 2 -}}
 {{- else -}}
-{{- .Values.replicas -}}
+{{- $count | default 1 -}}
 {{- end -}}
-{{- end -}}
-
-{{/* An image by digest if it has one, else by tag. Takes the root, the values of the image and the default tag. */}}
-{{- define "quorate.image" -}}
-{{- $image := index . 1 -}}
-{{- $repository := include "quorate.repository" (list (index . 0) $image.repository) -}}
-{{- if $image.digest -}}
-{{- printf "%s@%s" $repository $image.digest -}}
-{{- else -}}
-{{- printf "%s:%s" $repository (default (index . 2) $image.tag) -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Names of Secrets for the registry, as text or as objects, those of the parent chart included, as far as they are names. Empty if
-there are none. */}}
-{{- define "quorate.pullSecrets" -}}
-{{- $secrets := list -}}
-{{- $shared := (default dict .Values.global).imagePullSecrets -}}
-{{- range concat (default list .Values.imagePullSecrets) (kindIs "slice" $shared | ternary $shared list) -}}
-{{- $name := . -}}
-{{- if kindIs "map" . }}{{ $name = .name }}{{ end -}}
-{{- if and $name (kindIs "string" $name) -}}
-{{- $secrets = append $secrets (dict "name" $name) -}}
-{{- end -}}
-{{- end -}}
-{{- with $secrets -}}
-imagePullSecrets: {{- uniq . | toYaml | nindent 2 }}
-{{- end -}}
-{{- end -}}
-
-{{/* What all Pods of the chart have in common. */}}
-{{- define "quorate.everyPod" -}}
-{{- include "quorate.pullSecrets" . }}
-{{- with .Values.runtimeClassName }}
-runtimeClassName: {{ . }}
-{{- end }}
-{{- with .Values.schedulerName }}
-schedulerName: {{ . }}
-{{- end }}
-{{- end -}}
-
-{{/* An object of the values in which one key has a list of such objects as `quorate.texts` takes. Takes it and the key. */}}
-{{- define "quorate.withTexts" -}}
-{{- $object := index . 0 | deepCopy -}}
-{{- with get $object (index . 1) -}}
-{{- $_ := set $object (index $ 1) (include "quorate.texts" . | fromYamlArray) -}}
-{{- end -}}
-{{- toYaml $object -}}
-{{- end -}}
-
-{{/* How Pods that run Quorate look up names. */}}
-{{- define "quorate.resolving" -}}
-{{- with .Values.dnsPolicy }}
-dnsPolicy: {{ . }}
-{{- end }}
-{{- with .Values.dnsConfig }}
-dnsConfig: {{- include "quorate.withTexts" (list . "options") | nindent 2 }}
-{{- end }}
-{{- with .Values.hostAliases }}
-hostAliases: {{- toYaml . | nindent 2 }}
-{{- end }}
-{{- end -}}
-
-{{/* An affinity, with a preference for nodes that have none of the selected Pods joined to it. Not a soft spread constraint: the
-scheduler weighs those only on nodes that have the labels of all of them, and many clusters have no zones. Takes the affinity,
-the selector, and labels that the Pods must share besides. */}}
-{{- define "quorate.apart" -}}
-{{- $affinity := default dict (index . 0) | deepCopy -}}
-{{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (index . 1 | fromYaml)) -}}
-{{- with index . 2 }}{{ $_ := set $term "matchLabelKeys" . }}{{ end -}}
-{{- $apart := default dict $affinity.podAntiAffinity -}}
-{{- $preferred := default list $apart.preferredDuringSchedulingIgnoredDuringExecution -}}
-{{- $_ := set $apart "preferredDuringSchedulingIgnoredDuringExecution" (append $preferred (dict "weight" 100 "podAffinityTerm" $term)) -}}
-{{- $_ := set $affinity "podAntiAffinity" $apart -}}
-{{- $affinity | toYaml -}}
-{{- end -}}
-
-{{/* Kubernetes refuses two spread constraints with the same key and action. Takes those of the values, a key and an action. */}}
-{{- define "quorate.hasConstraint" -}}
-{{- range index . 0 -}}
-{{- if and (eq .topologyKey (index $ 1)) (eq .whenUnsatisfiable (index $ 2)) }}true{{ end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* A spread constraint of the values, which counts the selected Pods unless it says which. Takes it and the selector. */}}
-{{- define "quorate.constraint" -}}
-{{- $constraint := index . 0 -}}
-{{- if not (hasKey $constraint "labelSelector") -}}
-{{- $constraint = set (deepCopy $constraint) "labelSelector" (dict "matchLabels" (index . 1 | fromYaml)) -}}
-{{- end -}}
-{{- toYaml $constraint -}}
 {{- end -}}

@@ -1,23 +1,16 @@
 {{/* What differs between clusters: registries, and who assigns users; and what Kubernetes asks of names and texts. */}}
 
-{{/* The repository of an image, at `global.imageRegistry` unless it names a registry itself. Other charts may have another use for
-that value: anything but text is left to them. Takes the root and the repository. */}}
-{{- define "quorate.repository" -}}
-{{- $registry := (default dict (index . 0).Values.global).imageRegistry -}}
-{{- $repository := index . 1 -}}
-{{- $host := splitList "/" $repository | first -}}
-{{- $isNamed := and (contains "/" $repository) (or (contains "." $host) (contains ":" $host) (eq $host "localhost")) -}}
-{{- if regexMatch ":[^/]*$" $repository -}}
-{{- fail (printf "quorate: the repository %s of an image has a tag or digest in it: put that into tag or digest, next to repository" $repository) -}}
+{{/* An image by digest or tag, at `global.imageRegistry` unless it names a registry. Other charts may have another use for that value:
+anything but text is left to them. Takes the root, the values of the image and the default tag. */}}
+{{- define "quorate.image" -}}
+{{- $image := index . 1 -}}
+{{- $registry := $image.registry -}}
+{{- $shared := ((first .).Values.global).imageRegistry -}}
+{{- if and (not $registry) (kindIs "string" $shared) (not (regexMatch `^([^/]*[.:][^/]*|localhost)/` $image.repository)) -}}
+{{- $registry = $shared -}}
 {{- end -}}
-{{- if and $registry (kindIs "string" $registry) (not $isNamed) -}}
-{{- if contains "://" $registry -}}
-{{- fail (printf "quorate: global.imageRegistry=%s is a URL, and names of images have none: write %s" $registry (splitList "://" $registry | last)) -}}
-{{- end -}}
-{{- printf "%s/%s" (trimSuffix "/" $registry) $repository -}}
-{{- else -}}
-{{- $repository -}}
-{{- end -}}
+{{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $image.repository }}
+{{- with $image.digest }}@{{ . }}{{ else }}:{{ $image.tag | default (last .) }}{{ end -}}
 {{- end -}}
 
 {{/* Not empty where OpenShift assigns users and groups, and refuses those that a Pod asks for. */}}

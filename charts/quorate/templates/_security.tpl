@@ -26,11 +26,8 @@ them. Takes the context and a list of values, the stronger ones last. */}}
 {{- $context = dict -}}
 {{- else -}}
 {{- if eq (toString $own.runAsUser) "0" -}}
-{{- if $own.runAsNonRoot -}}
-{{- fail "quorate: a security context has runAsUser=0, which is root, and runAsNonRoot=true, which forbids it: remove one of them" -}}
-{{- end -}}
 {{/* The number alone asks for root. */}}
-{{- $_ := set $own "runAsNonRoot" false -}}
+{{- $_ := set $own "runAsNonRoot" (default false $own.runAsNonRoot) -}}
 {{- end -}}
 {{- $context = omit $own "enabled" | mergeOverwrite $context -}}
 {{- end -}}
@@ -40,7 +37,7 @@ them. Takes the context and a list of values, the stronger ones last. */}}
 
 {{/* That of containers that run Quorate. Takes the root and values that are stronger than `securityContext`. */}}
 {{- define "quorate.candidateSecurity" -}}
-{{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list (index . 0).Values.securityContext (index . 1))) -}}
+{{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list (index . 0).Values.securityContext (index . 0).Values.containerSecurityContext (index . 1))) -}}
 {{- end -}}
 
 {{/* That of Pods that run Quorate. Some container runtimes leave ports below 1024 to root, unless the Pod says otherwise. */}}

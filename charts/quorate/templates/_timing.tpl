@@ -2,28 +2,23 @@
 
 {{/* A Go-like duration in whole milliseconds. */}}
 {{- define "quorate.milliseconds" -}}
-{{- include "quorate.exactMilliseconds" . | float64 | ceil | int64 -}}
-{{- end -}}
-
-{{- define "quorate.exactMilliseconds" -}}
 {{- $sum := 0.0 -}}
 {{- range regexFindAll "[0-9.]+(ms|s|m|h)" . -1 -}}
 {{- $unit := regexFind "(ms|s|m|h)$" . -}}
 {{- $one := get (dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0) $unit -}}
 {{- $sum = addf $sum (mulf (trimSuffix $unit . | float64) $one) -}}
 {{- end -}}
-{{- $sum -}}
+{{- ceil $sum | int64 -}}
 {{- end -}}
 
-{{/* Whatever reads durations asks for this one first. The schema lets numbers pass, so that the answer can name the unit. */}}
+{{/* In milliseconds. Bundled voters wait for two ttls before they stop, so a ttl out of range would hold up its own correction. */}}
 {{- define "quorate.ttl" -}}
-{{- range $key, $value := .Values.timing -}}
-{{- if not (kindIs "string" $value) -}}
-{{- fail (printf "quorate: timing.%s=%v has no unit: write %vs for seconds, or ms, m or h" $key $value $value) -}}
-{{- end -}}
-{{- end -}}
 {{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
-{{- include "quorate.milliseconds" (default $preset .Values.timing.ttl) -}}
+{{- $ttl := include "quorate.milliseconds" (default $preset .Values.timing.ttl) | int64 -}}
+{{- if or (lt $ttl 1000) (gt $ttl 600000) -}}
+{{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m" .Values.timing.ttl) -}}
+{{- end -}}
+{{- $ttl -}}
 {{- end -}}
 
 {{/* Seconds from SIGTERM to the end of a candidate, at the longest: drain, stop, release, and two to spare. */}}

@@ -1,3 +1,8 @@
+{{- $isExec := eq .Values.mode "exec" }}
+{{- $isGated := eq .Values.readiness "leader" }}
+{{- $replicas := include "quorate.replicas" . | int }}
+{{- $image := include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
+{{- $work := .Values.work -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -5,34 +10,24 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
     app.kubernetes.io/component: candidate
-  {{- if eq .Values.readiness "leader" }}
-  annotations:
-    # Argo CD would wait for the others, too.
-    argocd.argoproj.io/ignore-healthcheck: "true"
+  {{- /* Argo CD would wait for all Pods to be Ready. */}}
+  {{- with merge (ternary (dict "argocd.argoproj.io/ignore-healthcheck" "true") dict $isGated) (default dict .Values.deploymentAnnotations) }}
+  annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  replicas: {{ include "quorate.replicas" . }}
-  {{- if eq .Values.readiness "leader" }}
-  # None: the Deployment would count as failed for ever, because only the leader is Ready.
-  progressDeadlineSeconds: 2147483647
-  {{- else if .Values.progressDeadlineSeconds }}
-  progressDeadlineSeconds: {{ int64 .Values.progressDeadlineSeconds }}
+  {{- /* Left to the autoscaler, or with `replicas: null` to one of your own. */}}
+  {{- if or (not $replicas) (and (or .Values.replicas .Values.replicaCount) (not (.Values.autoscaling).enabled)) }}
+  replicas: {{ $replicas }}
+  {{- end }}
+  {{- include "quorate.rollout" . | nindent 2 }}
+  {{- if not (has .Values.revisionHistoryLimit (list nil "")) }}
+  revisionHistoryLimit: {{ int64 .Values.revisionHistoryLimit }}
   {{- end }}
   {{- with .Values.minReadySeconds }}
   minReadySeconds: {{ int64 . }}
   {{- end }}
   selector:
     matchLabels: {{- include "quorate.candidate" . | nindent 6 }}
-  strategy:
-    type: RollingUpdate
-    rollingUpdate:
-      {{- if eq .Values.readiness "leader" }}
-      # Only the leader is Ready: with any other number the rollout would wait for a second one for good.
-      maxUnavailable: 100%
-      {{- else }}
-      maxUnavailable: 1
-      {{- end }}
-      maxSurge: 1
   template:
     metadata:
       labels: {{- include "quorate.candidate" . | nindent 8 }}
@@ -61,17 +56,42 @@ spec:
       {{- . | trim | nindent 6 }}
       {{- end }}
       securityContext: {{- include "quorate.candidatePodSecurity" . | nindent 8 }}
-      {{- if or (eq .Values.mode "exec") .Values.initContainers }}
+      {{- if or $isExec .Values.initContainers }}
       initContainers:
-        {{- if eq .Values.mode "exec" }}
-        {{- include "quorate.installer" . | nindent 8 }}
+        {{- if $isExec }}
+        # Brings the program to the work's image, which stays as it is.
+        - name: install
+          image: {{ $image }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: [install, /opt/quorate]
+          resources: {{- include "quorate.resources" . | nindent 12 }}
+          securityContext: {{- include "quorate.candidateSecurity" (list . dict) | nindent 12 }}
+          volumeMounts:
+            - {name: program, mountPath: /opt/quorate}
         {{- end }}
         {{- range .Values.initContainers }}
         - {{- include "quorate.withTexts" (list . "env") | nindent 10 }}
         {{- end }}
       {{- end }}
       containers:
-        {{- include "quorate.candidateProgram" . | nindent 8 }}
+        {{- if $isExec }}
+        - name: work
+          image: {{ include "quorate.image" (list . $work.image "") }}
+          imagePullPolicy: {{ $work.image.pullPolicy }}
+          command: {{- concat (list "/opt/quorate/quorate" "exec") $work.options (list "--") $work.command (default list $work.args) | toYaml | nindent 12 }}
+          resources: {{- $work.resources | default (include "quorate.resources" . | fromYaml) | toYaml | nindent 12 }}
+          securityContext: {{- include "quorate.candidateSecurity" (list . $work.securityContext) | nindent 12 }}
+        {{- else }}
+        - name: quorate
+          image: {{ $image }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: {{- concat (list "run") (default list .Values.extraArgs) | toYaml | nindent 12 }}
+          resources: {{- include "quorate.resources" . | nindent 12 }}
+          securityContext: {{- include "quorate.candidateSecurity" (list . dict) | nindent 12 }}
+        {{- end }}
+          {{- with concat (default list .Values.envFrom) (default list $work.envFrom) }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -85,26 +105,32 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POD_IPS
               valueFrom: {fieldRef: {fieldPath: status.podIPs}}
-            {{- with .Values.extraEnv }}
+            {{- with concat (default list .Values.extraEnv) (default list $work.env) }}
             {{- include "quorate.texts" . | nindent 12 }}
             {{- end }}
           ports:
             - {name: http, containerPort: {{ .Values.service.port }}}
-            {{- with .Values.work.ports }}
+            {{- with $work.ports }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          {{- with .Values.startupProbe }}
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
           # /livez never fails because a voter is down: restarting a candidate would not help.
           livenessProbe:
             httpGet: {path: /livez, port: http}
-            periodSeconds: 10
-            failureThreshold: 3
+            {{- mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 3) (default dict .Values.livenessProbe) | toYaml | nindent 12 }}
           readinessProbe:
             httpGet: {path: /readyz, port: http}
-            periodSeconds: {{ ternary 1 5 (eq .Values.readiness "leader") }}
-            failureThreshold: 1
+            {{- mergeOverwrite (dict "periodSeconds" (ternary 1 5 $isGated) "failureThreshold" 1) (default dict .Values.readinessProbe) | toYaml | nindent 12 }}
+          {{- with .Values.lifecycle }}
+          lifecycle: {{- toYaml . | nindent 12 }}
+          {{- end }}
           volumeMounts:
             - {name: configuration, mountPath: /etc/quorate, readOnly: true}
-            {{- if eq .Values.mode "exec" }}
+            {{- if $isExec }}
             - {name: program, mountPath: /opt/quorate, readOnly: true}
             {{- end }}
             {{- with include "quorate.statusFile" . }}
@@ -113,7 +139,7 @@ spec:
             {{- range $directory, $_ := include "quorate.secrets" . | fromYaml }}
             - {name: {{ $directory }}, mountPath: /etc/quorate-secrets/{{ $directory }}, readOnly: true}
             {{- end }}
-            {{- with .Values.extraVolumeMounts }}
+            {{- with concat (default list .Values.extraVolumeMounts) (default list .Values.volumeMounts) }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
         {{- range .Values.extraContainers }}
@@ -122,7 +148,7 @@ spec:
       volumes:
         - name: configuration
           configMap: {name: {{ include "quorate.fullname" . }}}
-        {{- if eq .Values.mode "exec" }}
+        {{- if $isExec }}
         - name: program
           emptyDir: {sizeLimit: 64Mi}
         {{- end }}
@@ -134,7 +160,7 @@ spec:
         - name: {{ $directory }}
           secret: {secretName: {{ $secret }}, defaultMode: {{ include "quorate.secretMode" $ }}}
         {{- end }}
-        {{- with .Values.extraVolumes }}
+        {{- with concat (default list .Values.extraVolumes) (default list .Values.volumes) }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
       {{- $selector := include "quorate.candidate" . }}

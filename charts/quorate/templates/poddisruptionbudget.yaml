@@ -7,7 +7,11 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate.labels" . | nindent 4 }}
 spec:
+  {{- with .Values.podDisruptionBudget.minAvailable }}
+  minAvailable: {{ . }}
+  {{- else }}
   maxUnavailable: {{ .Values.podDisruptionBudget.maxUnavailable }}
+  {{- end }}
   # A candidate that is broken anyway must not keep a node from being drained.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:

@@ -4,7 +4,7 @@ kind: Service
 metadata:
   name: {{ include "quorate.fullname" . }}
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.labelsWith" (list . .Values.service.labels) | nindent 4 }}
     app.kubernetes.io/component: candidate
   {{- /* Those of a load balancer are for the Service of the leader alone. */}}
   {{- if and .Values.service.annotations (eq (default "ClusterIP" .Values.service.type) "ClusterIP") }}
@@ -14,6 +14,11 @@ spec:
   type: ClusterIP
   clusterIP: None
   publishNotReadyAddresses: true
+  {{- range $key := list "ipFamilyPolicy" "ipFamilies" }}
+  {{- with get $.Values.service $key }}
+  {{ $key }}: {{ toJson . }}
+  {{- end }}
+  {{- end }}
   selector: {{- include "quorate.candidate" . | nindent 4 }}
   ports:
     - {name: http, port: {{ .Values.service.port }}, targetPort: http}
@@ -32,14 +37,14 @@ kind: Service
 metadata:
   name: {{ include "quorate.fullname" . }}-leader
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.labelsWith" (list . .Values.service.labels) | nindent 4 }}
     app.kubernetes.io/component: leader
   {{- with .Values.service.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   type: {{ default "ClusterIP" .Values.service.type }}
-  {{- range $key := list "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" }}
+  {{- range $key := list "loadBalancerIP" "loadBalancerClass" "loadBalancerSourceRanges" "externalTrafficPolicy" "ipFamilyPolicy" "ipFamilies" }}
   {{- with get $.Values.service $key }}
   {{ $key }}: {{ toJson . }}
   {{- end }}

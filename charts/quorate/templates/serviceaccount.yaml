@@ -4,7 +4,7 @@ kind: ServiceAccount
 metadata:
   name: {{ include "quorate.serviceAccount" . }}
   namespace: {{ .Release.Namespace | quote }}
-  labels: {{- include "quorate.labels" . | nindent 4 }}
+  labels: {{- include "quorate.labelsWith" (list . .Values.serviceAccount.labels) | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}

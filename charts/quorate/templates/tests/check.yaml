@@ -30,7 +30,7 @@ spec:
       image: {{ include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
       imagePullPolicy: {{ .Values.image.pullPolicy }}
       args: [check]
-      resources: {{- toYaml .Values.resources | nindent 8 }}
+      resources: {{- include "quorate.resources" . | nindent 8 }}
       securityContext: {{- include "quorate.candidateSecurity" (list . dict) | nindent 8 }}
       volumeMounts:
         - {name: configuration, mountPath: /etc/quorate, readOnly: true}

@@ -51,7 +51,7 @@ spec:
       {{- with $voters.priorityClassName }}
       priorityClassName: {{ . }}
       {{- end }}
-      securityContext: {{- include "quorate.podSecurity" . | nindent 8 }}
+      securityContext: {{- include "quorate.securityWith" (list (include "quorate.podSecurity" .) (list $voters.podSecurityContext)) | nindent 8 }}
       containers:
         - name: voter
           {{- /* With a registry in any case: some container runtimes refuse short names. */}}
@@ -69,19 +69,16 @@ spec:
             - {name: redis, containerPort: 6379}
           livenessProbe:
             tcpSocket: {port: redis}
-            periodSeconds: 10
-            failureThreshold: 6
+            {{- mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 6) (default dict $voters.livenessProbe) | toYaml | nindent 12 }}
           readinessProbe:
             exec: {command: [sh, /etc/quorate-voter/may-vote.sh]}
-            periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 1
+            {{- mergeOverwrite (dict "periodSeconds" 2 "timeoutSeconds" 2 "failureThreshold" 1) (default dict $voters.readinessProbe) | toYaml | nindent 12 }}
           # An update does not wait for a voter that is missing, and the disruption budget is not asked.
           lifecycle:
             preStop:
               exec: {command: [sh, /etc/quorate-voter/before-stop.sh]}
           resources: {{- toYaml $voters.resources | nindent 12 }}
-          securityContext: {{- include "quorate.restricted" . | nindent 12 }}
+          securityContext: {{- include "quorate.securityWith" (list (include "quorate.restricted" .) (list $voters.securityContext)) | nindent 12 }}
           volumeMounts:
             - {name: scripts, mountPath: /etc/quorate-voter, readOnly: true}
             - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}
@@ -90,7 +87,7 @@ spec:
         - name: scripts
           configMap: {name: {{ $full }}-voters}
         - name: secrets
-          secret: {secretName: {{ (include "quorate.commonAuth" . | fromYaml).existingSecret }}, defaultMode: 0440}
+          secret: {secretName: {{ (include "quorate.commonAuth" . | fromYaml).existingSecret }}, defaultMode: {{ include "quorate.secretMode" (dict "Values" $voters) }}}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 8Mi}
       # Preferred, not required: a voter that shares a node is better than one that stays Pending.

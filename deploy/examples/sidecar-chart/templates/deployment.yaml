@@ -6,6 +6,7 @@ metadata:
   labels: {app.kubernetes.io/name: orders, app.kubernetes.io/instance: {{ .Release.Name }}}
 spec:
   replicas: {{ .Values.replicas }}
+  {{- include "quorate-sidecar.rollout" .Subcharts.quorate | nindent 2 }}
   selector:
     matchLabels: {app.kubernetes.io/name: orders, app.kubernetes.io/instance: {{ .Release.Name }}}
   template:
@@ -34,7 +35,9 @@ spec:
             - -ec
             - |
               trap 'exit 0' TERM
+              umask 0
               while true; do
+                echo yes >/run/orders/alive
                 if wget -q -O /dev/null -T 1 "http://$QUORATE_ADDRESS/leaderz"; then
                   echo "leading: one order more"
                 fi
@@ -43,8 +46,11 @@ spec:
           env: {{- include "quorate-sidecar.workerEnv" .Subcharts.quorate | nindent 12 }}
           resources: {requests: {cpu: 10m, memory: 8Mi}, limits: {memory: 32Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
-          volumeMounts: {{- include "quorate-sidecar.workerMounts" .Subcharts.quorate | nindent 12 }}
+          volumeMounts:
+            {{- include "quorate-sidecar.workerMounts" .Subcharts.quorate | nindent 12 }}
+            - {name: alive, mountPath: /run/orders}
       volumes:
+        - {name: alive, emptyDir: {}}
         {{- include "quorate-sidecar.volumes" .Subcharts.quorate | nindent 8 }}
       # So that a worker is left if a node fails.
       topologySpreadConstraints:

@@ -1,3 +1,5 @@
+{{- /* If only the leader is Ready, a budget would block every drain of its node. */}}
+{{- if ne (toString .Values.quorate.readiness) "leader" }}
 # Drains take one worker after the other.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -9,3 +11,4 @@ spec:
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app.kubernetes.io/name: orders, app.kubernetes.io/instance: {{ .Release.Name }}}
+{{- end }}
