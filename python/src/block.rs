@@ -4,16 +4,17 @@
 //! the handler raises, as that of Ctrl-C does, the function has done nothing, and `with` does not call it again: the
 //! lease would stay. So its release begins before any Python code runs.
 //!
+//! `_native` is asked by the names of its methods, because that of `quorate.testing` is a Python object.
+//!
 //! Nothing here is cached by `intern!` or `PyOnceLock`. They let go of the interpreter while they fill their cell, and
 //! the child of a fork at that moment would wait for the cell for ever.
+
+use std::ptr;
 
 use pyo3::prelude::*;
 use pyo3::types::{PyDict, PyList, PyTuple};
 
-use crate::election::Election;
-use crate::elections::Elections;
 use crate::errors;
-use crate::lease::Lease;
 
 /// The base class of Python's leases. Each has a native lease as `_native`.
 #[pyclass(frozen, subclass)]
@@ -33,14 +34,13 @@ impl LeaseBlock {
         error: &Bound<'_, PyAny>,
         _traceback: &Bound<'_, PyAny>,
     ) -> PyResult<()> {
-        let py = slf.py();
-        let native = slf.getattr("_native")?.cast_into::<Lease>()?;
+        let native = slf.getattr("_native")?;
         // A child of a fork may leave a block that its parent entered. It has nothing to release.
-        if !native.get().is_ours() {
+        if !native.call_method0("is_ours")?.is_truthy()? {
             return Ok(());
         }
-        let is_lost = native.get().is_lost();
-        let releasing = native.get().leave(py, error)?;
+        let is_lost = native.call_method0("is_lost")?.is_truthy()?;
+        let releasing = native.call_method1("leave", (error,))?;
         slf.call_method1("_left", (releasing, is_lost && kind.is_none())).map(drop)
     }
 }
@@ -74,12 +74,12 @@ impl LockBlock {
     }
 }
 
-/// The base class of Python's elections. Each has a native election as `_native`.
+/// The base class of Python's elections and sets. Each has a native one as `_native`.
 #[pyclass(frozen, subclass)]
-pub struct ElectionBlock;
+pub struct CandidateBlock;
 
 #[pymethods]
-impl ElectionBlock {
+impl CandidateBlock {
     #[new]
     #[pyo3(signature = (*_arguments, **_named))]
     fn new(_arguments: &Bound<'_, PyTuple>, _named: Option<&Bound<'_, PyDict>>) -> Self {
@@ -88,28 +88,7 @@ impl ElectionBlock {
 
     #[pyo3(signature = (*_error))]
     fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
-        let native = slf.getattr("_native")?.cast_into::<Election>()?;
-        let stopping = native.get().stop()?;
-        slf.call_method1("_left", (stopping,)).map(drop)
-    }
-}
-
-/// The base class of Python's sets. Each has a native set as `_native`.
-#[pyclass(frozen, subclass)]
-pub struct ElectionsBlock;
-
-#[pymethods]
-impl ElectionsBlock {
-    #[new]
-    #[pyo3(signature = (*_arguments, **_named))]
-    fn new(_arguments: &Bound<'_, PyTuple>, _named: Option<&Bound<'_, PyDict>>) -> Self {
-        Self
-    }
-
-    #[pyo3(signature = (*_error))]
-    fn __exit__(slf: &Bound<'_, Self>, _error: &Bound<'_, PyTuple>) -> PyResult<()> {
-        let native = slf.getattr("_native")?.cast_into::<Elections>()?;
-        let stopping = native.get().stop()?;
+        let stopping = slf.getattr("_native")?.call_method0("stop")?;
         slf.call_method1("_left", (stopping,)).map(drop)
     }
 }
@@ -123,7 +102,7 @@ fn leave<'py>(inside: &Bound<'py, PyList>) -> PyResult<Bound<'py, PyAny>> {
     let thread = this_thread(inside.py())?;
     let mut left = (inside.len() == 1).then_some(0);
     for (place, entry) in inside.iter().enumerate() {
-        if entry.get_item(0)?.eq(&thread)? {
+        if entry.get_item(0)?.eq(thread)? {
             left = Some(place);
         }
     }
@@ -133,6 +112,21 @@ fn leave<'py>(inside: &Bound<'py, PyList>) -> PyResult<Bound<'py, PyAny>> {
     Ok(lease)
 }
 
-fn this_thread(py: Python<'_>) -> PyResult<Bound<'_, PyAny>> {
-    py.import("_thread")?.call_method0("get_ident")
+thread_local! {
+    /// Its address names the thread. gevent and eventlet replace Python's `get_ident` by Python code.
+    static THREAD: u8 = const { 0 };
+}
+
+/// This thread, and the address of its running greenlet; 0 for its first one, which it has without the module, too.
+fn this_thread(py: Python<'_>) -> PyResult<(usize, usize)> {
+    let modules = py.import("sys")?.getattr("modules")?.cast_into::<PyDict>()?;
+    let mut address = 0;
+    // Another thread may be importing it.
+    if let Some(Ok(current)) = modules.get_item("greenlet")?.map(|module| module.getattr("getcurrent")) {
+        let greenlet = current.call0()?;
+        if !greenlet.getattr("parent")?.is_none() {
+            address = greenlet.as_ptr().addr();
+        }
+    }
+    Ok(THREAD.with(|thread| (ptr::from_ref(thread).addr(), address)))
 }

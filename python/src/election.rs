@@ -90,6 +90,10 @@ impl Candidate {
 }
 
 impl Election {
+    pub fn new(voters: Py<Voters>, name: String, settings: Settings) -> Self {
+        Self { voters, name, settings, candidate: PerProcess::new(), background: PerProcess::new() }
+    }
+
     fn candidate(&self, py: Python<'_>) -> PyResult<Candidate> {
         let (voters, service) = (self.voters.get().connected(py)?, Service::current()?);
         // A function of `atexit` may use the election after this package has ended it.
@@ -99,9 +103,8 @@ impl Election {
             self.candidate.take();
         }
         let start = || {
-            let _runtime = service.runtime.enter();
             let builder = self.settings.describe(quorate::Election::builder(&self.name));
-            Ok(Candidate::new(builder.start(&voters)?, service))
+            Ok(Candidate::new(service.within_runtime(|| builder.start(&voters))?, service))
         };
         self.candidate.get(start).map_err(|error: Error| errors::raised(py, error))
     }
@@ -109,11 +112,6 @@ impl Election {
 
 #[pymethods]
 impl Election {
-    #[new]
-    fn new(voters: Py<Voters>, name: String, settings: Settings) -> Self {
-        Self { voters, name, settings, candidate: PerProcess::new(), background: PerProcess::new() }
-    }
-
     /// Starts to campaign. The result is a `Lease`.
     fn campaign(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let (candidate, service) = (self.candidate(py)?, Service::current()?);
@@ -148,7 +146,7 @@ impl Election {
     }
 
     /// Ends the background. To be called when the work has stopped.
-    pub fn stop(&self) -> PyResult<Option<Pending>> {
+    fn stop(&self) -> PyResult<Option<Pending>> {
         let Some(background) = self.background.take() else { return Ok(None) };
         Pending::begin(background.stop(), |py, ()| Ok(py.None())).map(Some)
     }

@@ -67,28 +67,21 @@ impl Elections {
         let _ = self.running(py)?.requests.send(Box::new(move |set| drop(respond.send(call(set)))));
         Ok(async move { response.await.ok() })
     }
-}
 
-#[pymethods]
-impl Elections {
-    #[new]
-    #[expect(clippy::needless_pass_by_value, reason = "Python's arguments are extracted as values")]
-    fn new(
+    pub fn new(
         py: Python<'_>,
         voters: &Voters,
         names: Vec<String>,
         name: String,
         weight: u16,
         is_balanced: bool,
-        settings: Settings,
+        settings: &Settings,
     ) -> PyResult<Self> {
         let (voters, service) = (voters.connected(py)?, Service::current()?);
         let balance = if is_balanced { Balance::Share } else { Balance::None };
         let builder = quorate::Elections::builder(names).name(name).weight(weight).balance(balance);
-        let started = {
-            let _runtime = service.runtime.enter();
-            builder.each(|each| settings.describe(each)).start(&voters)
-        };
+        let builder = builder.each(|each| settings.describe(each));
+        let started = service.within_runtime(|| builder.start(&voters));
         let set = started.map_err(|error| errors::raised(py, error))?;
         let ((requests, queue), inbox) = (mpsc::unbounded_channel(), watch::Sender::default());
         let (stopping, ended) = (service.candidate_token(), CancellationToken::new());
@@ -102,7 +95,10 @@ impl Elections {
             Running { requests, inbox, stopping: stopping.drop_guard(), ended, ttl: settings.ttl() };
         Ok(Self { running: ProcessLocal::new(running) })
     }
+}
 
+#[pymethods]
+impl Elections {
     /// Waits for the next leadership: a `Lease`, or `None` once the set is stopped or after this many milliseconds.
     fn next(&self, py: Python<'_>, wait: Option<u64>) -> PyResult<Pending> {
         let next = within(wait, take(self.running(py)?.inbox.clone()));
@@ -140,7 +136,7 @@ impl Elections {
 
     /// Hands all elections over, and waits for at most a ttl until the program has released its leaderships. `None` in
     /// a child of a fork, which may leave a block that its parent entered.
-    pub fn stop(&self) -> PyResult<Option<Pending>> {
+    fn stop(&self) -> PyResult<Option<Pending>> {
         let Some(running) = self.running.get() else { return Ok(None) };
         running.stopping.token().cancel();
         let (ended, ttl) = (running.ended.clone(), running.ttl);

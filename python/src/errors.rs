@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use pyo3::call::PyCallArgs;
 use pyo3::prelude::*;
-use quorate::{Error, NotAcquired};
+use quorate::{Error, Leader, NotAcquired};
 
 /// The exception for an error.
 pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
@@ -17,11 +17,17 @@ pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
             exception(py, "OtherVotersError", (error.to_string(),))
         }
         Error::Locked { lock, holder } => {
-            let renewed_ago = holder.as_ref().and_then(|holder| Some(holder.renewed_ago?.as_secs_f64()));
-            let (identity, term) = holder.map_or((None, None), |holder| (holder.identity, Some(holder.term)));
+            let (identity, term, renewed_ago) = who(holder.map(|holder| *holder));
             exception(py, "TakenError", (lock, identity, term, renewed_ago, retry_in))
         }
-        Error::VotersMissing { lock, missing } => exception(py, "VotersMissingError", (lock, missing)),
+        Error::AllLocked { lock, holders } => {
+            let limit = holders.len();
+            let (identity, term, renewed_ago) = who(holders.into_iter().flatten().next());
+            exception(py, "TakenError", (lock, identity, term, renewed_ago, retry_in, limit))
+        }
+        Error::VotersMissing { lock, missing } | Error::HolderUnknown { lock, missing } => {
+            exception(py, "VotersMissingError", (lock, missing))
+        }
         Error::VotersStarted { lock } => exception(py, "VotersStartedError", (lock, retry_in)),
         Error::Undecided { lock, waited } => {
             exception(py, "UndecidedError", (lock, waited.as_secs_f64(), retry_in))
@@ -29,6 +35,12 @@ pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
         Error::Paused { election, details } => exception(py, "PausedError", (election, details)),
         _ => exception(py, "QuorateError", (error.to_string(),)),
     }
+}
+
+/// Identity, term, and the seconds since the last renewal.
+fn who(holder: Option<Leader>) -> (Option<String>, Option<u64>, Option<f64>) {
+    let Some(Leader { identity, term, renewed_ago, .. }) = holder else { return (None, None, None) };
+    (identity, Some(term), renewed_ago.as_ref().map(Duration::as_secs_f64))
 }
 
 /// An object of the parent was used in a child of a fork.

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use pyo3::IntoPyObjectExt;
 use pyo3::exceptions::PySystemExit;
 use pyo3::prelude::*;
@@ -15,6 +16,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::errors;
 use crate::home::ProcessLocal;
+use crate::leaderships::Leaderships;
 use crate::logs::Record;
 use crate::pending::{Pending, within};
 use crate::runtime::Service;
@@ -29,12 +31,18 @@ pub struct Lease {
     is_shown: bool,
     /// Whether the program's work may go on without a reference to it, as after `if voters.lock(name).acquire():`.
     needs_release: AtomicBool,
-    /// The name of the lock or the election.
+    /// The name of the lock or the election; of several locks, all with commas.
     #[pyo3(get)]
     name: String,
-    /// The fencing token.
+    /// The fencing token; of several locks, that of the first.
     #[pyo3(get)]
     pub term: u64,
+    /// Each name with its term.
+    #[pyo3(get)]
+    terms: Vec<(String, u64)>,
+    /// Which slot of a lock with a limit it is.
+    #[pyo3(get)]
+    slot: usize,
 }
 
 /// Released when the last reference is gone.
@@ -44,9 +52,9 @@ pub struct Shared {
 }
 
 struct Held {
-    leadership: Leadership,
-    /// The lock, if it is one. A lock is released more quickly than a leadership.
-    lock: Option<Lock>,
+    leaderships: Leaderships,
+    /// Empty for an election. A lock is released more quickly than a leadership.
+    locks: Vec<Lock>,
     /// A block that ends without an error keeps the lease until this has passed.
     keeping: Option<Pin<Box<Sleep>>>,
     /// Releases the lease after some time.
@@ -55,15 +63,15 @@ struct Held {
 
 impl Held {
     async fn release(self, is_at_once: bool) {
-        let Self { leadership, lock, keeping, timer: _ } = self;
+        let Self { leaderships, locks, keeping, timer: _ } = self;
         if let Some(keeping) = keeping.filter(|_| !is_at_once) {
             keeping.await;
         }
-        if let Some(lock) = lock {
-            drop(leadership);
-            lock.release().await;
+        if locks.is_empty() {
+            join_all(leaderships.0.into_iter().map(Leadership::resign)).await;
         } else {
-            leadership.resign().await;
+            drop(leaderships);
+            join_all(locks.into_iter().map(Lock::release)).await;
         }
     }
 }
@@ -78,8 +86,8 @@ impl Shared {
     }
 
     /// Calls a function on the leadership, unless it was released.
-    fn ask<T>(&self, read: impl FnOnce(&Leadership) -> T) -> Option<T> {
-        self.held().as_ref().map(|held| read(&held.leadership))
+    fn ask<T>(&self, read: impl FnOnce(&Leaderships) -> T) -> Option<T> {
+        self.held().as_ref().map(|held| read(&held.leaderships))
     }
 
     /// Releases the lease at the end of the program, unless a timer will release it.
@@ -97,7 +105,7 @@ impl Shared {
         self.service.runtime.spawn(async move {
             leadership.wait().await;
             drop(leadership);
-            tokio::time::sleep(kept.ask(Leadership::remaining).unwrap_or_default()).await;
+            tokio::time::sleep(kept.ask(Leaderships::remaining).unwrap_or_default()).await;
             // Its election may still refer to it.
             drop(kept.release(true));
         });
@@ -116,20 +124,27 @@ impl Shared {
 }
 
 impl Lease {
-    pub fn of_lock(lock: Lock, hold_at_least: Duration, service: &'static Service) -> Self {
+    pub fn of_locks(locks: Vec<Lock>, hold_at_least: Duration, service: &'static Service) -> Self {
         let keeping = (!hold_at_least.is_zero()).then(|| Box::pin(tokio::time::sleep(hold_at_least)));
-        Self::new(Held { leadership: lock.leadership(), lock: Some(lock), keeping, timer: None }, service)
+        let leaderships = Leaderships(locks.iter().map(Lock::leadership).collect());
+        Self::new(Held { leaderships, locks, keeping, timer: None }, service)
     }
 
     pub fn of_election(leadership: Leadership, service: &'static Service) -> Self {
-        Self::new(Held { leadership, lock: None, keeping: None, timer: None }, service)
+        let leaderships = Leaderships(vec![leadership]);
+        Self::new(Held { leaderships, locks: Vec::new(), keeping: None, timer: None }, service)
     }
 
     fn new(held: Held, service: &'static Service) -> Self {
-        let (name, term) = (held.leadership.election().to_owned(), held.leadership.term());
+        let terms: Vec<_> =
+            held.leaderships.0.iter().map(|one| (one.election().to_owned(), one.term())).collect();
+        let name = terms.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
+        let (term, slot) =
+            (terms.first().map_or(0, |(_, term)| *term), held.locks.first().map_or(0, Lock::slot));
         let shared = Arc::new(Shared { held: Mutex::new(Some(held)), service });
         service.leases().insert(Arc::as_ptr(&shared).addr(), Arc::downgrade(&shared));
-        Self { shared: ProcessLocal::new(shared), is_shown: false, needs_release: false.into(), name, term }
+        let shared = ProcessLocal::new(shared);
+        Self { shared, is_shown: false, needs_release: false.into(), name, term, terms, slot }
     }
 
     /// Passes the result of an attempt to Python.
@@ -155,7 +170,7 @@ impl Lease {
         drop(self.shared.get().and_then(|shared| shared.take()));
     }
 
-    fn ask<T: Default>(&self, read: impl FnOnce(&Leadership) -> T) -> T {
+    fn ask<T: Default>(&self, read: impl FnOnce(&Leaderships) -> T) -> T {
         self.shared.get().and_then(|shared| shared.ask(read)).unwrap_or_default()
     }
 }
@@ -164,8 +179,16 @@ impl Lease {
 impl Lease {
     /// The same lease, for one more reader. It is released when none is left.
     pub fn again(&self) -> Self {
-        let (shared, name) = (self.shared.clone(), self.name.clone());
-        Self { shared, is_shown: false, needs_release: false.into(), name, term: self.term }
+        let (shared, name, terms) = (self.shared.clone(), self.name.clone(), self.terms.clone());
+        Self {
+            shared,
+            is_shown: false,
+            needs_release: false.into(),
+            name,
+            term: self.term,
+            terms,
+            slot: self.slot,
+        }
     }
 
     /// Sets whether it stays held when the last reference is gone.
@@ -190,12 +213,12 @@ impl Lease {
 
     /// Whether the work may go on.
     pub fn may_work(&self) -> bool {
-        self.ask(Leadership::may_work)
+        self.ask(Leaderships::may_work)
     }
 
     /// For how many seconds no other process can have it.
     fn remaining(&self) -> f64 {
-        self.ask(Leadership::remaining).as_secs_f64()
+        self.ask(Leaderships::remaining).as_secs_f64()
     }
 
     /// Asks the voters whether it is still held: a bool.
@@ -292,6 +315,7 @@ fn word(reason: EndReason) -> &'static str {
         EndReason::Resigned => "released",
         EndReason::Lapsed => "lapsed",
         EndReason::ClockDiverged | EndReason::ClockStood => "suspended",
+        EndReason::HeldTooLong => "held-too-long",
         _ => "lost",
     }
 }

@@ -16,7 +16,9 @@ mod elections;
 mod errors;
 mod events;
 mod home;
+mod leaderships;
 mod lease;
+mod lock;
 mod logs;
 mod metrics;
 mod pending;
@@ -28,7 +30,7 @@ mod voters;
 #[pyo3::pymodule(name = "_native")]
 mod native {
     #[pymodule_export]
-    use super::block::{ElectionBlock, ElectionsBlock, LeaseBlock, LockBlock};
+    use super::block::{CandidateBlock, LeaseBlock, LockBlock};
     #[pymodule_export]
     use super::election::Election;
     #[pymodule_export]
@@ -42,7 +44,7 @@ mod native {
     #[pymodule_export]
     use super::pending::Pending;
     #[pymodule_export]
-    use super::runtime::{after_fork, before_fork, close, forked};
+    use super::runtime::{after_fork, before_fork, close, forked, is_closed};
     #[pymodule_export]
     use super::voters::Voters;
 

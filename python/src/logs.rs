@@ -27,8 +27,7 @@ impl Record {
 
     /// Passes it to the logger `quorate`.
     pub fn write(self, py: Python<'_>) -> PyResult<()> {
-        let logger = py.import("logging")?.call_method1("getLogger", ("quorate",))?;
-        logger.call_method1("log", (self.level, "%s", self.message)).map(drop)
+        py.import("quorate._green")?.call_method1("log", (self.level, self.message)).map(drop)
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::convert::Infallible;
 use std::io;
 use std::mem;
+use std::panic::resume_unwind;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -12,8 +13,9 @@ use std::thread;
 use std::time::Duration;
 
 use pyo3::prelude::*;
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::task::JoinHandle;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -129,6 +131,23 @@ impl Service {
         let _ = attaching.recv_timeout(LONGEST_STEP);
     }
 
+    /// Calls a function that needs the runtime.
+    ///
+    /// uWSGI ends the interpreter from C's `exit`, which has destroyed the thread's local variables by then. Tokio
+    /// panics without its own, so another thread makes the call.
+    pub fn within_runtime<T: Send>(&self, call: impl FnOnce() -> T + Send) -> T {
+        let entered = || {
+            let _runtime = self.runtime.enter();
+            call()
+        };
+        if Handle::try_current().is_err_and(|error| error.is_thread_local_destroyed()) {
+            return thread::scope(|scope| {
+                scope.spawn(entered).join().unwrap_or_else(|panic| resume_unwind(panic))
+            });
+        }
+        entered()
+    }
+
     pub fn leases(&self) -> MutexGuard<'_, Leases> {
         self.leases.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -188,6 +207,7 @@ fn next<T>(inbox: &Receiver<T>, waiting: &AtomicUsize) -> Option<T> {
 }
 
 /// Whether Python calls nobody back any more.
+#[pyfunction]
 pub fn is_closed() -> bool {
     IS_CLOSED.load(Ordering::SeqCst)
 }
@@ -259,7 +279,7 @@ pub fn close(py: Python<'_>, is_work_over: bool) {
         // A lease that is not released by then expires, and so does the note about a candidate.
         for (tasks, limit) in [(&service.releases, LAST_RELEASES), (&service.candidates, LAST_NOTES)] {
             tasks.close();
-            let _ = service.runtime.block_on(async { tokio::time::timeout(limit, tasks.wait()).await });
+            let _ = service.within_runtime(|| service.runtime.block_on(timeout(limit, tasks.wait())));
         }
         service.queue.drain();
         IS_CLOSED.store(true, Ordering::SeqCst);

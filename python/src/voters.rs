@@ -1,16 +1,22 @@
-//! The voters of a program, and its locks.
+//! The voters of a program, and what it begins with them.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
+use futures_util::FutureExt;
+use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use quorate::VotersBuilder;
+use quorate::{Error, Leader, VotersBuilder};
 
+use crate::election::Election;
+use crate::elections::Elections;
 use crate::errors;
 use crate::home::PerProcess;
 use crate::lease::Lease;
+use crate::lock::LockSettings;
 use crate::pending::Pending;
 use crate::runtime::Service;
+use crate::settings::Settings;
 
 /// Each process that uses these voters has connections of its own.
 #[pyclass(frozen)]
@@ -26,6 +32,7 @@ impl Voters {
 }
 
 #[pymethods]
+#[expect(clippy::needless_pass_by_value, reason = "Python's arguments are extracted as values")]
 impl Voters {
     #[new]
     #[expect(clippy::too_many_arguments, reason = "Python gives them by name")]
@@ -59,29 +66,79 @@ impl Voters {
         Ok(voters)
     }
 
-    /// Starts to take a lock. The result is a `Lease`. Durations are in milliseconds.
-    #[expect(clippy::too_many_arguments, reason = "Python's side names them")]
-    fn lock(
-        &self,
-        py: Python<'_>,
-        name: String,
-        wait: Option<u64>,
-        only_if_free: bool,
-        hold_at_least: u64,
-        ttl: u64,
-        identity: Option<String>,
-        key_prefix: String,
-    ) -> PyResult<Pending> {
-        let mut lock = self.connected(py)?.lock(name).ttl(Duration::from_millis(ttl)).key_prefix(key_prefix);
-        lock = set_if_given(lock, wait.map(Duration::from_millis), quorate::LockBuilder::wait);
-        lock = set_if_given(lock, identity, quorate::LockBuilder::identity);
-        let service = Service::current()?;
+    /// Starts to take a lock on all names. The result is a `Lease`.
+    fn lock(&self, py: Python<'_>, names: Vec<String>, settings: LockSettings) -> PyResult<Pending> {
+        let (request, service) = (settings.request(&self.connected(py)?, names), Service::current()?);
         let take = async move {
-            let taken =
-                if only_if_free { lock.try_take_explained().await } else { lock.take_explained().await };
-            taken.map(|lock| Lease::of_lock(lock, Duration::from_millis(hold_at_least), service))
+            let locks = request.take(settings.only_if_free).await?;
+            Ok(Lease::of_locks(locks, Duration::from_millis(settings.hold_at_least), service))
         };
         Pending::begin(take, Lease::show)
+    }
+
+    /// Starts to ask whether a try would find the lock taken: a bool.
+    fn is_locked(&self, py: Python<'_>, name: String, settings: LockSettings) -> PyResult<Pending> {
+        let lock = settings.one(&self.connected(py)?, name);
+        Pending::begin(async move { lock.is_locked().await }, |py, is_locked| {
+            is_locked.map_err(|error| errors::raised(py, error))?.into_py_any(py)
+        })
+    }
+
+    /// Starts to ask who has the lock: identity, term, name and slot of each holder.
+    fn holders(&self, py: Python<'_>, name: String, settings: LockSettings) -> PyResult<Pending> {
+        let lock = settings.one(&self.connected(py)?, name.clone());
+        Pending::begin(async move { (name, lock.holders().await) }, |py, (name, holders)| {
+            let fields = |(slot, holder): (usize, Option<Leader>)| {
+                holder.map(|holder| (holder.identity, Some(holder.term), &name, slot))
+            };
+            match holders {
+                Ok(holders) => holders.into_iter().enumerate().filter_map(fields).collect(),
+                // Another kind of Redis lock.
+                Err(Error::Locked { .. }) => vec![(None, None, &name, 0)],
+                Err(error) => return Err(errors::raised(py, error)),
+            }
+            .into_py_any(py)
+        })
+    }
+
+    fn election(slf: Py<Self>, name: String, settings: Settings) -> Election {
+        Election::new(slf, name, settings)
+    }
+
+    /// Starts a set.
+    fn elections(
+        &self,
+        py: Python<'_>,
+        names: Vec<String>,
+        name: String,
+        weight: u16,
+        is_balanced: bool,
+        settings: Settings,
+    ) -> PyResult<Elections> {
+        Elections::new(py, self, names, name, weight, is_balanced, &settings)
+    }
+
+    /// Raises what `lock` would raise for wrong names or settings, without a request. For `quorate.testing`.
+    fn check_lock(&self, py: Python<'_>, names: Vec<String>, settings: LockSettings) -> PyResult<()> {
+        let request = settings.without_wait().request(&self.connected(py)?, names);
+        let refused = request.take(true).now_or_never().and_then(Result::err);
+        wrong_setting(py, refused.map(|refused| refused.error))
+    }
+
+    /// The same for an election.
+    fn check_election(&self, py: Python<'_>, name: String, settings: Settings) -> PyResult<()> {
+        wrong_setting(
+            py,
+            settings.describe(quorate::Election::builder(name)).start(&self.connected(py)?).err(),
+        )
+    }
+}
+
+/// The library checks the settings first, and then finds that a thread of Python has no runtime.
+fn wrong_setting(py: Python<'_>, error: Option<Error>) -> PyResult<()> {
+    match error {
+        Some(error @ Error::Setting { .. }) => Err(errors::raised(py, error)),
+        _ => Ok(()),
     }
 }
 

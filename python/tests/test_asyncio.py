@@ -86,7 +86,7 @@ def test_a_timeout_around_it_is_one(voters: quorate.Voters) -> None:
     async def main() -> None:
         async with voters.lock("timeout"):
             with pytest.raises(asyncio.TimeoutError):
-                await asyncio.wait_for(voters.lock("timeout")._acquire(), 0.1)
+                await asyncio.wait_for(asyncio.ensure_future(voters.lock("timeout")), 0.1)
         if sys.version_info >= (3, 11):
             with pytest.raises(asyncio.TimeoutError):
                 async with asyncio.timeout(0.1), voters.lock("timeout"):

@@ -16,7 +16,17 @@ from conftest import Servers
         "quorate",
         *(
             f"quorate.{name}"
-            for name in ("_election", "_elections", "_lease", "_lock", "_observing", "_voters", "compat")
+            for name in (
+                "_decorator",
+                "_election",
+                "_elections",
+                "_lease",
+                "_lock",
+                "_observing",
+                "_voters",
+                "compat",
+                "testing",
+            )
         ),
     ],
 )

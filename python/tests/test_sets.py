@@ -170,7 +170,7 @@ with quorate.Voters(sys.argv[1]).elections(["a"], ttl=3, key_prefix=sys.argv[2],
     ("setting", "value"),
     [
         ("names", "shard"),
-        ("names", [1]),
+        ("names", [1.5]),
         ("names", None),
         ("weight", 0),
         ("weight", 1.5),

@@ -128,8 +128,10 @@ def test_a_lock_that_has_to_wait_says_so_once_without_any_setup_of_logging(
 
 def test_ordinary_contention_is_not_logged(voters: quorate.Voters, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO, logger="quorate")
-    with voters.lock("contended", ttl=6), pytest.raises(quorate.TakenError) as taken:
+    lease = voters.lock("contended", ttl=6).acquire()
+    with pytest.raises(quorate.TakenError) as taken:
         voters.lock("contended", ttl=6, wait=4).acquire()
+    lease.release()
     assert taken.value.renewed_ago is not None and taken.value.renewed_ago < 3
     assert "contended" not in caplog.text
 

@@ -9,14 +9,16 @@ charged invoice 42
 `Voters` is where everything begins. The pages are docs/python.md and docs/from-other-locks.md of the repository.
 """
 
+from ._decorator import current_lease
 from ._election import Election
 from ._elections import Elections
 from ._lease import AsyncLease, Lease
-from ._lock import Lock
+from ._lock import Holder, Lock
 from ._native import VERSION
 from ._observing import Event, Events, Leader, Metrics
 from ._voters import Voters
 from .errors import (
+    DeadlockError,
     ForkedError,
     LeaseLostError,
     NotAcquiredError,
@@ -36,11 +38,13 @@ __version__ = VERSION
 
 __all__ = [
     "AsyncLease",
+    "DeadlockError",
     "Election",
     "Elections",
     "Event",
     "Events",
     "ForkedError",
+    "Holder",
     "Leader",
     "Lease",
     "LeaseLostError",
@@ -59,4 +63,5 @@ __all__ = [
     "VotersMissingError",
     "VotersStartedError",
     "__version__",
+    "current_lease",
 ]

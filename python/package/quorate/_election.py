@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import json
+import sys
 import weakref
 from collections.abc import AsyncIterator, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from . import _native
+from . import _deadlocks, _green, _native
 from ._lease import AsyncLease, Lease
 from ._observing import Events, Leader
 from ._waiting import Duration, finish, finish_async, limit
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
     from ._native import Pending
 
 
-class Election(_native.ElectionBlock):
+class Election(_native.CandidateBlock):
     """An election that this process takes part in. Made by `Voters.election`.
 
     Loops over leaderships, with `for` or `async for`: each turn begins when this process is elected, and the leadership
@@ -33,8 +34,8 @@ class Election(_native.ElectionBlock):
     act.
     """
 
-    def __init__(self, native: _native.Election) -> None:
-        self._native = native
+    def __init__(self, native: _native.Election, wanted: _deadlocks.Wanted) -> None:
+        self._native, self._wanted = native, wanted
         # What `campaign` has returned last, and the means to release it once the program has dropped it.
         self._last: tuple[weakref.ref[Lease], _native.Lease] | None = None
 
@@ -59,12 +60,14 @@ class Election(_native.ElectionBlock):
             returned, native = self._last
             if returned() is None and native.is_kept():
                 finish(native.release())
-        return Lease(finish(self._native.campaign(limit_ms)))
+        return Lease(finish(self._native.campaign(limit_ms)), self._wanted)
 
     def __iter__(self) -> Iterator[Lease]:
         while True:
             lease = self._campaign()
             try:
+                # The turn is its block.
+                lease._note_hold(sys._getframe())
                 yield lease
                 # A child of a fork that goes on with its parent's loop is told so here.
                 lease.release()
@@ -72,7 +75,7 @@ class Election(_native.ElectionBlock):
                 lease.__exit__(None, None, None)
 
     def __aiter__(self) -> AsyncIterator[AsyncLease]:
-        return _AsyncLeaderships(self._native)
+        return _AsyncLeaderships(self._native, self._wanted)
 
     def leader(self) -> Leader | None:
         """Who leads, as far as this process has seen. The first call begins to watch."""
@@ -100,6 +103,7 @@ class Election(_native.ElectionBlock):
 
         `with voters.election("beat") as election:` does both.
         """
+        _green.expect_logs()
         self._native.start()
         return self
 
@@ -107,7 +111,7 @@ class Election(_native.ElectionBlock):
     def leadership(self) -> Lease | None:
         """The leadership that the background has, while its work may go on."""
         native = self._native.leadership()
-        return None if native is None else Lease(native)
+        return None if native is None else Lease(native, self._wanted)
 
     def stop(self) -> None:
         """Ends the background and releases its leadership. Call this when the work has stopped."""
@@ -125,14 +129,14 @@ class Election(_native.ElectionBlock):
 class _AsyncLeaderships(AsyncIterator[AsyncLease]):
     """A generator would be closed only when its event loop finds the time."""
 
-    def __init__(self, native: _native.Election) -> None:
-        self._native = native
+    def __init__(self, native: _native.Election, wanted: _deadlocks.Wanted) -> None:
+        self._native, self._wanted = native, wanted
         self._lease: AsyncLease | None = None
 
     async def __anext__(self) -> AsyncLease:
         if self._lease is not None:
             await self._lease.release()
-        self._lease = AsyncLease(await finish_async(self._native.campaign(None)))
+        self._lease = AsyncLease(await finish_async(self._native.campaign(None)), self._wanted)
         return self._lease
 
     def __del__(self) -> None:

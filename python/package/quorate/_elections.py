@@ -6,17 +6,17 @@ import json
 from collections.abc import AsyncIterator, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from . import _native
+from . import _deadlocks, _green, _native
 from ._lease import AsyncLease, Lease
+from ._names import Name, text_of, texts_of
 from ._observing import Events, Leader
-from ._waiting import Duration, finish, finish_async, limit, texts, this_task
-from .errors import SettingError
+from ._waiting import Duration, finish, finish_async, limit, this_task
 
 if TYPE_CHECKING:
     from ._native import Pending
 
 
-class Elections(_native.ElectionsBlock, Iterator[Lease], AsyncIterator[AsyncLease]):
+class Elections(_native.CandidateBlock, Iterator[Lease], AsyncIterator[AsyncLease]):
     """A set of elections, of which this process leads its share. Made by `Voters.elections`.
 
     `for` or `async for` gives each leadership that this process wins. They last side by side, so pass each to a thread
@@ -35,8 +35,9 @@ class Elections(_native.ElectionsBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     The end of the block, `with` or `async with`, is `stop()`. A set belongs to the process that made it.
     """
 
-    def __init__(self, native: _native.Elections) -> None:
-        self._native = native
+    def __init__(self, native: _native.Elections, wanted: _deadlocks.Wanted) -> None:
+        _green.expect_logs()
+        self._native, self._wanted = native, wanted
 
     def __bool__(self) -> NoReturn:
         """Else `if elections:` would do the work on every host."""
@@ -48,7 +49,7 @@ class Elections(_native.ElectionsBlock, Iterator[Lease], AsyncIterator[AsyncLeas
         Call it in a loop: an election that is won, and not yet returned here, has a leader that does nothing.
         """
         native = finish(self._native.next(limit("wait", wait)))
-        return None if native is None else Lease(_until_released(native))
+        return None if native is None else Lease(_until_released(native), self._wanted._replace(names=(native.name,)))
 
     def __next__(self) -> Lease:
         if (lease := self.next()) is None:
@@ -58,25 +59,23 @@ class Elections(_native.ElectionsBlock, Iterator[Lease], AsyncIterator[AsyncLeas
     async def __anext__(self) -> AsyncLease:
         if (native := await finish_async(self._native.next(None))) is None:
             raise StopAsyncIteration
-        return AsyncLease(_until_released(native))
+        return AsyncLease(_until_released(native), self._wanted._replace(names=(native.name,)))
 
-    def set_names(self, names: Iterable[str]) -> None:
+    def set_names(self, names: Iterable[Name]) -> None:
         """Replaces the names. Elections in both sets go on undisturbed; a leadership of a removed one becomes false.
 
         If a name is invalid, nothing changes. Give all processes the same names, or they do not share evenly.
         """
-        finish(self._native.set_names(names_of(names)))
+        finish(self._native.set_names(texts_of(names)))
 
-    def leader(self, name: str) -> Leader | None:
+    def leader(self, name: Name) -> Leader | None:
         """Who leads one of the elections, as far as this process has seen."""
-        texts(name=name)
-        leader = finish(self._native.leader(name))
+        leader = finish(self._native.leader(text_of(name)))
         return None if leader is None else Leader(*leader)
 
-    def status(self, name: str) -> dict[str, Any] | None:
+    def status(self, name: Name) -> dict[str, Any] | None:
         """As `Election.status`; `None` if this process takes no part in that election, or has not begun to yet."""
-        texts(name=name)
-        status: dict[str, Any] | None = json.loads(finish(self._native.status(name)))
+        status: dict[str, Any] | None = json.loads(finish(self._native.status(text_of(name))))
         return status
 
     def events(self) -> Events:
@@ -111,13 +110,3 @@ def _until_released(native: _native.Lease) -> _native.Lease:
     """The work may go on without a reference to its lease."""
     native.set_needs_release(True)
     return native
-
-
-def names_of(names: Iterable[str]) -> list[str]:
-    """Refuses one str, whose letters would be the names."""
-    if isinstance(names, (str, bytes)) or not isinstance(names, Iterable):
-        raise SettingError(f'names must be several str, such as ["orders-0", "orders-1"], not {type(names).__name__}')
-    listed = list(names)
-    for name in listed:
-        texts(name=name)
-    return listed

@@ -5,10 +5,12 @@ from __future__ import annotations
 import asyncio
 import sys
 import weakref
-from types import TracebackType
-from typing import TYPE_CHECKING
+from collections.abc import Mapping
+from types import FrameType, TracebackType
+from typing import TYPE_CHECKING, NoReturn
 
-from . import _native
+from . import _deadlocks, _native
+from ._names import Name, text_of
 from ._waiting import Duration, call_back, finish, finish_async, limit, this_task
 from .errors import ForkedError, LeaseLostError, NotHeldError
 
@@ -19,18 +21,31 @@ if TYPE_CHECKING:
 _MOST_CUTS, _AGAIN = 100, 0.01
 
 
+AWAIT_THE_LOCK = "acquire() would block the event loop: write `lease = await lock`, or `async with lock as lease:`"
+
+
+class _Terms(dict[Name, int]):
+    """Finds a name in each of its forms."""
+
+    def __missing__(self, name: Name) -> int:
+        if (term := self.get(text_of(name))) is None:
+            raise KeyError(name)
+        return term
+
+
 class _AnyLease:
     """What can be asked without waiting."""
 
-    def __init__(self, native: _native.Lease, is_lock: bool = False) -> None:
+    def __init__(self, native: _native.Lease, wanted: _deadlocks.Wanted, is_lock: bool = False) -> None:
         self._native = native
+        self._wanted = wanted
         # If a lock is lost, its block ends with an error. A candidate campaigns again.
         self._is_lock = is_lock
         self._has_block = False
 
     @property
     def name(self) -> str:
-        """The name of the lock or the election."""
+        """The name of the lock or the election. With a `limit` that of the slot; of several names, all with commas."""
         return self._native.name
 
     @property
@@ -39,7 +54,19 @@ class _AnyLease:
 
         Send it with every write, and let the resource refuse smaller ones. Below 2**53.
         """
+        if len(self._wanted.names) > 1:
+            raise TypeError("each of several names has a term of its own: use `lease.terms[name]`")
         return self._native.term
+
+    @property
+    def terms(self) -> Mapping[Name, int]:
+        """The term of each name, for a lease of `Voters.lock_all`."""
+        return _Terms(self._native.terms)
+
+    @property
+    def slot(self) -> int:
+        """Which slot of a lock with a `limit` this is, from 0. No two holders have the same. Each has its own terms."""
+        return self._native.slot
 
     def __bool__(self) -> bool:
         """Whether the work may go on.
@@ -62,12 +89,16 @@ class _AnyLease:
         self._has_block = True
         # The work ends with the block, also if its event loop is closed inside of it.
         self._native.set_needs_release(False)
+        self._note_hold(sys._getframe(1))
+
+    def _note_hold(self, entering: FrameType | None = None) -> None:
+        self._noted = _deadlocks.note_hold(self, self._wanted, entering)
 
     def __reduce__(self) -> tuple[object, ...]:
         raise TypeError("a lease belongs to the process that has it: pass on its term")
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.name!r}, term {self.term}, {self.remaining():.1f} s remaining>"
+        return f"<{type(self).__name__} {self.name!r}, term {self._native.term}, {self.remaining():.1f} s remaining>"
 
 
 class Lease(_AnyLease, _native.LeaseBlock):
@@ -81,6 +112,14 @@ class Lease(_AnyLease, _native.LeaseBlock):
     (False, 0.0)
     """
 
+    if not TYPE_CHECKING:
+
+        def __await__(self) -> NoReturn:
+            """For what `acquire` has not recognized as an `await`."""
+            if self._is_lock and self._native.is_kept() and not self._has_block:
+                self.release()
+            raise TypeError(AWAIT_THE_LOCK)
+
     def verify(self) -> bool:
         """Asks the voters: true only if a majority of them confirmed the lease after the call.
 
@@ -92,8 +131,8 @@ class Lease(_AnyLease, _native.LeaseBlock):
         """Waits until the work must stop, and says why; `None` once the timeout has passed.
 
         "released" (also if it is to be released for a pause or a handover), "lapsed" (no majority of the voters could
-        be reached for too long, or the process was stopped), "lost" (a majority lost its data) or "suspended" (the
-        machine or its clock stood still).
+        be reached for too long, or the process was stopped), "lost" (a majority lost its data), "suspended" (the
+        machine or its clock stood still) or "held-too-long" (`hold_at_most` has passed).
         """
         return finish(self._native.wait(limit("timeout", timeout)))
 
@@ -109,7 +148,7 @@ class Lease(_AnyLease, _native.LeaseBlock):
         """What is left to do once `__exit__` of the native module has begun the release."""
         finish(releasing)
         if is_lost and self._is_lock:
-            raise LeaseLostError(self.name, self.term)
+            raise LeaseLostError(self.name, self._native.term)
 
 
 class AsyncLease(_AnyLease):
@@ -178,5 +217,5 @@ class AsyncLease(_AnyLease):
             if this_task() is not None:
                 await finish_async(releasing)
         if self._is_lock and (is_cut or (is_lost and kind is None)):
-            raise LeaseLostError(self.name, self.term) from error
+            raise LeaseLostError(self.name, self._native.term) from error
         return is_cut

@@ -3,19 +3,30 @@
 from __future__ import annotations
 
 import asyncio
+import sys
 import threading
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Hashable
 from types import TracebackType
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
-from . import _native
-from ._lease import AsyncLease, Lease
-from ._waiting import finish, finish_async, this_task
-from .errors import NotHeldError, StillHeldError
+from . import _deadlocks, _native
+from ._decorator import Function, Naming, decorate
+from ._lease import AWAIT_THE_LOCK, AsyncLease, Lease
+from ._waiting import T, finish, finish_async, this_task
+from .errors import NotHeldError, SettingError
+
+
+class Holder(NamedTuple):
+    """Who has a lock. `identity` and `term` are `None` if it is another kind of Redis lock."""
+
+    identity: str | None
+    term: int | None
+    name: str
+    slot: int
 
 
 class Lock(_native.LockBlock):
-    """A lock, for `with`, `async with`, `acquire()` and `await`. Made by `Voters.lock`.
+    """A lock, for `with`, `async with`, `acquire()`, `await`, and as a decorator. Made by `Voters.lock`.
 
     Several threads and tasks may use the same object, each for a lease of its own. A framework that enters and leaves
     blocks in different threads or tasks needs an object for each block.
@@ -29,12 +40,14 @@ class Lock(_native.LockBlock):
     True
     """
 
-    def __init__(self, begin: Callable[[], _native.Pending[_native.Lease]]) -> None:
-        self._begin = begin
+    def __init__(
+        self, voters: _native.Voters, scope: Hashable, names: tuple[str, ...] | Naming, settings: _native.LockSettings
+    ) -> None:
+        self._voters, self._scope, self._names, self._settings = voters, scope, names, settings
         # The threads that are inside of a `with` block, with their leases. Only the native module changes it.
-        self._inside: list[tuple[int, Lease]] = []
-        # The tasks that are inside of an `async with` block.
-        self._tasks: dict[object, AsyncLease] = {}
+        self._inside: list[tuple[object, Lease]] = []
+        # The tasks that are inside of an `async with` block, with their leases.
+        self._tasks: list[tuple[object, AsyncLease]] = []
         # What each thread has acquired, and releases by this object.
         self._acquired = threading.local()
 
@@ -42,8 +55,25 @@ class Lock(_native.LockBlock):
         """Else `if lock:` would do the work without the lock."""
         raise TypeError("a lock is neither true nor false: use `with`, or ask the lease that acquire() returns")
 
+    def __call__(self, function: Function) -> Function:
+        """As a decorator: each call of the function or coroutine holds the lock, and `current_lease()` is its lease.
+
+        Fields in the name are the function's parameters, as in "invoice-{invoice.id}". In place of the name, a
+        function can make it from the same arguments.
+
+        >>> @voters.lock(lambda path: path.lower(), wait=5)
+        ... def upload(path):
+        ...     return quorate.current_lease().name
+        >>> upload("Reports/May.pdf")
+        'reports/may.pdf'
+        """
+        return decorate(function, self._names, self._on)
+
+    def _on(self, names: list[str]) -> Lock:
+        return Lock(self._voters, self._scope, distinct(names), self._settings)
+
     def acquire(self) -> Lease:
-        """Waits for the lock and returns its lease. The caller releases either of them.
+        """Waits for the lock and returns its lease. The caller releases either of them. In asyncio: `await lock`.
 
         Without a release the name stays locked until the program ends, even if nothing refers to the lease.
 
@@ -51,63 +81,130 @@ class Lock(_native.LockBlock):
         >>> lease = lock.acquire()
         >>> lock.release()                         # in the same thread; in any thread: lease.release()
         """
-        self._acquired.lease = lease = self._obtain()
+        is_in_loop = asyncio._get_running_loop() is not None
+        if is_in_loop and _deadlocks.is_awaited(sys._getframe(1)):
+            raise TypeError(AWAIT_THE_LOCK)
+        lease = self._obtain()
+        self._acquired.leases = [*self._still_acquired(), lease]
         lease._native.set_needs_release(True)
+        if is_in_loop:
+            lease._note_hold()
         return lease
 
-    def _obtain(self) -> Lease:
-        while not (lease := Lease(finish(self._begin()), is_lock=True)):
+    def _still_acquired(self) -> list[Lease]:
+        """Several only with a `limit`: else the next lease replaces one that was lost."""
+        leases: list[Lease] = getattr(self._acquired, "leases", [])
+        return [lease for lease in leases[-self._settings["limit"] :] if lease._native.is_kept()]
+
+    def release(self) -> None:
+        """Releases what this thread has acquired last. Raises a `LeaseLostError` if it was lost before."""
+        if not (leases := self._still_acquired()):
+            raise NotHeldError
+        lease = leases.pop()
+        self._acquired.leases = leases
+        lease.__exit__(None, None, None)
+
+    def locked(self) -> bool:
+        """Asks the voters whether a try would find the lock taken: with a `limit` all its slots, else any of its names.
+
+        That may have changed when the call returns, so it permits no work. It takes a round trip.
+
+        >>> lock = voters.lock("report", identity="host-1")
+        >>> with lock:
+        ...     lock.locked(), lock.holder().identity
+        (True, 'host-1')
+        >>> lock.locked(), lock.holder()
+        (False, None)
+        """
+        return any(map(finish, self._ask(self._voters.is_locked)))
+
+    def holder(self) -> Holder | None:
+        """Asks the voters who has the lock, in any process. If several do, the first of `holders()`."""
+        return next(iter(self.holders()), None)
+
+    def holders(self) -> list[Holder]:
+        """The same for a lock with a `limit`, or on several names."""
+        return [Holder(*fields) for asking in self._ask(self._voters.holders) for fields in finish(asking)]
+
+    async def locked_async(self) -> bool:
+        """As `locked`, for asyncio."""
+        are_locked = [await finish_async(asking) for asking in self._ask(self._voters.is_locked)]
+        return any(are_locked)
+
+    async def holder_async(self) -> Holder | None:
+        """As `holder`, for asyncio."""
+        return next(iter(await self.holders_async()), None)
+
+    async def holders_async(self) -> list[Holder]:
+        """As `holders`, for asyncio."""
+        found = [await finish_async(asking) for asking in self._ask(self._voters.holders)]
+        return [Holder(*fields) for holders in found for fields in holders]
+
+    def _ask(self, ask: Callable[[str, _native.LockSettings], T]) -> list[T]:
+        """Begins to ask for all names at once."""
+        return [ask(name, self._settings) for name in self._wanted().names]
+
+    def _wanted(self) -> _deadlocks.Wanted:
+        if callable(self._names):
+            raise SettingError("a function makes the name of this lock, so it is a decorator only: give a name")
+        return _deadlocks.Wanted(self._scope, self._names, self._settings["limit"], self._settings["identity"])
+
+    def _begin(self) -> _native.Pending[_native.Lease]:
+        return self._voters.lock(self._wanted().names, self._settings)
+
+    def _check(self, blocks_thread: bool, entered: list[tuple[object, Any]] | None) -> _deadlocks.Wanted:
+        """One try ends by itself, so it is refused only if it would enter a block of this very object again."""
+        wanted, wait = self._wanted(), self._settings["wait"]
+        if entered or (wait != 0 and not self._settings["only_if_free"]):
+            _deadlocks.refuse_endless_wait(wanted, stops_event_loop=blocks_thread and wait is None)
+        return wanted
+
+    def _obtain(self, entered: list[tuple[object, Any]] | None = None) -> Lease:
+        wanted = self._check(True, entered)
+        while not (lease := Lease(finish(self._begin()), wanted, is_lock=True)):
             # This process was stopped since the lock was granted, and has lost it.
             lease.release()
         return lease
 
-    def release(self) -> None:
-        """Releases what this thread has acquired. Raises a `LeaseLostError` if it was lost before."""
-        lease: Lease | None = getattr(self._acquired, "lease", None)
-        if lease is None or not lease._native.is_kept():
-            raise NotHeldError
-        del self._acquired.lease
-        lease.__exit__(None, None, None)
-
     def _take(self) -> Lease:
         """For `__enter__` of the native module."""
-        thread = threading.get_ident()
-        for inside, lease in list(self._inside):
-            if inside == thread:
-                _refuse_again(lease)
-        return self._obtain().__enter__()
+        return self._obtain(self._inside).__enter__()
 
     def __await__(self) -> Generator[Any, None, AsyncLease]:
         return self._acquire().__await__()
 
     async def _acquire(self) -> AsyncLease:
-        while not (lease := AsyncLease(await finish_async(self._begin()), is_lock=True)):
-            await lease.release()
+        lease = await self._obtain_async()
         lease._native.set_needs_release(True)
+        lease._note_hold()
+        return lease
+
+    async def _obtain_async(self, entered: list[tuple[object, Any]] | None = None) -> AsyncLease:
+        wanted = self._check(False, entered)
+        with _deadlocks.task_waits(wanted):
+            while not (lease := AsyncLease(await finish_async(self._begin()), wanted, is_lock=True)):
+                await lease.release()
         return lease
 
     async def __aenter__(self) -> AsyncLease:
-        task = asyncio.current_task()
-        if task in self._tasks:
-            _refuse_again(self._tasks[task])
-        self._tasks[task] = lease = await self
+        lease = await self._obtain_async(self._tasks)
+        self._tasks.append((asyncio.current_task(), lease))
         return await lease.__aenter__()
 
     async def __aexit__(
         self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
-        task = this_task()
-        if task not in self._tasks and len(self._tasks) == 1:
-            # Frameworks may leave a block in another task.
-            _, lease = self._tasks.popitem()
-        elif task in self._tasks:
-            lease = self._tasks.pop(task)
-        else:
+        task, entries = this_task(), list(self._tasks)
+        # Frameworks may leave a block in another task.
+        own = entries if len(entries) == 1 else [entry for entry in entries if entry[0] is task]
+        if not own:
             raise NotHeldError
-        await lease.__aexit__(kind, error, traceback)
+        self._tasks.remove(own[-1])
+        await own[-1][1].__aexit__(kind, error, traceback)
 
 
-def _refuse_again(lease: Lease | AsyncLease) -> None:
-    """A thread or task that has the lock would wait for itself. A child of a fork finds the leases of its parent."""
-    if lease._native.is_ours():
-        raise StillHeldError(lease.term)
+def distinct(names: list[str]) -> tuple[str, ...]:
+    """A transfer from an account to itself needs one lock."""
+    if not names:
+        raise SettingError("names must not be empty: give at least one")
+    return tuple(dict.fromkeys(names))

@@ -2,16 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from os import PathLike
 from typing import Any, Literal, Union
 
 from . import _native
 from ._clients import urls_by_name
+from ._deadlocks import Wanted
+from ._decorator import Naming
 from ._election import Election
-from ._elections import Elections, names_of
-from ._lock import Lock
+from ._elections import Elections
+from ._lock import Lock, distinct
+from ._names import Name, text_of, texts_of
 from ._observing import Metrics
 from ._waiting import Duration, limit, milliseconds, optional_texts, texts
 from .errors import SettingError
@@ -20,6 +23,8 @@ Path = Union[str, "PathLike[str]"]
 
 #: The largest priority, and the largest weight.
 _LARGEST = 1000
+#: The largest limit of a lock.
+_MOST_SLOTS = 64
 
 
 class Voters:
@@ -78,11 +83,13 @@ class Voters:
 
     def lock(
         self,
-        name: str,
+        name: Name | Callable[..., Name],
         *,
         wait: Duration | None = None,
         only_if_free: bool = False,
         hold_at_least: Duration = 0,
+        hold_at_most: Duration | None = None,
+        limit: int = 1,
         ttl: Duration = 10,
         identity: str | None = None,
         key_prefix: str = "quorate",
@@ -98,23 +105,50 @@ class Voters:
         have to find the lock taken, however short the job is: a `with` block that ends without an error keeps it until
         `hold_at_least` has passed since it was taken.
 
+        `hold_at_most` is for work that hangs: so long after the lock was taken its lease becomes false, and about a
+        third of the ttl later it is released. With a `limit`, up to 64, so many have the lock at a time.
+
         >>> with voters.lock("invoice-42", wait=5) as lease:
         ...     charge("invoice 42", token=lease.term)
         charged invoice 42
         """
-        texts(name=name, key_prefix=key_prefix)
-        optional_texts(identity=identity)
-        limit_ms, hold_ms, ttl_ms = (
-            limit("wait", wait),
-            milliseconds("hold_at_least", hold_at_least),
-            milliseconds("ttl", ttl),
-        )
-        is_one_look = bool(only_if_free)
-        return Lock(lambda: self._native.lock(name, limit_ms, is_one_look, hold_ms, ttl_ms, identity, key_prefix))
+        names = (lambda *arguments, **named: [name(*arguments, **named)]) if callable(name) else (text_of(name),)
+        settings = _lock_settings(wait, only_if_free, hold_at_least, hold_at_most, limit, ttl, identity, key_prefix)
+        return self._lock(names, settings)
+
+    def lock_all(
+        self,
+        names: Iterable[Name] | Callable[..., Iterable[Name]],
+        *,
+        wait: Duration | None = None,
+        only_if_free: bool = False,
+        hold_at_least: Duration = 0,
+        hold_at_most: Duration | None = None,
+        ttl: Duration = 10,
+        identity: str | None = None,
+        key_prefix: str = "quorate",
+    ) -> Lock:
+        """One lock on up to 1000 names: all of them or none, and without a deadlock, in whichever order they are given.
+
+        `wait` is for all names together. The lease is false as soon as one is lost. The rest is as for `lock`.
+
+        >>> with voters.lock_all(["account-7", "account-3"], wait=5) as lease:
+        ...     charge("account 7", token=lease.terms["account-7"])
+        charged account 7
+        """
+        settings = _lock_settings(wait, only_if_free, hold_at_least, hold_at_most, 1, ttl, identity, key_prefix)
+        return self._lock(names if callable(names) else distinct(texts_of(names)), settings)
+
+    def _lock(self, names: tuple[str, ...] | Naming, settings: _native.LockSettings) -> Lock:
+        return Lock(self._native, self._scope(settings["key_prefix"]), names, settings)
+
+    def _scope(self, key_prefix: str) -> Hashable:
+        """Where a name means the same. By the URLs, because a program may make its `Voters` anew for each lock."""
+        return frozenset(self._servers.values()), key_prefix
 
     def election(
         self,
-        name: str,
+        name: Name,
         *,
         ttl: Duration = 10,
         stop_grace: Duration | None = None,
@@ -134,13 +168,13 @@ class Voters:
         A candidate with a higher `priority`, 0 to 1000, gets a free election first. With `failback_after` it also takes
         the leadership from a lower priority, once it has been able to lead for so long.
         """
-        texts(name=name)
         settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
-        return Election(_native.Election(self._native, name, settings))
+        text = text_of(name)
+        return Election(self._native.election(text, settings), Wanted(self._scope(key_prefix), (text,), 1, identity))
 
     def elections(
         self,
-        names: Iterable[str],
+        names: Iterable[Name],
         *,
         weight: int = 1,
         balance: Literal["share", "none"] = "share",
@@ -165,13 +199,42 @@ class Voters:
             raise SettingError(f'balance = {balance!r} must be "share" or "none"')
         weight = _number("weight", weight, least=1)
         settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
-        return Elections(_native.Elections(self._native, names_of(names), name, weight, balance == "share", settings))
+        native = self._native.elections(texts_of(names), name, weight, balance == "share", settings)
+        return Elections(native, Wanted(self._scope(key_prefix), (), 1, identity))
 
     def __repr__(self) -> str:
         return f"<Voters {', '.join(self._servers)}>"
 
     def __reduce__(self) -> tuple[object, ...]:
         return partial(Voters, self._servers, **self._settings), ()
+
+
+def _lock_settings(
+    wait: Duration | None,
+    only_if_free: bool,
+    hold_at_least: Duration,
+    hold_at_most: Duration | None,
+    holders: int,
+    ttl: Duration,
+    identity: str | None,
+    key_prefix: str,
+) -> _native.LockSettings:
+    """As the native module takes them."""
+    texts(key_prefix=key_prefix)
+    optional_texts(identity=identity)
+    least, most = milliseconds("hold_at_least", hold_at_least), limit("hold_at_most", hold_at_most)
+    if most is not None and least > most:
+        raise SettingError(f"hold_at_least = {hold_at_least!r} is above hold_at_most = {hold_at_most!r}: lower it")
+    return {
+        "wait": limit("wait", wait),
+        "only_if_free": bool(only_if_free),
+        "hold_at_least": least,
+        "hold_at_most": most,
+        "limit": _number("limit", holders, least=1, most=_MOST_SLOTS),
+        "ttl": milliseconds("ttl", ttl),
+        "identity": identity,
+        "key_prefix": key_prefix,
+    }
 
 
 def _settings(
@@ -201,7 +264,7 @@ def _settings(
     }
 
 
-def _number(setting: str, number: int, least: int) -> int:
-    if isinstance(number, bool) or not isinstance(number, int) or not least <= number <= _LARGEST:
-        raise SettingError(f"{setting} = {number!r} must be a whole number from {least} to {_LARGEST}")
+def _number(setting: str, number: int, least: int, most: int = _LARGEST) -> int:
+    if isinstance(number, bool) or not isinstance(number, int) or not least <= number <= most:
+        raise SettingError(f"{setting} = {number!r} must be a whole number from {least} to {most}")
     return number

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from datetime import timedelta
 from typing import TYPE_CHECKING, TypeVar, Union
 
-from . import _native
+from . import _green, _native
 from .errors import SettingError
 
 if TYPE_CHECKING:
@@ -33,9 +33,10 @@ os.register_at_fork(before=_native.before_fork, after_in_parent=_native.after_fo
 @atexit.register
 def _end() -> None:
     # What Python calls a dummy is a thread of somebody else's, such as the one that calls back from the native module.
-    threads = [thread for thread in threading.enumerate() if not thread.name.startswith("Dummy-")]
+    threads = [thread for thread in threading.enumerate() if type(thread).__name__ != "_DummyThread"]
     # The work is over, too, unless a thread goes on that nobody waits for.
     _native.close(threads == [threading.main_thread()])
+    _green.write_last_logs()
 
 
 def milliseconds(setting: str, duration: Duration) -> int:
@@ -58,7 +59,7 @@ def texts(**settings: object) -> None:
     for setting, given in settings.items():
         if not isinstance(given, str):
             raise SettingError(f"{setting} must be a str, not {type(given).__name__}")
-        if any("\ud800" <= character <= "\udfff" for character in given):
+        if not given.isascii() and any("\ud800" <= character <= "\udfff" for character in given):
             raise SettingError(f"{setting} contains a lone surrogate: decode it with the right encoding")
 
 
@@ -68,7 +69,14 @@ def optional_texts(**settings: object) -> None:
 
 
 def finish(pending: Pending[T]) -> T:
-    """Waits in this thread; other threads run meanwhile."""
+    """Waits in this thread or greenlet; the others run meanwhile."""
+    if (wait := _green.way_to_wait()) is not None and not _native.is_closed():
+        try:
+            wait(pending.then)
+            return pending.result()
+        finally:
+            # Does nothing once there was a result.
+            pending.cancel()
     return pending.wait(threading.current_thread() is threading.main_thread())
 
 

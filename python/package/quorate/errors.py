@@ -91,6 +91,7 @@ class TakenError(NotAcquiredError):
 
     `holder` is the identity that it gave, `term` its term, and `renewed_ago` the seconds since it last renewed its
     lease. They are `None` if another kind of Redis lock has the name; `renewed_ago` also if the servers do not know it.
+    If the lock has a `limit`, all its slots are held, and these are of the first.
     """
 
     def __init__(
@@ -100,19 +101,46 @@ class TakenError(NotAcquiredError):
         term: int | None = None,
         renewed_ago: float | None = None,
         retry_in: float | None = None,
+        limit: int = 1,
     ) -> None:
+        held = f"{name!r} is held" if limit == 1 else f"all {limit} slots of {name!r} are held, the first"
         who = "another kind of Redis lock" if term is None else f"{holder or 'somebody without a name'} (term {term})"
         renewed = "" if renewed_ago is None else f", last renewed {_seconds(renewed_ago)} ago"
         retry = "" if retry_in is None else f". Unless it is renewed, a try can succeed in {_seconds(retry_in)}"
-        super().__init__(
-            name, f"{name!r} is held by {who}{renewed}: wait longer, or leave the work to it{retry}", retry_in
-        )
+        super().__init__(name, f"{held} by {who}{renewed}: wait longer, or leave the work to it{retry}", retry_in)
+        self.limit = limit
         self.holder = holder
         self.term = term
         self.renewed_ago = renewed_ago
 
     def __reduce__(self) -> tuple[object, ...]:
-        return type(self), (self.name, self.holder, self.term, self.renewed_ago, self.retry_in)
+        return type(self), (self.name, self.holder, self.term, self.renewed_ago, self.retry_in, self.limit)
+
+
+class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its term may be None
+    """The wait could never end, because the one who waits keeps the holder from going on.
+
+    It is a `TakenError`, too, which a wait with a limit would have ended with.
+    """
+
+    def __init__(self, name: str, holder: str | None, term: int | None, blocks_event_loop: bool = False) -> None:
+        if blocks_event_loop:
+            text = (
+                f"a task of this event loop has {name!r} or waits for it, and this call would block the loop for ever: "
+                "write `await lock`, or `async with lock:`"
+            )
+        else:
+            text = (
+                f"{name!r} is held by {holder} (term {term}), and this thread or task waits for it inside its own "
+                "`with` block. Locks are not re-entrant: release it before you ask again, or pass the lease on"
+            )
+        OSError.__init__(self, text)
+        self.name, self.holder, self.term, self.blocks_event_loop = name, holder, term, blocks_event_loop
+        self.renewed_ago = self.retry_in = None
+        self.limit = 1
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (self.name, self.holder, self.term, self.blocks_event_loop)
 
 
 class VotersMissingError(NotAcquiredError):

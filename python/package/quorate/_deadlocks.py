@@ -1,0 +1,191 @@
+"""Finds the waits for a lock that cannot end, because the one who waits keeps the holder from going on.
+
+Each thread knows the names that it holds. It is refused a wait inside its own `with` block, and a wait that would block
+the event loop whose tasks have or want the name. Being the same thread is not enough: a pool's thread may enter a block
+for one request, as frameworks do with what they inject, and then wait for the name for another request.
+
+Only weak references and addresses are kept here. A frame would keep a generator, and with it its lock.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dis
+import functools
+import inspect
+import socket
+import sys
+import threading
+import weakref
+from collections.abc import Hashable, Iterator
+from contextlib import contextmanager
+from types import CodeType, FrameType
+from typing import TYPE_CHECKING, NamedTuple
+
+from .errors import DeadlockError
+
+if TYPE_CHECKING:
+    from ._lease import _AnyLease
+
+#: Functions that enter a block for their caller, and return while it lasts.
+_ENTERING = frozenset({"_take", "__enter__", "__aenter__", "enter_context", "enter_async_context"})
+_EXIT_STACKS = frozenset({"enter_context", "enter_async_context"})
+_GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
+#: By how many bytes the place of one call in a function varies, as Python specializes it.
+_SAME_CALL = 4
+#: The instructions between a call and an `await` of its result, or of a call that takes it as an argument.
+_PASSING_ON = ("LOAD_", "PRECALL", "CALL", "KW_NAMES", "PUSH_NULL", "EXTENDED_ARG")
+
+_of_thread = threading.local()
+
+
+class Wanted(NamedTuple):
+    """What a lock or a candidate asks for."""
+
+    #: The servers and the key prefix.
+    scope: Hashable
+    names: tuple[str, ...]
+    #: How many may have each name at a time.
+    limit: int
+    identity: str | None
+
+
+class _Place(NamedTuple):
+    """Where a running function was when a block began."""
+
+    frame: int
+    code: CodeType
+    instruction: int
+
+
+class _Hold:
+    """A lease in this thread."""
+
+    def __init__(self, lease: _AnyLease, identity: str | None, frame: FrameType | None) -> None:
+        """`frame` enters the lease's block, if it has one."""
+        self.lease, self.slot, self.term, self.identity = weakref.ref(lease), lease.slot, lease._native.term, identity
+        loop = asyncio._get_running_loop()
+        task = None if loop is None else asyncio.current_task(loop)
+        self.loop = None if loop is None else weakref.ref(loop)
+        self.task = None if task is None else weakref.ref(task)
+        self.exit_stack: int | None = None
+        # The generators that have the block, and then the function that has called them.
+        self.places: list[_Place] = []
+        while frame is not None:
+            code = frame.f_code
+            if code.co_name in _EXIT_STACKS:
+                self.exit_stack = id(frame.f_locals.get("self"))
+            elif code.co_name not in _ENTERING:
+                self.places.append(_Place(id(frame), code, frame.f_lasti))
+                if not code.co_flags & _GENERATORS:
+                    break
+            frame = frame.f_back
+
+    def lasts(self) -> bool:
+        """False once it is released, and in the child of a fork."""
+        lease = self.lease()
+        return lease is not None and lease._native.is_kept()
+
+    def holder(self) -> tuple[str, int]:
+        return socket.gethostname() if self.identity is None else self.identity, self.term
+
+    def is_around_caller(self, loop: asyncio.AbstractEventLoop | None) -> bool:
+        """Whether the running code is inside of the lease's block."""
+        task = None if loop is None else asyncio.current_task(loop)
+        if not self.places or (self.task is not None and self.task() is not task):
+            return False
+        is_entered_anew = False
+        frame: FrameType | None = sys._getframe()
+        while frame is not None:
+            if frame.f_code.co_name in _EXIT_STACKS and id(frame.f_locals.get("self")) == self.exit_stack:
+                return True
+            for place in self.places:
+                if frame.f_code is not place.code:
+                    continue
+                if abs(frame.f_lasti - place.instruction) <= _SAME_CALL:
+                    # A loop that enters blocks for others has come round.
+                    is_entered_anew = True
+                elif id(frame) == place.frame:
+                    return True
+            frame = frame.f_back
+        # A task serves one request, so a block that was injected into it is its own.
+        return self.task is not None and not is_entered_anew
+
+
+class _Uses:
+    """Of one name in one thread. It lasts for as long as a lease or a waiting task refers to it."""
+
+    def __init__(self) -> None:
+        self.holds: list[_Hold] = []
+        # How many tasks wait, by their event loop.
+        self.waiting: dict[int, int] = {}
+
+
+def _by_name() -> weakref.WeakValueDictionary[Hashable, _Uses]:
+    try:
+        by_name: weakref.WeakValueDictionary[Hashable, _Uses] = _of_thread.by_name
+    except AttributeError:
+        _of_thread.by_name = by_name = weakref.WeakValueDictionary()
+    return by_name
+
+
+def _uses(wanted: Wanted) -> list[_Uses]:
+    by_name = _by_name()
+    return [by_name.setdefault((wanted.scope, name), _Uses()) for name in wanted.names]
+
+
+def note_hold(lease: _AnyLease, wanted: Wanted, entering: FrameType | None) -> object:
+    """Notes a lease, or that its block begins. The lease keeps the result."""
+    hold, all_uses = _Hold(lease, wanted.identity, entering), _uses(wanted)
+    for uses in all_uses:
+        uses.holds = [*(other for other in uses.holds if other.lease() is not lease and other.lasts()), hold]
+    return all_uses
+
+
+@contextmanager
+def task_waits(wanted: Wanted) -> Iterator[None]:
+    """Notes that a task of the running event loop waits."""
+    loop, all_uses = id(asyncio.get_running_loop()), _uses(wanted)
+    for uses in all_uses:
+        uses.waiting[loop] = uses.waiting.get(loop, 0) + 1
+    try:
+        yield
+    finally:
+        for uses in all_uses:
+            if count := uses.waiting.pop(loop) - 1:
+                uses.waiting[loop] = count
+
+
+def refuse_endless_wait(wanted: Wanted, stops_event_loop: bool) -> None:
+    """`stops_event_loop`: the wait has no limit, and blocks the thread."""
+    by_name = _by_name()
+    for name in wanted.names:
+        if (uses := by_name.get((wanted.scope, name))) is None:
+            continue
+        loop = asyncio._get_running_loop()
+        holds = [hold for hold in uses.holds if hold.slot < wanted.limit and hold.lasts()]
+        own = [hold for hold in holds if hold.is_around_caller(loop)]
+        if len(own) >= wanted.limit:
+            raise DeadlockError(name, *own[-1].holder())
+        if stops_event_loop and loop is not None:
+            of_loop = [hold for hold in holds if hold.loop is not None and hold.loop() is loop]
+            if len(of_loop) + uses.waiting.get(id(loop), 0) >= wanted.limit:
+                holder, term = of_loop[-1].holder() if of_loop else (None, None)
+                raise DeadlockError(name, holder, term, blocks_event_loop=True)
+
+
+def is_awaited(caller: FrameType) -> bool:
+    """Whether the caller will await the result of its call, as in `await f()` or `await asyncio.wait_for(f(), 5)`.
+
+    A function cannot know that otherwise before it has blocked the event loop.
+    """
+    is_async = caller.f_code.co_flags & (inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR)
+    return bool(is_async) and _is_awaited_at(caller.f_code, caller.f_lasti)
+
+
+@functools.lru_cache(maxsize=256)
+def _is_awaited_at(code: CodeType, call: int) -> bool:
+    for instruction in dis.get_instructions(code):
+        if instruction.offset > call and not instruction.opname.startswith(_PASSING_ON):
+            return instruction.opname == "GET_AWAITABLE"
+    return False

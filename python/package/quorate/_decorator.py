@@ -1,0 +1,146 @@
+"""Functions and coroutines that hold a lock during each call, with a name that is made from their arguments."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+import inspect
+import re
+import string
+from collections.abc import Callable, Iterable
+from contextvars import ContextVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
+
+from ._lease import AsyncLease, Lease
+from ._names import Name, text_of, texts_of
+from .errors import NotHeldError, SettingError
+
+if TYPE_CHECKING:
+    from ._lock import Lock
+
+Function = TypeVar("Function", bound=Callable[..., Any])
+#: Takes the arguments of a call.
+Naming = Callable[..., Iterable[Name]]
+
+_LEASE: ContextVar[Lease | AsyncLease] = ContextVar("quorate.lease")
+
+
+def current_lease() -> Lease | AsyncLease:
+    """The lease of the innermost running function that has a lock as its decorator.
+
+    >>> @voters.lock("invoice-{number}", wait=5)
+    ... def pay(number):
+    ...     charge(quorate.current_lease().name, token=quorate.current_lease().term)
+    >>> pay(42)
+    charged invoice-42
+    """
+    try:
+        return _LEASE.get()
+    except LookupError:
+        raise NotHeldError(
+            "no function with a lock as its decorator runs in this thread or task: call current_lease() in one, "
+            "and pass the lease on"
+        ) from None
+
+
+def decorate(function: Function, names: tuple[str, ...] | Naming, lock_on: Callable[[list[str]], Lock]) -> Function:
+    """`names` are templates, or a function that makes the names."""
+    _refuse_unfit(function)
+    naming = names if callable(names) else _Templates(names, function)
+
+    if inspect.iscoroutinefunction(function):
+
+        @functools.wraps(function)
+        async def locked_coroutine(*arguments: Any, **named: Any) -> Any:
+            async with lock_on(texts_of(naming(*arguments, **named))) as lease:
+                former = _LEASE.set(lease)
+                try:
+                    return await function(*arguments, **named)
+                finally:
+                    _reset(former)
+
+        return cast(Function, locked_coroutine)
+
+    @functools.wraps(function)
+    def locked_function(*arguments: Any, **named: Any) -> Any:
+        with lock_on(texts_of(naming(*arguments, **named))) as lease:
+            former = _LEASE.set(lease)
+            try:
+                result = function(*arguments, **named)
+            finally:
+                _reset(former)
+        if inspect.iscoroutine(result):
+            result.close()
+            raise TypeError(
+                f"{_called(function)} has returned a coroutine, which would run without the lock: "
+                "put the lock directly above the `async def`"
+            )
+        return result
+
+    return cast(Function, locked_function)
+
+
+def _reset(former: Any) -> None:
+    # Python closes the coroutines that an event loop has left in whatever context it happens to be.
+    with contextlib.suppress(ValueError):
+        _LEASE.reset(former)
+
+
+def _called(function: object) -> str:
+    return str(getattr(function, "__qualname__", type(function).__name__))
+
+
+def _refuse_unfit(function: object) -> None:
+    if isinstance(function, (type, staticmethod, classmethod)) or not callable(function):
+        raise TypeError(f"a lock decorates a function, not {type(function).__name__}: put it directly above the `def`")
+    for layer in function, inspect.unwrap(function):
+        if inspect.isgeneratorfunction(layer) or inspect.isasyncgenfunction(layer):
+            raise TypeError(
+                f"{_called(function)} is a generator, which runs only after its call has returned: "
+                "use `with` inside of it, or around the loop that reads it"
+            )
+
+
+class _Templates(string.Formatter):
+    """Names such as "invoice-{invoice.id}", whose fields are the parameters of a function."""
+
+    def __init__(self, templates: tuple[str, ...], function: Callable[..., object]) -> None:
+        self._templates = templates
+        try:
+            fields = [field for template in templates for _, field, _, _ in self.parse(template) if field is not None]
+        except ValueError as error:
+            remedy = "write {{ and }} for braces that belong to the name"
+            raise SettingError(
+                f"the name of the lock of {_called(function)} is no template ({error}): {remedy}"
+            ) from None
+        self._signature = inspect.signature(function) if fields else None
+        parameters = self._signature.parameters if self._signature else {}
+        for field in fields:
+            if re.split(r"[.\[]", field)[0] not in parameters:
+                remedy = f"use one of these: {', '.join(parameters)}" if parameters else "remove the field"
+                raise SettingError(f"{{{field}}} in the lock's name is no parameter of {_called(function)}: {remedy}")
+
+    def __call__(self, /, *arguments: Any, **named: Any) -> list[str]:
+        values: dict[str, Any] = {}
+        if self._signature is not None:
+            bound = self._signature.bind(*arguments, **named)
+            bound.apply_defaults()
+            values = bound.arguments
+        return [self.vformat(template, (), values) for template in self._templates]
+
+    def get_field(self, field_name: str, args: Any, kwargs: Any) -> tuple[Any, Any]:
+        """Refuses values whose text differs between processes, which would not exclude each other."""
+        value, key = super().get_field(field_name, args, kwargs)
+        if not isinstance(value, (str, bytes)) and (isinstance(value, (set, frozenset)) or " at 0x" in str(value)):
+            raise SettingError(
+                f"{{{field_name}}} in the lock's name is a {type(value).__name__}, whose text differs between "
+                f"processes: use something that identifies it, such as {{{field_name}.id}}"
+            )
+        return value, key
+
+    def format_field(self, value: Any, format_spec: str) -> str:
+        if isinstance(value, bytes) or (
+            isinstance(value, (str, int)) and not isinstance(value, bool) and not format_spec
+        ):
+            value = text_of(value)
+        return format(value, format_spec)

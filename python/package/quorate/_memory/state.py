@@ -1,0 +1,257 @@
+"""Who has which name, and the operations that wait for a change of that."""
+
+from __future__ import annotations
+
+import itertools
+import socket
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple, TypeVar
+
+from ..errors import NotHeldError, QuorateError
+
+if TYPE_CHECKING:
+    from .._native import LeaderFields
+
+T = TypeVar("T")
+
+#: What an attempt returns while its operation has to wait.
+NOT_YET: Any = object()
+
+
+class Key(NamedTuple):
+    """What has one holder at a time."""
+
+    prefix: str
+    name: str
+    slot: int = 0
+
+
+class State:
+    """All that one `quorate.testing.Voters` knows."""
+
+    def __init__(self) -> None:
+        self.holders: dict[Key, Lease] = {}
+        self.terms = itertools.count(1)
+        #: Called with each lease that begins or ends.
+        self.observers: list[Callable[[Lease], None]] = []
+        #: In the order of their beginnings.
+        self.waiting: list[Pending[Any]] = []
+        # Re-entrant, because changes cause changes, and garbage collection may release a lease at any moment.
+        self._guard = threading.RLock()
+        self._depth = self._changes = 0
+
+    @contextmanager
+    def change(self) -> Iterator[None]:
+        """Excludes other threads. Afterwards each operation that waits is attempted again."""
+        with self._guard:
+            self._depth += 1
+            self._changes += 1
+            try:
+                yield
+                seen = None
+                while self._depth == 1 and seen != self._changes:
+                    seen = self._changes
+                    for pending in list(self.waiting):
+                        pending.attempt()
+            finally:
+                self._depth -= 1
+
+    def later(self, milliseconds: int, change: Callable[[], object]) -> threading.Timer:
+        """Makes a change after some time, unless the timer is cancelled."""
+
+        def make() -> None:
+            with self.change():
+                change()
+
+        timer = threading.Timer(milliseconds / 1000, make)
+        timer.daemon = True
+        timer.start()
+        return timer
+
+    def done(self, result: T) -> Pending[T]:
+        return Pending(self, lambda: result)
+
+    def lose(self, name: str, slot: int | None, reason: str) -> None:
+        with self.change():
+            leases = [lease for key, lease in self.holders.items() if key.name == name and slot in (None, key.slot)]
+            if not leases:
+                held = ", ".join(sorted({repr(key.name) for key in self.holders})) or "none"
+                raise NotHeldError(f"nobody has {name!r}, so it cannot get lost: take it first. Names held: {held}")
+            for lease in leases:
+                lease.end(reason)
+
+
+class Pending(Generic[T]):
+    """An operation. `attempt` returns its result or `NOT_YET`; after `limit` milliseconds `give_up` does, or raises."""
+
+    def __init__(
+        self,
+        state: State,
+        attempt: Callable[[], T],
+        limit: int | None = None,
+        give_up: Callable[[], Any] = lambda: None,
+    ) -> None:
+        self._state, self._attempt = state, attempt
+        self._ended = threading.Event()
+        self._callback: Callable[[], object] | None = None
+        self._outcome: list[Any] = []
+        self._timer: threading.Timer | None = None
+        with state.change():
+            state.waiting.append(self)
+        with state.change():
+            if limit == 0:
+                self._end_by(give_up)
+            elif limit is not None and not self._ended.is_set():
+                self._timer = state.later(limit, lambda: self._end_by(give_up))
+
+    def attempt(self) -> None:
+        self._end_by(self._attempt)
+
+    def _end_by(self, step: Callable[[], Any]) -> None:
+        if self._ended.is_set():
+            return
+        try:
+            outcome = step()
+        except QuorateError as error:
+            outcome = error
+        if outcome is NOT_YET:
+            return
+        self._outcome.append(outcome)
+        self._state.waiting.remove(self)
+        self._ended.set()
+        if self._timer is not None:
+            self._timer.cancel()
+        if self._callback is not None:
+            self._callback()
+
+    def wait(self, is_main_thread: bool) -> T:
+        try:
+            self._ended.wait()
+            return self.result()
+        finally:
+            self.cancel()
+
+    def then(self, callback: Callable[[], object]) -> None:
+        with self._state.change():
+            self._callback = callback
+            if self._ended.is_set():
+                callback()
+
+    def result(self) -> T:
+        outcome: T = self._outcome.pop()
+        if isinstance(outcome, QuorateError):
+            raise outcome
+        return outcome
+
+    def cancel(self) -> None:
+        with self._state.change():
+            self._callback = None
+            self._end_by(lambda: QuorateError("the operation was cancelled"))
+            if self._outcome and isinstance(self._outcome[0], Lease):
+                self._outcome.pop().release()
+
+
+class Lease:
+    """Takes its keys when it is made, during a change. Durations are in milliseconds."""
+
+    def __init__(
+        self,
+        state: State,
+        keys: list[Key],
+        ttl: int,
+        identity: str | None,
+        address: str | None = None,
+        owner: object = None,
+    ) -> None:
+        self._state, self.keys, self._ttl, self.owner = state, keys, ttl, owner
+        self.terms = [(f"{key.name} #{key.slot}" if key.slot else key.name, next(state.terms)) for key in keys]
+        self.name, self.term, self.slot = ", ".join(name for name, _ in self.terms), self.terms[0][1], keys[0].slot
+        self.leader: LeaderFields = (socket.gethostname() if identity is None else identity, address, self.term)
+        #: Why the work must stop.
+        self.reason: str | None = None
+        self._is_kept = self._is_held = True
+        self._begun = time.monotonic()
+        self._at_least = 0
+        self._until = float("inf")
+        self._timers: list[threading.Timer] = []
+        with state.change():
+            state.holders.update(dict.fromkeys(keys, self))
+            self._report()
+
+    def hold(self, at_least: int, at_most: int | None) -> None:
+        self._at_least = at_least
+        if at_most is not None:
+            # The time to stop is that of real locks.
+            end = at_most + self._ttl * 35 // 100
+            self._until = self._begun + end / 1000
+            self._timers.append(self._state.later(at_most, lambda: self.stop_work("held-too-long")))
+            self._timers.append(self._state.later(end, lambda: self.end("held-too-long")))
+
+    def stop_work(self, reason: str) -> None:
+        self.reason = self.reason or reason
+
+    def end(self, reason: str) -> None:
+        """Frees the keys."""
+        with self._state.change():
+            self.stop_work(reason)
+            if self._is_held:
+                self._is_held = False
+                for key in self.keys:
+                    del self._state.holders[key]
+                for timer in self._timers:
+                    timer.cancel()
+                self._report()
+
+    def _report(self) -> None:
+        for observer in list(self._state.observers):
+            observer(self)
+
+    def again(self) -> Lease:
+        return self
+
+    def set_needs_release(self, needs_release: bool) -> None:
+        """Only `release` and `leave` release it."""
+
+    def is_ours(self) -> bool:
+        return True
+
+    def is_kept(self) -> bool:
+        return self._is_kept
+
+    def is_lost(self) -> bool:
+        return self._is_kept and not self.remaining()
+
+    def may_work(self) -> bool:
+        return self._is_kept and self.reason is None
+
+    def remaining(self) -> float:
+        if not (self._is_kept and self._is_held):
+            return 0.0
+        return max(0.0, min(self._ttl / 1000, self._until - time.monotonic()))
+
+    def verify(self) -> Pending[bool]:
+        return self._state.done(self.remaining() > 0)
+
+    def wait(self, limit: int | None = None) -> Pending[str | None]:
+        return Pending(self._state, lambda: (self.reason or NOT_YET) if self._is_kept else "released", limit)
+
+    def release(self) -> Pending[None]:
+        with self._state.change():
+            self._is_kept = False
+            self.end("released")
+        return self._state.done(None)
+
+    def leave(self, error: BaseException | None) -> Pending[None]:
+        has_failed = error is not None and not (isinstance(error, SystemExit) and error.code in (None, 0))
+        rest = self._at_least - int((time.monotonic() - self._begun) * 1000)
+        if has_failed or rest <= 0 or not (self._is_kept and self._is_held):
+            return self.release()
+        self._is_kept = False
+        self.release_after(rest)
+        return Pending(self._state, lambda: NOT_YET if self._is_held else None)
+
+    def release_after(self, limit: int) -> None:
+        self._timers.append(self._state.later(limit, self.release))

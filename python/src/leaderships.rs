@@ -1,0 +1,30 @@
+//! The names of one lease: one, or several that were locked together.
+
+use std::time::Duration;
+
+use futures_util::future::{join_all, select_all};
+use quorate::{EndReason, Leadership};
+
+/// Never empty. The methods are those of [`Leadership`], and hold for all names together.
+#[derive(Clone)]
+pub struct Leaderships(pub Vec<Leadership>);
+
+impl Leaderships {
+    pub fn may_work(&self) -> bool {
+        self.0.iter().all(Leadership::may_work)
+    }
+
+    pub fn remaining(&self) -> Duration {
+        self.0.iter().map(Leadership::remaining).min().unwrap_or_default()
+    }
+
+    pub async fn verify(&self) -> bool {
+        let are_confirmed = join_all(self.0.iter().map(Leadership::verify)).await;
+        // One may have ended while another waited for its voters.
+        !are_confirmed.contains(&false) && self.0.iter().all(Leadership::holds)
+    }
+
+    pub async fn wait(&self) -> EndReason {
+        select_all(self.0.iter().map(|leadership| Box::pin(leadership.wait()))).await.0
+    }
+}

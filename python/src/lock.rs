@@ -1,0 +1,67 @@
+//! The settings of a lock, as the library takes them.
+
+use std::time::Duration;
+
+use pyo3::prelude::*;
+use quorate::{Lock, LockBuilder, LocksBuilder, NotAcquired, Voters};
+
+use crate::voters::set_if_given;
+
+/// From a dictionary. Durations are in milliseconds.
+#[derive(FromPyObject)]
+#[pyo3(from_item_all)]
+pub struct LockSettings {
+    wait: Option<u64>,
+    pub only_if_free: bool,
+    pub hold_at_least: u64,
+    hold_at_most: Option<u64>,
+    limit: usize,
+    ttl: u64,
+    identity: Option<String>,
+    key_prefix: String,
+}
+
+/// A lock that is described, and not taken yet.
+pub enum Request {
+    One(LockBuilder),
+    Several(LocksBuilder),
+}
+
+/// Sets what both builders have.
+macro_rules! describe {
+    ($builder:expr, $settings:expr) => {{
+        let LockSettings { wait, hold_at_most, ttl, identity, key_prefix, .. } = $settings;
+        let mut lock = $builder.ttl(Duration::from_millis(*ttl)).key_prefix(key_prefix);
+        lock = set_if_given(lock, *wait, |lock, wait| lock.wait(Duration::from_millis(wait)));
+        lock = set_if_given(lock, *hold_at_most, |lock, most| lock.hold_at_most(Duration::from_millis(most)));
+        set_if_given(lock, identity.as_ref(), |lock, identity| lock.identity(identity))
+    }};
+}
+
+impl LockSettings {
+    pub fn without_wait(self) -> Self {
+        Self { wait: None, ..self }
+    }
+
+    pub fn one(&self, voters: &Voters, name: String) -> LockBuilder {
+        describe!(voters.lock(name), self).limit(self.limit)
+    }
+
+    pub fn request(&self, voters: &Voters, names: Vec<String>) -> Request {
+        match <[String; 1]>::try_from(names) {
+            Ok([name]) => Request::One(self.one(voters, name)),
+            Err(names) => Request::Several(describe!(voters.lock_all(names), self)),
+        }
+    }
+}
+
+impl Request {
+    pub async fn take(self, only_if_free: bool) -> Result<Vec<Lock>, NotAcquired> {
+        Ok(match self {
+            Self::One(lock) if only_if_free => vec![lock.try_take_explained().await?],
+            Self::One(lock) => vec![lock.take_explained().await?],
+            Self::Several(locks) if only_if_free => locks.try_take_explained().await?.into_iter().collect(),
+            Self::Several(locks) => locks.take_explained().await?.into_iter().collect(),
+        })
+    }
+}
