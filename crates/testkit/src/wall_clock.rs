@@ -34,10 +34,12 @@ impl WallClock {
         stepped
     }
 
-    /// Steps the clock at once.
+    /// Steps the clock, and returns when the program sees that.
     pub fn step(&mut self, by_us: i64) {
         self.offset_us += by_us;
         self.offset.write_all_at(&self.offset_us.to_ne_bytes(), 0).unwrap();
+        // Valkey 9.1 reads the wall clock only once a millisecond, and adds the monotonic clock in between.
+        std::thread::sleep(std::time::Duration::from_millis(2));
     }
 }
 
