@@ -66,6 +66,10 @@ counters! {
     Resigned => "resignations",
     /// A candidate was told to leave a free election to others.
     Deferred => "candidates told to wait",
+    /// A candidate was told that others are ahead of it in a queue.
+    Queued => "candidates told to queue",
+    /// A candidate was given a turn, whoever else had one.
+    TurnGiven => "turns given",
     /// A leader was told to hand over to others.
     HandOverWished => "leaders told to hand over to others",
     /// A trip-wire ended a leadership: wall and boot clock had diverged.

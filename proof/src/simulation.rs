@@ -6,7 +6,7 @@
 //! This file has the state of a simulation and its main loop. The submodules have the messages (`delivery`), the
 //! effects of a candidate's actions (`acting`), groups that share elections (`balance`), the faults (`faults`) and their
 //! end (`healing`), hosts that share clocks (`machines`), locks that make short tries (`tries`), locks that are not
-//! followed (`other_names`), the simulations beyond the protocol's limits (`limits`), wishes about who leads (`wishes`),
+//! followed (`other_names`), the simulations beyond the protocol's limits (`limits`), wishes about who leads (`wishes`, `orders`),
 //! what voters' responses show of the coverage (`counting`), and the parameters (`setting`).
 
 mod acting;
@@ -17,6 +17,7 @@ mod faults;
 mod healing;
 mod limits;
 mod machines;
+mod orders;
 mod other_names;
 mod setting;
 mod tries;
@@ -129,6 +130,11 @@ enum SimulationEvent {
     Balances,
     Heals,
     Wishes,
+    Orders,
+    Turn {
+        host: usize,
+        has_waited: bool,
+    },
 }
 
 /// A request under way.
@@ -193,6 +199,8 @@ pub struct Simulation {
     keeps_released: bool,
     /// Random numbers for wishes about who leads; separate, so that simulations without wishes stay the same.
     wishes: Option<Rng>,
+    /// The same for the order of waiters.
+    orders: Option<Rng>,
     healed_ns: Option<u64>,
     violations: Vec<Violation>,
     trace: String,
@@ -265,6 +273,7 @@ impl Simulation {
             faults_end_ns: FAULTS_NS,
             keeps_released: false,
             wishes: Self::drawn_wishes(&setting),
+            orders: Self::drawn_orders(&setting),
             healed_ns: None,
             violations: Vec::new(),
             trace: String::new(),
@@ -316,6 +325,9 @@ impl Simulation {
             self.event_queue.add(self.base_ttl_ns, SimulationEvent::Balances);
         }
         self.event_queue.add(self.faults_end_ns, SimulationEvent::Heals);
+        if self.orders.is_some() {
+            self.event_queue.add(0, SimulationEvent::Orders);
+        }
         if self.wishes.is_some() {
             self.event_queue.add(0, SimulationEvent::Wishes);
         }
@@ -459,6 +471,8 @@ impl Simulation {
                 self.dissolve();
             }
             SimulationEvent::Wishes => self.on_wishes(),
+            SimulationEvent::Orders => self.on_orders(),
+            SimulationEvent::Turn { host, has_waited } => self.give_turn(host, has_waited),
         }
     }
 
@@ -541,6 +555,7 @@ impl Simulation {
             self.check_progress(host);
             self.begin_try(host, kind);
         }
+        self.queue_at_start(host);
         self.tell(host, Event::Wake);
     }
 

@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 use std::time::Duration;
 
-use quorate_proof::coverage::Reached;
+use quorate_proof::coverage::{Coverage, Reached};
 use quorate_proof::runner::for_each_seed;
 use quorate_proof::simulation::{Outcome, Scenario, Simulation, Trace};
 use quorate_proof::simulations::{SIZES, Simulations};
@@ -13,8 +13,8 @@ const LIMIT: Duration = Duration::from_mins(1);
 /// How many seeds of each size it takes to have exercised everything, whatever the machine.
 const LEAST: u64 = 600;
 
-/// How many seeds of each size there are with a balance.
-const BALANCED: u64 = 300;
+/// How many seeds of each size there are with a balance, and with turns.
+const VARIANT_SEEDS: u64 = 300;
 
 /// N and seed of simulations that broke a promise once. A seed makes another simulation once anything draws random numbers in another
 /// order; what each found is kept in words, and by a directed test where one could be made.
@@ -55,26 +55,37 @@ fn no_promise_breaks_in_simulations_and_every_situation_is_met() {
     assert!(simulations.unreached().is_empty(), "never exercised: {:?}", simulations.unreached());
 }
 
-/// Who asks is decided by members of a group that are mostly wrong about each other; who may lead is not.
-#[test]
-fn no_promise_breaks_whatever_a_group_believes_of_its_members() {
-    let (mut elected, mut resigned) = (0, 0);
+/// Runs the first seeds of each size, changed by `change`, and returns what they have met.
+fn without_violations(change: impl Fn(Scenario) -> Scenario + Sync) -> Coverage {
+    let (sizes, mut all) = (SIZES.len() as u64, Coverage::default());
     for_each_seed(
-        0..BALANCED * SIZES.len() as u64,
+        0..VARIANT_SEEDS * sizes,
         |number| {
-            let sizes = SIZES.len() as u64;
             let voters = SIZES[usize::try_from(number % sizes).unwrap_or_default()];
-            let setting = Scenario { is_balanced: true, ..Scenario::mixed(voters, number / sizes) };
+            let setting = change(Scenario::mixed(voters, number / sizes));
             (setting, Simulation::new(setting).run())
         },
-        |_, (Scenario { voters, seed, .. }, Outcome { violations: broken, coverage: counted, .. })| {
-            assert!(broken.is_empty(), "N = {voters}, seed {seed}, balanced: {broken:?}");
-            elected += counted.count(Reached::Elected);
-            resigned += counted.count(Reached::Resigned);
+        |_, (Scenario { voters, seed, .. }, Outcome { violations, coverage, .. })| {
+            assert!(violations.is_empty(), "N = {voters}, seed {seed}: {violations:?}");
+            all.add(&coverage);
             ControlFlow::Continue(())
         },
     );
-    assert!(elected > 10 * BALANCED && resigned > BALANCED, "{elected} elected, {resigned} resigned");
+    assert!(all.count(Reached::Elected) > 10 * VARIANT_SEEDS);
+    all
+}
+
+/// Who asks is decided by members of a group that are mostly wrong about each other; who may lead is not.
+#[test]
+fn no_promise_breaks_whatever_a_group_believes_of_its_members() {
+    let met = without_violations(|scenario| Scenario { is_balanced: true, ..scenario });
+    assert!(met.count(Reached::Resigned) > VARIANT_SEEDS);
+}
+
+#[test]
+fn no_promise_breaks_whatever_the_order_of_waiters() {
+    let met = without_violations(|scenario| Scenario { has_orders: true, ..scenario });
+    assert!(met.count(Reached::Queued).min(met.count(Reached::TurnGiven)) > 10 * VARIANT_SEEDS);
 }
 
 #[test]

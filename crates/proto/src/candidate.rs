@@ -182,6 +182,8 @@ impl Candidate {
             Event::Resign { cooldown: stand_back } => self.on_resign(now, stand_back),
             Event::Campaign => self.withdrawn = false,
             Event::Defer { by } => self.deferral.set(by),
+            Event::Queued => self.on_queued(now),
+            Event::Turn { has_waited } => self.on_turn(now, has_waited),
             Event::WorkStopped => self.on_work_stopped(now),
             Event::Verify { request } => self.on_verify(now, request),
         }

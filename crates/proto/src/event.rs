@@ -90,6 +90,13 @@ pub enum Event {
         /// Counted from when the election is seen to be free; [`Duration::MAX`]: for ever.
         by: Duration,
     },
+    /// Others are ahead in a queue: do not ask for the lease before [`Event::Turn`]. Ends no attempt and no leadership.
+    Queued,
+    /// Ask for the lease as soon as it is free.
+    Turn {
+        /// Others may have held the lease since the last poll.
+        has_waited: bool,
+    },
     /// The work has stopped, as [`Action::StopWork`] or [`Action::Ended`] asked. Nothing acts for this term any more.
     WorkStopped,
     /// Ask q voters whether this candidate still leads.

@@ -52,6 +52,8 @@ pub struct Scenario {
     pub fault: Fault,
     /// Whether a balance decides which candidates campaign, although much of what it knows is wrong.
     pub is_balanced: bool,
+    /// Candidates are queued and given turns at random.
+    pub has_orders: bool,
     /// Whether it ends with the first promise that is broken.
     pub ends_when_broken: bool,
     /// How much the trace shows.
@@ -69,6 +71,7 @@ impl Scenario {
             planted: Mutation::none(),
             fault: Fault::Mixed,
             is_balanced: false,
+            has_orders: false,
             ends_when_broken: true,
             trace: Trace::Nothing,
         }

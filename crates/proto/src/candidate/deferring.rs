@@ -1,11 +1,11 @@
 //! How long a candidate leaves a free election to others before it asks for the lease itself.
 //!
-//! The caller sets this for a pause, a switchover to another candidate, or priorities. It cannot cause two leaders,
-//! because no rule requires a candidate to ask.
+//! The caller sets this for a pause, a switchover to another candidate, priorities, or the turns of those who wait for
+//! a lock. It cannot cause two leaders, because no rule requires a candidate to ask.
 
 use std::time::Duration;
 
-use super::Candidate;
+use super::{Candidate, State};
 use crate::time::Moment;
 
 /// The requested delay, and since when the election has been free.
@@ -13,6 +13,8 @@ use crate::time::Moment;
 pub(super) struct Deferral {
     by: Duration,
     free_since: Option<Moment>,
+    /// Others are ahead in a queue.
+    pub(super) awaits_turn: bool,
 }
 
 impl Deferral {
@@ -31,7 +33,7 @@ impl Deferral {
     /// Whether the delay is over, for an election that is free at `now`.
     fn is_over(&mut self, now: Moment) -> bool {
         let since = *self.free_since.get_or_insert(now);
-        self.by.is_zero() || now.observer_elapsed(since) >= self.by
+        !self.awaits_turn && (self.by.is_zero() || now.observer_elapsed(since) >= self.by)
     }
 
     /// When the delay is over; `None` if it is endless or has not begun.
@@ -41,6 +43,31 @@ impl Deferral {
 }
 
 impl Candidate {
+    pub(super) fn on_queued(&mut self, now: Moment) {
+        self.deferral.awaits_turn = true;
+        if self.expects_free {
+            self.poll_before_asking(now);
+        }
+    }
+
+    pub(super) fn on_turn(&mut self, now: Moment, has_waited: bool) {
+        self.deferral.awaits_turn = false;
+        if has_waited {
+            self.poll_before_asking(now);
+        }
+    }
+
+    /// A grant that compares an old version would be refused, and the pause after that would keep the whole queue waiting.
+    fn poll_before_asking(&mut self, now: Moment) {
+        if matches!(self.state, State::Standby) {
+            for tracked in &mut self.voters {
+                tracked.forget_notified_release();
+                tracked.outdated = Some(now);
+                tracked.poll_by(now);
+            }
+        }
+    }
+
     /// Whether this candidate may ask now that a quorum of voters could grant.
     pub(super) fn may_ask(&mut self, now: Moment) -> bool {
         self.deferral.is_over(now)

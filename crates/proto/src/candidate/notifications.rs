@@ -112,6 +112,9 @@ impl Candidate {
         voter: VoterIndex,
         released: Option<ReleasedRecord>,
     ) {
+        if self.deferral.awaits_turn && matches!(self.state, State::Standby) {
+            return;
+        }
         let Some(tracked) =
             self.voters.get_mut(voter).filter(|tracked| tracked.notified_polls < MOST_HINTED_POLLS)
         else {

@@ -64,3 +64,22 @@ fn whoever_defers_for_ever_does_not_lead_but_helps_voters_until_told_otherwise()
     let took = lab.pass_until(TTL, |lab| lab.leads(0));
     assert!(took >= TTL / 5 && took <= TTL / 4, "those who go first have their time after that: {took:?}");
 }
+
+#[test]
+fn a_queued_candidate_asks_only_in_its_turn_and_polls_first() {
+    let mut lab = Lab::with_standbys(3, 2, Mutation::none());
+    lab.tell(1, Event::Queued);
+    lab.tell(2, Event::Queued);
+    lab.resign(0, Cooldown::ForGood);
+    lab.pass(TTL);
+    assert_eq!(lab.leaders(), [] as [usize; 0]);
+    // Each has seen the lease free. For the second one that is old news when its turn comes.
+    let mut took = Vec::new();
+    for next in [1, 2] {
+        lab.tell(next, Event::Turn { has_waited: true });
+        took.push(lab.pass_until(TTL, |lab| lab.leaders() == [next]));
+        lab.resign(next, Cooldown::ForGood);
+        lab.pass(Duration::from_millis(10));
+    }
+    assert_eq!(took[0], took[1], "no attempt has failed");
+}
