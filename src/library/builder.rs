@@ -182,16 +182,21 @@ impl ElectionBuilder {
         Ok(election)
     }
 
-    /// The same for a lock. It subscribes to release notifications only when it has to wait. It logs only long waits
+    /// The same for a lock. It subscribes to release notifications only when its turn has come. It logs only long waits
     /// and settings that do not fit, because there may be thousands of locks a second, and the caller gets every error.
-    pub(super) fn start_lock(self, voters: &Voters, is_one_try: bool) -> Result<Election, Error> {
-        let dispatch = tracing::dispatcher::get_default(Dispatch::clone);
-        let settings = self.lock_settings(voters)?;
+    pub(super) fn start_lock(
+        &self,
+        voters: &Voters,
+        settings: driver::ElectionSettings,
+        is_one_try: bool,
+        takes_turns: bool,
+    ) -> Election {
+        let lock_log = LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_one_try };
         let voter_timeout = settings.timing.voter_timeout;
-        let joined = voters.node(&self.key_prefix).lock(settings, LockLog { dispatch, is_one_try });
+        let joined = voters.node(&self.key_prefix).lock(settings, lock_log, takes_turns);
         let (election, run) = Election::new(joined, voter_timeout);
         tokio::spawn(run.with_subscriber(SILENCE.clone()));
-        Ok(election)
+        election
     }
 
     /// The same for a set of elections.

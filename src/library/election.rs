@@ -2,13 +2,13 @@
 
 use std::fmt;
 use std::pin::pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_runtime::{
-    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader,
-    ReleaseListener, Snapshot, StandingWord, Verifier, VoterStatus,
+    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader, Snapshot,
+    StandingWord, Verifier, VoterStatus,
 };
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -49,7 +49,6 @@ pub(super) struct SharedElection {
     pub(super) verifier: Verifier,
     pub(super) control: CandidateControl,
     pub(super) slot: LeadershipSlot,
-    pub(super) releases: ReleaseListener,
     /// Why the task failed, if it did.
     pub(super) ended: Arc<OnceLock<String>>,
     pub(super) shutdown: CancellationToken,
@@ -71,7 +70,6 @@ impl Election {
             verifier: joined.task.verifier.clone(),
             control: joined.task.control.clone(),
             slot: LeadershipSlot::new(),
-            releases: joined.releases.clone(),
             ended: Arc::default(),
             shutdown: CancellationToken::new(),
             longest_try: voter_timeout * REQUESTS_OF_ONE_TRY,
@@ -184,17 +182,15 @@ impl Election {
                 campaign.won();
                 return Ok(Some(Leadership::new(term, Arc::clone(inner))));
             }
-            let ElectionProgress { foreign, is_outvoted, is_taken, is_hopeless, .. } =
+            let ElectionProgress { foreign, is_outvoted, is_taken, is_queued, is_hopeless, .. } =
                 progress.borrow_and_update().clone();
             // Next to a majority with this candidate's list, the odd voter only counts while it shows a holder.
             if let Some(foreign) = foreign.filter(|_| is_outvoted || give_up != GiveUp::Never) {
                 return Err(inner.in_vain(&foreign));
             }
-            if is_taken && give_up != GiveUp::Never || is_hopeless && give_up == GiveUp::AtOnce {
+            if (is_taken || is_queued) && give_up != GiveUp::Never || is_hopeless && give_up == GiveUp::AtOnce
+            {
                 return Ok(None);
-            }
-            if is_taken {
-                inner.releases.subscribe_late();
             }
             tokio::select! {
                 // Cannot fail: `inner` has the sender.
@@ -214,6 +210,10 @@ impl Election {
     #[must_use]
     pub fn leader(&self) -> Option<Leader> {
         self.inner.handle.leader(clock::now().at)
+    }
+
+    pub(super) fn downgrade(&self) -> Weak<SharedElection> {
+        Arc::downgrade(&self.inner)
     }
 
     pub(super) fn handle(&self) -> driver::ElectionHandle {
@@ -276,7 +276,7 @@ impl SharedElection {
     }
 
     /// Why this candidate does not lead, according to the voters' latest responses.
-    fn why_not(&self, waited: Duration) -> NotAcquired {
+    pub(super) fn why_not(&self, waited: Duration) -> NotAcquired {
         if let Some(foreign) = &self.control.progress().borrow().foreign {
             return self.in_vain(foreign).into();
         }
@@ -301,7 +301,7 @@ impl SharedElection {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| "no answer yet".to_owned());
             let missing = silent.into_iter().map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
-        } else if holder.is_some() || self.handle.is_taken() {
+        } else if holder.is_some() || self.handle.is_taken() || self.control.progress().borrow().is_queued {
             Error::Locked { lock, holder }
         } else if answering.len() - joining < quorum {
             Error::VotersStarted { lock }

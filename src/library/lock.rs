@@ -8,16 +8,19 @@ mod holder;
 mod own;
 mod several;
 mod slots;
+mod waiting_room;
 
 use std::fmt;
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use quorate_proto::EndReason;
+use quorate_runtime::CandidateInfo;
 
 use self::own::HeldLock;
 pub(super) use self::own::HeldLocks;
 pub use self::several::{Locks, LocksBuilder};
+pub(super) use self::waiting_room::WaitingRooms;
 use super::builder::{ElectionBuilder, SILENCE};
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
@@ -69,6 +72,8 @@ pub struct LockBuilder {
 enum IfHeld {
     Wait,
     GiveUp,
+    /// Gives up, and also if the lock is free but others wait for it.
+    Yield,
 }
 
 impl LockBuilder {
@@ -110,8 +115,8 @@ impl LockBuilder {
         self
     }
 
-    /// Takes the lock, and waits while somebody else has it. All who wait are notified of a release at once. There is
-    /// no queue: any of them may be next. It logs a warning if it waits for voters that have just been started or for a
+    /// Takes the lock, and waits while somebody else has it. Those who wait take turns, in the order of their
+    /// arrival; tasks of one program share one place in that queue. It logs a warning if it waits for voters that have just been started or for a
     /// holder that may have crashed, or without a limit for voters that do not respond.
     ///
     /// Dropping the future gives up; what it had taken by then is released.
@@ -172,13 +177,18 @@ impl LockBuilder {
         if_held: IfHeld,
         wait: Option<Duration>,
     ) -> Result<Lock, NotAcquired> {
-        let is_one_try = is_one_try(if_held, wait);
-        let mut election = self.candidate.for_lock(None, slot).start_lock(&self.voters, is_one_try)?;
-        let leadership = match (if_held, wait) {
-            _ if is_one_try => election.try_once(None).await?,
-            (IfHeld::GiveUp, _) => election.try_once(wait).await?,
-            (IfHeld::Wait, Some(limit)) => election.campaign_explained(limit).await?,
-            (IfHeld::Wait, None) => election.campaign_patiently().await?,
+        let candidate = self.candidate.for_lock(None, slot);
+        let settings = candidate.lock_settings(&self.voters)?;
+        let CandidateInfo { election, ttl, .. } = &settings.candidate_info;
+        let (room, is_one_try) =
+            ((candidate.prefix().to_owned(), election.clone(), *ttl), is_one_try(if_held, wait));
+        let start = |takes_turns| candidate.start_lock(&self.voters, settings, is_one_try, takes_turns);
+        let leadership = match if_held {
+            IfHeld::Yield if self.voters.rooms.is_occupied(&room) => {
+                return Err(Error::Locked { lock: room.1, holder: None }.into());
+            }
+            IfHeld::Wait if !is_one_try => self.voters.rooms.take(room, wait, || start(true)).await?,
+            _ => start(if_held == IfHeld::Yield).try_once(wait.filter(|_| !is_one_try)).await?,
         };
         Ok(Lock { _held: self.note_held(&leadership), leadership, slot })
     }
@@ -194,7 +204,7 @@ impl LockBuilder {
 
 /// Whether a taker waits for nothing but responses.
 fn is_one_try(if_held: IfHeld, wait: Option<Duration>) -> bool {
-    wait.map_or(if_held == IfHeld::GiveUp, |limit| limit.is_zero())
+    wait.map_or(if_held != IfHeld::Wait, |limit| limit.is_zero())
 }
 
 /// A lock that this program has, until it is released or goes out of scope.

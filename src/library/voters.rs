@@ -14,7 +14,7 @@ use quorate_redis::{
 use quorate_runtime::Node;
 
 use super::error::Error;
-use super::lock::HeldLocks;
+use super::lock::{HeldLocks, WaitingRooms};
 
 /// The independent Redis servers that grant leases, and one connection to each.
 ///
@@ -29,6 +29,8 @@ pub struct Voters {
     nodes: Arc<Mutex<BTreeMap<String, Node>>>,
     /// The locks that this program holds at these voters.
     pub(super) held: Arc<HeldLocks>,
+    /// Its tasks that wait for locks.
+    pub(super) rooms: Arc<WaitingRooms>,
 }
 
 impl Voters {
@@ -54,6 +56,7 @@ impl Voters {
             all,
             nodes: Arc::default(),
             held: Arc::default(),
+            rooms: Arc::default(),
         }
     }
 

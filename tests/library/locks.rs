@@ -79,7 +79,7 @@ fn one_try_takes_a_free_lock_also_from_afar() {
 
 /// How many have subscribed to be told of releases.
 fn listeners(server: &LocalServer) -> usize {
-    let channels = server.command(&["PUBSUB", "CHANNELS"]).unwrap();
+    let channels = server.command(&["PUBSUB", "CHANNELS", "*:hint"]).unwrap();
     let count = |channel: &str| {
         let told = server.command(&["PUBSUB", "NUMSUB", channel]).unwrap();
         told.lines().last().and_then(|count| count.parse::<usize>().ok()).unwrap_or_default()

@@ -5,4 +5,5 @@ mod admin;
 mod connection;
 mod model;
 mod notes;
+mod queue;
 mod scripts;

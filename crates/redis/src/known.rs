@@ -11,7 +11,8 @@ use super::Scope;
 pub(super) struct VoterCache {
     /// What the last observation showed that is true for all elections, and of which memory.
     voter: Option<(Scope, KnownVoter)>,
-    pub(super) is_answering: bool,
+    /// Its last request has failed.
+    pub(super) is_silent: bool,
     polls: SharedPolls,
     /// This process has seen a floor here, so a server without one is no newcomer's: it replaces another.
     pub(super) has_seen_floor: bool,
@@ -27,7 +28,7 @@ impl VoterCache {
         received: Moment,
         took: Duration,
     ) {
-        self.is_answering = true;
+        self.is_silent = false;
         if let VoterResponse::Observed(observation) = response {
             let before = self.voter.take().filter(|(of, _)| of.goes_with(scope)).map(|(_, known)| known);
             self.voter = Some((scope.clone(), KnownVoter::after(before, observation, received, took)));
@@ -51,7 +52,7 @@ impl VoterCache {
 
     /// What a new election may rely on.
     pub(super) fn info(&self, scope: &Scope) -> Option<KnownVoter> {
-        let voter = self.voter.as_ref().filter(|(of, _)| self.is_answering && of.goes_with(scope));
+        let voter = self.voter.as_ref().filter(|(of, _)| !self.is_silent && of.goes_with(scope));
         voter.map(|&(_, known)| known)
     }
 }

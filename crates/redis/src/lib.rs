@@ -14,6 +14,7 @@ mod liveness;
 mod naming;
 mod notes;
 mod products;
+mod queue;
 mod reading;
 mod redis;
 mod scope;
@@ -52,6 +53,7 @@ pub use self::naming::{
 pub use self::notes::{
     LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,
 };
+pub use self::queue::{QueuePlace, QueueVisit, Ticket};
 pub use self::scope::{DEFAULT_KEY_PREFIX, Scope};
 pub use self::secret::{MASK, Secret};
 pub use self::settings::{
@@ -110,6 +112,8 @@ struct ConnectedVoter {
     state: Mutex<ConnectionState>,
     /// The listeners of each channel.
     listeners: Mutex<HashMap<String, Vec<Listener>>>,
+    /// How to call each ticket of a queue, by its text.
+    tickets: Mutex<HashMap<String, Arc<tokio::sync::Notify>>>,
     /// Channels to which the present connection could not subscribe, and why.
     failed_subscriptions: Mutex<HashMap<String, VoterError>>,
     /// Why the configured password could not be read for the last connection.
@@ -130,6 +134,7 @@ impl Voter {
                 route: Route::default(),
                 state: Mutex::default(),
                 listeners: Mutex::default(),
+                tickets: Mutex::default(),
                 failed_subscriptions: Mutex::default(),
                 unreadable: Mutex::default(),
                 password: Mutex::default(),
@@ -222,7 +227,7 @@ impl Voter {
             }
             Err(failure) => {
                 let failure = failure.of_user(self.username());
-                lock(&self.shared.known).is_answering = false;
+                lock(&self.shared.known).is_silent = true;
                 // A replica may refuse to run the script, which then cannot answer *replica*.
                 let is_replica = matches!(failure.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);
                 let response = if is_replica { VoterResponse::Replica } else { VoterResponse::Silent };
@@ -235,6 +240,12 @@ impl Voter {
     #[must_use]
     pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
         lock(&self.shared.known).info(scope)
+    }
+
+    /// Whether the last request to this voter has failed.
+    #[must_use]
+    pub fn is_silent(&self) -> bool {
+        lock(&self.shared.known).is_silent
     }
 
     /// The voter's clock as another election polled it in this interval, if the voter still has the memory `instance`.

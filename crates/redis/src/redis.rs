@@ -77,6 +77,7 @@ pub(super) static SURVEY: LazyLock<Script> = script!("admin.lua", "survey.lua");
 pub(super) static REMOVE: LazyLock<Script> = script!("admin.lua", "remove.lua");
 pub(super) static PROBE: LazyLock<Script> = script!("probe.lua");
 static NOTES: LazyLock<Script> = script!("notes.lua");
+static QUEUE: LazyLock<Script> = script!("queue.lua");
 
 /// The credentials, and the database to select.
 pub(super) struct Login<'a> {
@@ -101,6 +102,8 @@ pub(super) struct VoterConnection {
     patience: Duration,
     /// The last memory for which the marker was loaded. Behind a proxy a connection may outlive its server.
     marked: tokio::sync::Mutex<Option<Instance>>,
+    /// The channels on which queues call this process: one for each key prefix.
+    turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
 }
 
@@ -143,6 +146,7 @@ impl VoterConnection {
             has_subscribed: AtomicBool::new(false),
             patience,
             marked: tokio::sync::Mutex::default(),
+            turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
         };
         link.get_ready(login.database).await?;

@@ -90,12 +90,13 @@ impl ConnectedVoter {
         let shared: Weak<Self> = Arc::downgrade(self);
         move |channel, message| {
             let Some(shared) = shared.upgrade() else { return };
+            let message = std::str::from_utf8(message).unwrap_or_default();
+            shared.call(message);
             let listeners = lock(&shared.listeners);
             let of_it = std::str::from_utf8(channel).ok().and_then(|channel| listeners.get(channel));
             for (notification, listener) in of_it.into_iter().flatten() {
                 // A full listener wakes up anyway, and a closed one belongs to an election that has ended.
-                let released: Option<ReleasedRecord> =
-                    std::str::from_utf8(message).ok().and_then(|message| message.parse().ok());
+                let released: Option<ReleasedRecord> = message.parse().ok();
                 let _ = listener.try_send(Box::new(Notification { released, ..notification.clone() }));
             }
         }

@@ -29,6 +29,8 @@ pub struct ElectionProgress {
     pub settled: Term,
     /// Others hold so many voters that nobody can be elected before one of these leases ends.
     pub is_taken: bool,
+    /// Others are or were ahead of this lock in its queue.
+    pub is_queued: bool,
     /// A single try need not go on: young voters, or a holder that may have crashed, have to be waited for.
     pub is_hopeless: bool,
     /// A lock campaigns, or has given up and waits for the voters to take its marks.

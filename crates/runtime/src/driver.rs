@@ -4,6 +4,7 @@
 
 mod actions;
 mod event_loop;
+mod queueing;
 mod quorum_log;
 mod releasing;
 mod requests;
@@ -34,6 +35,7 @@ use super::metrics_sink::{MetricEvent, MetricsSink, OperationKind};
 use super::port::{BoxFuture, VoterPort, Work};
 use super::predecessor::Predecessor;
 use super::renewals::Renewals;
+use super::turns::Turns;
 use super::verify::Rounds;
 use super::voter_health::VoterHealth;
 use super::{ElectionSettings, LockLog};
@@ -80,6 +82,8 @@ struct Driver<V: ?Sized, W> {
     drain_timeout: Duration,
     is_lock: bool,
     lock_log: Option<LockLog>,
+    /// `None` unless this is a lock that waits.
+    turns: Option<Box<Turns>>,
     /// Until when a lock that has stopped campaigning waits for its last requests.
     parting_ends: Option<Moment>,
     /// Others can read that this candidate waits.
@@ -165,6 +169,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             drain_timeout: settings.drain_timeout,
             is_lock: settings.is_lock,
             lock_log: None,
+            turns: None,
             parting_ends: None,
             waits: false,
             logged_waits: LoggedWaits::default(),

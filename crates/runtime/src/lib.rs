@@ -28,6 +28,7 @@ mod resigning;
 mod set_status;
 mod status;
 pub mod steering;
+mod turns;
 mod verify;
 mod voter_health;
 mod waiting;
@@ -52,7 +53,7 @@ pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, JobEnd, MetricEvent, MetricsSink, OperationKind, WorkEnd, end_word,
     reset_word,
 };
-pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node, ReleaseListener};
+pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node};
 pub use observed::VoterState;
 pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
 pub use resigning::Resigner;
@@ -141,6 +142,7 @@ pub struct ElectionTask {
     settings: ElectionSettings,
     member: Option<u64>,
     lock_log: Option<LockLog>,
+    turns: Option<Box<turns::Turns>>,
     rounds: verify::Rounds,
     resignations: mpsc::Receiver<resigning::Resignation>,
 }
@@ -177,6 +179,7 @@ impl ElectionTask {
             settings,
             member: None,
             lock_log: None,
+            turns: None,
             rounds,
             resignations,
         }
@@ -231,6 +234,7 @@ impl ElectionTask {
         let asked = driver::TaskInputs {
             member: self.member,
             lock_log: self.lock_log,
+            turns: self.turns,
             rounds: self.rounds,
             control: self.control_receiver,
             resignations: self.resignations,

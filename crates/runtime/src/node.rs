@@ -18,11 +18,12 @@ use tokio::runtime::{self, Handle};
 use self::candidacy::{Candidacy, WeakCandidacy};
 pub use self::election_set::ElectionSet;
 pub use self::joined::JoinedElection;
-pub use self::releases::ReleaseListener;
+pub(crate) use self::releases::ReleaseListener;
 use super::directory::{Directory, Mode};
 use super::metrics_sink::MetricsSink;
 use super::port::ScopedVoter;
 use super::steering::Preference;
+use super::turns::Queues;
 use super::{ElectionError, ElectionSettings, ElectionTask, LockLog};
 
 /// How many separate elections of a process announce it as a candidate, each by a note of its own. Further ones share
@@ -38,6 +39,7 @@ pub struct Node {
 struct NodeState {
     voters: Arc<[Voter]>,
     key_prefix: String,
+    queues: Arc<Queues>,
     /// Each candidacy that announces itself has a clone.
     announced: Arc<()>,
     /// The candidacy of the elections beyond [`MOST_ANNOUNCED`], and the runtime of its task.
@@ -49,9 +51,8 @@ impl Node {
     #[must_use]
     pub fn new(voters: Arc<[Voter]>, key_prefix: &str) -> Self {
         let (announced, unannounced) = (Arc::default(), Mutex::default());
-        Self {
-            shared: Arc::new(NodeState { voters, key_prefix: key_prefix.to_owned(), announced, unannounced }),
-        }
+        let (key_prefix, queues) = (key_prefix.to_owned(), Arc::new(Queues::new(voters.len())));
+        Self { shared: Arc::new(NodeState { voters, key_prefix, queues, announced, unannounced }) }
     }
 
     /// Takes part in the elections with these names, which `directory` lists. `template` has all other settings.
@@ -102,10 +103,10 @@ impl Node {
     }
 
     /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is no reason
-    /// to interrupt what they protect.
+    /// to interrupt what they protect. A lock that `takes_turns` respects the queue of its waiters.
     #[must_use]
-    pub fn lock(&self, settings: ElectionSettings, lock_log: LockLog) -> JoinedElection {
-        JoinedElection::new(self, ElectionTask::new(settings).with_lock_log(Some(lock_log)))
+    pub fn lock(&self, settings: ElectionSettings, lock_log: LockLog, takes_turns: bool) -> JoinedElection {
+        JoinedElection::new(self, ElectionTask::new(settings).with_lock_log(Some(lock_log)), takes_turns)
     }
 
     fn unannounced(&self, settings: &ElectionSettings) -> Result<Candidacy, ElectionError> {

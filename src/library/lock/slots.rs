@@ -40,12 +40,13 @@ impl LockBuilder {
         // Boxed, so that the future of a plain lock stays small.
         Box::pin(async {
             if is_one_try(if_held, self.wait) {
-                return self.try_each_slot().await;
+                return self.try_each_slot(IfHeld::GiveUp).await;
             }
             let begun = clock::now().at;
             // The other half is left to wait in, and to find out who has the slots.
             let for_tries = self.wait.map_or(Duration::MAX, |limit| limit / 2);
-            if let Ok(Ok(lock)) = tokio::time::timeout(for_tries, self.try_each_slot()).await {
+            let each = if if_held == IfHeld::Wait { IfHeld::Yield } else { if_held };
+            if let Ok(Ok(lock)) = tokio::time::timeout(for_tries, self.try_each_slot(each)).await {
                 return Ok(lock);
             }
             self.wait_for_all_slots(if_held, left_of(self.wait, begun)).await
@@ -55,10 +56,10 @@ impl LockBuilder {
 
     /// One after the other: a taker that asked for all at once would hold every free slot for a moment, and the tries
     /// of others would fail.
-    async fn try_each_slot(&self) -> Result<Lock, NotAcquired> {
+    async fn try_each_slot(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
         let mut refusals = Vec::new();
         for slot in 0..self.limit {
-            match self.take_slot(slot, IfHeld::GiveUp, None).await {
+            match self.take_slot(slot, if_held, None).await {
                 Err(refused) if matches!(refused.error, Error::Locked { .. } | Error::Undecided { .. }) => {
                     refusals.push(refused);
                 }

@@ -2,7 +2,7 @@
 
 use redis::{ToRedisArgs, Value, cmd};
 
-use super::{NOTES, Script, VoterConnection};
+use super::{NOTES, QUEUE, Script, VoterConnection};
 use crate::error::{VoterError, VoterErrorKind};
 
 /// About how many entries a server reads for one page, which takes well below a millisecond.
@@ -36,6 +36,24 @@ impl VoterConnection {
         };
         let kinds: Option<_> = self.run(&NOTES, keys, arguments).await?.into_iter().map(fields).collect();
         kinds.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
+    }
+
+    /// Runs the script for queues.
+    pub(crate) async fn queue(&self, keys: &[&str], arguments: &[&str]) -> Result<(i64, i64), VoterError> {
+        match self.run(&QUEUE, keys, arguments).await?[..] {
+            [Value::Int(ahead), Value::Int(check_in_ms)] => Ok((ahead, check_in_ms)),
+            _ => Err(VoterError::new(VoterErrorKind::Malformed)),
+        }
+    }
+
+    /// Subscribes to the channel of turns for as long as this connection lasts.
+    pub(crate) async fn subscribe_once(&self, channel: String) -> Result<(), VoterError> {
+        let mut channels = self.turn_channels.lock().await;
+        if !channels.contains(&channel) {
+            self.subscribe(std::slice::from_ref(&channel)).await?;
+            channels.push(channel);
+        }
+        Ok(())
     }
 
     async fn run(

@@ -15,12 +15,13 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::control::{ControlReceiver, DesiredState};
-use crate::driver::{Driver, LatestAttempt, ShutdownState, WorkState};
+use crate::driver::{Driver, LatestAttempt, ShutdownState, WorkState, queueing};
 use crate::handle::ElectionHandle;
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::MetricEvent;
 use crate::port::{VoterPort, Work};
 use crate::resigning::Resignation;
+use crate::turns::Turns;
 use crate::verify::Rounds;
 use crate::{Alarm, Dependencies, ElectionError, ElectionSettings, LockLog};
 
@@ -36,6 +37,7 @@ enum Woken {
     Answered(CompletedRequest),
     WorkStopped(EndReason),
     Notified(Box<Notification>),
+    Turn(Event),
     Desired(DesiredState),
     Resign(Resignation),
     Shutdown,
@@ -47,6 +49,7 @@ pub(crate) struct TaskInputs {
     /// The number by which the others of the group recognize this candidate.
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
+    pub(crate) turns: Option<Box<Turns>>,
     pub(crate) rounds: Rounds,
     pub(crate) control: ControlReceiver,
     pub(crate) resignations: mpsc::Receiver<Resignation>,
@@ -91,12 +94,13 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
         let TaskInputs {
             member,
             lock_log,
+            turns,
             rounds,
             control: ControlReceiver { desired, progress },
             resignations,
         } = asked;
         let mut driver = Driver::new(core, settings, handle, voters, work, report, progress);
-        (driver.member, driver.lock_log, driver.rounds) = (member, lock_log, rounds);
+        (driver.member, driver.lock_log, driver.turns, driver.rounds) = (member, lock_log, turns, rounds);
         Ok(Box::new(Self {
             driver,
             alarm: Alarm::new().map_err(ElectionError::Timer)?,
@@ -120,6 +124,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
     driver.verify();
     loop {
         driver.settle();
+        driver.keep_place();
         let now = clock::now().at;
         driver.report_obstacles(now);
         if driver.is_over(now) {
@@ -135,6 +140,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             reason = stopped(&mut driver.work_state) => Woken::WorkStopped(reason),
             () = shutdown.cancelled(), if !is_ending => Woken::Shutdown,
             rung = alarm.wait(wake, now), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; Woken::Alarm }
+            event = queueing::next_turn(&mut driver.turns) => Woken::Turn(event),
             notification = notifications.next() => Woken::Notified(notification),
             resignation = resignations.next() => Woken::Resign(resignation),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
@@ -146,6 +152,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             Woken::WorkStopped(reason) => driver.work_stopped(reason),
             Woken::Shutdown => driver.shut_down(),
             Woken::Notified(notification) => driver.on_notification(&notification),
+            Woken::Turn(event) => driver.turn(event),
             Woken::Desired(desired) => {
                 driver.apply_desired(desired);
                 driver.verify();

@@ -19,6 +19,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return;
         }
         let DesiredState { campaign, over, defer } = desired;
+        if campaign {
+            self.begin_queueing();
+        }
         if std::mem::replace(&mut self.deferring, defer) != defer {
             self.turn(Event::Defer { by: defer });
         }

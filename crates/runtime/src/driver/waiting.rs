@@ -42,11 +42,18 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let is_taken = self.leading_term.is_none() && self.handle.is_taken();
         let is_outvoted = self.inert.is_some() && self.core.is_outvoted();
         let is_trying = self.is_lock && !self.only_watches || self.is_parting(now);
+        let is_queued = self.turns.as_ref().is_some_and(|turns| turns.has_met_others);
         self.progress.send_if_modified(|progress| {
-            let before = (progress.is_taken, progress.is_hopeless, progress.is_outvoted, progress.is_trying);
-            (progress.is_taken, progress.is_hopeless) = (is_taken, is_hopeless);
-            (progress.is_outvoted, progress.is_trying) = (is_outvoted, is_trying);
-            before != (is_taken, is_hopeless, is_outvoted, is_trying)
+            let flags = [
+                (&mut progress.is_taken, is_taken),
+                (&mut progress.is_queued, is_queued),
+                (&mut progress.is_hopeless, is_hopeless),
+                (&mut progress.is_outvoted, is_outvoted),
+                (&mut progress.is_trying, is_trying),
+            ];
+            flags
+                .into_iter()
+                .fold(false, |is_news, (flag, now)| is_news | (std::mem::replace(flag, now) != now))
         });
     }
 

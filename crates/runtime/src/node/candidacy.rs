@@ -72,6 +72,7 @@ impl Candidacy {
     /// Adds an election, and lists it in `directory`.
     pub(super) fn join(&self, settings: ElectionSettings, directory: &Directory) -> JoinedElection {
         let CandidacyState { node, member, ports, first_wait, seats, .. } = &*self.shared;
+        let takes_turns = settings.is_lock;
         let task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
         // Before the election begins, so that nobody leads in a pause.
         task.control.defer(*first_wait);
@@ -83,7 +84,7 @@ impl Candidacy {
         self.change(Change::Join(seat.clone(), task.handle.clone(), task.control.clone()));
         let entry = directory.enter(&task, ports.switcher.clone());
         let membership = Membership { candidacy: self.clone(), seat, directory: directory.clone(), entry };
-        JoinedElection::new(node, task).with(membership)
+        JoinedElection::new(node, task, takes_turns).with(membership)
     }
 
     /// The names of all its elections, including those that have yet to join.

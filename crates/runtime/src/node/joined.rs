@@ -14,16 +14,16 @@ use crate::directory::{Directory, ElectionEntry};
 use crate::metrics_sink::MetricsSink;
 use crate::port::Work;
 use crate::steering::{Change, SeatId};
+use crate::turns::Turns;
 use crate::{Dependencies, ElectionError, ElectionTask};
 
 /// An election that is ready to [`run`](Self::run). The handles of its task work before that.
 pub struct JoinedElection {
     /// The election's task.
     pub task: ElectionTask,
-    /// Its subscriptions to releases.
-    pub releases: ReleaseListener,
     /// Receives its events for metrics.
     pub metrics_sink: Arc<dyn MetricsSink>,
+    releases: ReleaseListener,
     notifications: mpsc::Receiver<Box<Notification>>,
     /// `None` for a lock.
     membership: Option<Box<Membership>>,
@@ -38,9 +38,11 @@ pub(super) struct Membership {
 }
 
 impl JoinedElection {
-    pub(super) fn new(node: &Node, task: ElectionTask) -> Self {
+    pub(super) fn new(node: &Node, mut task: ElectionTask, takes_turns: bool) -> Self {
         let (releases, notifications) =
             ReleaseListener::new(node.scoped(&task.handle.candidate_info().election));
+        task.turns =
+            takes_turns.then(|| Box::new(Turns::new(Arc::clone(&node.shared.queues), releases.clone())));
         Self { task, releases, metrics_sink: Arc::new(()), notifications, membership: None }
     }
 
@@ -79,7 +81,7 @@ impl JoinedElection {
         shutdown: CancellationToken,
     ) -> impl Future<Output = Result<(), ElectionError>> + Send + use<W> {
         let Self { task, releases, metrics_sink, notifications, membership } = self;
-        // A lock subscribes only when it has to wait.
+        // A lock of the library subscribes only when its turn has come.
         if membership.is_some() {
             releases.subscribe();
         }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_redis::Notification;
 use tokio::sync::mpsc;
 
@@ -10,7 +11,7 @@ use crate::{NOTIFICATIONS_WAITING, ScopedVoter};
 
 /// Clones share the subscriptions.
 #[derive(Clone)]
-pub struct ReleaseListener {
+pub(crate) struct ReleaseListener {
     voters: Arc<[ScopedVoter]>,
     notification: mpsc::Sender<Box<Notification>>,
     is_subscribed: Arc<AtomicBool>,
@@ -29,6 +30,10 @@ impl ReleaseListener {
         self.voters.iter().cloned().map(Arc::new).collect()
     }
 
+    pub(crate) fn scoped(&self) -> &[ScopedVoter] {
+        &self.voters
+    }
+
     /// Subscribes to release notifications.
     pub(super) fn subscribe(&self) {
         self.is_subscribed.store(true, Ordering::Relaxed);
@@ -37,22 +42,20 @@ impl ReleaseListener {
         }
     }
 
-    /// The same for a candidate that has seen the lease held, unless it has subscribed already. Once subscribed it
-    /// polls the voters, because the release may have come before.
-    pub fn subscribe_late(&self) {
+    /// The same for a candidate that polls next, unless it has subscribed already. Returns when a quorum of voters has
+    /// responded: one of them will tell of any release, and the others may hang.
+    pub(crate) async fn subscribe_first(&self) {
         if self.is_subscribed.swap(true, Ordering::Relaxed) {
             return;
         }
-        for ScopedVoter { voter, scope } in self.voters.iter() {
-            let Some(subscribed) = voter.listen(scope, self.notification.clone()) else { continue };
-            let (notification, listener) =
-                (Box::new(Notification::unknown(scope)), self.notification.clone());
-            tokio::spawn(async move {
-                // Polls in any case. The task of a subscription does not panic.
-                let _ = subscribed.await;
-                let _ = listener.try_send(notification);
-            });
+        let listen =
+            |ScopedVoter { voter, scope }: &ScopedVoter| voter.listen(scope, self.notification.clone());
+        let subscribing: FuturesUnordered<_> = self.voters.iter().filter_map(listen).collect();
+        // The candidate may have ended on another thread, and nothing else would end these subscriptions.
+        if self.notification.is_closed() {
+            return self.unsubscribe();
         }
+        subscribing.take(quorate_proto::quorum_of(self.voters.len())).count().await;
     }
 
     /// Ends the subscriptions.

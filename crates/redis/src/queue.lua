@@ -1,0 +1,77 @@
+-- The queue of those who wait for a lock. It decides who asks, never who holds, so the server's clock will do.
+-- KEYS: the queue, and the lease key. ARGV: what to do, the caller's ticket, and how the channels of tickets begin.
+--   look: wait, but only if others wait or the lease is held. wait: enter, or check on the first. stay: keep the queue from
+--   expiring. leave.
+-- The queue is a time and the tickets in their order, each after a blank. The time is when a waiter first saw the lease free
+-- although the first one had its turn; else 0.
+-- Answers how many are ahead of the caller (-1: it need not wait), and in how many ms to check on the first (0: as usual).
+local ACTION, TICKET, CHANNELS = ARGV[1], ' ' .. ARGV[2], ARGV[3]
+local WIDTH, MOST_WAITERS = #TICKET, 2000
+-- How long the first may leave a free lease untaken, and how long a queue lasts that nobody visits.
+local GRACE_MS, LASTS_MS = 100, 10000
+
+local since, tickets = string.match(redis.call('GET', KEYS[1]) or '', '^(%d+)(.*)$')
+if not since or #tickets % WIDTH ~= 0 then
+  since, tickets = 0, ''
+end
+since = tonumber(since)
+
+local function first()
+  return string.sub(tickets, 1, WIDTH)
+end
+
+local function is_free()
+  return redis.call('PTTL', KEYS[2]) == -2
+end
+
+-- Gives the first its turn. Nobody listens to the channel of a process that has ended, so its tickets go at once.
+local function call_first()
+  while tickets ~= '' and first() ~= TICKET
+    and redis.call('PUBLISH', CHANNELS .. string.sub(tickets, 2, 17), string.sub(tickets, 2, WIDTH)) == 0 do
+    tickets = string.sub(tickets, WIDTH + 1)
+  end
+end
+
+-- Passes over a first that does not take the free lease: it is stopped, or cut off from other voters. It may still ask.
+local function check_on_first()
+  if not is_free() then
+    since = 0
+    return 0
+  end
+  local time = redis.call('TIME')
+  local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
+  if since > 0 and math.abs(now - since) < GRACE_MS then
+    return 0
+  end
+  if since > 0 then
+    tickets = string.sub(tickets, WIDTH + 1)
+  end
+  call_first()
+  since = first() == TICKET and 0 or now
+  return GRACE_MS + 1
+end
+
+local at, check_in = string.find(tickets, TICKET, 1, true), 0
+if ACTION == 'leave' and at then
+  tickets = string.sub(tickets, 1, at - 1) .. string.sub(tickets, at + WIDTH)
+  if at == 1 then
+    since = 0
+    call_first()
+  end
+elseif ACTION == 'look' and tickets == '' and is_free() then
+  return {-1, 0}
+elseif ACTION == 'look' or ACTION == 'wait' then
+  if not at and #tickets < MOST_WAITERS * WIDTH then
+    tickets = tickets .. TICKET
+  end
+  if first() ~= TICKET then
+    check_in = check_on_first()
+  end
+end
+
+if tickets == '' then
+  redis.call('DEL', KEYS[1])
+else
+  redis.call('SET', KEYS[1], string.format('%.0f', since) .. tickets, 'PX', LASTS_MS)
+end
+return {((string.find(tickets, TICKET, 1, true) or #tickets + 1) - 1) / WIDTH, check_in}

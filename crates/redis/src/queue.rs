@@ -1,0 +1,104 @@
+//! Tickets in the queue that a voter keeps for a lock (`queue.lua`). A queue decides who asks, never who holds.
+//!
+//! A process hears of all its turns on one channel. An error here is no reason to replace the connection: the voter may
+//! still vote.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::{ConnectedVoter, Scope, Voter, lock};
+
+/// What a waiter does at a queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum QueueVisit {
+    /// As [`Self::Wait`], but only if others wait or the lease is held.
+    Look,
+    /// Enters unless it has, and passes over a first waiter that does not take the free lease.
+    Wait,
+    /// Keeps the queue from expiring.
+    Stay,
+    /// Leaves. If it was the first, the next one is called.
+    Leave,
+}
+
+/// Where a waiter is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct QueuePlace {
+    /// How many wait in front of it.
+    pub ahead: u32,
+    /// The lease is free: when to see whether the first has taken it.
+    pub check_in: Option<Duration>,
+}
+
+/// One wait for one lock at one voter. Dropping it does not leave the queue.
+pub struct Ticket {
+    voter: Voter,
+    scope: Scope,
+    /// The numbers of the process and of the wait, in 16 and 8 hexadecimal digits.
+    text: String,
+    called: Arc<Notify>,
+}
+
+impl Voter {
+    /// A ticket that is in no queue yet. `process` is random, and the same for all tickets that share the connection.
+    #[must_use]
+    pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
+        let (text, called) = (format!("{process:016x}{number:08x}"), Arc::default());
+        lock(&self.shared.tickets).insert(text.clone(), Arc::clone(&called));
+        Ticket { voter: self.clone(), scope: scope.clone(), text, called }
+    }
+}
+
+impl Ticket {
+    /// Returns `None` if a [`QueueVisit::Look`] finds nothing to wait for.
+    ///
+    /// # Errors
+    ///
+    /// Why there is no response.
+    pub async fn visit(
+        &self,
+        visit: QueueVisit,
+        timeout: Duration,
+    ) -> Result<Option<QueuePlace>, VoterError> {
+        let action = match visit {
+            QueueVisit::Look => "look",
+            QueueVisit::Wait => "wait",
+            QueueVisit::Stay => "stay",
+            QueueVisit::Leave => "leave",
+        };
+        let channels = format!("{}turn:", self.scope.prefix());
+        let queue = format!("{}:queue", self.scope.keys_begin());
+        let visiting = async {
+            let connection = self.voter.shared.connection(timeout).await?;
+            connection.subscribe_once(format!("{channels}{}", &self.text[..16])).await?;
+            connection.queue(&[&queue, self.scope.lease_key()], &[action, &self.text, &channels]).await
+        };
+        let timed_out = |_| VoterError::new(VoterErrorKind::Timeout);
+        let (ahead, check_in_ms) = tokio::time::timeout(timeout, visiting).await.map_err(timed_out)??;
+        let check_in = u64::try_from(check_in_ms).ok().filter(|&ms| ms > 0).map(Duration::from_millis);
+        Ok(u32::try_from(ahead).ok().map(|ahead| QueuePlace { ahead, check_in }))
+    }
+
+    /// Returns when the voter has said that this ticket is the first. Dropping the future loses nothing.
+    pub async fn called(&self) {
+        self.called.notified().await;
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        lock(&self.voter.shared.tickets).remove(&self.text);
+    }
+}
+
+impl ConnectedVoter {
+    /// Handles a message that may be the text of a ticket.
+    pub(super) fn call(&self, message: &str) {
+        if let Some(called) = lock(&self.tickets).get(message) {
+            called.notify_one();
+        }
+    }
+}

@@ -1,0 +1,237 @@
+//! Waiters for a lock take turns: one voter keeps their queue, and only the first of them asks for the lease.
+//!
+//! A turn decides who asks, never who holds. So nothing here has to be right, and if no queue works, all have the turn:
+//! the waiters then race. A turn is never taken back.
+
+use std::hash::{BuildHasher, RandomState};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{Event, Moment};
+use quorate_redis::{QueuePlace, QueueVisit, Ticket, VoterError};
+use tokio::sync::watch;
+use tokio_util::sync::{CancellationToken, DropGuard};
+
+use crate::ScopedVoter;
+use crate::node::ReleaseListener;
+
+/// How often a waiter checks on the first one. With the grace of `queue.lua` this is what a stopped waiter costs.
+const CHECK_EVERY: Duration = Duration::from_millis(200);
+/// Far back in a long queue it checks less often: all together send a few hundred requests a second at most.
+const CHECK_EVERY_PER_PLACE: Duration = Duration::from_millis(4);
+/// The longest time between two visits, well within the time that a queue lasts.
+const VISIT_EVERY: Duration = Duration::from_secs(2);
+/// How long to wait for the queue's voter, besides four round trips. A free lock is delayed by this if that voter hangs.
+const PATIENCE: Duration = Duration::from_millis(250);
+/// For how long the queues of the next voter are used after a failure.
+const AVOID_FOR: Duration = Duration::from_secs(10);
+/// How many names that it has held a process remembers at most.
+const REMEMBERED_NAMES: usize = 256;
+
+/// What the locks of a node share.
+pub(crate) struct Queues {
+    /// Seeded by the operating system: also gives the number of this process.
+    hasher: RandomState,
+    process: u64,
+    tickets: AtomicU32,
+    /// Hashes of names that this process has held.
+    held: [AtomicU64; REMEMBERED_NAMES],
+    /// When a visit to each voter has last failed.
+    failed: Mutex<Vec<Option<Moment>>>,
+}
+
+impl Queues {
+    pub(crate) fn new(voters: usize) -> Self {
+        let hasher = RandomState::new();
+        // A child of a fork inherits the seeds of its parent's hashers.
+        let process = getrandom::u64().unwrap_or_else(|_| hasher.hash_one(std::process::id()));
+        let (held, failed) = (std::array::from_fn(|_| AtomicU64::new(0)), Mutex::new(vec![None; voters]));
+        Self { hasher, process, tickets: AtomicU32::new(0), held, failed }
+    }
+
+    fn slot(&self, name: &str) -> (&AtomicU64, u64) {
+        let hash = self.hasher.hash_one(name);
+        (&self.held[usize::from(hash.to_le_bytes()[0]) % REMEMBERED_NAMES], hash)
+    }
+
+    /// The voters whose queues to try, in the order of their names, so that all processes choose the same. Those that
+    /// have failed lately count only if there is no other.
+    fn voters_in_order(&self, voters: &[ScopedVoter]) -> Vec<usize> {
+        let (now, failed) = (clock::now().at, self.failed.lock().unwrap_or_else(PoisonError::into_inner));
+        let has_failed =
+            |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < AVOID_FOR);
+        let mut all: Vec<_> = (0..voters.len()).filter(|&index| !voters[index].voter.is_silent()).collect();
+        all.sort_by_key(|&index| voters[index].voter.name());
+        let (avoided, sound): (Vec<_>, Vec<_>) = all.into_iter().partition(has_failed);
+        if sound.is_empty() { avoided.into_iter().take(1).collect() } else { sound }
+    }
+
+    fn note_failure(&self, voter: usize) {
+        self.failed.lock().unwrap_or_else(PoisonError::into_inner)[voter] = Some(clock::now().at);
+    }
+}
+
+/// What a waiter has learnt.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum QueueNews {
+    Nothing,
+    /// The lease is free, and nobody waits. The waiter has not entered the queue.
+    NoQueue,
+    Behind,
+    Turn,
+}
+
+/// The turns of one candidate.
+pub(crate) struct Turns {
+    queues: Arc<Queues>,
+    releases: ReleaseListener,
+    /// Is in the queue for as long as this exists.
+    waiter: Option<DropGuard>,
+    /// Until the turn has come.
+    news: Option<watch::Receiver<QueueNews>>,
+    has_begun: bool,
+    /// Others are or were ahead in the queue.
+    pub(crate) has_met_others: bool,
+}
+
+impl Turns {
+    pub(crate) fn new(queues: Arc<Queues>, releases: ReleaseListener) -> Self {
+        Self { queues, releases, waiter: None, news: None, has_begun: false, has_met_others: false }
+    }
+
+    /// Notes that this process holds the name, or has until now.
+    pub(crate) fn note_held(&self, name: &str) {
+        let (slot, hash) = self.queues.slot(name);
+        slot.store(hash, Ordering::Relaxed);
+    }
+
+    /// Before the first attempt. A process that has held the name must not pass those who began to wait meanwhile.
+    /// Others ask at once, so a free lock costs nothing more.
+    pub(crate) fn begin(&mut self, name: &str) -> Option<Event> {
+        if std::mem::replace(&mut self.has_begun, true) {
+            return None;
+        }
+        let (slot, hash) = self.queues.slot(name);
+        (slot.load(Ordering::Relaxed) == hash).then(|| self.enter(QueueVisit::Look))
+    }
+
+    /// Enters the queue unless it has. Returns the event for the core.
+    pub(crate) fn wait(&mut self) -> Option<Event> {
+        self.waiter.is_none().then(|| self.enter(QueueVisit::Wait))
+    }
+
+    /// Leaves the queue. Returns the event for a core that still waited for its turn.
+    pub(crate) fn leave(&mut self) -> Option<Event> {
+        self.waiter = None;
+        self.news.take().map(|_| Event::Turn { has_waited: false })
+    }
+
+    /// Returns the event for the core when there is news. Dropping the future loses nothing.
+    pub(crate) async fn next(&mut self) -> Event {
+        let Some(news) = &mut self.news else { return std::future::pending().await };
+        let news = if news.changed().await.is_ok() { *news.borrow_and_update() } else { QueueNews::Turn };
+        match news {
+            QueueNews::Nothing | QueueNews::Behind => {
+                self.has_met_others = true;
+                return Event::Wake;
+            }
+            QueueNews::NoQueue => self.waiter = None,
+            QueueNews::Turn => {}
+        }
+        self.news = None;
+        Event::Turn { has_waited: news == QueueNews::Turn }
+    }
+
+    fn enter(&mut self, visit: QueueVisit) -> Event {
+        let (left, (news, receiver)) = (CancellationToken::new(), watch::channel(QueueNews::Nothing));
+        let (queues, releases) = (Arc::clone(&self.queues), self.releases.clone());
+        tokio::spawn(Waiter { queues, releases, news, left: left.clone() }.run(visit));
+        (self.waiter, self.news) = (Some(left.drop_guard()), Some(receiver));
+        Event::Queued
+    }
+}
+
+/// The task that keeps one place in a queue.
+struct Waiter {
+    queues: Arc<Queues>,
+    releases: ReleaseListener,
+    news: watch::Sender<QueueNews>,
+    left: CancellationToken,
+}
+
+impl Waiter {
+    async fn run(self, first_visit: QueueVisit) {
+        let voters = self.releases.scoped();
+        let round_trips =
+            voters.iter().filter_map(|ScopedVoter { voter, scope }| Some(voter.known(scope)?.round_trip));
+        let patience = PATIENCE + 4 * round_trips.max().unwrap_or_default();
+        for index in self.queues.voters_in_order(voters) {
+            let ScopedVoter { voter, scope } = &voters[index];
+            let ticket =
+                voter.ticket(scope, self.queues.process, self.queues.tickets.fetch_add(1, Ordering::Relaxed));
+            let Err(error) = self.queue(&ticket, first_visit, patience).await else { return };
+            tracing::debug!(election = scope.election(), voter = voter.name(), %error, "cannot use the queue of a voter");
+            self.queues.note_failure(index);
+            // A voter that was merely slow has the ticket. If this fails, too, the next waiter passes over it.
+            tokio::spawn(async move { ticket.visit(QueueVisit::Leave, patience).await });
+            if self.left.is_cancelled() {
+                return;
+            }
+        }
+        self.give_turn().await;
+    }
+
+    /// Returns when it has left this queue. After an error the turn is still to come.
+    async fn queue(
+        &self,
+        ticket: &Ticket,
+        first_visit: QueueVisit,
+        patience: Duration,
+    ) -> Result<(), VoterError> {
+        let mut visited = ticket.visit(first_visit, patience).await?;
+        while let Some(place) = visited
+            && self.has_to_check(ticket, place).await
+        {
+            visited = ticket.visit(QueueVisit::Wait, patience).await?;
+        }
+        if visited.is_none() {
+            self.report(QueueNews::NoQueue);
+            return Ok(());
+        }
+        self.give_turn().await;
+        while tokio::time::timeout(VISIT_EVERY, self.left.cancelled()).await.is_err() {
+            // If it fails, later waiters may begin a queue of their own.
+            let _ = ticket.visit(QueueVisit::Stay, patience).await;
+        }
+        // If it fails, the next waiter passes over this one.
+        let _ = ticket.visit(QueueVisit::Leave, patience).await;
+        Ok(())
+    }
+
+    /// Waits at this place. Returns `false` when the turn has come or is not needed any more.
+    async fn has_to_check(&self, ticket: &Ticket, QueuePlace { ahead, check_in }: QueuePlace) -> bool {
+        if ahead == 0 {
+            return false;
+        }
+        self.report(QueueNews::Behind);
+        let usual = (CHECK_EVERY_PER_PLACE * ahead).clamp(CHECK_EVERY, VISIT_EVERY);
+        tokio::select! {
+            biased;
+            () = self.left.cancelled() => false,
+            () = ticket.called() => false,
+            () = tokio::time::sleep(check_in.unwrap_or(usual)) => true,
+        }
+    }
+
+    /// The core polls when it gets the turn, so no release may pass unheard after that.
+    async fn give_turn(&self) {
+        self.left.run_until_cancelled(self.releases.subscribe_first()).await;
+        self.report(QueueNews::Turn);
+    }
+
+    fn report(&self, news: QueueNews) {
+        self.news.send_if_modified(|known| std::mem::replace(known, news) != news);
+    }
+}

@@ -1,0 +1,116 @@
+//! Tasks and threads of one program that wait for the same lock wait for each other, in the order of their arrival.
+//! Only the first of them is a candidate, and has a place in the queue at the voters. It makes room for the next one as
+//! soon as it has the lock, so nobody waits here for work that hangs.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
+
+use quorate_host::clock;
+
+use super::slots::left_of;
+use crate::library::election::{Election, SharedElection};
+use crate::library::error::{Error, NotAcquired};
+use crate::library::leadership::Leadership;
+
+/// The rooms in which somebody is.
+#[derive(Default)]
+pub(in crate::library) struct WaitingRooms(Mutex<HashMap<RoomKey, Room>>);
+
+/// The key prefix, the name, and the ttl: a taker whose ttl does not fit must not keep others from asking.
+pub(super) type RoomKey = (String, String, Duration);
+
+#[derive(Default)]
+struct Room {
+    takers: usize,
+    /// Held by the first taker. It is fair.
+    door: Arc<tokio::sync::Mutex<()>>,
+    /// The candidate of the first taker.
+    first: Weak<SharedElection>,
+    /// What the candidate before it knew at its end.
+    last_refusal: Option<Box<NotAcquired>>,
+}
+
+/// A taker in a room, until this is dropped.
+struct Seat<'a> {
+    rooms: &'a WaitingRooms,
+    key: RoomKey,
+}
+
+impl WaitingRooms {
+    pub(super) fn is_occupied(&self, key: &RoomKey) -> bool {
+        self.all().contains_key(key)
+    }
+
+    /// Waits for the earlier takers, and then campaigns with the candidate that `start` makes. `wait` is not zero.
+    pub(super) async fn take(
+        &self,
+        key: RoomKey,
+        wait: Option<Duration>,
+        start: impl FnOnce() -> Election,
+    ) -> Result<Leadership, NotAcquired> {
+        let (begun, (seat, door)) = (clock::now().at, self.enter(key));
+        let _first = match (door.try_lock(), wait) {
+            (Ok(first), _) => first,
+            (Err(_), None) => door.lock().await,
+            (Err(_), Some(limit)) => {
+                tokio::time::timeout(limit, door.lock()).await.map_err(|_| seat.refusal(limit))?
+            }
+        };
+        let mut election = start();
+        seat.with_room(|room| room.first = election.downgrade());
+        let taken = match left_of(wait, begun) {
+            Some(left) => election.campaign_explained(left).await,
+            None => election.campaign_patiently().await.map_err(NotAcquired::from),
+        };
+        let taken = taken.map_err(|refused| match refused.error {
+            Error::Undecided { .. } => seat.refusal(wait.unwrap_or_default()),
+            _ => refused,
+        });
+        if seat.with_room(|room| room.takers > 1) {
+            let refusal = taken
+                .as_ref()
+                .map_or_else(Clone::clone, |_| seat.refusal(clock::now().at.observer_elapsed(begun)));
+            seat.with_room(|room| room.last_refusal = Some(Box::new(refusal)));
+        }
+        taken
+    }
+
+    fn enter(&self, key: RoomKey) -> (Seat<'_>, Arc<tokio::sync::Mutex<()>>) {
+        let mut all = self.all();
+        let room = all.entry(key.clone()).or_default();
+        room.takers += 1;
+        (Seat { rooms: self, key }, Arc::clone(&room.door))
+    }
+
+    fn all(&self) -> MutexGuard<'_, HashMap<RoomKey, Room>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Seat<'_> {
+    fn with_room<T: Default>(&self, act: impl FnOnce(&mut Room) -> T) -> T {
+        self.rooms.all().get_mut(&self.key).map(act).unwrap_or_default()
+    }
+
+    /// Why this taker has no lock, by what the first one knows. A candidate that has just started knows nothing.
+    fn refusal(&self, waited: Duration) -> NotAcquired {
+        let (first, last) = self.with_room(|room| (room.first.upgrade(), room.last_refusal.clone()));
+        let known = first.map(|first| first.why_not(waited)).into_iter().chain(last.map(|last| *last));
+        let mut decided = known.filter(|refused| !matches!(refused.error, Error::Undecided { .. }));
+        decided.next().unwrap_or_else(|| Error::Undecided { lock: self.key.1.clone(), waited }.into())
+    }
+}
+
+impl Drop for Seat<'_> {
+    fn drop(&mut self) {
+        let mut all = self.rooms.all();
+        let is_empty = all.get_mut(&self.key).is_some_and(|room| {
+            room.takers -= 1;
+            room.takers == 0
+        });
+        if is_empty {
+            all.remove(&self.key);
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! Those who wait for a lock take turns: programs, tasks of one program, and `exec`.
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use nix::sys::signal::{Signal, kill};
+use quorate::{Error, Lock, LockBuilder, Voters};
+use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, children};
+use tokio::task::JoinHandle;
+
+use crate::{PATIENCE, block_on, connect, soon};
+
+/// So long that neither a poll nor the end of a lease comes in time to hide a turn that is lost.
+const TTL: Duration = Duration::from_mins(10);
+
+fn lock(voters: &Voters) -> LockBuilder {
+    voters.lock("orders").ttl(TTL).wait(PATIENCE)
+}
+
+/// How many are in the queue at this voter.
+fn queued(servers: &Servers, voter: usize) -> usize {
+    servers.servers[voter].command(&["GET", "quorate:{orders}:queue"]).unwrap().matches(' ').count()
+}
+
+async fn until(condition: impl Fn() -> bool) {
+    soon(async {
+        while !condition() {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    })
+    .await;
+}
+
+/// Takes the lock once, and returns its term.
+fn waiter(lock: LockBuilder) -> JoinHandle<u64> {
+    tokio::spawn(async move {
+        let lock = lock.take().await.unwrap();
+        let term = lock.term();
+        lock.release().await;
+        term
+    })
+}
+
+async fn terms(waiters: Vec<JoinHandle<u64>>) -> Vec<u64> {
+    futures_util::future::try_join_all(waiters).await.unwrap()
+}
+
+/// A busy machine may keep a waiter from running for so long that the next one passes it. So the order has to be right
+/// in one of a few rounds, which a race among eight would be in one of ten thousand.
+async fn in_one_of_some_rounds(round: impl AsyncFn() -> bool) {
+    for _ in 0..4 {
+        if round().await {
+            return;
+        }
+    }
+    panic!("the order was wrong in every round");
+}
+
+async fn programs_take_turns(servers: &Servers, queue_at: usize) {
+    let (holder, others) = (connect(servers), [(); 7].map(|()| connect(servers)));
+    in_one_of_some_rounds(async || {
+        let (held, mut waiters) = (lock(&holder).take().await.unwrap(), Vec::new());
+        for other in &others {
+            waiters.push(waiter(lock(other)));
+            until(|| queued(servers, queue_at) == waiters.len()).await;
+        }
+        held.release().await;
+        // The holder wants it again at once, and is the last.
+        waiters.push(waiter(lock(&holder)));
+        let terms = terms(waiters).await;
+        until(|| queued(servers, queue_at) == 0).await;
+        terms.is_sorted()
+    })
+    .await;
+}
+
+#[test]
+fn programs_get_a_lock_in_the_order_in_which_they_began_to_wait() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(programs_take_turns(&servers, 0));
+}
+
+#[test]
+fn without_the_first_voter_the_next_one_keeps_the_queue() {
+    let mut servers = Servers::experienced(3, TTL);
+    servers.servers[0].kill();
+    block_on(programs_take_turns(&servers, 1));
+}
+
+#[test]
+fn a_program_that_takes_a_lock_with_a_limit_again_does_not_pass_a_waiter() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let holder = connect(&servers);
+        let first_slot = lock(&holder).limit(2).take().await.unwrap();
+        let _second_slot = lock(&holder).limit(2).take().await.unwrap();
+        first_slot.release().await;
+        let round = async || {
+            let held = lock(&holder).limit(2).take().await.unwrap();
+            let first = waiter(lock(&connect(&servers)).limit(2));
+            until(|| queued(&servers, 0) == 1).await;
+            held.release().await;
+            let second = waiter(lock(&holder).limit(2));
+            let terms = terms(vec![first, second]).await;
+            until(|| queued(&servers, 0) == 0).await;
+            terms.is_sorted()
+        };
+        in_one_of_some_rounds(async || {
+            for _ in 0..8 {
+                if !round().await {
+                    return false;
+                }
+            }
+            true
+        })
+        .await;
+    });
+}
+
+#[test]
+fn tasks_of_one_program_wait_in_that_program_in_their_order_and_are_told_who_holds() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let voters = connect(&servers);
+        let held = lock(&connect(&servers)).identity("another").take().await.unwrap();
+        let order = Arc::new(Mutex::new(Vec::new()));
+        let work = async |number: usize| {
+            let lock: Lock = lock(&voters).take().await.unwrap();
+            order.lock().unwrap().push(number);
+            lock.release().await;
+        };
+        let (mut tasks, given_up) = (Vec::new(), Box::pin(work(99)));
+        for number in 0..50 {
+            let mut task = Box::pin(work(number));
+            assert!(task.as_mut().now_or_never().is_none());
+            tasks.push(task);
+        }
+        assert!(tokio::time::timeout(Duration::from_millis(1), given_up).await.is_err());
+        until(|| queued(&servers, 0) == 1).await;
+        let refused = lock(&voters).wait(Duration::from_millis(50)).take().await.unwrap_err();
+        let Error::Locked { holder: Some(holder), .. } = refused else { panic!("{refused}") };
+        assert_eq!((holder.identity.as_deref(), queued(&servers, 0)), (Some("another"), 1));
+        held.release().await;
+        soon(futures_util::future::join_all(tasks)).await;
+        assert_eq!(*order.lock().unwrap(), (0..50).collect::<Vec<_>>());
+    });
+}
+
+fn exec(servers: &Servers, identity: &str) -> Agent {
+    let options = ["--acquire-timeout", "5m", "--on-exit", "exit"];
+    Launch::exec(identity, servers.urls(), TTL, &options, &["true"]).start()
+}
+
+fn signal_all(agent: &Agent, signal: Signal) {
+    for pid in children(agent.pid()).into_iter().chain([agent.pid()]) {
+        kill(pid, signal).unwrap();
+    }
+}
+
+#[test]
+fn a_waiter_that_is_stopped_or_killed_is_passed_over_and_the_stopped_one_still_gets_the_lock() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let held = lock(&connect(&servers)).take().await.unwrap();
+        let stopped = exec(&servers, "stopped");
+        until(|| queued(&servers, 0) == 1).await;
+        let killed = exec(&servers, "killed");
+        until(|| queued(&servers, 0) == 2).await;
+        let last = waiter(lock(&connect(&servers)));
+        until(|| queued(&servers, 0) == 3).await;
+        signal_all(&stopped, Signal::SIGSTOP);
+        killed.crash();
+        held.release().await;
+        let taken = last.await;
+        signal_all(&stopped, Signal::SIGCONT);
+        taken.unwrap();
+        assert_eq!(stopped.ended().0, Some(0));
+    });
+}
+
+#[test]
+fn without_the_rights_for_a_queue_waiters_race() {
+    let servers = Servers::experienced(3, TTL);
+    for server in &servers.servers {
+        server.command(&["ACL", "SETUSER", "default", "resetchannels", "&*:hint"]).unwrap();
+    }
+    block_on(async {
+        let held = lock(&connect(&servers)).take().await.unwrap();
+        let waiters = [(); 3].map(|()| waiter(lock(&connect(&servers))));
+        let listeners =
+            || servers.servers[0].command(&["PUBSUB", "NUMSUB", "quorate:{orders}:hint"]).unwrap();
+        until(|| listeners().ends_with('3')).await;
+        held.release().await;
+        terms(waiters.into()).await;
+    });
+}
