@@ -25,7 +25,6 @@ from django.conf import settings  # type: ignore[import-untyped]
 from django.core.cache import cache, caches  # type: ignore[import-untyped]
 from django.test import override_settings  # type: ignore[import-untyped]
 from django_redis import get_redis_connection  # type: ignore[import-untyped]
-from quorate._clients import url_of
 
 #: With all that has a meaning in a URL.
 PASSWORD, ENCODED = "s3cret /?#@:&+%ä", "s3cret%20%2F%3F%23%40%3A%26%2B%25%C3%A4"
@@ -103,12 +102,21 @@ def test_clients_and_pools_lead_to_their_server(guarded: Guarded) -> None:
     guarded.gets_locks_of(redis.Redis(**guarded.address, db=3, credential_provider=provider))
 
 
-def test_the_defaults_of_clients_for_tls_are_taken() -> None:
+def test_certificates_are_taken_over(guarded: Guarded, tmp_path: Path) -> None:
+    files = {"ssl_ca_certs": guarded.certificate, "ssl_certfile": guarded.certificate, "ssl_keyfile": Path(guarded.key)}
+    arguments = {"host": "127.0.0.1", "port": guarded.tls_port, "ssl": True, **files, **LOGIN}
     library: Any
     for library in (redis, redis.asyncio, valkey, valkey.asyncio):
-        client = library.Redis(host="redis-a", ssl=True, ssl_cert_reqs=ssl.CERT_REQUIRED)
-        assert url_of(client).startswith("rediss://redis-a:6379/0")
-        quorate.Voters(client)
+        guarded.gets_locks_of(library.Redis(**arguments, ssl_cert_reqs=ssl.CERT_REQUIRED))
+    assert quorate.compat.Redlock([arguments]).lock("tls", 60_000)
+
+    both = tmp_path / "both.pem"
+    both.write_text(Path(guarded.certificate).read_text() + Path(guarded.key).read_text())
+    url = f"rediss://shop:{ENCODED}@127.0.0.1:{guarded.tls_port}/3?ssl_certfile={both}&ssl_cert_reqs=required"
+    guarded.gets_locks_of(f"{url}&ssl_ca_certs={both}")
+    quorate.Voters(url, ca_file=both).lock("two sources", wait=PATIENCE).acquire().release()
+    with pytest.raises(quorate.SettingError, match="has ssl_ca_certs, and the settings for TLS name another file"):
+        quorate.Voters(f"{url}&ssl_ca_certs={both}", ca_file=guarded.certificate)
 
 
 def test_clients_are_voters_by_name(three: Servers) -> None:
@@ -163,6 +171,7 @@ SENTINELS = {"SENTINELS": [("redis-a", 26379)], "CONNECTION_FACTORY": "django_re
         (lambda: secured(ssl_cert_reqs=None), "ssl_cert_reqs, but Quorate always checks"),
         (lambda: secured(ssl_cert_reqs=ssl.CERT_NONE), "ssl_cert_reqs, but Quorate always checks"),
         (lambda: secured(ssl_check_hostname=False), "ssl_check_hostname, but .* server_name"),
+        (lambda: secured(ssl_ca_certs="/nowhere/ca.pem"), "has a file in ssl_ca_certs that"),
         (lambda: secured(ssl_password=PASSWORD), "ssl_password, but .* decrypt"),
         (lambda: secured(ssl_min_version=ssl.TLSVersion.TLSv1_3), "ssl_min_version, but"),
         (lambda: secured(redis_connect_func=print), "redis_connect_func, but .* password_file"),

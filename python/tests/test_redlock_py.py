@@ -15,7 +15,7 @@ import quorate.compat
 import redis
 import redis.sentinel
 import redlock
-from conftest import PATIENCE, Program, Server, Servers, connections, eventually, free_port, shows
+from conftest import PATIENCE, Program, Servers, connections, eventually, free_port, shows
 
 
 @shows("ttl", "names")
@@ -72,26 +72,6 @@ def test_a_misspelt_dictionary_is_refused(one: Servers) -> None:
     with pytest.raises(quorate.SettingError, match="redis-py has no argument 'hots', 'pasword'") as refused:
         quorate.compat.Redlock([connection])
     assert "s3cret" not in str(refused.value)
-
-
-@shows("certificates")
-def test_certificates_are_those_of_voters(tmp_path: Path) -> None:
-    key, certificate, port = str(tmp_path / "key.pem"), str(tmp_path / "certificate.pem"), free_port()
-    make = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test"
-    names = ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate]
-    subprocess.run([*make.split(), *names], check=True, capture_output=True)
-    files = ["--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no"]
-    server = Server(tmp_path, "--tls-port", str(port), *files)
-    try:
-        connection = {"host": "127.0.0.1", "port": port, "ssl": True, "ssl_ca_certs": certificate}
-        assert redlock.Redlock([connection]).lock("tls", 60_000)
-        with pytest.raises(quorate.SettingError, match="ssl_ca_certs, but Quorate takes no files from a URL"):
-            quorate.compat.Redlock([connection])
-        voters = quorate.Voters(f"rediss://127.0.0.1:{port}", ca_file=certificate)
-        manager = quorate.compat.Redlock(voters)
-        eventually("it is locked", lambda: manager.lock("tls", 4000))
-    finally:
-        server.end()
 
 
 @shows("unlock by another object than the one that locked")

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use quorate_host::files::{self, FileError};
 use quorate_proto::MOST_VOTERS;
 use quorate_redis::{
-    Address, Credentials, Endpoint, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterSettings,
+    Credentials, Endpoint, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterSettings,
     check_voter,
 };
 use quorate_runtime::Node;
@@ -35,7 +35,7 @@ pub struct Voters {
 
 impl Voters {
     /// Voters by name and URL: `redis://host:port`, `rediss://host:port` or `unix:///path`, each with
-    /// `user:password@` and a database if needed, percent-encoded.
+    /// `user:password@`, a database and the options of redis-py if needed, percent-encoded.
     ///
     /// There must be three, five, seven or nine. Their names are written into the voters' records and must be the same
     /// at all candidates. A voter keeps its name for good.
@@ -238,9 +238,7 @@ impl VotersBuilder {
             Error::unfit("voter", shown, unfit)
         })?;
         let (mut endpoint, from_url) = Endpoint::parse(&url.0).map_err(|error| Error::url(name, error))?;
-        if let Address::Tls { tls, .. } = &mut endpoint.address {
-            tls.clone_from(&self.tls);
-        }
+        endpoint.add_tls(&self.tls).map_err(|error| Error::url(name, error))?;
         let refuse =
             |rule: &str, remedy: &str| Err(Error::setting(format!("the URL of voter {name}"), rule, remedy));
         let Credentials { username, password, previous_password_file: _ } = from_url;

@@ -20,6 +20,8 @@ pub fn masked_url(text: &str) -> String {
         _ => (None, text),
     };
     let (had_credentials, rest) = match rest.rsplit_once('@') {
+        // The `@` may be in a password of the query, which then goes on after it.
+        Some((before, _)) if before.contains('?') => (true, MASK),
         Some((_, rest)) => (true, rest),
         None => (false, rest),
     };
@@ -34,7 +36,7 @@ pub fn masked_url(text: &str) -> String {
         masked.push('@');
     }
     match rest.split_once('?') {
-        // The only known parameter is a number, and worth showing.
+        // A database alone is a number, and worth showing.
         Some((_, query)) if query.strip_prefix("db=").is_some_and(is_digits) => masked.push_str(rest),
         Some((path, _)) => masked.extend([path, "?", MASK]),
         None => masked.push_str(rest),
@@ -70,6 +72,7 @@ mod tests {
             "redis://hunter2:x",
             "a@b://:hunter2@host",
             "redis://host?password=hunter2",
+            "redis://host?password=hun@ter2",
             "unix:///run/r.sock?db=1&pass=hunter2",
         ] {
             let masked = masked_url(url);

@@ -106,16 +106,15 @@ fn one(
     let (name, (mut endpoint, from_url), own_auth, own_tls) = (name?, parsed?, auth?, tls?);
     let joined = joined(from_url, own_auth, &common.auth, &label, &written.origin);
     let credentials = problems.note(joined)?;
-    match &mut endpoint.address {
-        Address::Tls { tls, .. } => *tls = tls_or(own_tls, &common.tls),
-        Address::Tcp { .. } | Address::Unix { .. } if place.has("tls.") => {
-            let rule = "is given for a voter whose URL is not rediss://";
-            let remedy = "write rediss:// in its URL, or remove its tls";
-            problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&written.origin));
-            return None;
-        }
-        Address::Tcp { .. } | Address::Unix { .. } => {}
+    if place.has("tls.") && !matches!(endpoint.address, Address::Tls { .. }) {
+        let rule = "is given for a voter whose URL is not rediss://";
+        let remedy = "write rediss:// in its URL, or remove its tls";
+        problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&written.origin));
+        return None;
     }
+    problems.note(endpoint.add_tls(&tls_or(own_tls, &common.tls)).map_err(
+        |InvalidText { rule, remedy }| Problem::new(format!("{label}url"), rule, remedy).at(&written.origin),
+    ))?;
     Some(VoterSettings { name, endpoint, credentials })
 }
 

@@ -8,6 +8,7 @@ mod query;
 use std::fmt;
 use std::path::PathBuf;
 
+use quorate_host::files::{self, FileError};
 use url::{Host, ParseError, Url};
 
 use self::query::{Options, either};
@@ -31,8 +32,7 @@ fn complaint<T>(rule: &str, remedy: &'static str) -> Result<T, InvalidText> {
 impl Endpoint {
     /// Parses `redis://[user[:password]@]host[:port][/DB]`, the same with `rediss://`, or
     /// `unix://[user[:password]@]/path`, each with the options of redis-py in its query. `valkey://` and `valkeys://`
-    /// are other names for the first two. User, password, path and options are percent-encoded. The TLS settings are
-    /// the default ones.
+    /// are other names for the first two. User, password, path and options are percent-encoded. No file is read.
     ///
     /// # Errors
     ///
@@ -72,10 +72,45 @@ impl Endpoint {
             }
         };
         let options = Options::parse(url.query().unwrap_or_default(), is_tls)?;
-        let (address, in_path) =
-            if url.scheme() == "unix" { (socket(&url)?, None) } else { network(&url, is_tls)? };
+        let (address, in_path) = if url.scheme() == "unix" {
+            (socket(&url)?, None)
+        } else {
+            network(&url, is_tls.then(|| options.tls()).transpose()?)?
+        };
         let database = either("db", in_path, options.get("db").map(database).transpose()?)?.unwrap_or(0);
         Ok((Self { address, database }, credentials(&url, &options)?))
+    }
+
+    /// Adds the settings for TLS that were given next to the URL, if it is one for TLS. Reads the files that the URL
+    /// names, so that a missing one is reported now.
+    ///
+    /// # Errors
+    ///
+    /// If such a file cannot be used, or the settings name another one, because one of the two would be ignored.
+    pub fn add_tls(&mut self, given: &TlsSettings) -> Result<(), InvalidText> {
+        let Address::Tls { tls, .. } = &mut self.address else { return Ok(()) };
+        let unusable = |option: &str, error: FileError| InvalidText {
+            rule: format!("has a file in {option} that {error}"),
+            remedy: "give a PEM file that this process may read",
+        };
+        if let Some(file) = &tls.ca_file {
+            files::read_certificates(file).map_err(|error| unusable("ssl_ca_certs", error))?;
+        }
+        if let Some(identity) = &tls.identity {
+            files::read_certificates(&identity.cert_file).map_err(|error| unusable("ssl_certfile", error))?;
+            files::read_private_key(&identity.key_file).map_err(|error| unusable("ssl_keyfile", error))?;
+        }
+        let differs = |option: &str| InvalidText {
+            rule: format!("has {option}, and the settings for TLS name another file"),
+            remedy: "remove one of the two",
+        };
+        let TlsSettings { ca_file, identity, server_name } = given.clone();
+        *tls = TlsSettings {
+            ca_file: either("", tls.ca_file.clone(), ca_file).map_err(|_| differs("ssl_ca_certs"))?,
+            identity: either("", tls.identity.clone(), identity).map_err(|_| differs("ssl_certfile"))?,
+            server_name,
+        };
+        Ok(())
     }
 
     /// As a URL, with `password` (a mask) if one is given.
@@ -124,7 +159,7 @@ fn with_socket_host(text: &str) -> String {
 }
 
 /// The address, and the database if the path names one.
-fn network(url: &Url, is_tls: bool) -> Result<(Address, Option<u32>), InvalidText> {
+fn network(url: &Url, tls: Option<TlsSettings>) -> Result<(Address, Option<u32>), InvalidText> {
     let host = match url.host() {
         Some(Host::Domain(name)) if !name.is_empty() => plain_host(name)?,
         Some(Host::Ipv4(ip)) => ip.to_string(),
@@ -139,10 +174,9 @@ fn network(url: &Url, is_tls: bool) -> Result<(Address, Option<u32>), InvalidTex
         "" => None,
         number => Some(database(number)?),
     };
-    let address = if is_tls {
-        Address::Tls { host, port, tls: TlsSettings::default() }
-    } else {
-        Address::Tcp { host, port }
+    let address = match tls {
+        Some(tls) => Address::Tls { host, port, tls },
+        None => Address::Tcp { host, port },
     };
     Ok((address, database))
 }

@@ -83,6 +83,7 @@ fn a_url_that_leads_nowhere_is_refused() {
         ("redis://host/-1", "number from 0 to"),
         ("redis://host/99999999999", "number from 0 to"),
         ("redis://host?a=b", "has an unknown option, a"),
+        ("rediss://host?ssl_ca_certs=/nowhere/ca.pem", "has a file in ssl_ca_certs that"),
         ("redis://ho st", "must not contain blanks"),
         ("redis://h%C3%A9", "names a host with other characters"),
         ("unix://host/r.sock", "must have no host"),

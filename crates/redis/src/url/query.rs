@@ -4,9 +4,11 @@
 //! name of an unknown option only if that cannot be a piece of a password.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use super::{complaint, decoded};
 use crate::naming::InvalidText;
+use crate::settings::{TlsIdentity, TlsSettings};
 
 /// Options for the timeouts, retries, pools, caches and data types of another client. Quorate has its own.
 const IGNORED: [&str; 27] = [
@@ -95,6 +97,21 @@ impl Options {
     pub(super) fn get(&self, name: &str) -> Option<&str> {
         self.0.get(name).map(String::as_str)
     }
+
+    /// The files for TLS. Without `ssl_keyfile` the key is in the file of the certificate, as in Python.
+    pub(super) fn tls(&self) -> Result<TlsSettings, InvalidText> {
+        let file = |name| self.get(name).map(PathBuf::from);
+        let identity = match (file("ssl_certfile"), file("ssl_keyfile")) {
+            (None, None) => None,
+            (None, Some(_)) => {
+                return complaint("has ssl_keyfile without ssl_certfile", "give both, or neither");
+            }
+            (Some(cert_file), key) => {
+                Some(TlsIdentity { key_file: key.unwrap_or_else(|| cert_file.clone()), cert_file })
+            }
+        };
+        Ok(TlsSettings { ca_file: file("ssl_ca_certs"), identity, server_name: None })
+    }
 }
 
 /// The one value of something that a URL can have before its query and in it.
@@ -133,9 +150,9 @@ fn verdict(name: &str, value: &str, is_tls: bool) -> Verdict {
         // The short names are those of the crate `redis`.
         "username" | "user" => Used("username"),
         "password" | "pass" => Used("password"),
-        "ssl_ca_certs" | "ssl_certfile" | "ssl_keyfile" => {
-            Refused("Quorate takes no files from a URL", "give certificates by the settings for them")
-        }
+        "ssl_ca_certs" => Used("ssl_ca_certs"),
+        "ssl_certfile" => Used("ssl_certfile"),
+        "ssl_keyfile" => Used("ssl_keyfile"),
         "ssl" if is_on == is_tls => Ignored,
         "ssl" => Refused("its scheme says the opposite", "write rediss:// for TLS, and remove the option"),
         // For a client, `optional` is the same as `required`. Celery writes them with `CERT_`.
@@ -233,6 +250,7 @@ mod tests {
             ("rediss://host?ssl_check_hostname=False", "always checks the name"),
             ("rediss://host?ssl_min_version=772", "tls-protocols"),
             ("rediss://host?ssl_ca_path=/certs", "name it in ssl_ca_certs"),
+            ("rediss://host?ssl_keyfile=/key.pem", "without ssl_certfile"),
             ("rediss://host?ssl_password=x", "encrypted key"),
             ("rediss://host?ssl_validate_ocsp=true", "checks only"),
         ] {
