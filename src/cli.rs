@@ -12,6 +12,7 @@ mod exec;
 mod flags;
 mod health_flags;
 mod history;
+mod inject;
 mod install;
 mod interpreter;
 mod man;
@@ -105,6 +106,7 @@ enum Command {
     Reset(reset::ResetArguments),
     #[cfg(feature = "demo")]
     Demo(demo::DemoArguments),
+    Inject(Box<inject::InjectArguments>),
     Install(install::InstallArguments),
     Completion(completion::CompletionArguments),
     Man(man::ManArguments),
@@ -223,6 +225,7 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         }),
         #[cfg(feature = "demo")]
         Command::Demo(arguments) => demo::execute(&arguments),
+        Command::Inject(arguments) => inject::execute(&arguments),
         Command::Install(arguments) => install::execute(&arguments),
         Command::Completion(arguments) => completion::execute(&arguments, Arguments::command()),
         Command::Man(arguments) => man::execute(&arguments, Arguments::command()),

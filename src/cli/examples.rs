@@ -9,7 +9,9 @@ use clap::{CommandFactory, Parser};
 use super::Arguments;
 
 /// What may stand before a `quorate` command in a line of shell.
-const BEFORE: [&str; 7] = [
+const BEFORE: [&str; 9] = [
+    "kubectl get deployment billing -o yaml | ",
+    "kustomize build . | ",
     "source <(",
     "kubectl exec orders-7c9f-x2x4v -- /opt/quorate/",
     "kubectl exec orders-7c9f-x2x4v -- /",
@@ -88,6 +90,7 @@ fn every_command_of_the_documentation_is_understood() {
         ("docs/configuration.md", include_str!("../../docs/configuration.md"), 0),
         ("docs/exec.md", include_str!("../../docs/exec.md"), 2),
         ("docs/hosts.md", include_str!("../../docs/hosts.md"), 2),
+        ("docs/kubernetes.md", include_str!("../../docs/kubernetes.md"), 3),
         ("docs/locks.md", include_str!("../../docs/locks.md"), 1),
         ("docs/many-elections.md", include_str!("../../docs/many-elections.md"), 1),
         ("docs/operations.md", include_str!("../../docs/operations.md"), 4),

@@ -12,6 +12,7 @@ mod documents;
 mod examples;
 mod familiar;
 mod harness;
+mod injected;
 mod leftovers;
 mod manual;
 mod monitored;

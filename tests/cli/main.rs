@@ -5,6 +5,7 @@
 mod check;
 mod config;
 mod demo;
+mod inject;
 mod reset;
 mod status;
 mod usage;

@@ -13,10 +13,11 @@ fn out(output: &Output) -> &str {
     std::str::from_utf8(&output.stdout).unwrap()
 }
 
-const COMMANDS: [&str; 16] = [
+const COMMANDS: [&str; 17] = [
     "run",
     "exec",
     "wait",
+    "inject",
     "install",
     "status",
     "check",

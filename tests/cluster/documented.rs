@@ -1,4 +1,4 @@
-//! The commands at the beginning of docs/kubernetes.md, as a new user types them.
+//! The commands of docs/kubernetes.md, as a new user types them.
 
 use std::env;
 use std::ffi::OsString;
@@ -7,37 +7,60 @@ use std::os::unix::fs::symlink;
 use std::path::Path;
 use std::process::Command;
 
+use tempfile::TempDir;
+
 use super::kubernetes::{Space, kubectl, package, said};
 
-/// The cluster has the image already, and how it is loaded depends on the cluster.
-const LOADING: [&str; 2] = ["make image", "kind load"];
+/// A shell that finds helm, kubectl and quorate, and whose namespace is that of the test.
+pub struct Terminal(TempDir);
+
+impl Terminal {
+    pub fn new(space: &Space) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        symlink(package().join(".tools/chart/bin/helm-4"), folder.path().join("helm")).unwrap();
+        symlink(env!("CARGO_BIN_EXE_quorate"), folder.path().join("quorate")).unwrap();
+        let program = kubectl().get_program().to_owned();
+        if Path::new(&program).is_absolute() {
+            symlink(program, folder.path().join("kubectl")).unwrap();
+        }
+        fs::copy(env::var_os("KUBECONFIG").unwrap(), folder.path().join("kubeconfig")).unwrap();
+        let terminal = Self(folder);
+        terminal.run(&format!("kubectl config set-context --current --namespace={}", space.name));
+        terminal
+    }
+
+    pub fn command(&self, line: &str) -> Command {
+        let folder = self.0.path();
+        let path: OsString = [folder.as_os_str(), &env::var_os("PATH").unwrap()].join(&OsString::from(":"));
+        let mut shell = Command::new("bash");
+        shell.args(["-o", "pipefail", "-c", line]).current_dir(package());
+        shell.env("PATH", path).env("KUBECONFIG", folder.join("kubeconfig"));
+        shell
+    }
+
+    pub fn run(&self, line: &str) -> String {
+        let printed = said(&mut self.command(line));
+        println!("$ {line}\n{printed}");
+        printed
+    }
+
+    /// Runs each line of the block that has these words.
+    pub fn follow(&self, words: &str) {
+        for line in block_with(words).lines() {
+            self.run(line);
+        }
+    }
+}
+
+/// The first block of commands on the page that has these words.
+pub fn block_with(words: &str) -> String {
+    let page = fs::read_to_string(package().join("docs/kubernetes.md")).unwrap();
+    let mut blocks = page.split("```sh\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    blocks.find(|block| block.contains(words)).unwrap().to_owned()
+}
 
 #[test]
-fn the_first_commands_of_the_page_install_a_leader() {
+fn the_commands_of_the_page_install_candidates_alone() {
     let space = Space::new("documented");
-    let folder = tempfile::tempdir().unwrap();
-    symlink(package().join(".tools/chart/bin/helm-4"), folder.path().join("helm")).unwrap();
-    let program = kubectl().get_program().to_owned();
-    if Path::new(&program).is_absolute() {
-        symlink(program, folder.path().join("kubectl")).unwrap();
-    }
-    let path: OsString =
-        [folder.path().as_os_str(), &env::var_os("PATH").unwrap()].join(&OsString::from(":"));
-    let config = folder.path().join("kubeconfig");
-    fs::copy(env::var_os("KUBECONFIG").unwrap(), &config).unwrap();
-    let run = |line: &str| {
-        let mut shell = Command::new("sh");
-        shell.args(["-c", line]).current_dir(package()).env("PATH", &path).env("KUBECONFIG", &config);
-        said(&mut shell)
-    };
-    run(&format!("kubectl config set-context --current --namespace={}", space.name));
-
-    let page = fs::read_to_string(package().join("docs/kubernetes.md")).unwrap();
-    let block = page.split("```sh\n").nth(1).unwrap().split("```").next().unwrap();
-    let (loading, commands): (Vec<_>, Vec<_>) =
-        block.lines().partition(|line| LOADING.iter().any(|known| line.starts_with(known)));
-    assert_eq!((loading.len(), commands.len()), (2, 3), "{block}");
-    for line in commands {
-        println!("$ {line}\n{}", run(line));
-    }
+    Terminal::new(&space).follow("helm test");
 }

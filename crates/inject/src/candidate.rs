@@ -1,0 +1,273 @@
+//! Adds a candidate to the pods of a workload: around the command of the work, or as a sidecar.
+
+mod parts;
+
+use serde_json::{Value, json};
+
+use crate::fields::{self, items};
+use crate::record::{self, Record};
+use crate::workload::Workload;
+use crate::{Mode, Readiness, Report, Settings, Voters, health, rollout};
+use parts::Parts;
+
+/// The name of the candidate's port, which monitors scrape, and of the container that is added.
+pub(crate) const NAME: &str = "quorate";
+pub(crate) const PROGRAM: &str = "/opt/quorate/quorate";
+/// What the network policy and the monitors of a release select by.
+pub(crate) const RELEASE_LABEL: &str = "quorate.dev/release";
+
+const DEFAULT_PORT: u16 = 9797;
+
+/// The workload must not have a candidate yet. The error has cause and remedy.
+pub(crate) fn add(
+    workload: &Workload,
+    object: &mut Value,
+    settings: &Settings,
+    report: &mut Report,
+) -> Result<Record, String> {
+    let pod = workload.template(object)["spec"].clone();
+    if workload.name.is_empty() {
+        return Err("it needs metadata.name, a text".into());
+    }
+    if pod["os"]["name"] == "windows" || pod["nodeSelector"]["kubernetes.io/os"] == "windows" {
+        return Err("its pods are for Windows, and Quorate runs on Linux: leave it out with --only".into());
+    }
+    let work = choose_container(&pod, settings)?;
+    let parts = Parts::new(workload, settings, &pod, work, choose_port(&pod, settings)?);
+    let mut record = Record {
+        container: fields::name(work).into(),
+        election: parts.election.clone(),
+        voters: voters(settings),
+        ..Record::default()
+    };
+    report.change(format!("election {}, on {}", record.election, record.voters));
+
+    let container = workload.container(object, fields::name(work))?;
+    let (env, added) = match settings.mode {
+        Mode::Exec => (parts.env(), wrap(&parts, container, &mut record, report)?),
+        Mode::Sidecar => (vec![parts.address()], sidecar(&parts, report)),
+    };
+    let env = without_own(env, work)?;
+    record.env = names(&env);
+    fields::append(container, "env", env)?;
+
+    let volumes = parts.volumes();
+    record.volumes = names(&volumes);
+    let spec = workload.in_template(object, &["spec"])?;
+    refuse_taken_names(&pod, &record.volumes)?;
+    fields::append(spec, "volumes", volumes)?;
+    // Last: a sidecar must not lead while other init containers still keep the work from starting.
+    fields::append(spec, "initContainers", vec![added])?;
+    if let Voters::Release { name, .. } = &settings.voters {
+        let labels = workload.in_template(object, &["metadata", "labels"])?;
+        labels.insert(RELEASE_LABEL.into(), name.as_str().into());
+        report.change(format!(
+            "the label {RELEASE_LABEL}={name} admits the pods to the voters and the monitors"
+        ));
+    }
+    warn_of_network(&pod, settings, report);
+    match settings.readiness {
+        Readiness::Leader => rollout::allow_unready_pods(workload, object, &mut record, report)?,
+        Readiness::Candidate if workload.is_job() || items(&work["ports"]).is_empty() => {}
+        Readiness::Candidate => report.warn(
+            "standbys are Ready, too, so a Service sends them traffic. If only the leader serves, give --readiness leader",
+        ),
+    }
+    Ok(record)
+}
+
+fn warn_of_network(pod: &Value, settings: &Settings, report: &mut Report) {
+    if matches!(settings.voters, Voters::Own(_)) {
+        return;
+    }
+    let is_on_host = pod["hostNetwork"] == true;
+    let (has_names, policy) = match pod["dnsPolicy"].as_str().unwrap_or("ClusterFirst") {
+        "ClusterFirstWithHostNet" => (true, ""),
+        _ if is_on_host => (false, "ClusterFirstWithHostNet"),
+        policy => (policy == "ClusterFirst", "ClusterFirst"),
+    };
+    if !has_names {
+        report.warn(format!("with their dnsPolicy the pods may not find bundled voters: set it to {policy}"));
+    }
+    if is_on_host {
+        report.warn("network policies cannot select pods with hostNetwork: admit their nodes in bundledVoters.extraIngress");
+    }
+}
+
+/// Names the voters, and the prefix of the keys on them.
+fn voters(settings: &Settings) -> String {
+    let voters = match &settings.voters {
+        Voters::Release { name, .. } => format!("the voters of the release {name}"),
+        Voters::Own(voters) => format!("the voters {}", voters.join(",")),
+    };
+    let mut words = settings.options.iter().flat_map(|word| word.splitn(2, '='));
+    let prefix = words.find(|word| *word == "--key-prefix").and(words.next());
+    voters + &prefix.map(|prefix| format!(", with the key prefix {prefix}")).unwrap_or_default()
+}
+
+/// Changes the container of the work, and returns the init container that brings the program.
+fn wrap(
+    parts: &Parts,
+    container: &mut fields::Object,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<Value, String> {
+    let Parts { work, settings, .. } = parts;
+    let name = fields::name(work);
+    let given: Vec<Value> = settings.command.iter().map(|word| word.as_str().into()).collect();
+    let own = match items(&work["command"]) {
+        [] if !matches!(work["command"], Value::Null | Value::Array(_)) => {
+            return Err(format!("the command of the container {name} must be a list"));
+        }
+        [] if given.is_empty() => return Err(missing_command(work)),
+        [] => {
+            record.former_container.insert("command".into(), Value::Null);
+            &given
+        }
+        own if given.is_empty() => own,
+        own => {
+            report.warn(format!("--command is not used, because the container {name} names its command"));
+            own
+        }
+    };
+    report.change(format!("container {name} runs its command only while it leads (quorate exec)"));
+    let mut derived = health::options(work, settings, report);
+    if parts.workload.is_job() {
+        derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
+        report.change("a pod waits until no other runs the command, and ends with its exit code");
+    }
+    let wrapper =
+        [vec![PROGRAM.into(), "exec".into()], options(derived, settings), vec!["--".into()]].concat();
+    container.insert("command".into(), [&wrapper, own].concat().into());
+    fields::append(container, "ports", vec![parts.port()])?;
+    fields::append(container, "volumeMounts", parts.mounts())?;
+    // Those of the work would fail on a standby, where its command does not run.
+    for (key, probe) in parts.probes() {
+        record::replace(container, key, probe, &mut record.former_container);
+    }
+    report.change(format!("its probes ask the candidate, on port {}", parts.port));
+
+    if items(&parts.pod["containers"]).len() > 1 {
+        report.warn(
+            "the other containers run in every pod; a probe of theirs that needs the work fails on standbys",
+        );
+    }
+    if work["lifecycle"]["postStart"].is_object() {
+        report.warn("the postStart hook runs on standbys, too, and ends the container if it fails there");
+    }
+    if !work["resources"]["limits"]["cpu"].is_null() {
+        report.warn("the candidate shares the CPU limit of the work: a throttled leader may lose its lease");
+    }
+    Ok(parts.installer())
+}
+
+fn sidecar(parts: &Parts, report: &mut Report) -> Value {
+    report.change(format!(
+        "the sidecar {NAME} campaigns for container {}, on port {}",
+        fields::name(parts.work),
+        parts.port
+    ));
+    let derived = health::options(parts.work, parts.settings, report);
+    report.warn(
+        "a sidecar stops no work, and neither does readiness: the worker must ask http://$QUORATE_ADDRESS/leaderz \
+         before each act",
+    );
+    parts.sidecar(options(derived, parts.settings))
+}
+
+fn options(derived: Vec<(&str, String)>, settings: &Settings) -> Vec<Value> {
+    let derived = derived.into_iter().filter(|(flag, _)| !settings.has_option(flag));
+    let derived = derived.map(|(flag, value)| format!("{flag}={value}"));
+    derived.chain(settings.options.iter().cloned()).map(Value::from).collect()
+}
+
+fn missing_command(work: &Value) -> String {
+    // Kubernetes ignores the CMD of an image once the container has a command or arguments.
+    let (what, fields) = match items(&work["args"]) {
+        [] => ("ENTRYPOINT and CMD", "{{json .Config.Entrypoint}} {{json .Config.Cmd}}"),
+        _ => ("ENTRYPOINT, without the container's args,", "{{json .Config.Entrypoint}}"),
+    };
+    format!(
+        "the container {} names no command, and its image cannot be read here: give the image's {what} as \
+         --command 'PROGRAM ARGUMENT…' (see `docker inspect --format '{fields}' {}`)",
+        fields::name(work),
+        work["image"].as_str().unwrap_or("IMAGE"),
+    )
+}
+
+fn choose_container<'a>(pod: &'a Value, settings: &Settings) -> Result<&'a Value, String> {
+    let all = items(&pod["containers"]);
+    let is_named =
+        |container: &&Value| settings.containers.iter().any(|name| name == fields::name(container));
+    let named: Vec<&Value> = all.iter().filter(is_named).collect();
+    match (all, named.as_slice()) {
+        _ if all.is_empty() || all.iter().any(|container| fields::name(container).is_empty()) => {
+            Err("its pod template needs a list of containers, each with a name".into())
+        }
+        ([only], _) | (_, &[only]) => Ok(only),
+        _ => Err(format!(
+            "its pods have several containers ({}): name the one that does the work with --container NAME",
+            names(all).join(", ")
+        )),
+    }
+}
+
+fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
+    items(&pod["initContainers"]).iter().chain(items(&pod["containers"]))
+}
+
+/// A port that no container declares, and no probe asks.
+fn choose_port(pod: &Value, settings: &Settings) -> Result<u16, String> {
+    let is_free = |port: &u16| {
+        let is_it = |used: &Value| *used == json!(port);
+        !containers(pod).any(|container| {
+            let handlers = health::PROBES.iter().filter_map(|key| container[key].as_object());
+            items(&container["ports"]).iter().any(|declared| is_it(&declared["containerPort"]))
+                || handlers.flat_map(|probe| probe.values()).any(|handler| is_it(&handler["port"]))
+        })
+    };
+    let mut wanted = settings.port.map_or(DEFAULT_PORT..=u16::MAX, |port| port..=port);
+    wanted
+        .find(is_free)
+        .ok_or_else(|| "its pods use the candidate's port already: give another --port".into())
+}
+
+fn refuse_taken_names(pod: &Value, volumes: &[String]) -> Result<(), String> {
+    let taken =
+        |what: &str, name: &str| Err(format!("its pods have a {what} named {name} already: rename it"));
+    for container in containers(pod) {
+        if fields::name(container) == NAME {
+            return taken("container", NAME);
+        }
+        if items(&container["ports"]).iter().any(|port| fields::name(port) == NAME) {
+            return taken("port", NAME);
+        }
+    }
+    let volume = names(items(&pod["volumes"])).into_iter().find(|name| volumes.contains(name));
+    volume.map_or(Ok(()), |name| taken("volume", &name))
+}
+
+/// A variable of the work stays, unless the candidate would then differ from what the rest of the manifest expects.
+fn without_own(mut env: Vec<Value>, work: &Value) -> Result<Vec<Value>, String> {
+    for own in items(&work["env"]).iter().map(fields::name) {
+        let flag = match own {
+            "QUORATE_ELECTION" => Some("--election"),
+            "QUORATE_VOTERS" => Some("--voter"),
+            "QUORATE_READINESS" => Some("--readiness"),
+            "QUORATE_HTTP_LISTEN" | "QUORATE_ADDRESS" => Some("--port"),
+            _ => None,
+        };
+        if let Some(flag) = flag.filter(|_| env.iter().any(|added| fields::name(added) == own)) {
+            return Err(format!(
+                "the container {} sets {own}: remove that, and give {flag}",
+                fields::name(work)
+            ));
+        }
+        env.retain(|added| fields::name(added) != own);
+    }
+    Ok(env)
+}
+
+fn names(items: &[Value]) -> Vec<String> {
+    items.iter().map(|item| fields::name(item).to_owned()).collect()
+}

@@ -1,0 +1,202 @@
+//! The pieces of a pod that a candidate needs: variables, volumes, probes and containers.
+//!
+//! Settings are variables and not flags, so that `kubectl exec … quorate status` finds them, too.
+
+use serde_json::{Value, json};
+
+use super::NAME;
+use crate::fields::{self, Object};
+use crate::workload::Workload;
+use crate::{Mode, Readiness, Settings, Voters};
+
+const SECRETS: &str = "/etc/quorate-secrets";
+const PROGRAM_VOLUME: &str = "quorate-program";
+const PROGRAM_DIRECTORY: &str = "/opt/quorate";
+/// The user of Quorate's image.
+const USER: u32 = 65532;
+/// The largest `timing.drainTimeout`.
+const LONGEST_DRAIN_SECONDS: u64 = 3600;
+
+pub(super) struct Parts<'a> {
+    pub(super) workload: &'a Workload,
+    pub(super) settings: &'a Settings,
+    pub(super) pod: &'a Value,
+    pub(super) work: &'a Value,
+    pub(super) port: u16,
+    pub(super) election: String,
+}
+
+/// Names are global over all that shares the voters. Kubernetes fills in the namespace, which a manifest may lack.
+fn own_election(workload: &Workload) -> String {
+    format!("$(POD_NAMESPACE)/{workload}")
+}
+
+fn variable(name: &str, value: &str) -> Value {
+    json!({"name": name, "value": value})
+}
+
+impl<'a> Parts<'a> {
+    pub(super) fn new(
+        workload: &'a Workload,
+        settings: &'a Settings,
+        pod: &'a Value,
+        work: &'a Value,
+        port: u16,
+    ) -> Self {
+        let election = settings.election.clone().unwrap_or_else(|| own_election(workload));
+        Self { workload, settings, pod, work, port, election }
+    }
+
+    pub(super) fn env(&self) -> Vec<Value> {
+        let field = |name, path| json!({"name": name, "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": path}}});
+        let is_for_leader = self.settings.readiness == Readiness::Leader;
+        let mut env = vec![
+            field("POD_NAME", "metadata.name"),
+            field("POD_NAMESPACE", "metadata.namespace"),
+            field("POD_IP", "status.podIP"),
+            variable("QUORATE_ELECTION", &self.election),
+            variable("QUORATE_READINESS", if is_for_leader { "leader" } else { "candidate" }),
+            variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)),
+        ];
+        if self.election.contains('{') {
+            // A range: the metrics of all sets would have one name.
+            env.push(variable("QUORATE_METRICS_SET_NAME", &own_election(self.workload)));
+        }
+        if self.settings.mode == Mode::Exec {
+            // The work keeps the time to stop that it had.
+            let grace = self.pod["terminationGracePeriodSeconds"].as_u64().unwrap_or(30);
+            env.push(variable(
+                "QUORATE_TIMING_DRAIN_TIMEOUT",
+                &format!("{}s", grace.min(LONGEST_DRAIN_SECONDS)),
+            ));
+        }
+        if let Voters::Own(voters) = &self.settings.voters {
+            env.push(variable("QUORATE_VOTERS", &voters.join(",")));
+            let files = [
+                ("auth", "QUORATE_AUTH_PASSWORD_FILE", "password"),
+                ("tls", "QUORATE_TLS_CA_FILE", "ca.crt"),
+            ];
+            let files =
+                files.into_iter().filter(|(purpose, ..)| self.settings.secrets.contains_key(*purpose));
+            env.extend(
+                files.map(|(purpose, name, key)| variable(name, &format!("{SECRETS}/{purpose}/{key}"))),
+            );
+        }
+        env
+    }
+
+    /// Where a worker asks its sidecar.
+    pub(super) fn address(&self) -> Value {
+        variable("QUORATE_ADDRESS", &format!("127.0.0.1:{}", self.port))
+    }
+
+    pub(super) fn port(&self) -> Value {
+        json!({"name": NAME, "containerPort": self.port, "protocol": "TCP"})
+    }
+
+    /// Each volume, and where the candidate has it.
+    fn mounted(&self) -> Vec<(Value, String)> {
+        let mut all = Vec::new();
+        if self.settings.mode == Mode::Exec {
+            all.push((json!({"name": PROGRAM_VOLUME, "emptyDir": {}}), PROGRAM_DIRECTORY.to_owned()));
+        }
+        let mut secret = |purpose: &str, source: Value| {
+            all.push((
+                json!({"name": format!("quorate-{purpose}"), "secret": source}),
+                format!("{SECRETS}/{purpose}"),
+            ));
+        };
+        for (purpose, name) in &self.settings.secrets {
+            secret(purpose, json!({"secretName": name}));
+        }
+        if let Some(full) = self.settings.voters.fullname() {
+            if !self.settings.secrets.contains_key("auth") {
+                // Only a release with bundled voters has it.
+                secret("auth", json!({"secretName": format!("{full}-voters"), "optional": true}));
+            }
+            let volume =
+                json!({"name": "quorate-configuration", "configMap": {"name": format!("{full}-injected")}});
+            all.push((volume, "/etc/quorate".to_owned()));
+        }
+        all
+    }
+
+    pub(super) fn volumes(&self) -> Vec<Value> {
+        self.mounted().into_iter().map(|(volume, _)| volume).collect()
+    }
+
+    pub(super) fn mounts(&self) -> Vec<Value> {
+        let mount =
+            |(volume, path)| json!({"name": fields::name(&volume), "mountPath": path, "readOnly": true});
+        self.mounted().into_iter().map(mount).collect()
+    }
+
+    /// `/livez` never fails because a voter is down: a restart would not help.
+    pub(super) fn probes(&self) -> [(&'static str, Value); 3] {
+        let probe = |path, period: u32, failures: u32| {
+            json!({
+                "httpGet": {"path": path, "port": self.port, "scheme": "HTTP"},
+                "periodSeconds": period, "timeoutSeconds": 5, "successThreshold": 1, "failureThreshold": failures,
+            })
+        };
+        let period = if self.settings.readiness == Readiness::Leader { 1 } else { 5 };
+        [
+            ("startupProbe", probe("/livez", 1, 60)),
+            ("livenessProbe", probe("/livez", 10, 3)),
+            ("readinessProbe", probe("/readyz", period, 1)),
+        ]
+    }
+
+    /// It ends before the work starts, so the work's resources cost nothing, and keep the pod's class of service.
+    pub(super) fn installer(&self) -> Value {
+        let of_work = |key: &str| {
+            let amounts = &self.work["resources"][key];
+            let amounts = fields::without_nulls(&json!({"cpu": amounts["cpu"], "memory": amounts["memory"]}));
+            Some(amounts).filter(|amounts| *amounts != json!({}))
+        };
+        fields::without_nulls(&json!({
+            "name": NAME,
+            "image": self.settings.image,
+            "args": ["install", PROGRAM_DIRECTORY],
+            "resources": {"requests": of_work("requests"), "limits": of_work("limits")},
+            "securityContext": self.security(),
+            "volumeMounts": [{"name": PROGRAM_VOLUME, "mountPath": PROGRAM_DIRECTORY}],
+        }))
+    }
+
+    /// A native sidecar: it starts before the work and ends after it, and lets a Job complete.
+    pub(super) fn sidecar(&self, options: Vec<Value>) -> Value {
+        // A quota may demand a limit of every container. The candidate never comes near this one.
+        let cpu = (!self.work["resources"]["limits"]["cpu"].is_null()).then_some("1");
+        let args = [vec!["run".into()], options].concat();
+        let fields = [
+            ("name", json!(NAME)),
+            ("image", json!(self.settings.image)),
+            ("restartPolicy", json!("Always")),
+            ("args", json!(args)),
+            ("env", json!(self.env())),
+            ("ports", json!([self.port()])),
+            (
+                "resources",
+                json!({"requests": {"cpu": "20m", "memory": "24Mi"}, "limits": {"cpu": cpu, "memory": "64Mi"}}),
+            ),
+            ("securityContext", self.security()),
+            ("volumeMounts", json!(self.mounts())),
+        ];
+        let all: Object =
+            fields.into_iter().chain(self.probes()).map(|(key, value)| (key.into(), value)).collect();
+        fields::without_nulls(&all.into())
+    }
+
+    /// The restricted Pod Security Standard. It names a user only where the pod's is root: some platforms assign one.
+    fn security(&self) -> Value {
+        json!({
+            "allowPrivilegeEscalation": false,
+            "readOnlyRootFilesystem": true,
+            "runAsNonRoot": true,
+            "runAsUser": (self.pod["securityContext"]["runAsUser"] == 0).then_some(USER),
+            "capabilities": {"drop": ["ALL"]},
+            "seccompProfile": {"type": "RuntimeDefault"},
+        })
+    }
+}

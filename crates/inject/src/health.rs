@@ -1,0 +1,144 @@
+//! Turns a probe of the work into options for Quorate's health checks.
+//!
+//! The liveness probe comes first: it says when the work is to be given up. A startup probe is not meant to be repeated,
+//! so it gives only the time that the work may take to start.
+
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use serde_json::Value;
+
+use crate::fields::{self, items};
+use crate::{Mode, Report, Settings};
+
+pub(crate) const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
+
+/// Kubernetes waits for readiness without a limit. This is how long a Deployment does by default.
+const START_WITHOUT_LIMIT_SECONDS: u64 = 600;
+
+/// What cannot stand in a URL. Braces would be taken for `{election}`.
+const NOT_IN_URL: &AsciiSet =
+    &CONTROLS.add(b' ').add(b'"').add(b'#').add(b'<').add(b'>').add(b'`').add(b'{').add(b'}');
+
+/// Flags with their values.
+pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) -> Vec<(&'static str, String)> {
+    if settings.has_option("--health-http")
+        || settings.has_option("--health-cmd")
+        || !settings.converts_probes
+    {
+        return Vec::new();
+    }
+    let mut obstacles = Vec::new();
+    for key in PROBES[..2].iter().filter(|key| work[key].is_object()) {
+        let probe = &work[key];
+        let check = match check(probe, work, settings.mode) {
+            Ok(check) => check,
+            Err(obstacle) => {
+                obstacles.push(format!("the {key} {obstacle}"));
+                continue;
+            }
+        };
+        report.change(match &check {
+            ("--health-http", url) => {
+                format!("its {key} becomes a health check of {}", url.split('?').next().unwrap_or(url))
+            }
+            _ => format!(
+                "its {key} becomes a health check, which needs `sh` in the image; else give --no-health"
+            ),
+        });
+        let mut options = vec![
+            check,
+            ("--health-interval", format!("{}s", period(probe))),
+            ("--health-timeout", format!("{}s", number(probe, "timeoutSeconds", 1))),
+            ("--health-failures", failures(probe).to_string()),
+        ];
+        if settings.mode == Mode::Exec {
+            options.push(("--health-start-period", format!("{}s", start_period(work, key))));
+        }
+        return options;
+    }
+    let flags = if settings.mode == Mode::Exec {
+        "--health-http URL or --health-cmd LINE"
+    } else {
+        "--health-http URL"
+    };
+    if !obstacles.is_empty() {
+        report.warn(format!(
+            "no health check, because {}: work that hangs keeps leading. Give {flags}",
+            obstacles.join(" and ")
+        ));
+    } else if settings.mode == Mode::Sidecar {
+        report.warn(format!("no health check, because there is no probe: the sidecar leads even if its worker has crashed. Give {flags}"));
+    }
+    Vec::new()
+}
+
+/// The error says why a health check cannot do what the probe does.
+fn check(probe: &Value, work: &Value, mode: Mode) -> Result<(&'static str, String), &'static str> {
+    let (http, command) = (&probe["httpGet"], items(&probe["exec"]["command"]));
+    if http.is_object() {
+        url(http, work).map(|url| ("--health-http", url))
+    } else if command.is_empty() {
+        Err(if probe["grpc"].is_object() { "uses gRPC" } else { "only opens a port" })
+    } else if mode == Mode::Sidecar {
+        Err("runs a command, which a sidecar cannot do")
+    } else {
+        Ok(("--health-cmd", command.iter().map(quoted).collect::<Vec<_>>().join(" ")))
+    }
+}
+
+fn url(http: &Value, work: &Value) -> Result<String, &'static str> {
+    if http["scheme"] == "HTTPS" {
+        return Err("uses HTTPS");
+    }
+    if !items(&http["httpHeaders"]).is_empty() {
+        return Err("sends headers");
+    }
+    let named = items(&work["ports"]).iter().find(|port| http["port"] == fields::name(port));
+    let port = named.map_or(&http["port"], |port| &port["containerPort"]);
+    let port = port
+        .as_u64()
+        .or_else(|| port.as_str()?.parse().ok())
+        .ok_or("names a port that the container lacks")?;
+    let host = match http["host"].as_str().unwrap_or_default() {
+        "" => "localhost".to_owned(),
+        host if host.contains(':') => format!("[{host}]"),
+        host => host.to_owned(),
+    };
+    let path = http["path"].as_str().unwrap_or_default();
+    let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), NOT_IN_URL).to_string();
+    // Kubernetes replaces $(NAME) in a command, and not in the path of a probe.
+    Ok(format!("http://{host}:{port}/{}", path.replace('$', "$$")))
+}
+
+/// One word for `sh`. Kubernetes replaces `$(NAME)` in it as it did in the probe, so that must stay in one piece.
+fn quoted(word: &Value) -> String {
+    let word = word.as_str().map_or_else(|| word.to_string(), str::to_owned);
+    if !word.is_empty() && word.chars().all(|one| one.is_ascii_alphanumeric() || "-_./:".contains(one)) {
+        word
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+/// As long as Kubernetes would have let the work take to start.
+fn start_period(work: &Value, key: &str) -> u64 {
+    let (startup, delay) = (&work["startupProbe"], |probe| number(probe, "initialDelaySeconds", 0));
+    let of_startup = match (startup.is_object(), key) {
+        (true, _) => delay(startup) + period(startup) * failures(startup),
+        (false, "readinessProbe") => START_WITHOUT_LIMIT_SECONDS,
+        (false, _) => 0,
+    };
+    of_startup + delay(&work[key])
+}
+
+fn period(probe: &Value) -> u64 {
+    number(probe, "periodSeconds", 10)
+}
+
+fn failures(probe: &Value) -> u64 {
+    number(probe, "failureThreshold", 3)
+}
+
+/// For Kubernetes these fields have 31 bits, and 0 stands for the default.
+fn number(probe: &Value, key: &str, default: u64) -> u64 {
+    probe[key].as_u64().filter(|number| (1..1 << 31).contains(number)).unwrap_or(default)
+}

@@ -1,0 +1,107 @@
+//! Makes an object from `kubectl get` fit for `kubectl apply`.
+//!
+//! `apply` merges. It removes a field only if the last `apply` had set it, or if the manifest sets it to null. An object
+//! that Helm or `kubectl create` made would otherwise keep the handler of its former probe next to the new one.
+
+use serde_json::Value;
+
+use crate::Report;
+use crate::fields::{self, items};
+use crate::record::ANNOTATION;
+use crate::workload::{Kind, Workload};
+
+/// What the API server writes. With a `resourceVersion` in its last configuration, every later `apply` of a manifest
+/// without one fails.
+const OF_THE_SERVER: [&str; 6] =
+    ["creationTimestamp", "generation", "managedFields", "resourceVersion", "selfLink", "uid"];
+const OF_CONTROLLERS: [&str; 2] =
+    ["deployment.kubernetes.io/revision", "deprecated.daemonset.template.generation"];
+const OF_A_JOB: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
+
+pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
+    let is_live = ["uid", "resourceVersion"].iter().any(|key| before["metadata"][key].is_string());
+    if is_live {
+        strip(after);
+        match workload.kind {
+            Kind::Job => make_anew(workload, after, report),
+            Kind::StatefulSet => keep_policy(workload, before, after, report),
+            _ => {}
+        }
+        let applied =
+            before["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"].as_str();
+        let is_injected = workload.template(before)["metadata"]["annotations"][ANNOTATION].is_string();
+        if is_injected && workload.kind != Kind::Job && !applied.is_some_and(|text| text.contains(ANNOTATION))
+        {
+            report.warn(
+                "`kubectl apply` did not inject it, and would leave parts of the former candidate behind: use \
+                 `kubectl replace -f -`, or the tool that deployed it",
+            );
+        }
+    }
+    if let Some(spec) = after.get_mut("spec") {
+        add_nulls(&before["spec"], spec, is_live && workload.kind != Kind::Job);
+    }
+}
+
+fn strip(object: &mut Value) {
+    let Some(object) = object.as_object_mut() else { return };
+    object.remove("status");
+    fields::remove_named(object, "metadata", &OF_THE_SERVER);
+    if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
+        fields::remove_named(metadata, "annotations", &OF_CONTROLLERS);
+    }
+}
+
+fn make_anew(workload: &Workload, job: &mut Value, report: &mut Report) {
+    report.warn(
+        "the pods of a Job cannot be changed: `kubectl replace --force -f -` deletes it and runs it again",
+    );
+    if job["spec"]["manualSelector"] == true {
+        return;
+    }
+    if let Ok(spec) = fields::mapping(job, &["spec"]) {
+        spec.remove("selector");
+    }
+    if let Ok(metadata) = fields::mapping(job, &["metadata"]) {
+        fields::remove_named(metadata, "labels", &OF_A_JOB);
+    }
+    if let Ok(metadata) = workload.in_template(job, &["metadata"]) {
+        fields::remove_named(metadata, "labels", &OF_A_JOB);
+    }
+}
+
+/// The `podManagementPolicy` of a `StatefulSet` cannot be changed.
+fn keep_policy(workload: &Workload, before: &Value, after: &mut Value, report: &mut Report) {
+    let is_parallel = |object: &Value| object["spec"]["podManagementPolicy"] == "Parallel";
+    match (is_parallel(before), is_parallel(after), fields::mapping(after, &["spec"])) {
+        (true, false, Ok(spec)) => {
+            spec.insert("podManagementPolicy".into(), "Parallel".into());
+            report.change("podManagementPolicy stays Parallel, because Kubernetes does not let it change");
+        }
+        (false, true, _) => report.warn(format!(
+            "Kubernetes refuses another podManagementPolicy. Write this output to a file, run `kubectl delete {} \
+             --cascade=orphan`, which leaves pods and volumes, then apply the file",
+            workload.for_kubectl()
+        )),
+        _ => {}
+    }
+}
+
+/// Sets to null what `after` lacks: all of it, or only what is null in `before`, the output of an earlier run.
+fn add_nulls(before: &Value, after: &mut Value, is_for_all: bool) {
+    let (Some(before), Some(after)) = (before.as_object(), after.as_object_mut()) else { return };
+    for (key, former) in before {
+        match after.get_mut(key) {
+            None if is_for_all || former.is_null() => _ = after.insert(key.clone(), Value::Null),
+            // In these, `kubectl replace` would take null for an empty text.
+            Some(_) if key == "labels" || key == "annotations" => {}
+            Some(Value::Array(containers)) if key == "containers" => {
+                for (former, container) in items(former).iter().zip(containers) {
+                    add_nulls(former, container, is_for_all);
+                }
+            }
+            Some(inner) => add_nulls(former, inner, is_for_all),
+            None => {}
+        }
+    }
+}

@@ -1,0 +1,109 @@
+//! A stream of manifests in YAML or JSON: each document as a value, and the text again with some values changed.
+//!
+//! What did not change keeps its bytes, comments included. Changed YAML is read again before it is handed out. If an
+//! edit in place would have changed more than it should, as with an anchor, the document is written anew.
+
+mod edit;
+mod scalar;
+mod tree;
+mod write;
+
+use std::ops::Range;
+
+use serde_json::Value;
+
+use crate::Error;
+use tree::Node;
+
+/// Calls `change` with each document, and returns the text with the results.
+pub(crate) fn map(
+    text: &str,
+    mut change: impl FnMut(&mut Value) -> Result<(), Error>,
+) -> Result<String, Error> {
+    let mut output = String::with_capacity(text.len());
+    let mut copied = 0;
+    let mut is_empty = true;
+    let mut changed = |old: &Value| {
+        is_empty &= old.is_null();
+        let mut new = old.clone();
+        change(&mut new).map(|()| (new != *old).then_some(new))
+    };
+    let mut replace = |range: Range<usize>, new: &str| {
+        output.extend([&text[copied..range.start], new]);
+        copied = range.end;
+    };
+    if let Some(documents) = json_documents(text) {
+        for (range, old) in documents {
+            if let Some(new) = changed(&old)? {
+                let source = &text[range.clone()];
+                replace(range, &with_line_ends_of(source, &write::json(&new, source)));
+            }
+        }
+    } else {
+        for (range, line) in yaml_documents(text) {
+            let source = &text[range.clone()];
+            let Some((node, old)) = tree::read(source, line)? else { continue };
+            if let Some(new) = changed(&old)? {
+                replace(range, &rewritten(source, &node, &old, &new));
+            }
+        }
+    }
+    if is_empty {
+        return Err(Error::Empty);
+    }
+    output.push_str(&text[copied..]);
+    Ok(output)
+}
+
+/// One value, or several in a row as `jq` prints them. `None` if the text is not JSON.
+fn json_documents(text: &str) -> Option<Vec<(Range<usize>, Value)>> {
+    if !text.trim_start().starts_with(['{', '[']) {
+        return None;
+    }
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<Value>();
+    let (mut documents, mut end) = (Vec::new(), 0);
+    while let Some(value) = values.next() {
+        let start = text.len() - text[end..].trim_start().len();
+        end = values.byte_offset();
+        documents.push((start..end, value.ok()?));
+    }
+    Some(documents)
+}
+
+/// Each document with the number of its first line. As for kubectl, a line that begins with `---` starts a new one.
+fn yaml_documents(text: &str) -> Vec<(Range<usize>, usize)> {
+    let mut documents = Vec::new();
+    let (mut start, mut first_line, mut at) = (0, 1, 0);
+    let mut follows_directive = false;
+    for (index, line) in text.split_inclusive('\n').enumerate() {
+        let rest = line.strip_prefix("---");
+        if rest.is_some_and(|rest| rest.chars().next().is_none_or(char::is_whitespace)) {
+            if !std::mem::take(&mut follows_directive) {
+                documents.push((start..at, first_line));
+                (start, first_line) = (at, index + 1);
+            }
+        } else if line.starts_with("%YAML ") || line.starts_with("%TAG ") {
+            follows_directive = true;
+        }
+        at += line.len();
+    }
+    documents.push((start..at, first_line));
+    documents
+}
+
+fn rewritten(source: &str, node: &Node, old: &Value, new: &Value) -> String {
+    let is_right = |text: &String| matches!(tree::read(text, 1), Ok(Some((_, read))) if read == *new);
+    edit::in_place(source, node, old, new).filter(is_right).unwrap_or_else(|| {
+        // The separator and the comments above the document, such as Helm's `# Source:`.
+        let is_above =
+            |line: &&str| line.starts_with('#') || line.starts_with("---") || line.trim().is_empty();
+        let above = source.split_inclusive('\n').take_while(is_above);
+        let above: String = above.map(|line| if line.starts_with("--- ") { "---\n" } else { line }).collect();
+        above + &with_line_ends_of(source, &(write::block(new, Some(node), 0) + "\n"))
+    })
+}
+
+fn with_line_ends_of(source: &str, text: &str) -> String {
+    let first = source.split_inclusive('\n').next().unwrap_or_default();
+    if first.ends_with("\r\n") { text.replace('\n', "\r\n") } else { text.to_owned() }
+}

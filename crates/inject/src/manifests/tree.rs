@@ -1,0 +1,185 @@
+//! Reads one YAML document: its value as Kubernetes sees it, and where each part of it stands in the text.
+//!
+//! Messages repeat nothing of the text, because the document may be a Secret.
+
+use std::collections::HashMap;
+use std::ops::Range;
+
+use serde_json::{Map, Value};
+use serde_yaml::granit_parser::{Event, Parser, ScalarStyle, Span, StrInput, StructureStyle};
+
+use super::scalar;
+use crate::Error;
+
+/// The limit of the reader of JSON. The schemas in large `CustomResourceDefinitions` are about 40 levels deep.
+const DEPTH_LIMIT: usize = 128;
+/// How many bytes the anchors and aliases of a document may stand for. An object of Kubernetes has at most 3 MiB.
+const COPIES_LIMIT_BYTES: usize = 32 << 20;
+
+/// A part of the text.
+pub(super) struct Node {
+    /// From its first to its last character.
+    pub(super) range: Range<usize>,
+    /// Whether it stands in brackets.
+    pub(super) is_flow: bool,
+    pub(super) parts: Parts,
+}
+
+pub(super) enum Parts {
+    /// A scalar or an alias.
+    None,
+    Items(Vec<Node>),
+    Entries(Vec<Entry>),
+}
+
+pub(super) struct Entry {
+    pub(super) key: String,
+    /// From the key to the end of the value.
+    pub(super) range: Range<usize>,
+    pub(super) node: Node,
+}
+
+struct Reader<'a> {
+    events: Parser<'a, StrInput<'a>>,
+    text: &'a str,
+    first_line: usize,
+    anchors: HashMap<usize, Value>,
+    copied_bytes: usize,
+}
+
+/// `None` if the text has only comments.
+pub(super) fn read(text: &str, first_line: usize) -> Result<Option<(Node, Value)>, Error> {
+    let events = Parser::new_from_str(text);
+    let mut reader = Reader { events, text, first_line, anchors: HashMap::new(), copied_bytes: 0 };
+    let mut root = None;
+    loop {
+        match reader.next()? {
+            (Event::StreamEnd, _) => return Ok(root),
+            (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
+            (_, span) if root.is_some() => return Err(reader.error(&span, "a second document needs `---`")),
+            (event, span) => root = Some(reader.node(event, &span, 0)?),
+        }
+    }
+}
+
+impl<'a> Reader<'a> {
+    fn error(&self, span: &Span, problem: &str) -> Error {
+        Error::Syntax { line: self.first_line + span.start.line().saturating_sub(1), problem: problem.into() }
+    }
+
+    fn next(&mut self) -> Result<(Event<'a>, Span), Error> {
+        loop {
+            match self.events.next_event() {
+                Some(Ok((Event::Comment(..) | Event::Anchor(..), _))) => {}
+                Some(Ok(found)) => return Ok(found),
+                Some(Err(error)) => return Err(self.error(&Span::empty(*error.marker()), &error.info())),
+                None => return Ok((Event::StreamEnd, Span::default())),
+            }
+        }
+    }
+
+    fn node(&mut self, event: Event<'a>, span: &Span, depth: usize) -> Result<(Node, Value), Error> {
+        if depth > DEPTH_LIMIT {
+            return Err(self.error(span, &format!("it is nested more than {DEPTH_LIMIT} levels deep")));
+        }
+        let range = span.byte_range().unwrap_or_default();
+        let length = self.text.get(range.clone()).map_or(0, |text| text.trim_end().len());
+        let mut node = Node { range: range.start..range.start + length, is_flow: false, parts: Parts::None };
+        let (anchor, value) = match event {
+            Event::Scalar(text, style, anchor, tag) => {
+                let is_text = tag.is_some_and(|tag| tag.core_suffix() == Some("str"));
+                let is_plain = style == ScalarStyle::Plain && !is_text;
+                (anchor, if is_plain { scalar::read(&text) } else { text.into() })
+            }
+            Event::Alias(anchor) => {
+                let value = self.anchors.get(&anchor).cloned();
+                let value = value.ok_or_else(|| self.error(span, "an alias stands within its own anchor"))?;
+                self.count_copy(&value, span, depth)?;
+                (0, value)
+            }
+            Event::SequenceStart(style, anchor, _) => {
+                node.is_flow = style == StructureStyle::Flow;
+                (anchor, self.items(&mut node, depth)?)
+            }
+            Event::MappingStart(style, anchor, _) => {
+                node.is_flow = style == StructureStyle::Flow;
+                (anchor, self.entries(&mut node, depth)?)
+            }
+            _ => return Err(self.error(span, "a value is missing")),
+        };
+        if anchor != 0 {
+            self.count_copy(&value, span, depth)?;
+            self.anchors.insert(anchor, value.clone());
+        }
+        Ok((node, value))
+    }
+
+    fn count_copy(&mut self, value: &Value, span: &Span, depth: usize) -> Result<(), Error> {
+        self.copied_bytes += size_of::<Value>() + value.as_str().map_or(0, str::len);
+        if self.copied_bytes > COPIES_LIMIT_BYTES || depth > DEPTH_LIMIT {
+            return Err(self.error(span, "its aliases stand for more than Kubernetes would take"));
+        }
+        for (key, part) in value.as_object().into_iter().flatten() {
+            self.copied_bytes += key.len();
+            self.count_copy(part, span, depth + 1)?;
+        }
+        value.as_array().into_iter().flatten().try_for_each(|part| self.count_copy(part, span, depth + 1))
+    }
+
+    /// The next event within a collection; `None` at its end.
+    fn next_in(&mut self, collection: &mut Node) -> Result<Option<(Event<'a>, Span)>, Error> {
+        let (event, span) = self.next()?;
+        if !matches!(event, Event::SequenceEnd | Event::MappingEnd) {
+            return Ok(Some((event, span)));
+        }
+        if collection.is_flow {
+            collection.range.end = span.start.byte_offset().map_or(0, |bracket| bracket + 1);
+        }
+        Ok(None)
+    }
+
+    fn items(&mut self, list: &mut Node, depth: usize) -> Result<Value, Error> {
+        let (mut nodes, mut values) = (Vec::new(), Vec::new());
+        while let Some((event, span)) = self.next_in(list)? {
+            let (node, value) = self.node(event, &span, depth + 1)?;
+            list.range.end = node.range.end;
+            nodes.push(node);
+            values.push(value);
+        }
+        list.parts = Parts::Items(nodes);
+        Ok(values.into())
+    }
+
+    /// Of two equal keys the later one counts, as for kubectl.
+    fn entries(&mut self, mapping: &mut Node, depth: usize) -> Result<Value, Error> {
+        let (mut entries, mut values) = (Vec::new(), Map::new());
+        while let Some((event, span)) = self.next_in(mapping)? {
+            let (key_node, key) = self.node(event, &span, depth + 1)?;
+            let key = key.as_str().map_or_else(|| key.to_string(), str::to_owned);
+            let (event, span) = self.next()?;
+            let is_left_out = matches!(&event, Event::Scalar(_, ScalarStyle::Plain, ..) if span.is_empty());
+            let (node, value) = self.node(event, &span, depth + 1)?;
+            mapping.range.end = if is_left_out { key_node.range.end + 1 } else { node.range.end };
+            match value {
+                Value::Object(merged) if key == "<<" => values.extend(merged),
+                Value::Array(merged) if key == "<<" => {
+                    values.extend(merged.iter().rev().filter_map(Value::as_object).flat_map(Clone::clone));
+                }
+                value => _ = values.insert(key.clone(), value),
+            }
+            entries.push(Entry { key, range: key_node.range.start..mapping.range.end, node });
+        }
+        mapping.parts = Parts::Entries(entries);
+        Ok(values.into())
+    }
+}
+
+impl Node {
+    pub(super) fn entries(&self) -> &[Entry] {
+        if let Parts::Entries(entries) = &self.parts { entries } else { &[] }
+    }
+
+    pub(super) fn items(&self) -> &[Node] {
+        if let Parts::Items(items) = &self.parts { items } else { &[] }
+    }
+}

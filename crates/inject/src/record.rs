@@ -1,0 +1,83 @@
+//! What an injection added and replaced, and how to undo it.
+//!
+//! The record is an annotation of the pod template, so `kubectl rollout undo` takes it along. It is no copy of the
+//! workload: what its owner changes later, such as the image or the arguments, stays.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL};
+use crate::fields::{self, Object};
+use crate::workload::Workload;
+
+pub(crate) const ANNOTATION: &str = "quorate.dev/injected";
+
+#[derive(Debug, Default, Deserialize, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(crate) struct Record {
+    /// The container of the work.
+    pub(crate) container: String,
+    pub(crate) election: String,
+    /// The release or the list: with the name it says whether two injections are of one election.
+    pub(crate) voters: String,
+    /// Variables that were added to the container of the work.
+    pub(crate) env: Vec<String>,
+    pub(crate) volumes: Vec<String>,
+    /// Former fields of the container of the work; null if there was none.
+    pub(crate) former_container: Object,
+    /// The same of the workload's `spec`.
+    pub(crate) former_spec: Object,
+}
+
+impl Record {
+    pub(crate) fn store(&self, workload: &Workload, object: &mut Value) -> Result<(), String> {
+        let text = serde_json::to_string(self).map_err(|error| error.to_string())?;
+        workload.in_template(object, &["metadata", "annotations"])?.insert(ANNOTATION.into(), text.into());
+        Ok(())
+    }
+
+    /// Undoes the injection, if there was one, and returns its record.
+    pub(crate) fn undo(workload: &Workload, object: &mut Value) -> Result<Option<Self>, String> {
+        let Some(text) = workload.template(object)["metadata"]["annotations"][ANNOTATION].as_str() else {
+            return Ok(None);
+        };
+        let record: Self = serde_json::from_str(text).map_err(|_| {
+            format!("the annotation {ANNOTATION} was changed, so the injection cannot be undone: start from the original manifest")
+        })?;
+
+        let container = workload.container(object, &record.container)?;
+        if let Some(Value::Array(command)) = container.get_mut("command")
+            && command.first().is_some_and(|program| program == PROGRAM)
+            && let Some(end) = command.iter().position(|word| word == "--")
+        {
+            command.drain(..=end);
+        }
+        fields::remove_named(container, "env", &record.env);
+        fields::remove_named(container, "ports", &[NAME]);
+        fields::remove_named(container, "volumeMounts", &record.volumes);
+        restore(container, &record.former_container);
+
+        let pod = workload.in_template(object, &["spec"])?;
+        fields::remove_named(pod, "initContainers", &[NAME]);
+        fields::remove_named(pod, "volumes", &record.volumes);
+        let metadata = workload.in_template(object, &["metadata"])?;
+        fields::remove_named(metadata, "labels", &[RELEASE_LABEL]);
+        fields::remove_named(metadata, "annotations", &[ANNOTATION]);
+        if metadata.is_empty() {
+            workload.in_template(object, &[])?.remove("metadata");
+        }
+        restore(fields::mapping(object, &["spec"])?, &record.former_spec);
+        Ok(Some(record))
+    }
+}
+
+/// Replaces a field, and keeps its former value.
+pub(crate) fn replace(parent: &mut Object, key: &str, value: Value, former: &mut Object) {
+    former.insert(key.into(), fields::without_nulls(&fields::replace(parent, key, value)));
+}
+
+fn restore(parent: &mut Object, former: &Object) {
+    for (key, value) in former {
+        fields::replace(parent, key, value.clone());
+    }
+}

@@ -1,0 +1,35 @@
+//! What was done to a workload, and what its owner has to know.
+
+use std::fmt;
+
+use crate::workload::Workload;
+
+/// What was done to a workload. It repeats no command line, which may have a secret.
+#[derive(Debug)]
+pub struct Report {
+    workload: String,
+    changes: Vec<String>,
+    warnings: Vec<String>,
+}
+
+impl Report {
+    pub(crate) fn about(workload: &Workload) -> Self {
+        Self { workload: workload.to_string(), changes: Vec::new(), warnings: Vec::new() }
+    }
+
+    pub(crate) fn change(&mut self, what: impl Into<String>) {
+        self.changes.push(what.into());
+    }
+
+    pub(crate) fn warn(&mut self, what: impl Into<String>) {
+        self.warnings.push(what.into());
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}", self.workload)?;
+        self.changes.iter().try_for_each(|change| write!(f, "\n  {change}"))?;
+        self.warnings.iter().try_for_each(|warning| write!(f, "\n  warning: {warning}"))
+    }
+}

@@ -1,0 +1,98 @@
+//! Rollouts: a strategy that ends although only the leader is Ready, and the warning about pods from before.
+
+use serde_json::{Value, json};
+
+use crate::Report;
+use crate::fields;
+use crate::record::{self, Record};
+use crate::workload::{Kind, Workload};
+
+pub(crate) fn allow_unready_pods(
+    workload: &Workload,
+    object: &mut Value,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<(), String> {
+    let spec = &object["spec"];
+    let all_at_once = |surge: &Value| {
+        let rolling = fields::without_nulls(&json!({"maxUnavailable": "100%", "maxSurge": surge}));
+        json!({"type": "RollingUpdate", "rollingUpdate": rolling})
+    };
+    let mut changes = Vec::new();
+    match workload.kind {
+        Kind::Deployment => {
+            if spec["strategy"]["type"] != "Recreate" {
+                changes.push(("strategy", all_at_once(&spec["strategy"]["rollingUpdate"]["maxSurge"])));
+                report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
+            }
+            changes.push(("progressDeadlineSeconds", i32::MAX.into()));
+            report.change("no progress deadline: the Deployment would count as failed");
+        }
+        Kind::DaemonSet if spec["updateStrategy"]["type"] == "OnDelete" => {}
+        Kind::DaemonSet => {
+            changes.push(("updateStrategy", all_at_once(&0.into())));
+            report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
+        }
+        // Its rolling update waits for each new pod to be Ready, and its maxUnavailable needs a feature gate.
+        Kind::StatefulSet => {
+            changes.push(("podManagementPolicy", "Parallel".into()));
+            changes.push(("updateStrategy", json!({"type": "OnDelete"})));
+            report.change(
+                "podManagementPolicy: Parallel and updateStrategy: OnDelete, which wait for no standby",
+            );
+            report.warn(format!(
+                "to roll out this and each later change, run `{}`",
+                delete_pods(workload, spec)
+            ));
+        }
+        Kind::Job | Kind::CronJob => return Ok(()),
+    }
+    report.warn(
+        "only one pod is ever Ready: `kubectl rollout status` and `helm --wait` may time out, and a \
+         PodDisruptionBudget for these pods blocks drains",
+    );
+    let spec = fields::mapping(object, &["spec"])?;
+    for (key, value) in changes {
+        record::replace(spec, key, value, &mut record.former_spec);
+    }
+    Ok(())
+}
+
+fn delete_pods(workload: &Workload, spec: &Value) -> String {
+    let labels = spec["selector"]["matchLabels"].as_object().into_iter().flatten();
+    let labels: Vec<String> =
+        labels.filter_map(|(key, value)| Some(format!("{key}={}", value.as_str()?))).collect();
+    let is_whole = !labels.is_empty() && spec["selector"]["matchExpressions"].is_null();
+    let pods = if is_whole { format!("-l {}", labels.join(",")) } else { format!("{}-0 …", workload.name) };
+    format!("kubectl delete pods {pods}{}", workload.namespace_flag())
+}
+
+/// Pods without a candidate, or with one of another election, work next to the new leader until they are replaced.
+pub(crate) fn warn_of_old_pods(
+    workload: &Workload,
+    object: &Value,
+    former: Option<&Record>,
+    record: &Record,
+    report: &mut Report,
+) {
+    let old = match former {
+        None => "pods that run already have no candidate",
+        Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => return,
+        Some(_) => "pods that run already are in another election",
+    };
+    let (spec, named) = (&object["spec"], workload.for_kubectl());
+    let remedy = match workload.kind {
+        Kind::Job => return,
+        _ if spec["strategy"]["type"] == "Recreate" => return,
+        // It was scaled down a moment ago, perhaps.
+        _ if spec["replicas"] == 0 => "wait until they are gone before you scale up".to_owned(),
+        Kind::Deployment | Kind::StatefulSet => {
+            format!("first run `kubectl scale {named} --replicas 0`, and wait until they are gone")
+        }
+        Kind::DaemonSet => format!("first run `kubectl delete {named} --cascade=foreground`"),
+        Kind::CronJob => "apply this while none of its Jobs runs".to_owned(),
+    };
+    report.warn(format!(
+        "{old}: during this rollout the old pods work on, next to the new leader. To avoid that, {remedy}"
+    ));
+}

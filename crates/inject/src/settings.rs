@@ -1,0 +1,84 @@
+//! What the flags of `quorate inject` ask for, and the names that the chart gives to the objects of a release.
+
+use std::collections::BTreeMap;
+
+/// How candidates are added.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// Where the candidates find their voters.
+    pub voters: Voters,
+    /// Names of Secrets, by their directory below `/etc/quorate-secrets`: `auth`, `tls`, `auth-0`, ….
+    pub secrets: BTreeMap<String, String>,
+    /// Quorate's image.
+    pub image: String,
+    /// Where the candidate runs.
+    pub mode: Mode,
+    /// Which pods are Ready.
+    pub readiness: Readiness,
+    /// Instead of `NAMESPACE/KIND/NAME`.
+    pub election: Option<String>,
+    /// The container of the work, in pods that have several.
+    pub containers: Vec<String>,
+    /// For a container that names no command.
+    pub command: Vec<String>,
+    /// The candidate's port, instead of the first free one from 9797.
+    pub port: Option<u16>,
+    /// Whether a probe of the work becomes a health check.
+    pub converts_probes: bool,
+    /// More options of `quorate exec` or `quorate run`. They replace those that would be derived.
+    pub options: Vec<String>,
+}
+
+/// Where the candidates find their voters.
+#[derive(Clone, Debug)]
+pub enum Voters {
+    /// In the objects of a release of the chart, in the workload's namespace.
+    Release {
+        /// The name of the release.
+        name: String,
+        /// What the names of its objects begin with, if its values change that.
+        fullname: Option<String>,
+    },
+    /// Each as `NAME=URL`.
+    Own(Vec<String>),
+}
+
+/// Where the candidate runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mode {
+    /// In the container of the work, whose command it starts and stops.
+    Exec,
+    /// In a container of its own.
+    Sidecar,
+}
+
+/// Which pods are Ready.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Readiness {
+    /// All that can take part.
+    Candidate,
+    /// The leader alone.
+    Leader,
+}
+
+impl Settings {
+    /// Whether `options` has this flag.
+    #[must_use]
+    pub fn has_option(&self, flag: &str) -> bool {
+        self.options.iter().any(|word| word.split('=').next() == Some(flag))
+    }
+}
+
+impl Voters {
+    /// The helper `quorate.fullname` of the chart. `tests/chart/injected.rs` compares the two.
+    pub(crate) fn fullname(&self) -> Option<String> {
+        let whole = match self {
+            Self::Release { fullname: Some(fullname), .. } => fullname.clone(),
+            Self::Release { name, .. } if name.contains("quorate") => name.clone(),
+            Self::Release { name, .. } => format!("{name}-quorate"),
+            Self::Own(_) => return None,
+        };
+        let cut: String = whole.chars().take(49).collect();
+        Some(cut.strip_suffix('-').unwrap_or(&cut).to_owned())
+    }
+}

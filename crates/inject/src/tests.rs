@@ -1,0 +1,89 @@
+//! What the tests of this crate share. `tests/cluster/injected.rs` tries the results on a cluster.
+#![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+
+mod candidates;
+mod formats;
+mod workloads;
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use crate::{Mode, Readiness, Settings, Voters, inject, manifests, remove};
+
+/// As a person writes it.
+const BILLING: &str = include_str!("tests/billing.yaml");
+
+fn settings() -> Settings {
+    Settings {
+        voters: Voters::Release { name: "leader".into(), fullname: None },
+        secrets: BTreeMap::new(),
+        image: "quorate:1".into(),
+        mode: Mode::Exec,
+        readiness: Readiness::Candidate,
+        election: None,
+        containers: Vec::new(),
+        command: Vec::new(),
+        port: None,
+        converts_probes: true,
+        options: Vec::new(),
+    }
+}
+
+fn sidecar() -> Settings {
+    Settings { mode: Mode::Sidecar, ..settings() }
+}
+
+fn for_leader() -> Settings {
+    Settings { readiness: Readiness::Leader, ..settings() }
+}
+
+/// A workload whose container has these fields besides its name, image and command.
+fn workload(kind: &str, fields: &Value) -> Value {
+    let mut container = json!({"name": "work", "image": "work:1", "command": ["work"]});
+    container.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    let template = json!({"spec": {"containers": [crate::fields::without_nulls(&container)]}});
+    let (group, spec) = match kind {
+        "CronJob" => ("batch/v1", json!({"jobTemplate": {"spec": {"template": template}}})),
+        "Job" => ("batch/v1", json!({"template": template})),
+        _ => ("apps/v1", json!({"selector": {"matchLabels": {"app": "a"}}, "template": template})),
+    };
+    json!({"apiVersion": group, "kind": kind, "metadata": {"name": "a"}, "spec": spec})
+}
+
+fn deployment(fields: &Value) -> Value {
+    workload("Deployment", fields)
+}
+
+fn pod(object: &Value) -> &Value {
+    &crate::Workload::of(object).unwrap().template(object)["spec"]
+}
+
+fn work(object: &Value) -> &Value {
+    &pod(object)["containers"][0]
+}
+
+/// The result and the reports.
+fn injected(object: &Value, settings: &Settings) -> (Value, String) {
+    let output = inject(&object.to_string(), &[], settings).unwrap();
+    let reports: Vec<String> = output.reports.iter().map(ToString::to_string).collect();
+    (serde_json::from_str(&output.manifests).unwrap(), reports.join("\n"))
+}
+
+fn removed(object: &Value) -> Value {
+    serde_json::from_str(&remove(&object.to_string(), &[]).unwrap().manifests).unwrap()
+}
+
+fn refusal(object: &Value, settings: &Settings) -> String {
+    inject(&object.to_string(), &[], settings).unwrap_err().to_string()
+}
+
+fn documents(text: &str) -> Vec<Value> {
+    let mut all = Vec::new();
+    let keep = |document: &mut Value| {
+        all.push(document.clone());
+        Ok(())
+    };
+    manifests::map(text, keep).unwrap();
+    all
+}

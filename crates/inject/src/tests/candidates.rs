@@ -1,0 +1,197 @@
+//! What a pod gets.
+
+use serde_json::{Value, json};
+
+use super::{deployment, injected, pod, refusal, removed, settings, sidecar, work, workload};
+use crate::fields::items;
+use crate::{Settings, Voters};
+
+fn words(list: &Value) -> String {
+    items(list).iter().map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(" ")
+}
+
+fn variable<'a>(container: &'a Value, name: &str) -> &'a Value {
+    items(&container["env"]).iter().find(|one| one["name"] == name).map_or(&Value::Null, |one| &one["value"])
+}
+
+/// The options of `exec` that these fields of a container give, and the report.
+fn health(fields: &Value) -> (String, String) {
+    let (object, report) = injected(&deployment(fields), &settings());
+    let line = words(&work(&object)["command"]);
+    let options = line.strip_prefix("/opt/quorate/quorate exec").unwrap().strip_suffix(" -- work").unwrap();
+    (options.trim().to_owned(), report)
+}
+
+#[test]
+fn the_command_is_wrapped_and_its_arguments_stay() {
+    let fields = json!({"command": ["sh", "-c", "--"], "args": ["$(QUEUE)", "$$(kept)"], "env": [{"name": "POD_IP", "value": "own"}]});
+    let mut before = deployment(&fields);
+    before["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 300.into();
+    let (object, _) = injected(&before, &settings());
+    let container = work(&object);
+    assert_eq!(words(&container["command"]), "/opt/quorate/quorate exec -- sh -c --");
+    assert_eq!(container["args"], fields["args"]);
+    assert_eq!(variable(container, "QUORATE_ELECTION"), "$(POD_NAMESPACE)/deployment/a");
+    assert_eq!(variable(container, "QUORATE_TIMING_DRAIN_TIMEOUT"), "300s");
+    assert_eq!(items(&container["env"]).iter().filter(|one| one["name"] == "POD_IP").count(), 1);
+    assert_eq!(removed(&object), before);
+}
+
+#[test]
+fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
+    let handlers = [
+        (json!({"httpGet": {"port": 80}}), ""),
+        (json!({"exec": {"command": ["check"]}}), ""),
+        (json!({"tcpSocket": {"port": 80}}), "only opens a port"),
+        (json!({"grpc": {"port": 80}}), "uses gRPC"),
+        (json!({"httpGet": {"port": 80, "scheme": "HTTPS"}}), "uses HTTPS"),
+        (json!({"httpGet": {"port": 80, "httpHeaders": [{"name": "Host", "value": "a"}]}}), "sends headers"),
+        (json!({"httpGet": {"port": "gone"}}), "names a port that the container lacks"),
+    ];
+    for (probe, obstacle) in handlers {
+        let before =
+            deployment(&json!({"livenessProbe": probe, "readinessProbe": probe, "startupProbe": probe}));
+        let (object, report) = injected(&before, &settings());
+        for (key, path) in
+            [("livenessProbe", "/livez"), ("readinessProbe", "/readyz"), ("startupProbe", "/livez")]
+        {
+            let now = work(&object)[key].as_object().unwrap();
+            assert_eq!(now["httpGet"], json!({"path": path, "port": 9797, "scheme": "HTTP"}));
+            assert_eq!(now.values().filter(|field| field.is_object()).count(), 1);
+        }
+        assert_eq!(words(&work(&object)["command"]).contains("--health-"), obstacle.is_empty(), "{probe}");
+        assert_eq!(
+            report.contains(&format!("because the livenessProbe {obstacle}")),
+            !obstacle.is_empty(),
+            "{report}"
+        );
+        assert_eq!(removed(&object), before);
+    }
+}
+
+#[test]
+fn a_probe_becomes_a_health_check_with_its_timing() {
+    let (options, _) = health(&json!({
+        "ports": [{"name": "web", "containerPort": 8080}],
+        "livenessProbe": {"httpGet": {"path": "up?q=a b&$(X)", "port": "web"}, "initialDelaySeconds": 7, "timeoutSeconds": 4},
+        "readinessProbe": {"httpGet": {"port": 1}},
+        "startupProbe": {"tcpSocket": {"port": 1}, "periodSeconds": 5, "failureThreshold": 20},
+    }));
+    let wanted = "--health-http=http://localhost:8080/up?q=a%20b&$$(X) --health-interval=10s --health-timeout=4s \
+                  --health-failures=3 --health-start-period=107s";
+    assert_eq!(options, wanted);
+
+    let command = json!({"exec": {"command": ["test", "-e", "it's $(FILE)", ""]}});
+    let (options, report) =
+        health(&json!({"livenessProbe": {"tcpSocket": {"port": 1}}, "readinessProbe": command}));
+    assert!(options.starts_with(r"--health-cmd=test -e 'it'\''s $(FILE)' '' "), "{options}");
+    assert!(options.ends_with("--health-start-period=600s"), "{options}");
+    assert!(!report.contains("FILE"), "a command line may have a secret: {report}");
+    assert_eq!(health(&json!({"startupProbe": command})).0, "");
+}
+
+#[test]
+fn options_replace_what_would_be_derived() {
+    let before = workload("Job", &json!({"livenessProbe": {"httpGet": {"port": 80}}}));
+    let line = |settings: &Settings| words(&work(&injected(&before, settings).0)["command"]);
+    let options = ["--on-lost", "restandby", "--health-cmd=true"].map(String::from).to_vec();
+    let own = line(&Settings { options, ..settings() });
+    assert_eq!(own, "/opt/quorate/quorate exec --on-exit=exit --on-lost restandby --health-cmd=true -- work");
+    let without = line(&Settings { converts_probes: false, ..settings() });
+    assert_eq!(without, "/opt/quorate/quorate exec --on-exit=exit --on-lost=exit -- work");
+}
+
+#[test]
+fn a_sidecar_is_native_checks_its_worker_and_keeps_the_password_from_it() {
+    let fields = json!({"command": null, "livenessProbe": {"httpGet": {"port": 80}}});
+    let mut before = workload("Job", &fields);
+    before["spec"]["template"]["spec"]["initContainers"] = json!([{"name": "migrate"}]);
+    let (object, report) = injected(&before, &sidecar());
+    let added = &pod(&object)["initContainers"][1];
+    assert_eq!(added["restartPolicy"], "Always");
+    assert!(words(&added["args"]).starts_with("run --health-http=http://localhost:80/ "), "{added}");
+    let mut worker = work(&before).clone();
+    worker["env"] = json!([{"name": "QUORATE_ADDRESS", "value": "127.0.0.1:9797"}]);
+    assert_eq!(*work(&object), worker);
+    assert!(report.contains("a sidecar stops no work"), "{report}");
+    assert!(injected(&deployment(&json!({})), &sidecar()).1.contains("even if its worker has crashed"));
+}
+
+#[test]
+fn a_port_of_the_pod_is_not_taken() {
+    let before = deployment(
+        &json!({"ports": [{"containerPort": 9797}], "livenessProbe": {"tcpSocket": {"port": 9798}}}),
+    );
+    let (object, _) = injected(&before, &settings());
+    assert_eq!(variable(work(&object), "QUORATE_HTTP_LISTEN"), "[::]:9799");
+    assert_eq!(work(&object)["ports"][1]["containerPort"], 9799);
+    assert_eq!(work(&object)["readinessProbe"]["httpGet"]["port"], 9799);
+    assert!(refusal(&before, &Settings { port: Some(9797), ..settings() }).contains("another --port"));
+}
+
+#[test]
+fn the_init_container_keeps_the_class_of_service_and_starts_in_a_pod_of_root() {
+    let amounts = json!({"cpu": "1", "memory": "1Gi"});
+    let mut before = deployment(
+        &json!({"resources": {"requests": amounts, "limits": {"cpu": "1", "memory": "1Gi", "a.io/gpu": 1}}}),
+    );
+    let added = |before: &Value| pod(&injected(before, &settings()).0)["initContainers"][0].clone();
+    assert_eq!(added(&before)["resources"], json!({"requests": amounts, "limits": amounts}));
+    assert_eq!(added(&before)["securityContext"].get("runAsUser"), None);
+    before["spec"]["template"]["spec"]["securityContext"] = json!({"runAsUser": 0});
+    assert_eq!(added(&before)["securityContext"]["runAsUser"], 65532);
+}
+
+#[test]
+fn it_warns_of_pods_that_cannot_look_up_bundled_voters() {
+    let mut before = workload("DaemonSet", &json!({}));
+    assert!(!injected(&before, &settings()).1.contains("dnsPolicy"));
+    before["spec"]["template"]["spec"]["hostNetwork"] = true.into();
+    assert!(injected(&before, &settings()).1.contains("set it to ClusterFirstWithHostNet"));
+}
+
+#[test]
+fn own_voters_need_no_release() {
+    let voters = Voters::Own(vec!["a=redis://a".into(), "b=redis://b".into()]);
+    let own = Settings { voters, secrets: [("auth".into(), "mine".into())].into(), ..settings() };
+    let (object, _) = injected(&deployment(&json!({})), &own);
+    assert_eq!(variable(work(&object), "QUORATE_VOTERS"), "a=redis://a,b=redis://b");
+    assert_eq!(variable(work(&object), "QUORATE_AUTH_PASSWORD_FILE"), "/etc/quorate-secrets/auth/password");
+    assert_eq!(
+        items(&pod(&object)["volumes"])[1..],
+        [json!({"name": "quorate-auth", "secret": {"secretName": "mine"}})]
+    );
+    assert_eq!(work(&object)["volumeMounts"][1]["mountPath"], "/etc/quorate-secrets/auth");
+}
+
+#[test]
+fn it_says_which_flag_to_give() {
+    let mut before = deployment(&json!({"command": null, "args": ["serve"]}));
+    assert!(refusal(&before, &settings()).contains("without the container's args, as --command"));
+    let given = Settings { command: vec!["/entry".into()], ..settings() };
+    let (object, _) = injected(&before, &given);
+    assert_eq!(words(&work(&object)["command"]), "/opt/quorate/quorate exec -- /entry");
+    assert_eq!(removed(&object), before);
+
+    before["spec"]["template"]["spec"]["containers"]
+        .as_array_mut()
+        .unwrap()
+        .insert(0, json!({"name": "proxy"}));
+    assert!(
+        refusal(&before, &given).contains("(proxy, work): name the one that does the work with --container")
+    );
+    let (object, _) = injected(&before, &Settings { containers: vec!["work".into()], ..given });
+    assert_eq!(pod(&object)["containers"][0], json!({"name": "proxy"}));
+
+    let misspelt = Settings { containers: vec!["wrok".into()], ..settings() };
+    assert!(refusal(&deployment(&json!({})), &misspelt).starts_with("--container wrok: no workload"));
+    for (fields, said) in [
+        (json!({"env": [{"name": "QUORATE_ELECTION", "value": "x"}]}), "give --election"),
+        (json!({"name": "quorate"}), "a container named quorate"),
+        (json!({"ports": [{"name": "quorate"}]}), "a port named quorate"),
+        (json!({"command": "work --hard"}), "must be a list"),
+        (json!({"env": {"A": "b"}}), "env must be a list"),
+    ] {
+        assert!(refusal(&deployment(&fields), &settings()).contains(said), "{fields}");
+    }
+}

@@ -1,0 +1,159 @@
+//! YAML and JSON: what did not change keeps its bytes, and all keeps its meaning.
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+use serde_json::{Value, json};
+
+use super::{BILLING, deployment, documents, for_leader, injected, settings, sidecar, work};
+use crate::{Error, inject, manifests, remove};
+
+fn once(text: &str) -> String {
+    inject(text, &[], &for_leader()).unwrap().manifests
+}
+
+#[test]
+fn lines_that_need_no_change_keep_their_bytes() {
+    let odd = "---\n\n--- # none\nkind:   Secret\ndata: {a: &a 0644, a: *a}\n...\n";
+    for text in [
+        BILLING.to_owned(),
+        BILLING.replace('\n', "\r\n"),
+        BILLING.trim_end().into(),
+        format!("{BILLING}{odd}"),
+    ] {
+        let changed = once(&text);
+        let mut lines = changed.split_inclusive('\n');
+        let lost = text.split_inclusive('\n').filter(|line| {
+            let mut rest = lines.clone();
+            let is_kept = rest.any(|kept| kept == *line || !line.ends_with('\n') && kept.starts_with(line));
+            if is_kept {
+                lines = rest;
+            }
+            !is_kept
+        });
+        let lost: Vec<&str> = lost.map(str::trim).collect();
+        assert_eq!(lost, ["labels: {app: billing}", "path: /healthz", "port: web", "periodSeconds: 2"]);
+        assert_eq!(changed.contains("\r\n"), !changed.replace("\r\n", "").contains('\n'));
+        assert_eq!(once(&changed), changed);
+        assert_eq!(remove(&changed, &[]).unwrap().manifests, text);
+    }
+}
+
+#[test]
+fn an_anchor_does_not_carry_a_change_into_the_selector_and_scalars_keep_their_meaning() {
+    let shared = BILLING.replace("matchLabels: {app: billing}", "matchLabels: *labels");
+    let (selector, rest) = ("  selector:\n    matchLabels: *labels\n", "labels: &labels {app: billing}");
+    let text = shared.replace(selector, "").replace("labels: {app: billing}", rest) + selector;
+    let changed = once(&text);
+    assert!(changed.starts_with(BILLING.split("apiVersion: apps").next().unwrap()), "{changed}");
+    assert_eq!(documents(&changed), documents(&once(BILLING)));
+    for line in
+        ["enableServiceLinks: false", "defaultMode: 288", "value: \"123\"", r#"value: "echo a\necho b\n""#]
+    {
+        assert!(changed.contains(line), "{line}: {changed}");
+    }
+}
+
+#[test]
+fn scalars_are_read_as_kubernetes_reads_them() {
+    let read = documents(
+        "[on, N, 'on', 0644, 0o17, 0x1F, 1_000, -5, 0, 089, 1e3, 1.4.2, 2001-01-01, 1:30, ~, !!str 5, +, 0x, -inf]",
+    );
+    let wanted = json!([
+        true,
+        false,
+        "on",
+        420,
+        15,
+        31,
+        1000,
+        -5,
+        0,
+        89.0,
+        1000.0,
+        "1.4.2",
+        "2001-01-01",
+        "1:30",
+        null,
+        "5",
+        "+",
+        "0x",
+        "-inf"
+    ]);
+    assert_eq!(read, [wanted]);
+}
+
+#[test]
+fn what_a_merge_key_brings_can_be_changed() {
+    let text = "x: &base {name: work, command: [work], livenessProbe: {exec: {command: ['true']}}}\napiVersion: apps/v1\n\
+                kind: Deployment\nmetadata: {name: a}\nspec:\n  template:\n    spec:\n      containers:\n      - <<: *base\n        env:\n";
+    let changed = &documents(&inject(text, &[], &settings()).unwrap().manifests)[0];
+    assert_eq!(*changed, injected(&documents(text)[0], &settings()).0);
+    assert_eq!(work(changed)["command"][1], "exec");
+}
+
+#[test]
+fn json_stays_json_with_its_order_and_indentation() {
+    let pretty = serde_json::to_string_pretty(&deployment(&json!({"args": ["😀"]}))).unwrap();
+    let pretty = pretty.replace("  \"kind\": \"Deployment\",\n", "").replacen(
+        "{\n",
+        "{\n  \"kind\": \"Deployment\",\n",
+        1,
+    );
+    let text = format!("{{\"kind\" : \"Service\"}}\n{}\n", pretty.replace("  ", "\t"));
+    let changed = inject(&text, &[], &sidecar()).unwrap().manifests;
+    assert!(changed.contains("\n\t\t\t\t\"initContainers\": [\n"), "{changed}");
+    assert_eq!(remove(&changed, &[]).unwrap().manifests, text);
+}
+
+#[test]
+fn what_is_no_manifest_is_refused_with_its_place_and_without_its_text() {
+    let refusal = |text: &str| inject(text, &[], &settings()).unwrap_err();
+    assert_eq!(refusal("# nothing\n---\n"), Error::Empty);
+    assert_eq!(refusal("NAME      READY\nbilling   3/3\n"), Error::NoManifest);
+    let broken = refusal("a: b\n---\nkind: Secret\npassword: hunter2: x\n").to_string();
+    assert!(broken.contains("in line 4") && !broken.contains("hunter2"), "{broken}");
+    let doubling = (1..40).map(|level| format!("a{level}: &a{level} [*a{0}, *a{0}]", level - 1));
+    let bomb = format!("a0: &a0 x\n{}", doubling.collect::<Vec<_>>().join("\n"));
+    for hostile in [bomb, "[".repeat(100_000), "- ".repeat(100_000), "a: &a [*a]".into()] {
+        assert!(matches!(refusal(&hostile), Error::Syntax { .. }));
+    }
+}
+
+fn any_value() -> impl Strategy<Value = Value> {
+    let text = prop_oneof!["[-a-c0-9:#'\" \n.]{0,5}", "(on|null|0644|1e3|--a|---|y)", "(?s).{0,4}"];
+    let leaf = prop_oneof![
+        Just(Value::Null),
+        any::<bool>().prop_map(Value::from),
+        any::<i64>().prop_map(Value::from),
+        text.prop_map(Value::from)
+    ];
+    leaf.prop_recursive(4, 24, 4, |inner| {
+        prop_oneof![
+            prop::collection::vec(inner.clone(), 0..4).prop_map(Value::from),
+            prop::collection::btree_map("[a-cy1]", inner, 0..4).prop_map(|map| map.into_iter().collect()),
+        ]
+    })
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(36), failure_persistence: None, ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_value_is_changed_into_any_other(values in prop::collection::vec(any_value(), 3)) {
+        let mut text = "root: 0\n".to_owned();
+        for value in values {
+            let wanted = json!({"root": value});
+            text = manifests::map(&text, |document| { document.clone_from(&wanted); Ok(()) }).unwrap();
+            prop_assert_eq!(&serde_yaml::from_str::<Value>(&text).unwrap(), &wanted, "{}", text);
+            prop_assert_eq!(documents(&text), [wanted]);
+        }
+    }
+
+    #[test]
+    fn a_damaged_manifest_is_refused_or_can_be_injected_again(at in 0..BILLING.len(), cut in 0..30_usize, put in "[-:\\[\\]{}&*|é\n a]{0,3}") {
+        let text = [&BILLING[..at], &put, BILLING.get(at + cut..).unwrap_or_default()].concat();
+        if let Ok(output) = inject(&text, &[], &for_leader()) {
+            prop_assert_eq!(once(&output.manifests), output.manifests);
+        }
+    }
+}

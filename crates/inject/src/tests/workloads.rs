@@ -1,0 +1,121 @@
+//! Kinds of workloads, their rollouts, and running it again.
+
+use serde_json::{Value, json};
+
+use super::{deployment, for_leader, injected, refusal, removed, settings, sidecar, work, workload};
+use crate::{Settings, inject};
+
+const KINDS: [&str; 5] = ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"];
+
+fn probed(kind: &str) -> Value {
+    workload(kind, &json!({"livenessProbe": {"exec": {"command": ["true"]}, "initialDelaySeconds": 9}}))
+}
+
+fn live(mut object: Value) -> Value {
+    object["metadata"] =
+        json!({"name": "a", "uid": "1", "resourceVersion": "7", "generation": 2, "managedFields": [{}]});
+    object["status"] = json!({"replicas": 3});
+    object
+}
+
+#[test]
+fn a_second_run_replaces_the_first_and_removal_undoes_both() {
+    let all = [settings(), sidecar(), for_leader()];
+    for before in KINDS.map(probed) {
+        for (first, second) in all.iter().flat_map(|first| all.iter().map(move |second| (first, second))) {
+            let (twice, _) = injected(&injected(&before, first).0, second);
+            assert_eq!(twice, injected(&before, second).0);
+            assert_ne!(twice, before);
+            assert_eq!(removed(&twice), before);
+        }
+    }
+}
+
+#[test]
+fn what_was_changed_after_the_injection_survives_its_removal() {
+    let change = |mut object: Value| {
+        let container = &mut object["spec"]["template"]["spec"]["containers"][0];
+        container["image"] = "work:2".into();
+        container["command"].as_array_mut().unwrap().push("--new".into());
+        container["env"].as_array_mut().unwrap().push(json!({"name": "LATER"}));
+        object
+    };
+    let before = deployment(&json!({"env": [{"name": "FIRST"}]}));
+    assert_eq!(removed(&change(injected(&before, &settings()).0)), change(before));
+}
+
+#[test]
+fn with_one_ready_pod_no_rollout_waits_for_a_second() {
+    let spec = |kind| injected(&probed(kind), &for_leader()).0["spec"].clone();
+    assert_eq!(spec("Deployment")["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
+    assert_eq!(spec("Deployment")["progressDeadlineSeconds"], i32::MAX);
+    assert_eq!(
+        spec("DaemonSet")["updateStrategy"]["rollingUpdate"],
+        json!({"maxUnavailable": "100%", "maxSurge": 0})
+    );
+    assert_eq!(spec("StatefulSet")["podManagementPolicy"], "Parallel");
+    assert_eq!(spec("StatefulSet")["updateStrategy"], json!({"type": "OnDelete"}));
+    let (_, report) = injected(&live(probed("StatefulSet")), &for_leader());
+    assert!(
+        report.contains("`kubectl delete pods -l app=a`") && report.contains("--cascade=orphan"),
+        "{report}"
+    );
+}
+
+#[test]
+fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
+    let warns =
+        |object: &Value, settings: &Settings| injected(object, settings).1.contains("the old pods work on");
+    let mut before = probed("Deployment");
+    before["metadata"]["namespace"] = "shop".into();
+    let (once, report) = injected(&before, &settings());
+    assert!(report.contains("first run `kubectl scale deployment/a -n shop --replicas 0`"), "{report}");
+    assert!(!warns(&once, &for_leader()));
+    assert!(warns(&once, &Settings { election: Some("other".into()), ..settings() }));
+    assert!(warns(&once, &Settings { options: vec!["--key-prefix=other".into()], ..settings() }));
+    before["spec"]["strategy"] = json!({"type": "Recreate"});
+    assert!(!warns(&before, &settings()));
+}
+
+#[test]
+fn a_live_object_loses_what_the_server_wrote_and_names_what_apply_must_remove() {
+    let (object, _) = injected(&live(probed("Deployment")), &settings());
+    assert_eq!((&object["metadata"], object.get("status")), (&json!({"name": "a"}), None));
+    for key in ["exec", "initialDelaySeconds"] {
+        assert_eq!(work(&object)["livenessProbe"].get(key), Some(&Value::Null));
+    }
+    assert_eq!(injected(&object, &settings()).0, object);
+    assert_eq!(work(&injected(&object, &for_leader()).0)["livenessProbe"].get("exec"), Some(&Value::Null));
+}
+
+#[test]
+fn each_workload_has_an_election_of_its_own_and_some_are_left_alone() {
+    let named = |name: &str, metadata: Value| {
+        let mut object = probed("Job");
+        object["metadata"] = metadata;
+        object["metadata"]["name"] = name.into();
+        object
+    };
+    let mut foreign = probed("StatefulSet");
+    foreign["apiVersion"] = "apps.kruise.io/v1beta1".into();
+    let left = [
+        foreign,
+        named("hook", json!({"annotations": {"helm.sh/hook": "pre-install"}})),
+        named("out", json!({"annotations": {"quorate.dev/inject": "disabled"}})),
+        named("owned", json!({"ownerReferences": [{"controller": true}]})),
+        workload("DaemonSet", &json!({"command": ["/bin/quorate", "exec", "--", "work"]})),
+    ];
+    let items = [&[probed("Deployment"), probed("CronJob")], &left[..]].concat();
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": items});
+    let (object, report) = injected(&list, &settings());
+    assert_eq!(object["items"].as_array().unwrap()[2..], left);
+    assert!(report.contains("/deployment/a,") && report.contains("/cronjob/a,"), "{report}");
+
+    let shared = Settings { election: Some("one".into()), ..settings() };
+    assert!(refusal(&list, &shared).starts_with("--election would put 2 workloads into one election"));
+    let only = |name: &str| inject(&list.to_string(), &[name.into()], &shared);
+    for name in ["deploy/a", "Deployment.apps/a", "hook"] {
+        assert_eq!(only(name).unwrap().manifests.matches("quorate.dev/injected").count(), 1, "{name}");
+    }
+    assert!(only("sts/a").unwrap_err().to_string().contains("the input has deployment/a, cronjob/a"));
+}

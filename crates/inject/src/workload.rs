@@ -1,0 +1,147 @@
+//! The kinds of objects that can get a candidate, and which of them are left alone.
+
+use std::fmt;
+
+use serde_json::Value;
+
+use crate::fields::{self, Object, items};
+use crate::record::ANNOTATION;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Kind {
+    Deployment,
+    StatefulSet,
+    DaemonSet,
+    Job,
+    CronJob,
+}
+
+pub(crate) struct Workload {
+    pub(crate) kind: Kind,
+    pub(crate) name: String,
+    namespace: Option<String>,
+}
+
+impl Workload {
+    /// `None` for all other objects, also those of other groups whose kind has the same name.
+    pub(crate) fn of(object: &Value) -> Option<Self> {
+        let (group, _) = object["apiVersion"].as_str()?.split_once('/')?;
+        let kind = match (group, object["kind"].as_str()?) {
+            ("apps", "Deployment") => Kind::Deployment,
+            ("apps", "StatefulSet") => Kind::StatefulSet,
+            ("apps", "DaemonSet") => Kind::DaemonSet,
+            ("batch", "Job") => Kind::Job,
+            ("batch", "CronJob") => Kind::CronJob,
+            _ => return None,
+        };
+        let text = |key: &str| object["metadata"][key].as_str().filter(|text| !text.is_empty());
+        let name = text("name").or_else(|| Some(text("generateName")?.trim_end_matches('-')));
+        Some(Self {
+            kind,
+            name: name.unwrap_or_default().into(),
+            namespace: text("namespace").map(Into::into),
+        })
+    }
+
+    /// Whether it is `NAME` or `KIND/NAME`, with the kind as kubectl takes it.
+    pub(crate) fn is_called(&self, called: &str) -> bool {
+        let Some((kind, name)) = called.split_once('/') else { return called == self.name };
+        let short = match self.kind {
+            Kind::Deployment => "deploy",
+            Kind::StatefulSet => "sts",
+            Kind::DaemonSet => "ds",
+            Kind::Job => "job",
+            Kind::CronJob => "cj",
+        };
+        let (kind, long) = (kind.split('.').next().unwrap_or(kind).to_lowercase(), self.kind.to_string());
+        name == self.name && [short, &long, &format!("{long}s")].contains(&kind.as_str())
+    }
+
+    pub(crate) fn is_job(&self) -> bool {
+        matches!(self.kind, Kind::Job | Kind::CronJob)
+    }
+
+    /// How kubectl is told of it.
+    pub(crate) fn for_kubectl(&self) -> String {
+        format!("{self}{}", self.namespace_flag())
+    }
+
+    pub(crate) fn namespace_flag(&self) -> String {
+        self.namespace.as_ref().map(|namespace| format!(" -n {namespace}")).unwrap_or_default()
+    }
+
+    fn path(&self) -> &'static [&'static str] {
+        match self.kind {
+            Kind::CronJob => &["spec", "jobTemplate", "spec", "template"],
+            _ => &["spec", "template"],
+        }
+    }
+
+    /// The template of its pods.
+    pub(crate) fn template<'a>(&self, object: &'a Value) -> &'a Value {
+        self.path().iter().fold(object, |at, key| &at[key])
+    }
+
+    /// A mapping within the template of its pods.
+    pub(crate) fn in_template<'a>(
+        &self,
+        object: &'a mut Value,
+        path: &[&str],
+    ) -> Result<&'a mut Object, String> {
+        fields::mapping(object, &[self.path(), path].concat())
+    }
+
+    pub(crate) fn container<'a>(&self, object: &'a mut Value, name: &str) -> Result<&'a mut Object, String> {
+        let containers =
+            self.in_template(object, &["spec"])?.get_mut("containers").and_then(Value::as_array_mut);
+        let found = containers.into_iter().flatten().find(|container| fields::name(container) == name);
+        found.and_then(Value::as_object_mut).ok_or_else(|| {
+            format!("the container {name}, which was injected, is gone: give it this name again, or start from the original manifest")
+        })
+    }
+
+    /// The reason, if its pods are a chart's candidates or voters, or were given a candidate by hand.
+    pub(crate) fn runs_quorate(&self, object: &Value) -> Option<&'static str> {
+        let template = self.template(object);
+        let is_ours = |container: &Value| {
+            let is_mounted =
+                |path| items(&container["volumeMounts"]).iter().any(|mount| mount["mountPath"] == path);
+            let program = container["command"][0].as_str().unwrap_or_default();
+            ["/etc/quorate", "/etc/quorate-voter"].into_iter().any(is_mounted)
+                || program.rsplit('/').next() == Some("quorate") && container["command"][1] == "exec"
+        };
+        let mut all =
+            ["initContainers", "containers"].into_iter().flat_map(|key| items(&template["spec"][key]));
+        (template["metadata"]["annotations"][ANNOTATION].is_null() && all.any(is_ours))
+            .then_some("it runs a candidate or a voter already")
+    }
+
+    /// The reason, if it is changed only when it is named.
+    pub(crate) fn is_exempt(&self, object: &Value) -> Option<&'static str> {
+        let [own, of_pods] = [object, self.template(object)].map(|of| &of["metadata"]["annotations"]);
+        let is_disabled = |annotations: &Value| annotations["quorate.dev/inject"] == "disabled";
+        if items(&object["metadata"]["ownerReferences"]).iter().any(|owner| owner["controller"] == true) {
+            Some("another object controls it; inject that one, or name this one with --only")
+        } else if !of_pods[ANNOTATION].is_null() {
+            None
+        } else if is_disabled(own) || is_disabled(of_pods) {
+            Some("it has the annotation quorate.dev/inject: disabled")
+        } else {
+            own["helm.sh/hook"]
+                .is_string()
+                .then_some("it is a hook of Helm; name it with --only to inject it")
+        }
+    }
+}
+
+impl fmt::Display for Kind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&format!("{self:?}").to_lowercase())
+    }
+}
+
+impl fmt::Display for Workload {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.kind, self.name)
+    }
+}

@@ -1,0 +1,9 @@
+# Helm 4 takes only plugins as post-renderers. This one runs the quorate that is in PATH (docs/kubernetes.md).
+apiVersion: v1
+type: postrenderer/v1
+name: quorate
+version: 0.1.0
+runtime: subprocess
+runtimeConfig:
+  platformCommand:
+    - command: quorate
