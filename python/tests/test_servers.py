@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from conftest import PATIENCE, Program, Servers, eventually
+from conftest import PATIENCE, Program, Servers
 
 GEVENT = "from gevent import sleep, spawn; join = lambda one: one.get()"
 EVENTLET = "from eventlet import sleep, spawn; join = lambda one: one.wait()"
@@ -106,7 +106,9 @@ def test_uwsgi_stops_without_a_panic_and_releases(
     name, application, log = f"uwsgi {len(options)}", tmp_path / "application.py", tmp_path / "log"
     application.write_text(APPLICATION)
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        flags = ["--master", "--die-on-term", "--http-socket", f"fd://{listener.fileno()}", "--logto", str(log)]
+        flags = ["--master", "--http-socket", f"fd://{listener.fileno()}", "--logto", str(log)]
+        # With --die-on-term, a worker that has not quite finished its request would not end its interpreter.
+        flags += ["--hook-master-start", "unix_signal:15 gracefully_kill_them_all"]
         server = run(
             "import pyuwsgi; pyuwsgi.run()",
             *[*flags, "--wsgi-file", str(application), *options],
@@ -118,8 +120,6 @@ def test_uwsgi_stops_without_a_panic_and_releases(
     try:
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=PATIENCE) as response:
             assert response.read() == b"locked"
-        # uWSGI does not end the interpreter of a worker that is busy.
-        eventually("the request is over", lambda: "GET /" in log.read_text())
         server.terminate()
         code, output = server.ended()
     finally:
