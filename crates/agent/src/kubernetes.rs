@@ -15,6 +15,7 @@ mod pace;
 mod pod;
 mod proxy;
 mod publishers;
+mod retry_after;
 mod server;
 mod slice;
 

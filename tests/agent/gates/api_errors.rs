@@ -7,7 +7,9 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Launch, Voters, boot, count, eventually, lines, logged_us};
 use serde_json::{Value, json};
 
-use crate::gates::stand_in::{Request, StandIn, kubeconfig, obedient, refusal};
+use crate::gates::stand_in::{
+    OVERLOADED, RETRY_AFTER_SECONDS, Request, StandIn, kubeconfig, obedient, refusal,
+};
 
 const LABEL: [(&str, &str); 1] = [("QUORATE_GATES_POD_LABEL_ENABLED", "true")];
 const TTL: Duration = Duration::from_secs(2);
@@ -103,6 +105,21 @@ fn one_that_is_asked_too_much_is_left_alone_for_as_long_as_it_says() {
         assert!(pause >= Duration::from_secs(1), "asked again after {pause:?}");
     }
     assert_eq!(candidate.end().0, Some(0));
+}
+
+/// A real API server cannot be made to refuse one client for a chosen time.
+#[test]
+fn the_header_retry_after_is_obeyed() {
+    let voters = Voters::experienced(3, TTL);
+    let stand_in = StandIn::new(|_| Some((429, OVERLOADED.to_owned())));
+    let candidate = stand_in.candidate(&voters, TTL, &LABEL);
+    eventually("it leads", || candidate.leads());
+    // The next request may be the first one for the leader's label, which does not wait.
+    let before = stand_in.asked().len();
+    eventually("it has asked three times since", || stand_in.asked().len() >= before + 3);
+    let asked = stand_in.asked();
+    let pause = asked[before + 2].at.saturating_sub(asked[before + 1].at);
+    assert!(pause >= Duration::from_secs(RETRY_AFTER_SECONDS), "asked again after {pause:?}");
 }
 
 #[test]

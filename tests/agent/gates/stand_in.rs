@@ -23,6 +23,11 @@ pub struct Request {
     pub body: Value,
 }
 
+/// The text of a 429 that comes with the header `Retry-After`.
+pub const OVERLOADED: &str = "Too many requests, please try again later.";
+/// Longer than a candidate waits by itself after its first failures.
+pub const RETRY_AFTER_SECONDS: u64 = 3;
+
 /// Code and text; nothing: it never answers.
 pub type Answer = Option<(u16, String)>;
 type Behaviour = Box<dyn FnMut(&Request) -> Answer + Send>;
@@ -155,9 +160,15 @@ fn serve(
             return reader.read_to_end(&mut Vec::new()).map(drop);
         };
         let mut stream = stream;
+        // As a real API server under load: the pause is in a header, and the body is no JSON.
+        let header = if text == OVERLOADED {
+            format!("retry-after: {RETRY_AFTER_SECONDS}\r\n")
+        } else {
+            String::new()
+        };
         write!(
             stream,
-            "HTTP/1.1 {code} x\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{text}",
+            "HTTP/1.1 {code} x\r\n{header}content-type: application/json\r\ncontent-length: {}\r\n\r\n{text}",
             text.len()
         )?;
     }

@@ -10,6 +10,7 @@ use std::fmt::Write;
 use std::sync::Arc;
 use std::time::Duration;
 
+use kube::client::ClientBuilder;
 use kube::config::KubeConfigOptions;
 use kube::{Client, Config};
 use quorate_host::clock;
@@ -18,8 +19,10 @@ use quorate_runtime::{GateErrorKind, GateName, MetricEvent, MetricsSink, printab
 use tokio::runtime::Handle;
 use tokio::sync::Mutex;
 use tokio::task::{JoinHandle, spawn_blocking};
+use tower::util::MapResponseLayer;
 
 use super::proxy;
+use super::retry_after::{LONGEST_WAIT, RetryAfter};
 
 /// How long one request may take, connecting included: twice what Kubernetes promises for a healthy API server.
 pub(super) const REQUEST_LIMIT: Duration = Duration::from_secs(2);
@@ -54,11 +57,17 @@ pub(super) struct ApiClient {
     client: RefCell<Option<(Client, Option<Moment>)>>,
     /// The one attempt to make the next client. It goes on if the request that began it is given up.
     making: Mutex<Option<JoinHandle<Connected>>>,
+    retry_after: RetryAfter,
 }
 
 impl ApiClient {
     pub(super) fn new(report: Arc<dyn MetricsSink>) -> Self {
-        Self { metrics_sink: report, client: RefCell::new(None), making: Mutex::new(None) }
+        Self {
+            metrics_sink: report,
+            client: RefCell::new(None),
+            making: Mutex::new(None),
+            retry_after: RetryAfter::default(),
+        }
     }
 
     pub(super) fn metrics_sink(&self) -> Arc<dyn MetricsSink> {
@@ -83,7 +92,7 @@ impl ApiClient {
     async fn ask_once<T>(&self, request: impl AsyncFn(Client) -> kube::Result<T>) -> Result<T, RequestError> {
         let response = tokio::time::timeout(REQUEST_LIMIT, async {
             let client = self.client().await?;
-            request(client).await.map_err(|error| failure(&error))
+            request(client).await.map_err(|error| failure(&error, self.retry_after.left()))
         });
         let response = response.await.unwrap_or_else(|_| Err(self.late()));
         if let Err(RequestError { kind, .. }) = &response
@@ -127,8 +136,9 @@ impl ApiClient {
         {
             return Ok(client.clone());
         }
-        let runtime = Handle::current();
-        let attempt = making.get_or_insert_with(|| spawn_blocking(move || runtime.block_on(connect())));
+        let (runtime, retry_after) = (Handle::current(), self.retry_after.clone());
+        let attempt =
+            making.get_or_insert_with(|| spawn_blocking(move || runtime.block_on(connect(retry_after))));
         let made = attempt.await;
         *making = None;
         let made = made
@@ -141,7 +151,7 @@ impl ApiClient {
     }
 }
 
-async fn connect() -> Connected {
+async fn connect(retry_after: RetryAfter) -> Connected {
     let has_kubeconfig = std::env::var_os(KUBECONFIG).is_some_and(|path| !path.is_empty());
     let unreadable = |error: &dyn Error| {
         let remedy = if has_kubeconfig {
@@ -162,7 +172,12 @@ async fn connect() -> Connected {
     // kube would retry for minutes, even if that is pointless.
     config.default_retry = false;
     let reads_token = config.auth_info.token_file.is_some();
-    Client::try_from(config).map(|client| (client, reads_token)).map_err(|error| unreadable(&error))
+    let builder = ClientBuilder::try_from(config).map_err(|error| unreadable(&error))?;
+    let noting = MapResponseLayer::new(move |response| {
+        retry_after.note(&response);
+        response
+    });
+    Ok((builder.with_layer(&noting).build(), reads_token))
 }
 
 /// Ignores a proxy of the environment if `NO_PROXY` covers the API server.
@@ -192,7 +207,8 @@ fn check_proxy(config: &mut Config, read: impl Fn(&str) -> Option<String>) -> Re
     Err(RequestError::new(GateErrorKind::Unreachable, text))
 }
 
-fn failure(error: &kube::Error) -> RequestError {
+/// `retry_after`: what is left of the pause that a header asked for.
+fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
     use kube::Error as E;
     match error {
         E::Api(status) => {
@@ -208,6 +224,7 @@ fn failure(error: &kube::Error) -> RequestError {
             let asked = status.details.as_ref().map(|details| details.retry_after_seconds);
             let asked =
                 asked.filter(|&seconds| seconds > 0).map(|seconds| Duration::from_secs(seconds.into()));
+            let asked = asked.max(retry_after).map(|asked| asked.min(LONGEST_WAIT));
             let wait = asked.or((kind == GateErrorKind::Throttled).then_some(THROTTLED_PAUSE));
             RequestError { kind, text: printable(&status.message) + remedy, wait }
         }

@@ -1,0 +1,72 @@
+//! The pause that the API server asks for in the header `Retry-After`.
+//!
+//! An overloaded API server says it only there, next to a body of plain text, and kube drops the headers of errors. So a
+//! layer of the client notes it. It holds for every request that fails before the pause is over.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use hyper::Response;
+use hyper::header::RETRY_AFTER;
+use k8s_openapi::jiff::Timestamp;
+use k8s_openapi::jiff::fmt::rfc2822::DateTimeParser;
+use quorate_host::clock;
+use quorate_proto::Moment;
+
+use super::object::wall_time;
+
+/// Until when the API server wants no retries. Clones are the same.
+#[derive(Clone, Default)]
+pub(super) struct RetryAfter(Arc<Mutex<Option<Moment>>>);
+
+/// An API server asks for seconds. A proxy that asks for hours must not keep routing on a former leader for longer than
+/// the alert `GateFailing` waits.
+pub(super) const LONGEST_WAIT: Duration = Duration::from_mins(5);
+
+impl RetryAfter {
+    pub(super) fn note<B>(&self, response: &Response<B>) {
+        let header = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
+        if let Some(wait) = header.and_then(|text| parse(text, wall_time())) {
+            let end = clock::now().at.plus(wait.min(LONGEST_WAIT));
+            let mut until = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            *until = Some(until.map_or(end, |until| until.latest(end)));
+        }
+    }
+
+    /// What is left of the pause.
+    pub(super) fn left(&self) -> Option<Duration> {
+        let until = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
+        Some(until.observer_elapsed(clock::now().at)).filter(|left| !left.is_zero())
+    }
+}
+
+/// Seconds, or a date (RFC 9110 §10.2.3).
+fn parse(text: &str, now: Timestamp) -> Option<Duration> {
+    let date = || DateTimeParser::new().parse_timestamp(text).ok()?.duration_since(now).try_into().ok();
+    text.parse().ok().map(Duration::from_secs).or_else(date)
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+    use super::*;
+
+    #[test]
+    fn seconds_and_dates_are_read_and_anything_else_asks_for_no_pause() {
+        let seconds = |text| parse(text, "2026-01-02T03:04:05Z".parse().unwrap()).map(|wait| wait.as_secs());
+        assert_eq!((seconds("7"), seconds("Fri, 02 Jan 2026 03:04:35 GMT")), (Some(7), Some(30)));
+        for other in ["", "-1", "1.5", "soon", "Fri, 02 Jan 2026 03:04:00 GMT"] {
+            assert_eq!(seconds(other), None, "{other}");
+        }
+    }
+
+    #[test]
+    fn the_longest_pause_counts_up_to_a_limit() {
+        let retry_after = RetryAfter::default();
+        assert_eq!(retry_after.left(), None);
+        for seconds in [u64::MAX, 1] {
+            retry_after.note(&Response::builder().header(RETRY_AFTER, seconds).body(()).unwrap());
+        }
+        assert!(retry_after.left().is_some_and(|left| left > LONGEST_WAIT / 2 && left <= LONGEST_WAIT));
+    }
+}
