@@ -1,4 +1,4 @@
-# The image: one static binary and nothing else. Build it from the top folder:
+# The image: one static binary and the public certificate authorities. Build it from the top folder:
 #   docker build --file deploy/Dockerfile --tag quorate:0.1.0 .
 FROM docker.io/library/rust:1.95.0-bookworm AS build
 WORKDIR /build
@@ -10,6 +10,7 @@ RUN cc -c -O2 -o /built-in-names.o scripts/built-in-names.c \
 
 FROM scratch
 COPY --from=build /quorate /quorate
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 USER 65532:65532
 EXPOSE 9797
 ENTRYPOINT ["/quorate"]

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Writes the image of Quorate, one static binary and nothing else, after `make static`. Its name is the one that the chart asks for.
+# Writes the image of Quorate, one static binary and the public certificate authorities, after `make static`. Its name is the one
+# that the chart asks for.
 #
-# usage: scripts/image.sh ARCHIVE
+# usage: [CA_BUNDLE=FILE] scripts/image.sh ARCHIVE
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -11,5 +12,13 @@ cd "$(dirname "$0")/.."
 }
 version=$(sed -n 's/^appVersion: "\{0,1\}\([^"]*\)"\{0,1\}$/\1/p' charts/quorate/Chart.yaml)
 mkdir -p "$(dirname "$1")"
+if [ -z "${CA_BUNDLE-}" ]; then
+    # Not this machine's bundle in /etc/ssl, which also has the authorities that somebody added here.
+    CA_BUNDLE=target/static/ca-certificates.crt
+    (LC_ALL=C && awk 1 /usr/share/ca-certificates/mozilla/*.crt) >"$CA_BUNDLE" || {
+        printf "image: Mozilla's authorities are missing: install Debian's ca-certificates, or name a PEM file in CA_BUNDLE\n" >&2
+        exit 1
+    }
+fi
 python3 scripts/image.py --out "$1" --name "docker.io/library/quorate:$version" --entry /quorate --user 65532:65532 \
-    --port 9797/tcp target/static/quorate=/quorate
+    --port 9797/tcp target/static/quorate=/quorate "$CA_BUNDLE=/etc/ssl/certs/ca-certificates.crt"

@@ -50,6 +50,19 @@ for format in oci-archive docker-archive; do
     chroot "$scratch/$format/root" /quorate version
 done
 
+# The program finds the image's authorities: it begins a TLS handshake with a voter, which is a socket that reads one byte.
+ip link set lo up
+python3 - "$scratch/oci-archive/root" <<'END' || die "the program finds no certificate authorities in the image"
+import socket, subprocess, sys
+
+with socket.create_server(("127.0.0.1", 0)) as voter:
+    url = f"a=rediss://127.0.0.1:{voter.getsockname()[1]}"
+    status = ["/quorate", "status", "--election", "orders", "--allow-single-voter", "--voter", url]
+    subprocess.run(["env", "-u", "SSL_CERT_FILE", "-u", "SSL_CERT_DIR", "chroot", sys.argv[1], *status], capture_output=True)
+    voter.settimeout(5)
+    sys.exit(voter.accept()[0].recv(1) != b"\x16")
+END
+
 podman=(podman --root "$scratch/podman" --runroot /run/podman --storage-driver vfs --events-backend none)
 "${podman[@]}" load --quiet --input "$archive"
 "${podman[@]}" image exists "$image" || die "podman has no $image"
