@@ -21,7 +21,7 @@ use super::control::{CandidateControl, ElectionProgress};
 use super::handle::ElectionHandle;
 use super::metrics_sink::MetricsSink;
 use super::resigning::Resigner;
-use super::steering::Switcher;
+use super::steering::{CandidateStatus, Roster, Switcher};
 use super::verify::Verifier;
 
 /// How long a candidate stays away from an election of a set that it resigned, as a part of the ttl: long enough for
@@ -82,6 +82,8 @@ struct DirectoryState {
     is_unhealthy: AtomicBool,
     /// The set has no names. Without that, `entries` is empty only until its elections have joined.
     has_no_names: AtomicBool,
+    /// The candidates of the election or set, as the voters listed them last.
+    roster: watch::Sender<Roster>,
 }
 
 impl Directory {
@@ -99,6 +101,7 @@ impl Directory {
                 away_until_boot_ns,
                 is_unhealthy: AtomicBool::new(false),
                 has_no_names: AtomicBool::new(false),
+                roster: watch::Sender::default(),
             }),
         }
     }
@@ -177,6 +180,16 @@ impl Directory {
 
     pub(super) fn set_has_no_names(&self, has_no_names: bool) {
         self.shared.has_no_names.store(has_no_names, Ordering::Relaxed);
+    }
+
+    /// The candidates that have announced themselves and have not expired at `now`, this one included.
+    #[must_use]
+    pub fn candidates(&self, now: Moment) -> Vec<CandidateStatus> {
+        self.shared.roster.borrow().present(now).cloned().collect()
+    }
+
+    pub(super) fn set_roster(&self, roster: Roster) {
+        self.shared.roster.send_replace(roster);
     }
 
     /// All elections that there are now, by name.

@@ -171,6 +171,9 @@ pub struct Transition {
     pub term: Option<Term>,
     /// Why.
     pub reason: Option<&'static str>,
+    /// For `leader-changed`: the identity of the new leader, if there is one and it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leader: Option<String>,
 }
 
 /// Unix microseconds as people read them: RFC 3339 with milliseconds.

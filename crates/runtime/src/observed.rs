@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_proto::{Ballot, LeaseKey, Moment, Now, Standing, Term, VoterIndex, VoterView, observer_wait};
 
 use super::claim::Claim;
-use super::events::{Leader, Transition, rfc3339};
+use super::events::{ElectionEventKind, Leader, Transition, rfc3339};
 use super::handle::OperatorState;
 use super::status::{ForeignKey, InertReason, Phase, StandingWord, VoterStatus};
 use super::waiting::Wait;
@@ -187,7 +187,11 @@ impl Observations {
         if self.transitions.len() == TRANSITIONS_KEPT {
             self.transitions.pop_front();
         }
-        self.transitions.push_back(Transition { at: rfc3339(now.wall_us), event, term, reason });
+        let observed = self.observed.as_ref().map(|observed| &observed.leader);
+        let leader = observed
+            .filter(|leader| event == ElectionEventKind::LeaderChanged.word() && Some(leader.term) == term)
+            .and_then(|leader| leader.identity.clone());
+        self.transitions.push_back(Transition { at: rfc3339(now.wall_us), event, term, reason, leader });
     }
 
     /// The last round trip of each voter that counts.

@@ -13,7 +13,7 @@ use crate::http::browser::Browser;
 /// Of a phone, a tablet and a desk.
 const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
-const LARGEST: u64 = 12 * 1024;
+const LARGEST: u64 = 16 * 1024;
 
 fn open(agent: &Agent) -> Browser {
     Browser::open(&format!("http://{}/", agent.address))
@@ -41,7 +41,14 @@ fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_
     }
     let term = two.status()["leader"]["term"].to_string();
     assert!(page.text().contains(&term));
+    page.shows("leader-changed\tto one");
+    page.shows("one\tleads");
+    page.shows("two (this one)\tstandby");
     assert_eq!(one.end().0, Some(0));
+    page.shows("two (this one)\tleads");
+    eventually("the candidate that ended is not listed", || {
+        page.value("document.querySelectorAll('#candidates tbody tr').length") == 1
+    });
     page.shows("two leads");
     assert!(page.text().contains("as two sees it, the leader"), "{}", page.text());
     let loaded = page.value(LOADED);
@@ -60,6 +67,37 @@ fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_
         json!([{"identity": "three", "from": since, "endedBefore": since, "ended": "expired"}]);
     page.value(&format!("show({status})"));
     assert!(page.text().contains(" or earlier"), "{}", page.text());
+    assert_history_has_one_line_per_row(&mut page, status);
+}
+
+/// With the names of real pods, of today and of another day.
+fn assert_history_has_one_line_per_row(page: &mut Browser, mut status: Value) {
+    const POD: &str = "billing-reconciler-7c9f8d6b5d-x2x4v";
+    const LINES: &str = "[...document.querySelectorAll('#history tbody :is(th, td)')].map((cell) => {
+      const text = document.createRange();
+      text.selectNodeContents(cell);
+      return new Set([...text.getClientRects()].map((line) => line.top)).size;
+    }).reduce((most, lines) => Math.max(most, lines))";
+    let led = |at: &Value| {
+        json!({"identity": POD, "cluster": "eu-west", "term": 1_798_292_754_818_u64, "from": at, "to": at,
+            "ended": "switchover", "by": "ada@workstation"})
+    };
+    status["history"] = json!([led(&json!("2024-11-28T22:44:44.000Z")), led(&status["since"])]);
+    status["lastTransitions"] =
+        json!([{"at": status["since"], "event": "leader-changed", "term": 1, "leader": POD}]);
+    status["candidates"] = json!([{"identity": POD, "address": "10.244.1.17:9797", "priority": 0, "unable": "its worker is not healthy"},
+        {"identity": "two", "address": "10.244.2.9:9797", "priority": 100}]);
+    page.value(&format!("show({status})"));
+    fits(page, "pods");
+    for width in [768, 1280] {
+        page.resize(width, "light");
+        assert_eq!(page.value(LINES), 1, "{width}");
+    }
+    assert_eq!(
+        page.value("find('history').scrollWidth - find('history').clientWidth"),
+        0,
+        "a desk shows all of it"
+    );
 }
 
 #[test]
@@ -142,6 +180,7 @@ fn a_row_of_many_elections_leads_to_the_page_of_its_election() {
     let agent = Launch::new("orders-1", voters.urls(), TTL).election("a&b #{0..2}").start();
     let mut page = open(&agent);
     page.shows("which leads 3 of 3");
+    page.shows("orders-1 (this one)\tleads 3 of 3");
     let link = page.value("document.querySelector('#elections tbody a').href");
     drop(page);
     let mut page = Browser::open(link.as_str().unwrap());

@@ -12,7 +12,9 @@ use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use axum::{Json, Router};
 use quorate_host::clock;
 use quorate_proto::Term;
+use quorate_runtime::steering::CandidateStatus;
 use quorate_runtime::{ElectionHandle, InertReason, Phase, SetStatus};
+use serde::Serialize;
 
 use super::choice::{ErrorResponse, parameter};
 use super::{Endpoints, Readiness, resign, root, switchover, watch};
@@ -215,15 +217,40 @@ async fn leaderz(
     Ok((headers, text_response(code, sentence)).into_response())
 }
 
+/// The status of an election or a set, and who takes part in it.
+#[derive(Serialize)]
+struct Status<T> {
+    #[serde(flatten)]
+    own: T,
+    candidates: Vec<Candidate>,
+}
+
+/// With the fields that `quorate status` shows.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
+struct Candidate {
+    identity: String,
+    address: Option<String>,
+    priority: u16,
+    unable: Option<String>,
+}
+
 async fn status(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
     let (query, now) = (query.as_deref(), clock::now());
+    let describe = |CandidateStatus { identity, address, priority, unable, .. }| Candidate {
+        identity,
+        address,
+        priority,
+        unable,
+    };
+    let mut candidates: Vec<_> = endpoints.directory.candidates(now.at).into_iter().map(describe).collect();
+    candidates.sort();
     let document = if endpoints.is_about_set(query) {
-        Json(SetStatus::new(&endpoints.directory, now)).into_response()
+        Json(Status { own: SetStatus::new(&endpoints.directory, now), candidates }).into_response()
     } else {
-        Json(endpoints.one(query)?.handle.snapshot(now)).into_response()
+        Json(Status { own: endpoints.one(query)?.handle.snapshot(now), candidates }).into_response()
     };
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
 }

@@ -301,6 +301,7 @@ impl Steering {
             self.requests.learn(now, notes);
         }
         self.roster.learn(now, &read.candidates);
+        self.directory.set_roster(self.roster.clone());
         let is_informed = read.responses() >= self.note_store.borrow().quorum();
         self.uninformed_until.take_if(|until| is_informed || until.is_at_or_before(now));
         is_informed

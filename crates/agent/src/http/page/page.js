@@ -46,9 +46,11 @@ const list = (facts) => {
   });
 };
 
-const time = (text) => new Date(text).toLocaleString([], {
-  year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: '2-digit', second: '2-digit', timeZoneName: 'short',
-});
+// In the browser's time zone, and with the date only if it is not today.
+const time = (text) => {
+  const at = new Date(text);
+  return at.toDateString() === new Date().toDateString() ? at.toLocaleTimeString() : at.toLocaleString();
+};
 // "shard-2" comes before "shard-10".
 const order = new Intl.Collator(undefined, { numeric: true });
 const called = (leader) => leader.identity ?? 'a candidate without a name';
@@ -83,6 +85,26 @@ const showPause = (pause) => {
   put(find('pause'), pause ? `Paused by ${pause.by} until ${time(pause.until)}${why}` : '');
 };
 
+// `leading` says what a candidate leads, if anything.
+const showCandidates = ({ identity, candidates = [] }, leading) => {
+  const sorted = [...candidates].sort((a, b) => order.compare(a.identity, b.identity));
+  fill('candidates', sorted.map((one) => {
+    const role = leading(one.identity);
+    const trouble = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
+    return [
+      [one.identity === identity ? `${identity} (this one)` : one.identity, 'name'],
+      one.unable ? [trouble, 'bad'] : [role || 'standby', role ? 'good' : ''],
+      one.address ?? '',
+      String(one.priority),
+    ];
+  }));
+};
+
+const detail = (change) => {
+  if (change.event !== 'leader-changed') return change.reason ?? '';
+  return [`to ${change.term == null ? 'nobody' : called({ identity: change.leader })}`, 'name'];
+};
+
 // One election.
 const showOne = (status) => {
   const { leader, voter: voters } = status;
@@ -103,6 +125,7 @@ const showOne = (status) => {
   ] : []);
   find('lease').hidden = !leader;
   find('lease').value = left / status.ttlMs;
+  showCandidates(status, (identity) => (identity === leader?.identity ? 'leads' : ''));
   fill('voters', voters.map((voter) => [
     [voter.name, 'name'],
     holder(voter, leader),
@@ -119,13 +142,14 @@ const showOne = (status) => {
   fill('changes', [...status.lastTransitions].reverse().map((change) => [
     time(change.at),
     change.event,
-    change.reason ?? '',
+    detail(change),
     String(change.term ?? ''),
   ]));
 };
 
 // All elections of a process that takes part in several.
-const showSet = ({ identity, elections }) => {
+const showSet = (status) => {
+  const { identity, elections } = status;
   const led = elections.filter((election) => election.role === 'leader').length;
   const paused = elections.filter((election) => election.phase === 'paused').length;
   const without = elections.filter((election) => !election.leader && election.phase !== 'paused').length;
@@ -137,6 +161,10 @@ const showSet = ({ identity, elections }) => {
   list([]);
   find('lease').hidden = true;
   ['voters', 'history', 'changes'].forEach((id) => fill(id, []));
+  showCandidates(status, (name) => {
+    const share = elections.filter((election) => election.leader?.identity === name).length;
+    return share ? `leads ${share} of ${elections.length}` : '';
+  });
   const wanted = find('filter').value.toLowerCase();
   const texts = ({ election, leader, phase }) => [election, leader ? whole(leader) : 'nobody', phase];
   const found = elections.filter((one) => texts(one).some((text) => text.toLowerCase().includes(wanted)));
