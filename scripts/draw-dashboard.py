@@ -1,7 +1,7 @@
 """Draws a Grafana dashboard from a real Prometheus, so that its panels can be looked at without a Grafana.
 
-Knows what the dashboard uses: rows, stats with thresholds, time series with the units s, ops and none. The rates take four
-scrapes, as Grafana's $__rate_interval does.
+Knows what the dashboard uses: rows, stats with thresholds, state timelines, time series with the units s, ops and none, and
+a dashed line for a threshold. The rates take four scrapes, as Grafana's $__rate_interval does.
 
 usage: draw-dashboard.py DASHBOARD.json URL SCRAPE_INTERVAL SECONDS PICTURE.png
 """
@@ -106,7 +106,29 @@ def ticks(defaults, series):
     return [step * (first + index) for index in range(math.ceil(high / step - first) + 1)] if high > low else [low, low + 1]
 
 
-def draw_lines(image, box, panel, series, span):
+def draw_times(draw, left, right, bottom, span):
+    for step in range(4):
+        at = time.strftime("%H:%M:%S", time.gmtime(span[0] + (span[1] - span[0]) * step / 3))
+        anchor = "lm" if step == 0 else "rm" if step == 3 else "mm"
+        draw.text((left + (right - left) * step / 3, bottom + 9), at, fill=FAINT, font=font(10), anchor=anchor)
+
+
+def draw_timeline(draw, box, series, span):
+    """A row for each series, filled where it has points."""
+    left = box[0] + 16 + max(draw.textlength(name, font(11)) for name, _ in series)
+    top, right, bottom = box[1] + 4, box[2] - 8, box[3] - 20
+    across = lambda at: min(right, left + (at - span[0]) / (span[1] - span[0]) * (right - left))  # noqa: E731
+    height = (bottom - top) / len(series)
+    for index, (name, points) in enumerate(series):
+        middle = top + (index + 0.5) * height
+        draw.text((left - 8, middle), name, fill=TEXT, font=font(11), anchor="rm")
+        for run in runs(points):
+            bar = (across(run[0][0]), middle - 0.4 * height, across(run[-1][0] + 1), middle + 0.4 * height)
+            draw.rectangle(bar, fill=SERIES[0])
+    draw_times(draw, left, right, bottom, span)
+
+
+def draw_lines(image, box, panel, series, span, dashed):
     draw = ImageDraw.Draw(image, "RGBA")
     left, top, right, bottom = box[0] + 52, box[1] + 4, box[2] - 8, box[3] - 36
     defaults = panel["fieldConfig"]["defaults"]
@@ -118,12 +140,13 @@ def draw_lines(image, box, panel, series, span):
     for value in marks:
         draw.line((left, up(value), right, up(value)), fill=GRID)
         draw.text((left - 6, up(value)), shown(value, defaults["unit"]), fill=FAINT, font=font(10), anchor="rm")
-    for step in range(4):
-        at = span[0] + (span[1] - span[0]) * step / 3
-        anchor = "lm" if step == 0 else "rm" if step == 3 else "mm"
-        draw.text((across(at), bottom + 9), time.strftime("%H:%M:%S", time.gmtime(at)), fill=FAINT, font=font(10), anchor=anchor)
-    for index, (_, points) in enumerate(series):
-        line = SERIES[index % len(SERIES)]
+    draw_times(draw, left, right, bottom, span)
+    colours = [NAMED["red"] if name in dashed else SERIES[index % len(SERIES)] for index, (name, _) in enumerate(series)]
+    for line, (name, points) in zip(colours, series):
+        if name in dashed:
+            for at, value in points:
+                draw.line((across(at), up(value), across(at + 0.5), up(value)), fill=line, width=2)
+            continue
         for run in runs(points):
             corners = path(run, custom.get("lineInterpolation") == "stepAfter")
             places = [(across(at), up(value)) for at, value in corners]
@@ -133,7 +156,7 @@ def draw_lines(image, box, panel, series, span):
             opacity = f"{custom.get('fillOpacity', 0) * 255 // 100:02x}"
             draw.polygon([*places, (places[-1][0], bottom), (places[0][0], bottom)], fill=line + opacity)
             draw.line(places, fill=line, width=2)
-    names(draw, (left, bottom + 26, right), series)
+    names(draw, (left, bottom + 26, right), series, colours)
 
 
 def runs(points):
@@ -157,14 +180,14 @@ def path(run, is_stepped):
     return corners
 
 
-def names(draw, line, series):
+def names(draw, line, series, colours):
     at, middle, right = line
-    for index, (name, _) in enumerate(series):
+    for colour, (name, _) in zip(colours, series):
         width = draw.textlength(name, font(11)) + 26
         if at + width > right:
             draw.text((at, middle), "…", fill=FAINT, font=font(11), anchor="lm")
             return
-        draw.rectangle((at, middle - 2, at + 12, middle + 1), fill=SERIES[index % len(SERIES)])
+        draw.rectangle((at, middle - 2, at + 12, middle + 1), fill=colour)
         draw.text((at + 16, middle), name, fill=TEXT, font=font(11), anchor="lm")
         at += width
 
@@ -181,14 +204,19 @@ def draw_panel(image, panel, prometheus):
     title = panel["title"]
     assert draw.textlength(title, font(13)) < right - left - 16, f"the title does not fit: {title}"
     draw.text((left + 8, top + 13), title, fill=TEXT, font=font(13), anchor="lm")
-    series = [one for target in panel["targets"] for one in prometheus.series(target) if one[1]]
+    found = {target["refId"]: [one for one in prometheus.series(target) if one[1]] for target in panel["targets"]}
+    series, span = [one for some in found.values() for one in some], (prometheus.begin, prometheus.end)
     box = (left + 1, top + 26, right - 1, bottom - 1)
     if not series:
         draw.text(((left + right) / 2, (top + bottom) / 2), "No data", fill=FAINT, font=font(16), anchor="mm")
     elif panel["type"] == "stat":
         draw_stat(draw, box, panel, series)
+    elif panel["type"] == "state-timeline":
+        draw_timeline(draw, box, series, span)
     else:
-        draw_lines(image, box, panel, series, (prometheus.begin, prometheus.end))
+        # The dashboard overrides the style of thresholds only.
+        dashed = {name for one in panel["fieldConfig"]["overrides"] for name, _ in found[one["matcher"]["options"]]}
+        draw_lines(image, box, panel, series, span, dashed)
 
 
 def main():

@@ -74,6 +74,18 @@ impl Workload {
         self
     }
 
+    /// Runs of a `CronJob`, each scraped once.
+    fn scheduled(mut self, runs: usize) -> Self {
+        for run in 0..runs {
+            self.add(0);
+            self.pods[0].name = format!("{}-{}-x2k9q", self.election, 29_971_200 + run);
+            self.scrape();
+            self.delete(0);
+            self.scrape();
+        }
+        self
+    }
+
     /// `kubectl delete pod` for the leader of the first election, once per scrape.
     fn leader_deleted(mut self, times: usize) -> Self {
         for _ in 0..times {
@@ -121,7 +133,9 @@ impl Workload {
     /// Returns how many elections the pod at this address had led.
     fn hand_over(&mut self, address: usize) -> usize {
         let led: Vec<_> = (0..self.leaders.len()).filter(|&one| self.leaders[one].0 == address).collect();
-        led.iter().for_each(|&election| self.elect(election, 0));
+        for &election in &led {
+            self.elect(election, 0);
+        }
         led.len()
     }
 
@@ -293,6 +307,10 @@ fn each_injected_deployment_churns_by_itself() {
         of("mail").rolled_out(),
         of("reports").leader_killed(2),
         of("search").leader_killed(2),
+        Workload::deployment("cleanup").scheduled(8),
     ];
-    assert_all(&INJECTED, &[case("four Deployments", workloads, 2, &[r#"{election="billing"}"#])]);
+    assert_all(
+        &INJECTED,
+        &[case("four Deployments and a CronJob", workloads, 2, &[r#"{election="billing"}"#])],
+    );
 }

@@ -6,7 +6,7 @@ use std::fs;
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::alerts::{exported, series};
+use super::alerts::{exported, recorded, series};
 use super::harness::{chart, object, objects, rendered_with, tool, values};
 
 fn dashboard() -> Value {
@@ -44,12 +44,14 @@ fn promtool_parses_every_query() {
 
 #[test]
 fn every_series_of_a_panel_exists() {
-    let exported = exported();
+    let exported = &exported() | &recorded();
     let named: BTreeSet<_> =
         expressions(&dashboard()).iter().flat_map(|expression| series(expression)).collect();
     let absent: Vec<_> = named.difference(&exported).collect();
     assert!(absent.is_empty(), "{absent:?}");
     assert!(named.len() > 20, "{named:?}");
+    assert!(recorded().is_subset(&named), "the figure of the churn alert, and its threshold");
+    assert!(named.contains("quorate_worker_failures_total"));
 }
 
 #[test]

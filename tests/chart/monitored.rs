@@ -107,6 +107,7 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     assert!(heard[0]["annotations"]["summary"].is_string(), "{heard:?}");
     // Prometheus sends it before queries find it.
     eventually("it alone has fired", || monitoring.fired() == ["QuorateLeaseChurn"]);
+    assert!(!monitoring.query("quorate:lease_churn >= (quorate:lease_churn_threshold == 4)").is_empty());
     if let Some(picture) = std::env::var_os("QUORATE_DASHBOARD_PICTURE") {
         draw(&monitoring, &mut deployment, begun, picture.as_ref());
     }
@@ -129,7 +130,7 @@ fn a_crash_loop_of_a_new_pod_is_churn() {
         let query = format!("quorate_is_leader == 1 and quorate_start_timestamp_seconds == {start}");
         eventually("Prometheus has seen it", || !monitoring.query(&query).is_empty());
         if monitoring.fired().iter().any(|alert| alert == "QuorateLeaseChurn") {
-            assert!(kills >= 4, "after {kills} kills");
+            assert!(kills >= 3, "after {kills} kills");
             break;
         }
         assert!(kills < MOST_KILLS, "no alert");

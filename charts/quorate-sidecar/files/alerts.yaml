@@ -138,8 +138,8 @@
       sum by (namespace, election, result) (
         $increase(quorate_elections_total{$scope,result="won"}[$window])
       )
-    # The pods of a Deployment have their ReplicaSet in their names: all but those of the newest pod's count as replaced. Of other
-    # workloads, the pods that are gone do, but no more than ran at one time.
+    # The pods of a Deployment have their ReplicaSet in their names: all but those of the newest pod's count as replaced. So do
+    # the earlier runs of a CronJob. Of other workloads, the pods that are gone do, but no more than ran at one time.
     replaced: |
       count by (namespace, election) (
           $ofDeployment
@@ -159,12 +159,12 @@
         $gone
       )
     gone: |
-      last_over_time(quorate_start_timestamp_seconds{$scope,pod!~".+-[4-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer])
+      last_over_time(quorate_start_timestamp_seconds{$scope,pod!~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer])
         unless
       quorate_start_timestamp_seconds{$scope}
     ofDeployment: |
       label_replace(
-        last_over_time(quorate_start_timestamp_seconds{$scope,pod=~".+-[4-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer]),
+        last_over_time(quorate_start_timestamp_seconds{$scope,pod=~".+-[0-9bcdf]{5,10}-[a-z0-9]{5}"}[$longer]),
         "replica_set", "$1", "pod", "(.+)-.+"
       )
   several:
@@ -337,6 +337,6 @@
     # Their elections are not known here, and there may be none. So this looks for workloads whose pods exist and do not respond.
     expr: |
       max by (namespace, workload) (
-        label_replace(up{$scope}, "workload", "$1", "pod", "(.+?)(-[4-9bcdf]{5,10})?(-[a-z0-9]+)?")
+        label_replace(up{$scope}, "workload", "$1", "pod", "(.+?)(-[0-9bcdf]{5,10})?(-[a-z0-9]+)?")
       ) == 0
     description: No pod of {{ $labels.namespace }}/{{ $labels.workload }} can be scraped, so no other alert can fire for its election.

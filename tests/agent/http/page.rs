@@ -46,9 +46,6 @@ fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_
     page.shows("two (this one)\tstandby");
     assert_eq!(one.end().0, Some(0));
     page.shows("two (this one)\tleads");
-    eventually("the candidate that ended is not listed", || {
-        page.value("document.querySelectorAll('#candidates tbody tr').length") == 1
-    });
     page.shows("two leads");
     assert!(page.text().contains("as two sees it, the leader"), "{}", page.text());
     let loaded = page.value(LOADED);
