@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{Agent, boot, count, eventually, is_held, lines,
 use crate::TTL;
 use crate::freezer::Freezer;
 use crate::freezer::Version::{V1, V2};
-use crate::harness::{DRAIN, FAMILY, Stage, beater, elector, send, shelters};
+use crate::harness::{DRAIN, FAMILY, Process, Stage, beater, elector, send, shelters};
 
 /// Writes down that it started, and runs for ever.
 const NODE: &str = "echo $$ >> node.$QUORATE_IDENTITY; exec sleep 1000";
@@ -180,7 +180,11 @@ fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
 fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one() {
     let stage = Stage::new(TTL);
     let (one, two) = (start(&stage, "one", &[], DEMOTE, NODE), start(&stage, "two", &[], DEMOTE, NODE));
-    let end_of = |identity: &str| send(stage.work(identity)[0].pid, Signal::SIGKILL);
+    // While a process replaces its program, its environment cannot be read.
+    let end_of = |identity: &str| {
+        let kill = |process: &Process| send(process.pid, Signal::SIGKILL);
+        eventually("its command is found", || stage.work(identity).first().map(kill).is_some());
+    };
     eventually("both run", || starts(&stage, "one") == 1 && starts(&stage, "two") == 1);
     eventually("one is promoted", || promoted(&stage, "one").or(promoted(&stage, "two")).is_some());
     let (leader, standby) = if one.leads() { (&one, &two) } else { (&two, &one) };
