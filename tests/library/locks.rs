@@ -77,6 +77,25 @@ fn one_try_takes_a_free_lock_also_from_afar() {
     });
 }
 
+/// The process may end as soon as the release returns, and what it has not sent by then is lost.
+#[test]
+fn a_release_does_not_count_on_a_voter_that_another_holds() {
+    const TTL: Duration = Duration::from_mins(2);
+    let servers = Servers::experienced(3, TTL);
+    let links: Vec<_> = servers.servers.iter().map(|server| Forwarder::to(server.port())).collect();
+    let lease = "quorate:{orders}:lease";
+    servers.servers[2].command(&["SET", lease, "another"]).unwrap();
+    block_on(async {
+        let voters = Voters::new(LETTERS.into_iter().zip(links.iter().map(Forwarder::url))).unwrap();
+        let lock = taken(voters.lock("orders").ttl(TTL)).await;
+        // By now it has seen the third voter.
+        tokio::time::sleep(Duration::from_millis(200)).await;
+        links[1].delay(Duration::from_millis(300));
+        lock.release().await;
+        assert_eq!(servers.servers[1].command(&["EXISTS", lease]).unwrap(), "0");
+    });
+}
+
 /// How many have subscribed to be told of releases.
 fn listeners(server: &LocalServer) -> usize {
     let channels = server.command(&["PUBSUB", "CHANNELS", "*:hint"]).unwrap();

@@ -39,11 +39,6 @@ impl Releasing {
             self.heard.push(voter);
         }
     }
-
-    /// How many voters may still be held.
-    fn missing(&self) -> usize {
-        self.asked.len() - self.heard.len()
-    }
 }
 
 /// Whether this voter can grant the lease as soon as this ballot is released, according to its last observation.
@@ -76,7 +71,14 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     pub(super) fn note_release(&mut self, answered: &CompletedRequest) {
         let Some(releasing) = &mut self.releasing else { return };
         releasing.note(answered);
-        let (term, free) = (releasing.term, self.handle.candidate_info().voters.len() - releasing.missing());
+        // Another holder may have been left at a voter, because its process ended before all its releases were sent.
+        let is_spare = |voter: &VoterIndex| {
+            let shown = self.core.voter(*voter).observation;
+            !releasing.asked.contains(voter)
+                && shown.is_some_and(|shown| can_vote_without(releasing.ballot, &shown))
+        };
+        let spare = (0..self.handle.candidate_info().voters.len()).filter(is_spare).count();
+        let (term, free) = (releasing.term, releasing.heard.len() + spare);
         if free >= self.handle.candidate_info().quorum() {
             self.progress
                 .send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
