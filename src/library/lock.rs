@@ -116,8 +116,8 @@ impl LockBuilder {
     }
 
     /// Takes the lock, and waits while somebody else has it. Those who wait take turns, in the order of their
-    /// arrival; tasks of one program share one place in that queue. It logs a warning if it waits for voters that have just been started or for a
-    /// holder that may have crashed, or without a limit for voters that do not respond.
+    /// arrival; tasks of one program share one place in that queue. It logs a warning if it waits for voters that have
+    /// just been started or for a holder that may have crashed, or without a limit for voters that do not respond.
     ///
     /// Dropping the future gives up; what it had taken by then is released.
     ///
