@@ -7,6 +7,7 @@
 mod documented;
 mod faults;
 mod gates;
+mod injected;
 mod installed;
 mod kubernetes;
 mod lifecycle;
@@ -14,6 +15,7 @@ mod modes;
 mod nodes;
 mod onlookers;
 mod ours;
+mod prometheus;
 mod release;
 mod rollouts;
 mod several;

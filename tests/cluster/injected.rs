@@ -1,0 +1,198 @@
+//! `quorate inject` on real pods: the beginning of docs/kubernetes.md word for word, and the other kinds and modes.
+
+use std::collections::BTreeSet;
+
+use serde_json::{Value, json};
+
+use super::documented::{Terminal, block_with};
+use super::kubernetes::{PATIENT, Space, eventually, is_ready, name};
+use super::prometheus::{self, Listening, Prometheus};
+use super::work::with_voters;
+
+const BILLING: &str = "app=billing";
+const CHURN: &str = "QuorateLeaseChurn";
+
+/// What the pods of billing.yaml have reported to the sink, in the order of arrival: term and pod.
+struct Acts<'a>(&'a Space);
+
+impl Acts<'_> {
+    fn start(space: &Space) -> Acts<'_> {
+        let objects = include_str!("voters.yaml").split("---\n");
+        space
+            .apply(&objects.filter(|object| object.contains("name: sink")).collect::<Vec<_>>().join("---\n"));
+        space.said(&["wait", "pod/sink", "--for=condition=Ready", "--timeout=3m"]);
+        Acts(space)
+    }
+
+    fn all(&self) -> Vec<(u64, String)> {
+        let listed = self.0.said(&["exec", "sink", "--", "redis-cli", "lrange", "acts", "0", "-1"]);
+        let acts = listed.lines().filter_map(|line| line.split_once(' '));
+        acts.map(|(term, pod)| (term.parse().unwrap(), pod.to_owned())).collect()
+    }
+
+    fn forget(&self) {
+        self.0.said(&["exec", "sink", "--", "redis-cli", "del", "acts"]);
+    }
+
+    fn until_three_act_without_a_term(&self) {
+        eventually("all three pods work", PATIENT, || {
+            self.all().into_iter().filter(|(term, _)| *term == 0).collect::<BTreeSet<_>>().len() == 3
+        });
+    }
+
+    /// The latest one, once its term is above this one.
+    fn after(&self, former: u64) -> (u64, String) {
+        let mut last = None;
+        eventually("the next leader acts", PATIENT, || {
+            last = self.all().pop().filter(|(term, _)| *term > former);
+            last.is_some()
+        });
+        last.unwrap()
+    }
+
+    /// Kills the worker that acts, or the candidate that is its parent, and waits for the next one.
+    fn kill(&self, whom: &str) {
+        let (term, pod) = self.after(0);
+        let line = format!("kill -KILL $(cat /tmp/{whom})");
+        // The container may end before kubectl has the exit code.
+        drop(
+            self.0.kubectl(&["exec", &pod, "--container=billing", "--", "sh", "-c", &line]).output().unwrap(),
+        );
+        self.after(term);
+    }
+}
+
+fn until_old_pods_are_gone(space: &Space, selector: &str) {
+    eventually("the old pods are gone", PATIENT, || {
+        let pods = space.get(&["pods", "--selector", selector]);
+        pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null())
+    });
+}
+
+#[test]
+fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
+    let space = Space::new("singleton");
+    let (terminal, acts) = (Terminal::new(&space), Acts::start(&space));
+    prometheus::define_kinds(&space);
+    terminal.run(&format!(
+        "kubectl label namespace {} pod-security.kubernetes.io/enforce=restricted",
+        space.name
+    ));
+    // Not by `apply`, which then does not know the fields that it must remove.
+    terminal.run("kubectl create -f tests/cluster/billing.yaml");
+    acts.until_three_act_without_a_term();
+    let template = || space.get(&["deployment/billing"])["spec"]["template"].clone();
+    let original = template();
+
+    terminal.follow("quorate inject --release leader |");
+    until_old_pods_are_gone(&space, BILLING);
+    acts.forget();
+    terminal.follow("prometheusRule.enabled=true");
+    let prometheus = Prometheus::start(&space, "leader-quorate", "leader-quorate-injected");
+    let until_scraped = || {
+        let pods: BTreeSet<String> = space.pods(BILLING).iter().map(name).collect();
+        eventually("the pods are scraped", PATIENT, || {
+            let series = prometheus.query("quorate_is_leader");
+            pods == series.iter().map(|one| one["metric"]["pod"].as_str().unwrap().to_owned()).collect()
+        });
+    };
+    until_scraped();
+
+    // The local port comes from the kernel.
+    let forward = block_with("port-forward deploy/billing").replace(" 9797\n", " :9797");
+    let page = Listening::start(&mut terminal.command(&format!("exec {forward}"))).get("/");
+    assert!(page.is_some_and(|page| page.contains("<html")));
+
+    terminal.run("kubectl rollout restart deployment/billing && kubectl rollout status deployment/billing");
+    until_old_pods_are_gone(&space, BILLING);
+    prometheus.discover();
+    until_scraped();
+    for pod in space.pods(BILLING) {
+        assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "no probe kills a standby");
+    }
+    assert_eq!(prometheus.firing(CHURN), None, "an installation and a rollout are no churn");
+
+    acts.kill("worker");
+    let mut kills = 0;
+    while prometheus.firing(CHURN).is_none() {
+        kills += 1;
+        assert!(kills <= 10, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
+        acts.kill("parent");
+    }
+    assert_eq!(prometheus.firing(CHURN).unwrap()["election"], format!("{}/deployment/billing", space.name));
+
+    let mut turns = acts.all();
+    turns.dedup();
+    println!("measured: {} leaders; the alert fired after {kills} of them were killed", turns.len());
+    assert!(turns[0].0 > 0 && turns.is_sorted_by(|one, next| one.0 < next.0), "two acted at once: {turns:?}");
+
+    terminal.follow("inject --remove");
+    acts.until_three_act_without_a_term();
+    let mut restored = template();
+    let annotations = restored["metadata"].as_object_mut().unwrap().remove("annotations").unwrap();
+    assert_eq!(
+        annotations.as_object().unwrap().keys().collect::<Vec<_>>(),
+        ["kubectl.kubernetes.io/restartedAt"]
+    );
+    assert_eq!(restored, original);
+}
+
+const OWN_VOTERS: &str = "--voter a=redis://voter-0.voters --voter b=redis://voter-1.voters \
+                          --voter c=redis://voter-2.voters --options '--preset fast'";
+
+/// Its pods sleep, or end at once if they are of a Job.
+fn workload(kind: &str, name: &str) -> Value {
+    let is_job = kind == "Job";
+    let container = json!({"name": "work", "image": "quorate.test/redis:7.0", "command": ["sleep", if is_job { "0" } else { "inf" }]});
+    let pod = json!({"containers": [container], "terminationGracePeriodSeconds": 2, "restartPolicy": if is_job { "Never" } else { "Always" }});
+    let mut spec = json!({"template": {"metadata": {"labels": {"app": name}}, "spec": pod}});
+    if !is_job {
+        spec["selector"] = json!({"matchLabels": {"app": name}});
+    }
+    if ["Deployment", "StatefulSet"].contains(&kind) {
+        spec["replicas"] = 2.into();
+    }
+    json!({"apiVersion": if is_job { "batch/v1" } else { "apps/v1" }, "kind": kind, "metadata": {"name": name}, "spec": spec})
+}
+
+#[test]
+fn jobs_complete_and_with_one_ready_pod_rollouts_of_all_kinds_end() {
+    let space = with_voters("kinds");
+    let terminal = Terminal::new(&space);
+    let inject = |from: &str, flags: &str| {
+        terminal.run(&format!("{from} | quorate inject {OWN_VOTERS} {flags} | kubectl apply -f -"))
+    };
+    for mode in ["exec", "sidecar"] {
+        inject(&format!("echo '{}'", workload("Job", mode)), &format!("--mode {mode}"));
+    }
+    let [deployment, daemons, set] =
+        ["Deployment", "DaemonSet", "StatefulSet"].map(|kind| workload(kind, &kind.to_lowercase()));
+    inject(&format!("echo '{deployment} {daemons} {set}'"), "--readiness leader");
+    let until_one_is_ready = |is_sidecar: bool| {
+        for app in ["deployment", "daemonset", "statefulset"] {
+            eventually(&format!("{app}: two new pods, of which one is Ready"), PATIENT, || {
+                let pods = space.pods(&format!("app={app}"));
+                let is_new = |pod: &Value| {
+                    (pod["spec"]["initContainers"][0]["restartPolicy"] == "Always") == is_sidecar
+                };
+                pods.len() == 2
+                    && pods.iter().all(is_new)
+                    && pods.iter().filter(|pod| is_ready(pod)).count() == 1
+            });
+        }
+    };
+    until_one_is_ready(false);
+    terminal.run("kubectl wait job/exec job/sidecar --for=condition=Complete --timeout=3m");
+
+    let live = "kubectl get deployment/deployment daemonset/daemonset statefulset/statefulset -o yaml";
+    let specs = || terminal.run(&live.replace("yaml", "jsonpath='{.items[*].spec}'"));
+    inject(live, "--readiness leader --mode sidecar");
+    terminal.run("kubectl delete pods -l app=statefulset --wait=false");
+    until_one_is_ready(true);
+    let once = specs();
+    inject(live, "--readiness leader --mode sidecar");
+    assert_eq!(specs(), once, "a second run starts no rollout");
+
+    terminal.run(&format!("{live} | quorate inject --remove | kubectl apply -f -"));
+    assert!(!specs().contains("quorate.dev") && !specs().contains("QUORATE_"));
+}

@@ -1,0 +1,146 @@
+//! A real Prometheus with the rules and the monitor of a release.
+//!
+//! This file stands in for the operator, whose image the cluster cannot pull. Debian's Prometheus cannot discover pods, so
+//! it gets those that the monitor selects in a file, and scrapes them through the API server.
+
+use std::fs;
+use std::process::{Command, Stdio};
+use std::sync::mpsc::Receiver;
+
+use quorate_testkit::process::Process;
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::kubernetes::{PATIENT, Space, eventually, name, package};
+
+/// Lets the cluster take the operator's objects.
+pub fn define_kinds(space: &Space) {
+    for kind in ["PodMonitor", "PrometheusRule"] {
+        let plural = format!("{}s", kind.to_lowercase());
+        let full = format!("{plural}.monitoring.coreos.com");
+        let schema =
+            json!({"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}});
+        let definition = json!({
+            "apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": full},
+            "spec": {
+                "group": "monitoring.coreos.com", "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
+                "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}],
+            },
+        });
+        // A cluster of somebody else may have the real ones.
+        if space.said(&["get", "crd", &full, "--ignore-not-found"]).is_empty() {
+            space.apply(&definition.to_string());
+        }
+        eventually("the kind is served", PATIENT, || {
+            space.kubectl(&["get", &full]).output().unwrap().status.success()
+        });
+    }
+}
+
+/// A program, and the loopback address that it has printed.
+pub struct Listening {
+    pub address: String,
+    _process: Process,
+    _lines: Receiver<String>,
+}
+
+impl Listening {
+    pub fn start(command: &mut Command) -> Self {
+        let mut process = Process(command.stdout(Stdio::piped()).spawn().unwrap());
+        let lines = process.lines();
+        let address = loop {
+            let line = lines.recv_timeout(PATIENT).unwrap();
+            let found =
+                line.split([' ', '=']).find(|word| word.starts_with("127.0.0.1:") && !word.ends_with(":0"));
+            if let Some(address) = found {
+                break address.to_owned();
+            }
+        };
+        Self { address, _process: process, _lines: lines }
+    }
+
+    pub fn get(&self, path: &str) -> Option<String> {
+        let request = ureq::get(format!("http://{}{path}", self.address)).header("Accept", "text/html");
+        request.call().ok()?.body_mut().read_to_string().ok()
+    }
+}
+
+pub struct Prometheus<'a> {
+    space: &'a Space,
+    monitor: Value,
+    server: Listening,
+    proxy: Listening,
+    folder: TempDir,
+}
+
+impl<'a> Prometheus<'a> {
+    pub fn start(space: &'a Space, rules: &str, monitor: &str) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let configuration = json!({
+            "global": {"scrape_interval": "2s", "scrape_timeout": "2s", "evaluation_interval": "5s"},
+            "rule_files": ["rules.yaml"],
+            "scrape_configs": [{"job_name": "pods", "file_sd_configs": [{"files": ["targets.json"], "refresh_interval": "1s"}]}],
+        });
+        fs::write(folder.path().join("prometheus.yml"), configuration.to_string()).unwrap();
+        fs::write(
+            folder.path().join("rules.yaml"),
+            space.get(&["prometheusrule", rules])["spec"].to_string(),
+        )
+        .unwrap();
+        let mut command = Command::new("sh");
+        command.args(["-c", "exec \"$0\" \"$@\" 2>&1"]).arg(package().join(".tools/chart/bin/prometheus"));
+        command.args([
+            "--config.file=prometheus.yml",
+            "--storage.tsdb.path=series",
+            "--web.listen-address=127.0.0.1:0",
+        ]);
+        let server = Listening::start(command.current_dir(folder.path()));
+        let proxy = Listening::start(&mut space.kubectl(&["proxy", "--port=0"]));
+        let prometheus = Self {
+            space,
+            monitor: space.get(&["podmonitor", monitor])["spec"].clone(),
+            server,
+            proxy,
+            folder,
+        };
+        prometheus.discover();
+        prometheus
+    }
+
+    /// Scrapes the pods that the monitor selects now.
+    pub fn discover(&self) {
+        let labels = self.monitor["selector"]["matchLabels"].as_object().unwrap().iter();
+        let selector: Vec<String> =
+            labels.map(|(key, value)| format!("{key}={}", value.as_str().unwrap())).collect();
+        let endpoint = &self.monitor["podMetricsEndpoints"][0];
+        let target = |pod: &Value| {
+            let mut ports = pod["spec"]["containers"][0]["ports"].as_array().unwrap().iter();
+            let port = &ports.find(|port| port["name"] == endpoint["port"]).unwrap()["containerPort"];
+            let (space, pod_name, path) = (&self.space.name, name(pod), endpoint["path"].as_str().unwrap());
+            let path = format!("/api/v1/namespaces/{space}/pods/{pod_name}:{port}/proxy{path}");
+            let mut labels =
+                json!({"__metrics_path__": path, "namespace": space, "pod": pod_name, "instance": pod_name});
+            for key in self.monitor["podTargetLabels"].as_array().unwrap().iter().filter_map(Value::as_str) {
+                labels[key.replace(['.', '/'], "_")] = pod["metadata"]["labels"][key].clone();
+            }
+            json!({"targets": [self.proxy.address], "labels": labels})
+        };
+        let targets: Value = self.space.pods(&selector.join(",")).iter().map(target).collect();
+        let [new, file] = ["new", "targets.json"].map(|name| self.folder.path().join(name));
+        fs::write(&new, targets.to_string()).unwrap();
+        fs::rename(new, file).unwrap();
+    }
+
+    /// The series of an expression that needs no escapes in a URL.
+    pub fn query(&self, expression: &str) -> Vec<Value> {
+        let text = self.server.get(&format!("/api/v1/query?query={expression}"));
+        let response: Value = text.map_or(Value::Null, |text| text.parse().unwrap());
+        response["data"]["result"].as_array().cloned().unwrap_or_default()
+    }
+
+    /// The labels of this alert, if it fires.
+    pub fn firing(&self, alert: &str) -> Option<Value> {
+        let mut all = self.query("ALERTS").into_iter().map(|series| series["metric"].clone());
+        all.find(|labels| labels["alertname"] == alert && labels["alertstate"] == "firing")
+    }
+}
