@@ -9,7 +9,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::kubernetes::{Space, kubectl, package, said};
+use super::kubernetes::{PATIENT, Space, eventually, kubectl, package, said};
 
 /// A shell that finds helm, kubectl and quorate, and whose namespace is that of the test.
 pub struct Terminal(TempDir);
@@ -47,7 +47,12 @@ impl Terminal {
     /// Runs each line of the block that has these words.
     pub fn follow(&self, words: &str) {
         for line in block_with(words).lines() {
-            self.run(line);
+            if line.ends_with("quorate status") {
+                // It asks each voter once, and on a busy machine a response may be late.
+                eventually(line, PATIENT, || self.command(line).status().unwrap().success());
+            } else {
+                self.run(line);
+            }
         }
     }
 }

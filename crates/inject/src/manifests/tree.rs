@@ -64,7 +64,15 @@ pub(super) fn read(text: &str, first_line: usize) -> Result<Option<(Node, Value)
 
 impl<'a> Reader<'a> {
     fn error(&self, span: &Span, problem: &str) -> Error {
-        Error::Syntax { line: self.first_line + span.start.line().saturating_sub(1), problem: problem.into() }
+        // What cannot be seen in an editor. The parser may fail only in a later line.
+        let has = |unseen: char| self.text.lines().take(span.start.line()).any(|line| line.contains(unseen));
+        let causes = [
+            ('\u{a0}', "; the text has no-break spaces: replace them by ordinary ones"),
+            ('\r', "; its lines end with CR alone: save it with LF"),
+        ];
+        let cause = causes.into_iter().find_map(|(unseen, cause)| has(unseen).then_some(cause));
+        let line = self.first_line + span.start.line().saturating_sub(1);
+        Error::Syntax { line, problem: [problem, cause.unwrap_or_default()].concat() }
     }
 
     fn next(&mut self) -> Result<(Event<'a>, Span), Error> {

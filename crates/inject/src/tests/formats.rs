@@ -112,6 +112,8 @@ fn what_is_no_manifest_is_refused_with_its_place_and_without_its_text() {
     assert_eq!(refusal("NAME      READY\nbilling   3/3\n"), Error::NoManifest);
     let broken = refusal("a: b\n---\nkind: Secret\npassword: hunter2: x\n").to_string();
     assert!(broken.contains("in line 4") && !broken.contains("hunter2"), "{broken}");
+    assert!(refusal(&BILLING.replace("kind: ", "kind:\u{a0}")).to_string().contains("no-break spaces"));
+    assert!(refusal(&BILLING.replace('\n', "\r")).to_string().contains("CR alone"));
     let doubling = (1..40).map(|level| format!("a{level}: &a{level} [*a{0}, *a{0}]", level - 1));
     let bomb = format!("a0: &a0 x\n{}", doubling.collect::<Vec<_>>().join("\n"));
     for hostile in [bomb, "[".repeat(100_000), "- ".repeat(100_000), "a: &a [*a]".into()] {
