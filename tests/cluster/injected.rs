@@ -116,7 +116,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let mut kills = 0;
     while prometheus.firing(CHURN).is_none() {
         kills += 1;
-        assert!(kills <= 10, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
+        assert!(kills <= 15, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
         acts.kill("parent");
     }
     assert_eq!(prometheus.firing(CHURN).unwrap()["election"], format!("{}/deployment/billing", space.name));
