@@ -84,11 +84,6 @@ spec:
   endpoints:
     {{- end }}
     - port: quorate
-      path: /metrics
-      {{- range $key, $value := pick $monitor "interval" "scrapeTimeout" "relabelings" "metricRelabelings" }}
-      {{- if $value }}
-      {{- dict $key $value | toYaml | nindent 6 }}
-      {{- end }}
-      {{- end }}
+      {{- include "quorate.scraping" $monitor | nindent 6 }}
 {{- end }}
 {{- end }}
