@@ -38,6 +38,17 @@ data:
           # The alerts need both: rules add up by Pod.
           - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
           - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
+      - job_name: quorate-injected
+        kubernetes_sd_configs:
+          - {role: pod, namespaces: {own_namespace: true}}
+        relabel_configs:
+          - {action: keep, source_labels: [__meta_kubernetes_pod_label_quorate_dev_release], regex: .+}
+          - {action: keep, source_labels: [__meta_kubernetes_pod_container_port_name], regex: quorate}
+          # The Pods of a finished Job never respond again, and QuorateMetricsAbsent would not clear.
+          - {action: drop, source_labels: [__meta_kubernetes_pod_phase], regex: Succeeded|Failed}
+          - {source_labels: [__meta_kubernetes_pod_name], target_label: pod}
+          - {source_labels: [__meta_kubernetes_namespace], target_label: namespace}
+          - {source_labels: [__meta_kubernetes_pod_label_quorate_dev_release], target_label: quorate_dev_release}
 ---
 apiVersion: apps/v1
 kind: Deployment

@@ -89,6 +89,8 @@ fn the_example_prometheus_takes_its_configuration_and_the_rules() {
     let found = "kubernetes_sd_configs:\n      - {role: pod, namespaces: {own_namespace: true}}";
     assert!(text.contains(found), "{text}");
     let text = text.replace(found, "static_configs: []");
+    // What the alerts of injected pods select by.
+    assert!(text.contains("regex: quorate}") && text.contains("target_label: quorate_dev_release"), "{text}");
     fs::write(folder.path().join("configuration"), text).unwrap();
 
     let manual = fs::read_to_string(package().join("docs/kubernetes.md")).unwrap();
