@@ -27,6 +27,7 @@ mod security;
 mod siblings;
 mod sidecar;
 mod sidecar_health;
+mod timing;
 mod tuning;
 mod upgrades;
 mod urls;

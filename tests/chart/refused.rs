@@ -13,6 +13,11 @@ const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["renderedOnly=true"], &["new passwords each time", "bundledVoters.existingSecret"]),
     (&["timing.ttl=999ms"], &["timing.ttl=999ms must be from 1s to 10m"]),
     (&["timing.ttl=10m1s"], &["timing.ttl=10m1s must be from 1s to 10m"]),
+    (&["failback=after 200h"], &["failback=after 200h must wait for 1s to 168h"]),
+    (&["elections={a,b}", "watchdog=kill"], &["watchdog=kill would end", "leave it empty"]),
+    (&["elections={a,b}", WORK, "work.options[0]=--acquire-timeout=0"], &["--acquire-timeout", "remove it"]),
+    (&[WORK, "work.ports[0].name=web,work.ports[0].containerPort=9797"], &["port 9797", "set service.port"]),
+    (&["podSecurityContext.runAsUser=0,podSecurityContext.runAsNonRoot=true"], &["no container starts"]),
     (&["elections={a, b}"], &["elections is \" b\"", "remove the space"]),
     (
         &["prometheusRule.enabled=true", "prometheusRule.alerts.NoLeadr.enabled=false"],
@@ -77,6 +82,20 @@ const WITH_OWN_VOTERS: &[(&[&str], &[&str])] = &[
            voters[1].name=b,voters[1].url=redis://redis-b,\
            voters[2].name=c,voters[2].url=redis://127.0.0.1"],
         &["voters a and c", "vote twice"],
+    ),
+    (
+        &["voters[0].name=a,voters[0].url=redis://x?db=1,\
+           voters[1].name=b,voters[1].url=redis://y,\
+           voters[2].name=c,voters[2].url=valkey://x/2"],
+        &["voters a and c", "vote twice"],
+    ),
+    (
+        &["voters[0].name=a", "voters[0].url=valkey://a?db=1&password=sesame", "allowSingleVoter=true"],
+        &["voter a", "Secret", "auth.existingSecret"],
+    ),
+    (
+        &["voters[0].name=a", "voters[0].url=redis://a?socket_timeout=5", "allowSingleVoter=true"],
+        &["the chart does not take", "all options but db"],
     ),
     (&["voters[0].name=a", "voters[0].url=http://a", "allowSingleVoter=true"], &["url"]),
     (

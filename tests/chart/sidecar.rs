@@ -191,6 +191,9 @@ fn values_that_would_hurt_are_refused() {
         assert!(told.contains("image") && told.contains("http"), "{told}");
         let told = refused(r#"quorate.timing.ttl="20m""#);
         assert!(told.contains("timing.ttl=20m must be from 1s to 10m"), "{told}");
+        let told = refused(r#"quorate.timing.stopGrace="6s""#);
+        assert!(told.contains("timing.stopGrace=6s must be from 0ms to 5s"), "{told}");
+        assert!(refused(r#"quorate.health.interval="0s""#).contains("interval"));
         let long = refused(&format!(r#"quorate.election="{}""#, "s".repeat(201)));
         assert!(long.contains("longer than 200 bytes: set quorate.election"), "{long}");
     }

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::harness::{HELMS, chart, template};
 
-const URLS: [&str; 22] = [
+const URLS: [&str; 26] = [
     "redis://a",
     "redis://a:6379/",
     "redis://a:08/3",
@@ -25,6 +25,10 @@ const URLS: [&str; 22] = [
     "redis://[::1]",
     "rediss://A_b-c.example.:6380/0",
     "rediss://10.0.0.1:6380",
+    "valkey://a:6379?db=2",
+    "valkeys://a/1",
+    "redis://a/1?db=2",
+    "redis://a:0?db=2",
     "unix:///run/a.sock",
     "unix:///run/a.sock?db=2",
     "unix:///run/a.sock?x=2",

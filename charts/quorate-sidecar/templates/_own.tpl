@@ -50,6 +50,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if not .Values.voters -}}
 {{- fail (printf "quorate: no voters: name 3, 5, 7 or 9 independent Redis servers in %s.voters" .Chart.Name) -}}
 {{- end -}}
+{{- include "quorate-sidecar.guardTiming" . -}}
 {{- include "quorate-sidecar.guardVoters" . -}}
 {{- include "quorate-sidecar.guardElections" (list . (printf "%s." .Chart.Name)) -}}
 {{- include "quorate-sidecar.guardUpgrade" . -}}

@@ -52,23 +52,27 @@ else. */}}
 
 {{/* A Go-like duration in whole milliseconds. */}}
 {{- define "quorate-sidecar.milliseconds" -}}
+{{- include "quorate-sidecar.exactMilliseconds" . | float64 | ceil | int64 -}}
+{{- end -}}
+
+{{- define "quorate-sidecar.exactMilliseconds" -}}
 {{- $sum := 0.0 -}}
 {{- range regexFindAll "[0-9.]+(ms|s|m|h)" . -1 -}}
 {{- $unit := regexFind "(ms|s|m|h)$" . -}}
 {{- $one := get (dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0) $unit -}}
 {{- $sum = addf $sum (mulf (trimSuffix $unit . | float64) $one) -}}
 {{- end -}}
-{{- ceil $sum | int64 -}}
+{{- $sum -}}
 {{- end -}}
 
 {{/* In milliseconds. Bundled voters wait for two ttls before they stop, so a ttl out of range would hold up its own correction. */}}
 {{- define "quorate-sidecar.ttl" -}}
 {{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
-{{- $ttl := include "quorate-sidecar.milliseconds" (default $preset .Values.timing.ttl) | int64 -}}
-{{- if or (lt $ttl 1000) (gt $ttl 600000) -}}
-{{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m" .Values.timing.ttl) -}}
+{{- $ttl := include "quorate-sidecar.exactMilliseconds" (default $preset .Values.timing.ttl) | float64 -}}
+{{- if or (lt $ttl 1000.0) (gt $ttl 600000.0) (ne $ttl (floor $ttl)) -}}
+{{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m, in whole milliseconds" .Values.timing.ttl) -}}
 {{- end -}}
-{{- $ttl -}}
+{{- int64 $ttl -}}
 {{- end -}}
 
 {{/* Seconds from SIGTERM to the end of a candidate, at the longest: drain, stop, release, and two to spare. */}}
@@ -195,19 +199,19 @@ progressDeadlineSeconds: {{ int64 . }}
 {{- if hasPrefix "unix://" . -}}
 {{- trimPrefix "unix://" . | splitList "?" | first -}}
 {{- else -}}
-{{- $host := regexReplaceAll "^[a-z]+://" . "" | splitList "@" | last | splitList "/" | first | lower -}}
+{{- $host := regexReplaceAll "^[a-z]+://" . "" | splitList "?" | first | splitList "@" | last | splitList "/" | first | lower -}}
 {{- $host = regexReplaceAll `^(localhost|\[::1\])(:|$)` $host "127.0.0.1${2}" -}}
 {{- $host = regexReplaceAll `\.(:|$)` $host "${1}" -}}
 {{- regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:6379" (trimSuffix ":" $host)) -}}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if candidates take this URL, which has no user and no password (crates/redis/src/url.rs). */}}
+{{/* Not empty if candidates take this URL, and it has no login and no option but db (crates/redis/src/url.rs). */}}
 {{- define "quorate-sidecar.isUrl" -}}
 {{- $port := regexReplaceAll "^0+" (include "quorate-sidecar.address" . | splitList ":" | last) "" | int64 -}}
 {{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}
 true
-{{- else if and (regexMatch `^rediss?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?(/[0-9]*)?$` .) (ge $port 1) (le $port 65535) -}}
+{{- else if and (regexMatch `^(redis|valkey)s?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?(/[0-9]*|/?\?db=[0-9]+)?$` .) (ge $port 1) (le $port 65535) -}}
 true
 {{- end -}}
 {{- end -}}
@@ -275,6 +279,36 @@ to its values. */}}
 {{- end -}}
 {{- end -}}
 
+{{/* Refuses the timings that candidates refuse (docs/configuration.md): a rollout may replace all Pods by ones that cannot start. */}}
+{{- define "quorate-sidecar.guardTiming" -}}
+{{- $ttl := include "quorate-sidecar.ttl" . | float64 -}}
+{{/* In milliseconds: the shortest, the longest, and what candidates take without it. */}}
+{{- $limits := dict
+    "renewInterval" (list 10.0 (divf $ttl 2) (divf $ttl 5))
+    "observeInterval" (list 10.0 (divf $ttl 4) (divf $ttl 20))
+    "voterTimeout" (list 10.0 (divf $ttl 4) (divf $ttl 20))
+    "stopGrace" (list 0.0 (divf $ttl 2) (mulf $ttl 0.3))
+    "fenceMargin" (list 10.0 (divf $ttl 4) (divf $ttl 20))
+    "drainTimeout" (list 0.0 3600000.0 0.0) -}}
+{{- $taken := dict -}}
+{{- range $key, $limit := $limits -}}
+{{- $given := get $.Values.timing $key -}}
+{{- $value := empty $given | ternary (last $limit) (include "quorate-sidecar.exactMilliseconds" (toString $given) | float64) -}}
+{{- if or (lt $value (first $limit)) (gt $value (index $limit 1)) -}}
+{{- fail (printf "quorate: timing.%s=%s must be from %vms to %vs with a ttl of %vs: change it, or leave it empty" $key $given (first $limit) (divf (index $limit 1) 1000) (divf $ttl 1000)) -}}
+{{- end -}}
+{{- $_ := set $taken $key $value -}}
+{{- end -}}
+{{- $needed := addf (mulf 2 $taken.renewInterval) $taken.voterTimeout $taken.stopGrace $taken.fenceMargin (mulf $ttl 0.01) 2 -}}
+{{- if ge $needed $ttl -}}
+{{- fail (printf "quorate: timing leaves no room for one missed renewal: 2 × renewInterval + voterTimeout + stopGrace + fenceMargin + the clocks' margin make %vms, which must be less than the ttl of %vms. Raise timing.ttl, or lower the others" $needed $ttl) -}}
+{{- end -}}
+{{- $wait := include "quorate-sidecar.exactMilliseconds" (toString .Values.failback) | float64 -}}
+{{- if and (hasPrefix "after " (toString .Values.failback)) (or (lt $wait 1000.0) (gt $wait 604800000.0)) -}}
+{{- fail (printf "quorate: failback=%s must wait for 1s to 168h: write `after 10m`, for example" .Values.failback) -}}
+{{- end -}}
+{{- end -}}
+
 {{/* Refuses the lists of voters that candidates refuse: an upgrade would take the correction for other voters. */}}
 {{- define "quorate-sidecar.guardVoters" -}}
 {{- $voters := include "quorate-sidecar.voters" . | fromYamlArray -}}
@@ -289,12 +323,12 @@ to its values. */}}
 {{- $names := dict -}}
 {{- $addresses := dict -}}
 {{- range $voter := $voters -}}
-{{- if regexMatch "^[a-z]+://[^/@]*@" .url -}}
+{{- if regexMatch "^[a-z]+://[^/@]*@|[?&](user(name)?|pass(word)?)=" .url -}}
 {{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret" .name) -}}
 {{- end -}}
 {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
 {{- if not (include "quorate-sidecar.isUrl" .url) -}}
-{{- fail (printf "quorate: no candidate takes the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, or unix:///PATH" .name) -}}
+{{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, or unix:///PATH. Leave out all options but db: certificates go into tls, and timeouts into timing" .name) -}}
 {{- end -}}
 {{- if hasKey $names .name -}}
 {{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}
@@ -342,12 +376,12 @@ to its values. */}}
 {{- end -}}
 {{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
 {{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value" . $set) -}}
+{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value" . $set) -}}
 {{- end -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/election" -}}
 {{- if and (ne . $name) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), then upgrade with votersChanged=iStoppedEverything" . $name) -}}
+{{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" . $name) -}}
 {{- end -}}
 {{- end -}}
 {{- $ttl := include "quorate-sidecar.ttl" $root | int64 -}}
@@ -357,7 +391,7 @@ to its values. */}}
 {{/* No candidate has ever run with a ttl that they refuse. */}}
 {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
 {{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
+{{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -32,12 +32,12 @@
 {{- end -}}
 {{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
 {{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value" . $set) -}}
+{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value" . $set) -}}
 {{- end -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/election" -}}
 {{- if and (ne . $name) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), then upgrade with votersChanged=iStoppedEverything" . $name) -}}
+{{- fail (printf "quorate: the election is %s and would become %s. Candidates of both names would lead side by side: stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" . $name) -}}
 {{- end -}}
 {{- end -}}
 {{- $ttl := include "quorate.ttl" $root | int64 -}}
@@ -47,7 +47,7 @@
 {{/* No candidate has ever run with a ttl that they refuse. */}}
 {{- $hasRun := and (ge $before 1000) (le $before 600000) -}}
 {{- if and $isFar $hasRun (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
+{{- fail (printf "quorate: the ttl is %d ms and would become %d ms, and candidates that differ by more than a factor of two take no part: go in steps of at most two, or stop all candidates (replicas=0), injected ones too, then upgrade with votersChanged=iStoppedEverything" $before $ttl) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

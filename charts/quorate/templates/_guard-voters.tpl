@@ -12,12 +12,12 @@
 {{- $names := dict -}}
 {{- $addresses := dict -}}
 {{- range $voter := $voters -}}
-{{- if regexMatch "^[a-z]+://[^/@]*@" .url -}}
+{{- if regexMatch "^[a-z]+://[^/@]*@|[?&](user(name)?|pass(word)?)=" .url -}}
 {{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret" .name) -}}
 {{- end -}}
 {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
 {{- if not (include "quorate.isUrl" .url) -}}
-{{- fail (printf "quorate: no candidate takes the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, or unix:///PATH" .name) -}}
+{{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, or unix:///PATH. Leave out all options but db: certificates go into tls, and timeouts into timing" .name) -}}
 {{- end -}}
 {{- if hasKey $names .name -}}
 {{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}

@@ -1,5 +1,5 @@
-{{/* Guards refuse what could make two leaders, or a dead end: something that hangs, or that the next upgrade could not correct.
-Other mistakes are left to values.schema.json, to the API server, and to the candidates, which check their configuration. */}}
+{{/* Guards refuse what could make two leaders, or a dead end: something that hangs, lets no Pod work, or that the next upgrade
+could not correct. Other mistakes are left to values.schema.json, to the API server, and to the candidates. */}}
 {{- define "quorate.guards" -}}
 {{- $bundled := .Values.bundledVoters -}}
 {{- if not (or $bundled.enabled .Values.voters) -}}
@@ -10,7 +10,17 @@ Other mistakes are left to values.schema.json, to the API server, and to the can
 {{- fail "quorate: renderedOnly=true, and the bundled voters would get new passwords each time the chart is rendered: make a Secret with the keys password and previousPassword, and name it in bundledVoters.existingSecret" -}}
 {{- else if and (eq .Values.readiness "leader") (eq (toString .Values.podDisruptionBudget.enabled) "true") -}}
 {{- fail "quorate: podDisruptionBudget.enabled with readiness=leader: only the leader is ever Ready, so a budget would block every drain of its node: set podDisruptionBudget.enabled=auto or false" -}}
+{{- else if and .Values.elections (ne .Values.mode "exec") (has (include "quorate.watchdog" .) (list "exit" "kill")) -}}
+{{- fail (printf "quorate: watchdog=%s would end a candidate and with it all of its elections: leave it empty, or set mode=exec" (include "quorate.watchdog" .)) -}}
+{{- else if and .Values.elections (regexMatch "(?m)^--acquire-timeout" (join "\n" .Values.work.options)) -}}
+{{- fail "quorate: work.options has --acquire-timeout, and with elections a Pod leaves most names to others: remove it" -}}
 {{- end -}}
+{{- range .Values.work.ports -}}
+{{- if eq (int .containerPort) (int $.Values.service.port) -}}
+{{- fail (printf "quorate: the work and Quorate itself both have port %d: set service.port" (int .containerPort)) -}}
+{{- end -}}
+{{- end -}}
+{{- include "quorate.guardTiming" . -}}
 {{- include "quorate.guardVoters" . -}}
 {{- include "quorate.guardElections" (list . "") -}}
 {{- include "quorate.guardUpgrade" . -}}

@@ -26,8 +26,11 @@ them. Takes the context and a list of values, the stronger ones last. */}}
 {{- $context = dict -}}
 {{- else -}}
 {{- if eq (toString $own.runAsUser) "0" -}}
+{{- if $own.runAsNonRoot -}}
+{{- fail "quorate: a security context has runAsUser=0 and runAsNonRoot=true, with which no container starts: remove one of them" -}}
+{{- end -}}
 {{/* The number alone asks for root. */}}
-{{- $_ := set $own "runAsNonRoot" (default false $own.runAsNonRoot) -}}
+{{- $_ := set $own "runAsNonRoot" false -}}
 {{- end -}}
 {{- $context = omit $own "enabled" | mergeOverwrite $context -}}
 {{- end -}}

@@ -2,23 +2,27 @@
 
 {{/* A Go-like duration in whole milliseconds. */}}
 {{- define "quorate.milliseconds" -}}
+{{- include "quorate.exactMilliseconds" . | float64 | ceil | int64 -}}
+{{- end -}}
+
+{{- define "quorate.exactMilliseconds" -}}
 {{- $sum := 0.0 -}}
 {{- range regexFindAll "[0-9.]+(ms|s|m|h)" . -1 -}}
 {{- $unit := regexFind "(ms|s|m|h)$" . -}}
 {{- $one := get (dict "ms" 1.0 "s" 1000.0 "m" 60000.0 "h" 3600000.0) $unit -}}
 {{- $sum = addf $sum (mulf (trimSuffix $unit . | float64) $one) -}}
 {{- end -}}
-{{- ceil $sum | int64 -}}
+{{- $sum -}}
 {{- end -}}
 
 {{/* In milliseconds. Bundled voters wait for two ttls before they stop, so a ttl out of range would hold up its own correction. */}}
 {{- define "quorate.ttl" -}}
 {{- $preset := get (dict "fast" "5s" "lan" "10s" "regions" "30s") .Values.timing.preset -}}
-{{- $ttl := include "quorate.milliseconds" (default $preset .Values.timing.ttl) | int64 -}}
-{{- if or (lt $ttl 1000) (gt $ttl 600000) -}}
-{{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m" .Values.timing.ttl) -}}
+{{- $ttl := include "quorate.exactMilliseconds" (default $preset .Values.timing.ttl) | float64 -}}
+{{- if or (lt $ttl 1000.0) (gt $ttl 600000.0) (ne $ttl (floor $ttl)) -}}
+{{- fail (printf "quorate: timing.ttl=%s must be from 1s to 10m, in whole milliseconds" .Values.timing.ttl) -}}
 {{- end -}}
-{{- $ttl -}}
+{{- int64 $ttl -}}
 {{- end -}}
 
 {{/* Seconds from SIGTERM to the end of a candidate, at the longest: drain, stop, release, and two to spare. */}}

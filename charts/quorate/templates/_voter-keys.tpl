@@ -14,19 +14,19 @@
 {{- if hasPrefix "unix://" . -}}
 {{- trimPrefix "unix://" . | splitList "?" | first -}}
 {{- else -}}
-{{- $host := regexReplaceAll "^[a-z]+://" . "" | splitList "@" | last | splitList "/" | first | lower -}}
+{{- $host := regexReplaceAll "^[a-z]+://" . "" | splitList "?" | first | splitList "@" | last | splitList "/" | first | lower -}}
 {{- $host = regexReplaceAll `^(localhost|\[::1\])(:|$)` $host "127.0.0.1${2}" -}}
 {{- $host = regexReplaceAll `\.(:|$)` $host "${1}" -}}
 {{- regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:6379" (trimSuffix ":" $host)) -}}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if candidates take this URL, which has no user and no password (crates/redis/src/url.rs). */}}
+{{/* Not empty if candidates take this URL, and it has no login and no option but db (crates/redis/src/url.rs). */}}
 {{- define "quorate.isUrl" -}}
 {{- $port := regexReplaceAll "^0+" (include "quorate.address" . | splitList ":" | last) "" | int64 -}}
 {{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}
 true
-{{- else if and (regexMatch `^rediss?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?(/[0-9]*)?$` .) (ge $port 1) (le $port 65535) -}}
+{{- else if and (regexMatch `^(redis|valkey)s?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?(/[0-9]*|/?\?db=[0-9]+)?$` .) (ge $port 1) (le $port 65535) -}}
 true
 {{- end -}}
 {{- end -}}
