@@ -119,6 +119,13 @@ def test_certificates_are_taken_over(guarded: Guarded, tmp_path: Path) -> None:
         quorate.Voters(f"{url}&ssl_ca_certs={both}", ca_file=guarded.certificate)
 
 
+def test_the_arguments_of_redis_py_are_one_server(one: Servers) -> None:
+    voters = quorate.Voters({"host": "127.0.0.1", "port": one[0].port, "decode_responses": True})
+    with voters.lock("by arguments"):
+        assert one.voters().lock("by arguments").locked()
+    assert repr(quorate.Voters({"host": one[0].url})) == "<Voters host>"
+
+
 def test_clients_are_voters_by_name(three: Servers) -> None:
     voters = quorate.Voters({name: redis.Redis("127.0.0.1", server.port) for name, server in zip("abc", three)})
     with voters.lock("by clients"), pytest.raises(quorate.TakenError):
@@ -187,6 +194,7 @@ SENTINELS = {"SENTINELS": [("redis-a", 26379)], "CONNECTION_FACTORY": "django_re
         (lambda: of_django(BUILT_IN, "redis://:s3cret/@redis-a"), "cannot read the LOCATION"),
         (lambda: of_django("django.core.cache.backends.locmem.LocMemCache", ""), "uses Redis, not LocMemCache"),
         (lambda: of_django("no.Such", URL), "BACKEND of the cache cannot be imported"),
+        (lambda: {"default": {"BACKEND": BUILT_IN, "LOCATION": URL}}, "all of the CACHES of Django: give one"),
         (lambda: {"a": {URL: 1}}, "redis-py has no argument"),
         (lambda: None, "not NoneType"),
     ],

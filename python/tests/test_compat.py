@@ -96,7 +96,7 @@ def test_while_a_program_moves_both_exclude_each_other(one: Servers) -> None:
     new.unlock(lock)
     lock = old.lock(resource, 60_000)
     assert lock and not new.lock(resource, 60_000)
-    with pytest.raises(quorate.TakenError, match="another kind of Redis lock"):
+    with pytest.raises(quorate.TakenError, match="an earlier waiter, or by another kind of Redis lock"):
         one.voters().lock("moving", wait=0).acquire()
     old.unlock(lock)
 

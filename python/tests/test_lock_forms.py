@@ -52,6 +52,13 @@ def test_a_decorated_function_has_the_lock_on_a_name_of_its_arguments(voters: qu
         quorate.current_lease()
 
 
+def test_an_error_shows_the_name_of_a_slot_without_an_escape() -> None:
+    voters = quorate.testing.Voters()
+    lock = voters.lock("export", limit=2)
+    with lock, pytest.raises(quorate.LeaseLostError, match="the lock 'export #1' "), lock as second:
+        voters.lose(second.name)
+
+
 def test_decorated_coroutines_exclude_each_other_by_name(voters: quorate.Voters) -> None:
     inside: list[int] = []
 
@@ -168,6 +175,7 @@ def test_a_name_is_the_same_in_each_form(voters: quorate.Voters) -> None:
     for name, text in forms:
         with voters.lock(name) as lease:
             assert lease.name == text and lease.terms[name] == lease.term and voters.lock(text).locked()
+            assert name in lease.terms and lease.terms.get(name) == lease.term and lease.terms == {text: lease.term}
     with voters.election(4243).campaign() as leadership:
         assert leadership.name == "4243"
     wrong: list[Any] = [True, 1.5, None]
@@ -179,12 +187,14 @@ def test_a_name_is_the_same_in_each_form(voters: quorate.Voters) -> None:
 def test_a_limit_lets_so_many_in(voters: quorate.Voters) -> None:
     lock, one_try = voters.lock("exports", limit=3, wait=PATIENCE), voters.lock("exports", limit=3, wait=0)
     inside, may_leave = threading.Barrier(4, timeout=PATIENCE), threading.Event()
+    names = ["exports", "exports\xa0#1", "exports\xa0#2"]
 
     def export() -> int:
         with lock as lease:
             inside.wait()
             may_leave.wait(PATIENCE)
             assert lease, "no other thread has released it"
+            assert lease.name == names[lease.slot]
             return lease.slot
 
     with ThreadPoolExecutor() as threads:

@@ -189,6 +189,15 @@ def test_who_waits_in_vain_is_told(one: Servers) -> None:
                 pass
 
 
+@shows("`lock.locked()`")
+def test_anybody_can_ask_whether_a_name_is_locked(one: Servers) -> None:
+    client, voters = one[0].client, one.voters()
+    with client.lock("seen"), voters.lock("seen", identity="host-1"):
+        assert client.lock("seen").locked() and one.voters().lock("seen").locked()
+        assert [holder.identity for holder in one.voters().lock("seen").holders()] == ["host-1"]
+    assert not client.lock("seen").locked() and not voters.lock("seen").locked()
+
+
 @shows("`lock.owned()`", "`locked()`")
 def test_a_lease_is_asked_without_a_request(new_servers: Callable[..., Servers]) -> None:
     server = new_servers(1)[0]

@@ -41,7 +41,7 @@ _WITHOUT_SERVER = {
     "Sentinel": ("Sentinel", "give an address that always leads to the primary, such as that of a proxy"),
     "Cluster": ("Redis Cluster", "give the URL of a server that is in no cluster"),
     "ShardClient": ("a sharded cache", "give the URL of one of its servers"),
-    "Fake": ("fakeredis", "give the URL of a real server"),
+    "Fake": ("fakeredis", "give the URL of a real server, or use quorate.testing.Voters in tests"),
 }
 
 
@@ -52,11 +52,20 @@ def urls_by_name(servers: object) -> dict[str, str]:
     if isinstance(servers, (list, tuple, set, frozenset)):
         remedy = f'give "redis://localhost:6379", or {_BY_NAME}. {_PRIMARY}'
         raise SettingError(f"the servers must be one, or several by name, not {type(servers).__name__}: {remedy}")
-    if not isinstance(servers, Mapping) or "BACKEND" in servers:
+    if not isinstance(servers, Mapping) or _is_one_server(servers):
         return {_ONLY: url_of(servers)}
+    if isinstance(default := servers.get("default"), Mapping) and "BACKEND" in default:
+        # Else each cache would be a voter, and the servers would store that list.
+        raise SettingError('these are all of the CACHES of Django: give one of them, such as CACHES["default"]')
     for name in servers:
         texts(name=name)
     return {name: url_of(server) for name, server in servers.items()}
+
+
+def _is_one_server(settings: Mapping[Any, object]) -> bool:
+    """An entry of `CACHES`, or the arguments of redis-py. A voter may be called "host", but then it has a URL."""
+    host = settings.get("host")
+    return "BACKEND" in settings or (isinstance(host, str) and "://" not in host)
 
 
 def url_of(server: object) -> str:

@@ -133,8 +133,8 @@ class _Templates(string.Formatter):
         value, key = super().get_field(field_name, args, kwargs)
         if not isinstance(value, (str, bytes)) and (isinstance(value, (set, frozenset)) or " at 0x" in str(value)):
             raise SettingError(
-                f"{{{field_name}}} in the lock's name is a {type(value).__name__}, whose text differs between "
-                f"processes: use something that identifies it, such as {{{field_name}.id}}"
+                f"{{{field_name}}} in the lock's name has the type {type(value).__name__}, whose text differs "
+                f"between processes: use something that identifies it, such as {{{field_name}.id}}"
             )
         return value, key
 

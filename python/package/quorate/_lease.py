@@ -5,14 +5,14 @@ from __future__ import annotations
 import asyncio
 import sys
 import weakref
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from types import FrameType, TracebackType
 from typing import TYPE_CHECKING, NoReturn
 
 from . import _deadlocks, _native
 from ._names import Name, text_of
 from ._waiting import Duration, call_back, finish, finish_async, limit, this_task
-from .errors import ForkedError, LeaseLostError, NotHeldError
+from .errors import ForkedError, LeaseLostError, NotHeldError, SettingError
 
 if TYPE_CHECKING:
     from ._native import Pending
@@ -24,13 +24,26 @@ _MOST_CUTS, _AGAIN = 100, 0.01
 AWAIT_THE_LOCK = "acquire() would block the event loop: write `lease = await lock`, or `async with lock as lease:`"
 
 
-class _Terms(dict[Name, int]):
+class _Terms(Mapping[Name, int]):
     """Finds a name in each of its forms."""
 
-    def __missing__(self, name: Name) -> int:
-        if (term := self.get(text_of(name))) is None:
-            raise KeyError(name)
-        return term
+    def __init__(self, terms: Iterable[tuple[str, int]]) -> None:
+        self._terms = dict(terms)
+
+    def __getitem__(self, name: Name) -> int:
+        try:
+            return self._terms[text_of(name)]
+        except (KeyError, SettingError):
+            raise KeyError(name) from None
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._terms)
+
+    def __len__(self) -> int:
+        return len(self._terms)
+
+    def __repr__(self) -> str:
+        return repr(self._terms)
 
 
 class _AnyLease:

@@ -5,6 +5,11 @@ from __future__ import annotations
 import math
 
 
+def _quoted(name: str) -> str:
+    """`repr` would show the no-break space in the name of a slot as an escape."""
+    return repr(name.replace("\N{NO-BREAK SPACE}", " "))
+
+
 class QuorateError(Exception):
     """Any error of this package."""
 
@@ -37,7 +42,7 @@ class NotHeldError(QuorateError, RuntimeError):
     def __init__(
         self,
         text: str = "this thread or task does not have the lock: release it where it was acquired, "
-        "or call release() of the lease that acquire() has returned",
+        "or call release() of the lease that acquire() or `await lock` has returned",
     ) -> None:
         super().__init__(text)
 
@@ -58,8 +63,8 @@ class LeaseLostError(QuorateError):
 
     def __init__(self, name: str, term: int) -> None:
         super().__init__(
-            f"the lock {name!r} (term {term}) was lost before the work had ended: check what the work has done, "
-            "because somebody else may have the lock since"
+            f"the lock {_quoted(name)} (term {term}) was lost before the work had ended: check what the work has "
+            "done, because somebody else may have the lock since"
         )
         self.name = name
         self.term = term
@@ -90,8 +95,9 @@ class TakenError(NotAcquiredError):
     """Somebody else has the lock, or leads; or has crashed with it.
 
     `holder` is the identity that it gave, `term` its term, and `renewed_ago` the seconds since it last renewed its
-    lease. They are `None` if another kind of Redis lock has the name; `renewed_ago` also if the servers do not know it.
-    If the lock has a `limit`, all its slots are held, and these are of the first.
+    lease. They are `None` while the lock passes to an earlier waiter, and if another kind of Redis lock has the name;
+    `renewed_ago` also if the servers do not know it. If the lock has a `limit`, all its slots are held, and these are
+    of the first.
     """
 
     def __init__(
@@ -103,8 +109,9 @@ class TakenError(NotAcquiredError):
         retry_in: float | None = None,
         limit: int = 1,
     ) -> None:
-        held = f"{name!r} is held" if limit == 1 else f"all {limit} slots of {name!r} are held, the first"
-        who = "another kind of Redis lock" if term is None else f"{holder or 'somebody without a name'} (term {term})"
+        held = f"{_quoted(name)} is held" if limit == 1 else f"all {limit} slots of {_quoted(name)} are held, the first"
+        unseen = "an earlier waiter, or by another kind of Redis lock"
+        who = unseen if term is None else f"{holder or 'somebody without a name'} (term {term})"
         renewed = "" if renewed_ago is None else f", last renewed {_seconds(renewed_ago)} ago"
         retry = "" if retry_in is None else f". Unless it is renewed, a try can succeed in {_seconds(retry_in)}"
         super().__init__(name, f"{held} by {who}{renewed}: wait longer, or leave the work to it{retry}", retry_in)
@@ -126,13 +133,13 @@ class DeadlockError(TakenError, StillHeldError):  # type: ignore[misc]  # its te
     def __init__(self, name: str, holder: str | None, term: int | None, blocks_event_loop: bool = False) -> None:
         if blocks_event_loop:
             text = (
-                f"a task of this event loop has {name!r} or waits for it, and this call would block the loop for ever: "
-                "write `await lock`, or `async with lock:`"
+                f"a task of this event loop has {_quoted(name)} or waits for it, and this call would block the loop "
+                "for ever: write `await lock`, or `async with lock:`"
             )
         else:
             text = (
-                f"{name!r} is held by {holder} (term {term}), and this thread or task waits for it inside its own "
-                "`with` block. Locks are not re-entrant: release it before you ask again, or pass the lease on"
+                f"{_quoted(name)} is held by {holder} (term {term}), and this thread or task waits for it inside "
+                "its own `with` block. Locks are not re-entrant: release it before you ask again, or pass the lease on"
             )
         OSError.__init__(self, text)
         self.name, self.holder, self.term, self.blocks_event_loop = name, holder, term, blocks_event_loop
@@ -148,9 +155,8 @@ class VotersMissingError(NotAcquiredError):
 
     def __init__(self, name: str, missing: dict[str, str]) -> None:
         causes = ", ".join(f"{voter} ({cause})" for voter, cause in missing.items())
-        super().__init__(
-            name, f"nobody can have {name!r}, because too few voters answer: start them or correct their URLs: {causes}"
-        )
+        remedy = "start them or correct their URLs"
+        super().__init__(name, f"nobody can have {_quoted(name)}, because too few voters answer: {remedy}: {causes}")
         self.missing = missing
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -164,8 +170,8 @@ class VotersStartedError(NotAcquiredError):
         wait = "about one ttl (10 s unless given)" if retry_in is None else _seconds(retry_in)
         super().__init__(
             name,
-            f"nobody can have {name!r} yet, because the Redis servers have just been started or have lost their data: "
-            f"try again in {wait}, or wait that long. A longer ttl than any before has to wait once, too",
+            f"nobody can have {_quoted(name)} yet, because the Redis servers have just been started or have lost "
+            f"their data: try again in {wait}, or wait that long. A longer ttl than any before has to wait once, too",
             retry_in,
         )
 
@@ -177,7 +183,7 @@ class PausedError(NotAcquiredError):
     """An operator has paused the election. Locks are never paused."""
 
     def __init__(self, name: str, details: str) -> None:
-        super().__init__(name, f"{name!r} is paused {details}; wait until then, or run `quorate resume`")
+        super().__init__(name, f"{_quoted(name)} is paused {details}; wait until then, or run `quorate resume`")
         self.details = details
 
     def __reduce__(self) -> tuple[object, ...]:
@@ -188,7 +194,7 @@ class UndecidedError(NotAcquiredError):
     """Nobody is seen to have it, but the time was too short."""
 
     def __init__(self, name: str, waited: float, retry_in: float | None = None) -> None:
-        text = f"{name!r} was not free within {waited:g} s, and nobody is seen to have it: wait longer"
+        text = f"{_quoted(name)} was not free within {waited:g} s, and nobody is seen to have it: wait longer"
         retry = "" if retry_in is None else f". A try can succeed in {_seconds(retry_in)}"
         super().__init__(name, text + retry, retry_in)
         self.waited = waited

@@ -28,6 +28,10 @@ class Key(NamedTuple):
     name: str
     slot: int = 0
 
+    def slot_name(self) -> str:
+        """As on real voters, with a no-break space."""
+        return f"{self.name}\xa0#{self.slot}" if self.slot else self.name
+
 
 class State:
     """All that one `quorate.testing.Voters` knows."""
@@ -76,7 +80,8 @@ class State:
 
     def lose(self, name: str, slot: int | None, reason: str) -> None:
         with self.change():
-            leases = [lease for key, lease in self.holders.items() if key.name == name and slot in (None, key.slot)]
+            keys = [key for key in self.holders if name in (key.name, key.slot_name()) and slot in (None, key.slot)]
+            leases = [self.holders[key] for key in keys]
             if not leases:
                 held = ", ".join(sorted({repr(key.name) for key in self.holders})) or "none"
                 raise NotHeldError(f"nobody has {name!r}, so it cannot get lost: take it first. Names held: {held}")
@@ -167,7 +172,7 @@ class Lease:
         owner: object = None,
     ) -> None:
         self._state, self.keys, self._ttl, self.owner = state, keys, ttl, owner
-        self.terms = [(f"{key.name} #{key.slot}" if key.slot else key.name, next(state.terms)) for key in keys]
+        self.terms = [(key.slot_name(), next(state.terms)) for key in keys]
         self.name, self.term, self.slot = ", ".join(name for name, _ in self.terms), self.terms[0][1], keys[0].slot
         self.leader: LeaderFields = (socket.gethostname() if identity is None else identity, address, self.term)
         #: Why the work must stop.
