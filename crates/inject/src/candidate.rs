@@ -40,7 +40,9 @@ pub(crate) fn add(
         voters: voters(settings),
         ..Record::default()
     };
-    report.change(format!("election {}, on {}", record.election, record.voters));
+    let election =
+        record.election.replace("$(POD_NAMESPACE)", workload.namespace.as_deref().unwrap_or("NAMESPACE"));
+    report.change(format!("election {election}, on {}", record.voters));
 
     let container = workload.container(object, fields::name(work))?;
     let (env, added) = match settings.mode {

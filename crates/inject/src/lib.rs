@@ -72,9 +72,21 @@ pub enum Error {
 /// The input is no manifests, or a flag is missing or does not fit.
 pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<Output, Error> {
     let mut containers = Vec::new();
+    let mut given_command = None;
     let output = change(manifests, only, |workload, object, report| {
         let former = Record::undo(workload, object)?;
         let record = candidate::add(workload, object, settings, report)?;
+        if record.former_container.contains_key("command") {
+            let image = workload.container(object, &record.container)?.get("image").cloned();
+            let (first, its_image) =
+                given_command.get_or_insert_with(|| (workload.to_string(), image.clone()));
+            if *its_image != image {
+                return Err(format!(
+                    "it names no command either, but has another image than {first}, and --command fits only one: \
+                     choose it with --only KIND/NAME, and run inject again for the other"
+                ));
+            }
+        }
         rollout::warn_of_old_pods(workload, object, former.as_ref(), &record, report);
         containers.push(record.container.clone());
         record.store(workload, object)

@@ -27,6 +27,7 @@ pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, re
             Kind::StatefulSet => keep_policy(workload, before, after, report),
             _ => {}
         }
+        warn_of_helm(workload, after, report);
         let applied =
             before["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"].as_str();
         let is_injected = workload.template(before)["metadata"]["annotations"][ANNOTATION].is_string();
@@ -40,6 +41,18 @@ pub(crate) fn prepare(workload: &Workload, before: &Value, after: &mut Value, re
     }
     if let Some(spec) = after.get_mut("spec") {
         add_nulls(&before["spec"], spec, is_live && workload.kind != Kind::Job);
+    }
+}
+
+/// Helm 3 would merge the chart's probes into the candidate's, and Helm 4 refuses fields that kubectl has changed.
+fn warn_of_helm(workload: &Workload, object: &Value, report: &mut Report) {
+    let is_injected = workload.template(object)["metadata"]["annotations"][ANNOTATION].is_string();
+    if is_injected && object["metadata"]["annotations"]["meta.helm.sh/release-name"].is_string() {
+        report.warn(
+            "Helm manages it, and after `kubectl apply` the next `helm upgrade` fails or breaks its pods. Make inject \
+             the post-renderer of that release instead (docs/kubernetes.md); if this is applied already, Helm 4 also \
+             needs --force-conflicts",
+        );
     }
 }
 

@@ -19,7 +19,7 @@ pub(crate) enum Kind {
 pub(crate) struct Workload {
     pub(crate) kind: Kind,
     pub(crate) name: String,
-    namespace: Option<String>,
+    pub(crate) namespace: Option<String>,
 }
 
 impl Workload {

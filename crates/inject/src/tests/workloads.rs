@@ -70,6 +70,7 @@ fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
     before["metadata"]["namespace"] = "shop".into();
     let (once, report) = injected(&before, &settings());
     assert!(report.contains("first run `kubectl scale deployment/a -n shop --replicas 0`"), "{report}");
+    assert!(report.contains("election shop/deployment/a,"), "{report}");
     assert!(!warns(&once, &for_leader()));
     assert!(warns(&once, &Settings { election: Some("other".into()), ..settings() }));
     assert!(warns(&once, &Settings { options: vec!["--key-prefix=other".into()], ..settings() }));
@@ -86,6 +87,27 @@ fn a_live_object_loses_what_the_server_wrote_and_names_what_apply_must_remove() 
     }
     assert_eq!(injected(&object, &settings()).0, object);
     assert_eq!(work(&injected(&object, &for_leader()).0)["livenessProbe"].get("exec"), Some(&Value::Null));
+}
+
+#[test]
+fn it_warns_of_a_live_object_that_helm_manages() {
+    let mut object = live(probed("Deployment"));
+    assert!(!injected(&object, &settings()).1.contains("Helm"));
+    object["metadata"]["annotations"] = json!({"meta.helm.sh/release-name": "shop"});
+    assert!(injected(&object, &settings()).1.contains("warning: Helm manages it"));
+}
+
+#[test]
+fn a_given_command_is_for_one_image() {
+    let bare = |kind, image| workload(kind, &json!({"command": null, "image": image}));
+    let settings = Settings { command: vec!["/shop".into()], ..settings() };
+    let same = json!([bare("Deployment", "shop"), bare("CronJob", "shop"), probed("Job")]);
+    assert_eq!(injected(&same, &settings).0.to_string().matches(r#""/shop""#).count(), 2);
+    let refused = refusal(&json!([bare("Deployment", "shop"), bare("StatefulSet", "cache")]), &settings);
+    assert!(
+        refused.starts_with("statefulset/a: ") && refused.contains("another image than deployment/a"),
+        "{refused}"
+    );
 }
 
 #[test]
