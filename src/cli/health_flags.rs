@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::Args;
-use quorate_supervisor::gate::health::{Check, HealthTarget, Probe};
+use quorate_supervisor::gate::health::{Check, HealthPort, HealthTarget, Probe};
 
 use super::flags::{positive, time};
 
@@ -16,6 +16,9 @@ pub(super) struct HealthFlags {
     /// is the name
     #[arg(long = "health-http", group = "probe", value_name = "URL", value_parser = HealthTarget::from_str)]
     http: Option<HealthTarget>,
+    /// Check that this port accepts connections
+    #[arg(long = "health-tcp", group = "probe", value_name = "HOST:PORT", value_parser = HealthPort::from_str)]
+    tcp: Option<HealthPort>,
     /// Run this with sh -c; code 0 is healthy. Under `exec` in the environment of the command, but outside of its PID namespace
     #[arg(long = "health-cmd", group = "probe", value_name = "LINE")]
     pub(super) cmd: Option<String>,
@@ -40,8 +43,8 @@ pub(super) struct HealthFlags {
 
 impl HealthFlags {
     pub(super) fn check(&self) -> Option<Check> {
-        let http = self.http.clone().map(Probe::Http);
-        let probe = http.or_else(|| self.cmd.clone().map(Probe::Command))?;
+        let (http, tcp) = (self.http.clone().map(Probe::Http), self.tcp.clone().map(Probe::Tcp));
+        let probe = http.or(tcp).or_else(|| self.cmd.clone().map(Probe::Command))?;
         Some(Check {
             probe,
             interval: self.interval,

@@ -229,7 +229,8 @@ impl InjectArguments {
             Mode::Sidecar => ("run", &[]),
         };
         // The health check that the options adjust may come from a probe.
-        let is_given = ["--health-http", "--health-cmd"].iter().any(|flag| settings.has_option(flag));
+        let is_given =
+            ["--health-http", "--health-tcp", "--health-cmd"].iter().any(|flag| settings.has_option(flag));
         let check = (settings.converts_probes && !is_given).then_some("--health-http=http://localhost");
         let election = self.election.as_ref().map(|name| format!("--election={name}"));
         let options = settings.options.iter().chain(&election).map(String::as_str);

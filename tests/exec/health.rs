@@ -92,6 +92,23 @@ fn a_check_by_http_that_nobody_answers_is_a_failure() {
 }
 
 #[test]
+fn a_check_by_tcp_passes_until_the_port_is_closed() {
+    let stage = Stage::new(STEADY);
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let agent = stage.exec("one", &[&["--health-tcp", &address], &EAGER[..]].concat(), "exec sleep 60");
+    listener.set_nonblocking(true).unwrap();
+    for _ in 0..5 {
+        eventually("it is checked", || listener.accept().is_ok());
+    }
+    assert!(agent.leads());
+    drop(listener);
+    eventually("it hands over", || agent.status()["phase"] == "resigned");
+    let (_, log) = agent.end();
+    assert!(lines(&log, "the work is unhealthy")[0]["why"].as_str().unwrap().contains(&address), "{log}");
+}
+
+#[test]
 fn a_check_that_hangs_is_a_failure_and_is_ended() {
     let stage = Stage::new(STEADY);
     let options =

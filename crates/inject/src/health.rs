@@ -20,30 +20,47 @@ const NOT_IN_URL: &AsciiSet =
 
 /// Flags with their values.
 pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) -> Vec<(&'static str, String)> {
-    if settings.has_option("--health-http")
-        || settings.has_option("--health-cmd")
-        || !settings.converts_probes
-    {
+    let is_given =
+        ["--health-http", "--health-tcp", "--health-cmd"].iter().any(|flag| settings.has_option(flag));
+    if is_given || !settings.converts_probes {
         return Vec::new();
     }
-    let mut obstacles = Vec::new();
-    for key in PROBES[..2].iter().filter(|key| work[key].is_object()) {
+    let probes = PROBES[..2].iter().filter(|key| work[key].is_object());
+    let checks: Vec<_> = probes.map(|key| (key, check(&work[key], work, settings.mode))).collect();
+    let obstacles: Vec<_> = checks
+        .iter()
+        .filter_map(|(key, check)| Some(format!("the {key} {}", check.as_ref().err()?)))
+        .collect();
+    let exact = checks.iter().find_map(|(key, check)| Some((*key, check.clone().ok()?)));
+    // A check of the port at least notices work that has crashed.
+    let weaker = || {
+        let (key, address) =
+            checks.iter().find_map(|(key, _)| Some((*key, address(&work[key], work).ok()?)))?;
+        Some((key, ("--health-tcp", address)))
+    };
+    let flags = if settings.mode == Mode::Exec {
+        "--health-http URL or --health-cmd LINE"
+    } else {
+        "--health-http URL"
+    };
+    if let Some((key, check)) = exact.clone().or_else(weaker) {
         let probe = &work[key];
-        let check = match check(probe, work, settings.mode) {
-            Ok(check) => check,
-            Err(obstacle) => {
-                obstacles.push(format!("the {key} {obstacle}"));
-                continue;
-            }
-        };
         report.change(match &check {
-            ("--health-http", url) => {
-                format!("its {key} becomes a health check of {}", url.split('?').next().unwrap_or(url))
+            ("--health-cmd", _) => {
+                format!(
+                    "its {key} becomes a health check, which needs `sh` in the image; else give --no-health"
+                )
             }
-            _ => format!(
-                "its {key} becomes a health check, which needs `sh` in the image; else give --no-health"
-            ),
+            (_, target) => {
+                format!("its {key} becomes a health check of {}", target.split('?').next().unwrap_or(target))
+            }
         });
+        if exact.is_none() {
+            report.warn(format!(
+                "the health check only opens the port, because {}: work that hangs may keep leading. Give {flags}",
+                obstacles.join(" and ")
+            ));
+        }
         let mut options = vec![
             check,
             ("--health-interval", format!("{}s", period(probe))),
@@ -55,11 +72,6 @@ pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) ->
         }
         return options;
     }
-    let flags = if settings.mode == Mode::Exec {
-        "--health-http URL or --health-cmd LINE"
-    } else {
-        "--health-http URL"
-    };
     if !obstacles.is_empty() {
         report.warn(format!(
             "no health check, because {}: work that hangs keeps leading. Give {flags}",
@@ -75,9 +87,11 @@ pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) ->
 fn check(probe: &Value, work: &Value, mode: Mode) -> Result<(&'static str, String), &'static str> {
     let (http, command) = (&probe["httpGet"], items(&probe["exec"]["command"]));
     if http.is_object() {
-        url(http, work).map(|url| ("--health-http", url))
+        url(probe, work).map(|url| ("--health-http", url))
+    } else if probe["grpc"].is_object() {
+        Err("uses gRPC")
     } else if command.is_empty() {
-        Err(if probe["grpc"].is_object() { "uses gRPC" } else { "only opens a port" })
+        address(probe, work).map(|address| ("--health-tcp", address))
     } else if mode == Mode::Sidecar {
         Err("runs a command, which a sidecar cannot do")
     } else {
@@ -85,28 +99,35 @@ fn check(probe: &Value, work: &Value, mode: Mode) -> Result<(&'static str, Strin
     }
 }
 
-fn url(http: &Value, work: &Value) -> Result<String, &'static str> {
+/// The host and the port to which a probe connects.
+fn address(probe: &Value, work: &Value) -> Result<String, &'static str> {
+    let handler = ["httpGet", "tcpSocket", "grpc"].iter().map(|key| &probe[key]).find(|one| one.is_object());
+    let handler = handler.ok_or("checks nothing")?;
+    let named = items(&work["ports"]).iter().find(|port| handler["port"] == fields::name(port));
+    let port = named.map_or(&handler["port"], |port| &port["containerPort"]);
+    let port = port
+        .as_u64()
+        .or_else(|| port.as_str()?.parse().ok())
+        .ok_or("names a port that the container lacks")?;
+    Ok(match handler["host"].as_str().unwrap_or_default() {
+        "" => format!("localhost:{port}"),
+        host if host.contains(':') => format!("[{host}]:{port}"),
+        host => format!("{host}:{port}"),
+    })
+}
+
+fn url(probe: &Value, work: &Value) -> Result<String, &'static str> {
+    let http = &probe["httpGet"];
     if http["scheme"] == "HTTPS" {
         return Err("uses HTTPS");
     }
     if !items(&http["httpHeaders"]).is_empty() {
         return Err("sends headers");
     }
-    let named = items(&work["ports"]).iter().find(|port| http["port"] == fields::name(port));
-    let port = named.map_or(&http["port"], |port| &port["containerPort"]);
-    let port = port
-        .as_u64()
-        .or_else(|| port.as_str()?.parse().ok())
-        .ok_or("names a port that the container lacks")?;
-    let host = match http["host"].as_str().unwrap_or_default() {
-        "" => "localhost".to_owned(),
-        host if host.contains(':') => format!("[{host}]"),
-        host => host.to_owned(),
-    };
     let path = http["path"].as_str().unwrap_or_default();
     let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), NOT_IN_URL).to_string();
     // Kubernetes replaces $(NAME) in a command, and not in the path of a probe.
-    Ok(format!("http://{host}:{port}/{}", path.replace('$', "$$")))
+    Ok(format!("http://{}/{}", address(probe, work)?, path.replace('$', "$$")))
 }
 
 /// One word for `sh`. Kubernetes replaces `$(NAME)` in it as it did in the probe, so that must stay in one piece.

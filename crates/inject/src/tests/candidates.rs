@@ -42,7 +42,7 @@ fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
     let handlers = [
         (json!({"httpGet": {"port": 80}}), ""),
         (json!({"exec": {"command": ["check"]}}), ""),
-        (json!({"tcpSocket": {"port": 80}}), "only opens a port"),
+        (json!({"tcpSocket": {"port": 80}}), ""),
         (json!({"grpc": {"port": 80}}), "uses gRPC"),
         (json!({"httpGet": {"port": 80, "scheme": "HTTPS"}}), "uses HTTPS"),
         (json!({"httpGet": {"port": 80, "httpHeaders": [{"name": "Host", "value": "a"}]}}), "sends headers"),
@@ -59,7 +59,13 @@ fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
             assert_eq!(now["httpGet"], json!({"path": path, "port": 9797, "scheme": "HTTP"}));
             assert_eq!(now.values().filter(|field| field.is_object()).count(), 1);
         }
-        assert_eq!(words(&work(&object)["command"]).contains("--health-"), obstacle.is_empty(), "{probe}");
+        let (line, has_port) = (words(&work(&object)["command"]), !obstacle.contains("lacks"));
+        let opens_port = probe["tcpSocket"].is_object() || has_port && !obstacle.is_empty();
+        assert_eq!(
+            (line.contains("--health-"), line.contains("--health-tcp=localhost:80 ")),
+            (has_port, opens_port),
+            "{line}"
+        );
         assert_eq!(
             report.contains(&format!("because the livenessProbe {obstacle}")),
             !obstacle.is_empty(),
@@ -83,7 +89,7 @@ fn a_probe_becomes_a_health_check_with_its_timing() {
 
     let command = json!({"exec": {"command": ["test", "-e", "it's $(FILE)", ""]}});
     let (options, report) =
-        health(&json!({"livenessProbe": {"tcpSocket": {"port": 1}}, "readinessProbe": command}));
+        health(&json!({"livenessProbe": {"grpc": {"port": 1}}, "readinessProbe": command}));
     assert!(options.starts_with(r"--health-cmd=test -e 'it'\''s $(FILE)' '' "), "{options}");
     assert!(options.ends_with("--health-start-period=600s"), "{options}");
     assert!(!report.contains("FILE"), "a command line may have a secret: {report}");

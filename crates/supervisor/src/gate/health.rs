@@ -1,4 +1,4 @@
-//! Health checks of the work from outside: an HTTP request or a command.
+//! Health checks of the work from outside: an HTTP request, a TCP connection or a command.
 
 use std::fmt;
 use std::fs::File;
@@ -30,6 +30,8 @@ const LONGEST_LINE: u64 = 300;
 pub enum Probe {
     /// A GET request; a status from 200 to 399 means healthy.
     Http(HealthTarget),
+    /// A connection; healthy if it is accepted.
+    Tcp(HealthPort),
     /// A line for `sh -c`; exit code 0 means healthy.
     Command(String),
 }
@@ -86,10 +88,30 @@ impl FromStr for HealthTarget {
     }
 }
 
+/// A host and a port to connect to.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HealthPort(HealthTarget);
+
+/// The text is not a host and a port.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("must be HOST:PORT, such as localhost:5432")]
+pub struct BadPort;
+
+impl FromStr for HealthPort {
+    type Err = BadPort;
+
+    fn from_str(text: &str) -> Result<Self, BadPort> {
+        let target: HealthTarget = format!("http://{text}/").parse().map_err(|_| BadPort)?;
+        let is_whole = target.authority == text && text.ends_with(&format!(":{}", target.port));
+        is_whole.then_some(Self(target)).ok_or(BadPort)
+    }
+}
+
 impl fmt::Display for Probe {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Http(target) => write!(f, "http://{}{}", target.authority, target.path),
+            Self::Tcp(HealthPort(target)) => write!(f, "tcp://{}", target.authority),
             Self::Command(line) => write!(f, "`{line}`"),
         }
     }
@@ -140,6 +162,9 @@ impl Check {
                 Ok(code) => Err(format!("it answers {code}")),
                 Err(error) => Err(error.to_string()),
             },
+            Probe::Tcp(HealthPort(target)) => {
+                target.connect().await.map(drop).map_err(|error| error.to_string())
+            }
             Probe::Command(line) => run(starter, shell(line)).await,
         }
     }
@@ -153,8 +178,12 @@ impl HealthTarget {
         self.path = self.path.replace(placeholder, &encoded.replace('+', "%20"));
     }
 
+    async fn connect(&self) -> io::Result<TcpStream> {
+        TcpStream::connect((self.host.as_str(), self.port)).await
+    }
+
     async fn get(&self) -> io::Result<StatusCode> {
-        let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
+        let stream = self.connect().await?;
         Ok(http_client::send(stream, Request::get(&self.path).header(HOST, &self.authority)).await?.status())
     }
 }
@@ -223,6 +252,27 @@ mod tests {
             "",
         ] {
             assert_eq!(bad.parse::<HealthTarget>(), Err(BadTarget), "{bad}");
+        }
+    }
+
+    #[test]
+    fn a_port_needs_a_host_and_nothing_else() {
+        for (text, host) in [("localhost:5432", "localhost"), ("[::1]:5432", "::1")] {
+            let HealthPort(target) = text.parse().unwrap();
+            assert_eq!((target.host.as_str(), target.port), (host, 5432));
+        }
+        for bad in [
+            "5432",
+            "localhost",
+            ":5432",
+            "localhost:",
+            "localhost:99999",
+            "db:1/x",
+            "tcp://db:1",
+            "u@db:1",
+            "",
+        ] {
+            assert_eq!(bad.parse::<HealthPort>(), Err(BadPort), "{bad}");
         }
     }
 }
