@@ -85,6 +85,10 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
         }
         let origin = Origin::Environment { name };
         match raw.to_str() {
+            Some(text) if key.path == VOTERS && may_cut_a_password(text) => {
+                let rule = "has a comma after a password in a URL's query, and no URL after that";
+                problems.push(Problem::new(key.path, rule, "write a comma in a password as %2C").at(&origin));
+            }
             Some(text) if key.path == VOTERS => values.set_voters(on_one_line(text).split(','), &origin),
             Some(text) => values.set(key.path, text, origin),
             None => {
@@ -93,6 +97,13 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
         }
     }
     environment.variables.keys().filter_map(|name| warning(&name.to_string_lossy())).collect()
+}
+
+/// Whether an entry of a list of voters may be the rest of a password, which the error about it would show.
+fn may_cut_a_password(list: &str) -> bool {
+    let has_password = |entry: &str| entry.split_once('?').is_some_and(|(_, query)| query.contains("pass"));
+    let mut later = list.split(',').skip_while(|entry| !has_password(entry)).skip(1);
+    later.any(|entry| !entry.trim().is_empty() && !entry.contains("://"))
 }
 
 /// The warning for a variable of this name, if it is unknown and begins with `QUORATE_`.

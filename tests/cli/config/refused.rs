@@ -322,6 +322,11 @@ fn a_password_in_a_url_that_is_refused_is_not_repeated() {
         let flag = format!("{url}=c");
         Setting::file("election: orders\n").flags(&["--voter", &flag]).refused_with(&["--voter"]);
     }
+    for rest in ["", "=1"] {
+        Setting::file("election: orders\n")
+            .variable("QUORATE_VOTERS", &format!("a=redis://host?password=x,{PASSWORD}{rest}"))
+            .refused_with(&["%2C"]);
+    }
     Setting::file(&format!("election: orders\nvoters: redis://:{PASSWORD}@host\n")).refused_with(&["a list"]);
     Setting::file(&format!("election: orders\nvoters: [\"redis://:{PASSWORD}@host\"]\n"))
         .refused_with(&["name and url"]);
