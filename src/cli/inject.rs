@@ -209,7 +209,7 @@ impl InjectArguments {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
         } else if is_sidecar && self.command.is_some() {
             "a sidecar does not run the command of the work: leave --command out"
-        } else if self.voter.iter().any(|voter| voter.contains('@')) {
+        } else if self.voter.iter().any(|voter| voter.contains('@') || has_password_in_query(voter)) {
             "--voter has a login in its URL, which all could read in the manifests: give --secret NAME, and \
              --options '--username USER'"
         } else if self.release.is_none() && settings.secrets.keys().any(|purpose| purpose.contains('-')) {
@@ -301,4 +301,8 @@ fn words(line: &str) -> Result<Words, String> {
         shell_words::split(line).map_err(|_| "a quote is not closed")?
     };
     if words.is_empty() { Err("it is empty".into()) } else { Ok(Words(words)) }
+}
+
+fn has_password_in_query(url: &str) -> bool {
+    url.split(['?', '&']).skip(1).any(|option| option.starts_with("pass"))
 }

@@ -46,6 +46,7 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         (&["--release=Leader"], 2, "small letters"),
         (&["--voter=a=redis://a", "--voter=b=redis://b"], 2, "voters"),
         (&["--voter=a=redis://:hunter2@a"], 2, "--secret"),
+        (&["--voter=a=redis://a?db=1&password=hunter2"], 2, "--secret"),
         (&["--release=leader", "--options=--on-exit never"], 2, "--on-exit"),
         (&["--release=leader", "--options=--ttl 0s"], 2, "ttl"),
         (&["--release=leader", "--options=--listen=[::]:1"], 2, "--port"),

@@ -14,6 +14,8 @@ const PROGRAM_VOLUME: &str = "quorate-program";
 const PROGRAM_DIRECTORY: &str = "/opt/quorate";
 /// The user of Quorate's image.
 const USER: u32 = 65532;
+/// Left of the pod's grace period to release the lease after work that had to be killed.
+const RELEASE_SECONDS: u64 = 2;
 /// The largest `timing.drainTimeout`.
 const LONGEST_DRAIN_SECONDS: u64 = 3600;
 
@@ -63,8 +65,9 @@ impl<'a> Parts<'a> {
             env.push(variable("QUORATE_METRICS_SET_NAME", &own_election(self.workload)));
         }
         if self.settings.mode == Mode::Exec {
-            // The work keeps the time to stop that it had.
+            // The work keeps nearly all the time to stop that it had.
             let grace = self.pod["terminationGracePeriodSeconds"].as_u64().unwrap_or(30);
+            let grace = grace.saturating_sub(RELEASE_SECONDS).max(grace / 2);
             env.push(variable(
                 "QUORATE_TIMING_DRAIN_TIMEOUT",
                 &format!("{}s", grace.min(LONGEST_DRAIN_SECONDS)),

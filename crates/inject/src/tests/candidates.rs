@@ -32,7 +32,7 @@ fn the_command_is_wrapped_and_its_arguments_stay() {
     assert_eq!(words(&container["command"]), "/opt/quorate/quorate exec -- sh -c --");
     assert_eq!(container["args"], fields["args"]);
     assert_eq!(variable(container, "QUORATE_ELECTION"), "$(POD_NAMESPACE)/deployment/a");
-    assert_eq!(variable(container, "QUORATE_TIMING_DRAIN_TIMEOUT"), "300s");
+    assert_eq!(variable(container, "QUORATE_TIMING_DRAIN_TIMEOUT"), "298s");
     assert_eq!(items(&container["env"]).iter().filter(|one| one["name"] == "POD_IP").count(), 1);
     assert_eq!(removed(&object), before);
 }
