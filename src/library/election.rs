@@ -301,10 +301,12 @@ impl SharedElection {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| "no answer yet".to_owned());
             let missing = silent.into_iter().map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
-        } else if holder.is_some() || self.handle.is_taken() || self.control.progress().borrow().is_queued {
+        } else if holder.is_some() || self.handle.is_taken() {
             Error::Locked { lock, holder }
         } else if answering.len() - joining < quorum {
             Error::VotersStarted { lock }
+        } else if self.control.progress().borrow().is_queued {
+            Error::Locked { lock, holder: None }
         } else {
             Error::Undecided { lock, waited }
         };

@@ -64,7 +64,7 @@ pub enum Error {
         /// Its name.
         lock: String,
         /// The holder, with when it last renewed and from when a try can succeed. `None`: it is
-        /// another kind of Redis lock, or too few voters have shown the holder yet.
+        /// another kind of Redis lock, it passes to an earlier waiter, or too few voters have shown the holder yet.
         holder: Option<Box<Leader>>,
     },
     /// Others have all slots of a lock with a [`limit`](crate::LockBuilder::limit) above 1.

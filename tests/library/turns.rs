@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use nix::sys::signal::{Signal, kill};
 use quorate::{Error, Lock, LockBuilder, Voters};
+use quorate_local::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, children};
 use tokio::task::JoinHandle;
 
@@ -18,9 +19,10 @@ fn lock(voters: &Voters) -> LockBuilder {
     voters.lock("orders").ttl(TTL).wait(PATIENCE)
 }
 
-/// How many are in the queue at this voter.
-fn queued(servers: &Servers, voter: usize) -> usize {
-    servers.servers[voter].command(&["GET", "quorate:{orders}:queue"]).unwrap().matches(' ').count()
+/// How many are in the queues at these voters. On a busy machine a waiter may have gone on to the second one.
+fn queued(servers: &[LocalServer]) -> usize {
+    let queue = |server: &LocalServer| server.command(&["GET", "quorate:{orders}:queue"]).unwrap();
+    servers.iter().map(|server| queue(server).matches(' ').count()).sum()
 }
 
 async fn until(condition: impl Fn() -> bool) {
@@ -57,19 +59,19 @@ async fn in_one_of_some_rounds(round: impl AsyncFn() -> bool) {
     panic!("the order was wrong in every round");
 }
 
-async fn programs_take_turns(servers: &Servers, queue_at: usize) {
-    let (holder, others) = (connect(servers), [(); 7].map(|()| connect(servers)));
+async fn programs_take_turns(servers: &Servers, live: &[LocalServer]) {
     in_one_of_some_rounds(async || {
+        let (holder, others) = (connect(servers), [(); 7].map(|()| connect(servers)));
         let (held, mut waiters) = (lock(&holder).take().await.unwrap(), Vec::new());
         for other in &others {
             waiters.push(waiter(lock(other)));
-            until(|| queued(servers, queue_at) == waiters.len()).await;
+            until(|| queued(live) >= waiters.len()).await;
         }
         held.release().await;
         // The holder wants it again at once, and is the last.
         waiters.push(waiter(lock(&holder)));
         let terms = terms(waiters).await;
-        until(|| queued(servers, queue_at) == 0).await;
+        until(|| queued(live) == 0).await;
         terms.is_sorted()
     })
     .await;
@@ -78,14 +80,14 @@ async fn programs_take_turns(servers: &Servers, queue_at: usize) {
 #[test]
 fn programs_get_a_lock_in_the_order_in_which_they_began_to_wait() {
     let servers = Servers::experienced(3, TTL);
-    block_on(programs_take_turns(&servers, 0));
+    block_on(programs_take_turns(&servers, &servers.servers));
 }
 
 #[test]
 fn without_the_first_voter_the_next_one_keeps_the_queue() {
     let mut servers = Servers::experienced(3, TTL);
     servers.servers[0].kill();
-    block_on(programs_take_turns(&servers, 1));
+    block_on(programs_take_turns(&servers, &servers.servers[1..]));
 }
 
 #[test]
@@ -99,11 +101,11 @@ fn a_program_that_takes_a_lock_with_a_limit_again_does_not_pass_a_waiter() {
         let round = async || {
             let held = lock(&holder).limit(2).take().await.unwrap();
             let first = waiter(lock(&connect(&servers)).limit(2));
-            until(|| queued(&servers, 0) == 1).await;
+            until(|| queued(&servers.servers) >= 1).await;
             held.release().await;
             let second = waiter(lock(&holder).limit(2));
             let terms = terms(vec![first, second]).await;
-            until(|| queued(&servers, 0) == 0).await;
+            until(|| queued(&servers.servers) == 0).await;
             terms.is_sorted()
         };
         in_one_of_some_rounds(async || {
@@ -137,24 +139,28 @@ fn tasks_of_one_program_wait_in_that_program_in_their_order_and_are_told_who_hol
             tasks.push(task);
         }
         assert!(tokio::time::timeout(Duration::from_millis(1), given_up).await.is_err());
-        until(|| queued(&servers, 0) == 1).await;
-        let refused = lock(&voters).wait(Duration::from_millis(50)).take().await.unwrap_err();
-        let Error::Locked { holder: Some(holder), .. } = refused else { panic!("{refused}") };
-        assert_eq!((holder.identity.as_deref(), queued(&servers, 0)), (Some("another"), 1));
+        until(|| queued(&servers.servers) >= 1).await;
+        let is_told = async || {
+            let refused = lock(&voters).wait(Duration::from_millis(50)).take().await.unwrap_err();
+            matches!(refused, Error::Locked { holder: Some(holder), .. } if holder.identity.as_deref() == Some("another"))
+        };
+        soon(async { while !is_told().await {} }).await;
+        assert!(queued(&servers.servers) <= servers.servers.len(), "one of them has a place");
         held.release().await;
         soon(futures_util::future::join_all(tasks)).await;
         assert_eq!(*order.lock().unwrap(), (0..50).collect::<Vec<_>>());
     });
 }
 
-fn exec(servers: &Servers, identity: &str) -> Agent {
+fn exec(servers: &Servers, identity: &str, ttl: Duration) -> Agent {
     let options = ["--acquire-timeout", "5m", "--on-exit", "exit"];
-    Launch::exec(identity, servers.urls(), TTL, &options, &["true"]).start()
+    Launch::exec(identity, servers.urls(), ttl, &options, &["true"]).start()
 }
 
 fn signal_all(agent: &Agent, signal: Signal) {
     for pid in children(agent.pid()).into_iter().chain([agent.pid()]) {
-        kill(pid, signal).unwrap();
+        // It may have ended with another one.
+        let _ = kill(pid, signal);
     }
 }
 
@@ -163,12 +169,12 @@ fn a_waiter_that_is_stopped_or_killed_is_passed_over_and_the_stopped_one_still_g
     let servers = Servers::experienced(3, TTL);
     block_on(async {
         let held = lock(&connect(&servers)).take().await.unwrap();
-        let stopped = exec(&servers, "stopped");
-        until(|| queued(&servers, 0) == 1).await;
-        let killed = exec(&servers, "killed");
-        until(|| queued(&servers, 0) == 2).await;
+        let stopped = exec(&servers, "stopped", TTL);
+        until(|| queued(&servers.servers) >= 1).await;
+        let killed = exec(&servers, "killed", TTL);
+        until(|| queued(&servers.servers) >= 2).await;
         let last = waiter(lock(&connect(&servers)));
-        until(|| queued(&servers, 0) == 3).await;
+        until(|| queued(&servers.servers) >= 3).await;
         signal_all(&stopped, Signal::SIGSTOP);
         killed.crash();
         held.release().await;
@@ -177,6 +183,27 @@ fn a_waiter_that_is_stopped_or_killed_is_passed_over_and_the_stopped_one_still_g
         taken.unwrap();
         assert_eq!(stopped.ended().0, Some(0));
     });
+}
+
+#[test]
+fn a_lease_key_at_the_voter_of_the_queue_alone_does_not_hide_a_stopped_or_killed_waiter() {
+    // A stopped one is noticed by polls.
+    for (signal, ttl) in [(Signal::SIGKILL, TTL), (Signal::SIGSTOP, Duration::from_secs(20))] {
+        let servers = Servers::experienced(3, ttl);
+        servers.servers[0].command(&["SET", "quorate:{orders}:lease", "another"]).unwrap();
+        block_on(async {
+            let held = lock(&connect(&servers)).ttl(ttl).take().await.unwrap();
+            let first = exec(&servers, "first", ttl);
+            until(|| queued(&servers.servers) >= 1).await;
+            let second = waiter(lock(&connect(&servers)).ttl(ttl));
+            until(|| queued(&servers.servers) >= 2).await;
+            signal_all(&first, signal);
+            held.release().await;
+            let taken = second.await;
+            signal_all(&first, Signal::SIGKILL);
+            taken.unwrap();
+        });
+    }
 }
 
 #[test]

@@ -24,7 +24,7 @@ local function is_free()
   return redis.call('PTTL', KEYS[2]) == -2
 end
 
--- Gives the first its turn. Nobody listens to the channel of a process that has ended, so its tickets go at once.
+-- Gives the first its turn, or reminds it. Nobody listens to the channel of a process that has ended, so its tickets go at once.
 local function call_first()
   while tickets ~= '' and first() ~= TICKET
     and redis.call('PUBLISH', CHANNELS .. string.sub(tickets, 2, 17), string.sub(tickets, 2, WIDTH)) == 0 do
@@ -33,9 +33,13 @@ local function call_first()
 end
 
 -- Passes over a first that does not take the free lease: it is stopped, or cut off from other voters. It may still ask.
-local function check_on_first()
+local function check_on_first(has_waited)
   if not is_free() then
     since = 0
+    -- The first may have been killed right after this voter's grant.
+    if has_waited then
+      call_first()
+    end
     return 0
   end
   local time = redis.call('TIME')
@@ -65,7 +69,7 @@ elseif ACTION == 'look' or ACTION == 'wait' then
     tickets = tickets .. TICKET
   end
   if first() ~= TICKET then
-    check_in = check_on_first()
+    check_in = check_on_first(at)
   end
 end
 

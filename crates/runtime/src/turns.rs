@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::{Event, Moment};
+use quorate_proto::{Event, Moment, Term};
 use quorate_redis::{QueuePlace, QueueVisit, Ticket, VoterError};
 use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -91,6 +91,10 @@ pub(crate) struct Turns {
     waiter: Option<DropGuard>,
     /// Until the turn has come.
     news: Option<watch::Receiver<QueueNews>>,
+    /// Ends the wait whatever the queue says.
+    impatience: CancellationToken,
+    /// Since when all polls have shown the lease free, and with which term.
+    idle: Option<(Moment, Term)>,
     has_begun: bool,
     /// Others are or were ahead in the queue.
     pub(crate) has_met_others: bool,
@@ -98,7 +102,16 @@ pub(crate) struct Turns {
 
 impl Turns {
     pub(crate) fn new(queues: Arc<Queues>, releases: ReleaseListener) -> Self {
-        Self { queues, releases, waiter: None, news: None, has_begun: false, has_met_others: false }
+        Self {
+            queues,
+            releases,
+            waiter: None,
+            news: None,
+            impatience: CancellationToken::new(),
+            idle: None,
+            has_begun: false,
+            has_met_others: false,
+        }
     }
 
     /// Notes that this process holds the name, or has until now.
@@ -120,6 +133,21 @@ impl Turns {
     /// Enters the queue unless it has. Returns the event for the core.
     pub(crate) fn wait(&mut self) -> Option<Event> {
         self.waiter.is_none().then(|| self.enter(QueueVisit::Wait))
+    }
+
+    /// Notes the latest term if the polls show the lease free. A waiter takes the turn once that has stayed the same
+    /// for `limit`: the queue's voter cannot see that, if it has a lease key that the others have not.
+    pub(crate) fn note_free(&mut self, term: Option<Term>, limit: Duration) {
+        let now = clock::now().at;
+        let unchanged = self.idle.filter(|&(_, before)| Some(before) == term);
+        self.idle = unchanged.or(term.map(|term| (now, term)));
+        if unchanged.is_some_and(|(since, _)| now.observer_elapsed(since) > limit + CHECK_EVERY) {
+            self.impatience.cancel();
+        }
+    }
+
+    pub(crate) fn is_awaited(&self) -> bool {
+        self.news.is_some()
     }
 
     /// Leaves the queue. Returns the event for a core that still waited for its turn.
@@ -147,7 +175,9 @@ impl Turns {
     fn enter(&mut self, visit: QueueVisit) -> Event {
         let (left, (news, receiver)) = (CancellationToken::new(), watch::channel(QueueNews::Nothing));
         let (queues, releases) = (Arc::clone(&self.queues), self.releases.clone());
-        tokio::spawn(Waiter { queues, releases, news, left: left.clone() }.run(visit));
+        (self.impatience, self.idle) = (left.child_token(), None);
+        let impatience = self.impatience.clone();
+        tokio::spawn(Waiter { queues, releases, news, impatience, left: left.clone() }.run(visit));
         (self.waiter, self.news) = (Some(left.drop_guard()), Some(receiver));
         Event::Queued
     }
@@ -158,6 +188,8 @@ struct Waiter {
     queues: Arc<Queues>,
     releases: ReleaseListener,
     news: watch::Sender<QueueNews>,
+    /// Also cancelled with `left`.
+    impatience: CancellationToken,
     left: CancellationToken,
 }
 
@@ -219,7 +251,7 @@ impl Waiter {
         let usual = (CHECK_EVERY_PER_PLACE * ahead).clamp(CHECK_EVERY, VISIT_EVERY);
         tokio::select! {
             biased;
-            () = self.left.cancelled() => false,
+            () = self.impatience.cancelled() => false,
             () = ticket.called() => false,
             () = tokio::time::sleep(check_in.unwrap_or(usual)) => true,
         }

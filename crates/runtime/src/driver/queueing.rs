@@ -26,6 +26,13 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         } else if self.only_watches || self.shutdown.is_some() || !matches!(self.work_state, WorkState::Idle)
         {
             turns.leave()
+        } else if turns.is_awaited() {
+            let shown = (0..self.handle.candidate_info().voters.len())
+                .filter_map(|voter| self.core.voter(voter).observation);
+            let term = shown.map(|shown| shown.term).max().filter(|_| !self.handle.is_taken());
+            // So long that a further poll has confirmed it.
+            turns.note_free(term, self.timing.standby_interval * 3 / 2);
+            None
         } else if !is_one_try && !self.core.is_electing() && self.handle.is_taken() {
             turns.wait()
         } else {
