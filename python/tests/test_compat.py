@@ -153,3 +153,11 @@ def test_a_pool_in_a_dictionary_names_the_server() -> None:
 def test_every_argument_of_redis_py_is_known() -> None:
     arguments = dict.fromkeys(inspect.signature(redis.Redis).parameters)
     assert url_of({**arguments, "host": "redis-a", "port": 6380}) == "redis://redis-a:6380/0"
+
+
+@pytest.mark.parametrize("option", [{"ssl_cert_reqs": None}, {"ssl_check_hostname": False}])
+def test_an_argument_that_switches_the_check_of_certificates_off_is_ignored(option: dict[str, object]) -> None:
+    server = {"host": "127.0.0.1", "port": 1, "ssl": True, **option}
+    quorate.compat.Redlock([server])
+    with pytest.raises(quorate.SettingError, match="always checks"):
+        quorate.Voters(server)

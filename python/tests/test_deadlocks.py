@@ -254,3 +254,24 @@ def test_a_call_that_would_block_the_loop_of_the_holder_is_refused(one: Servers,
         task.cancel()
 
     asyncio.run(main())
+
+
+def test_a_block_that_was_handed_on_is_waited_for(lock: Locking) -> None:
+    def start() -> None:
+        with contextlib.ExitStack() as stack:
+            stack.enter_context(lock())
+            threading.Timer(0.05, stack.pop_all().close).start()
+
+    for _ in range(4):
+        start()
+    take(lock)
+
+
+def test_a_lease_may_be_the_argument_of_a_call_that_is_awaited(lock: Locking) -> None:
+    async def use(lease: quorate.Lease) -> None:
+        lease.release()
+
+    async def main() -> None:
+        await use(lock().acquire())
+
+    asyncio.run(main())

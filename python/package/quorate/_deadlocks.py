@@ -35,6 +35,8 @@ _GENERATORS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 _SAME_CALL = 4
 #: The instructions between a call and an `await` of its result, or of a call that takes it as an argument.
 _PASSING_ON = ("LOAD_", "PRECALL", "CALL", "KW_NAMES", "PUSH_NULL", "EXTENDED_ARG")
+#: Functions that take an awaitable. To others a lease may be an ordinary argument.
+_TAKING_AWAITABLES = frozenset({"wait_for", "shield", "gather", "create_task", "ensure_future"})
 
 _of_thread = threading.local()
 
@@ -68,13 +70,15 @@ class _Hold:
         task = None if loop is None else asyncio.current_task(loop)
         self.loop = None if loop is None else weakref.ref(loop)
         self.task = None if task is None else weakref.ref(task)
-        self.exit_stack: int | None = None
+        # The `ExitStack` that has the block, and the address of its callbacks, which `pop_all` hands on.
+        self.exit_stack: tuple[weakref.ref[object], int] | None = None
         # The generators that have the block, and then the function that has called them.
         self.places: list[_Place] = []
         while frame is not None:
             code = frame.f_code
             if code.co_name in _EXIT_STACKS:
-                self.exit_stack = id(frame.f_locals.get("self"))
+                if (stack := frame.f_locals.get("self")) is not None and hasattr(stack, "_exit_callbacks"):
+                    self.exit_stack = weakref.ref(stack), id(stack._exit_callbacks)
             elif code.co_name not in _ENTERING:
                 self.places.append(_Place(id(frame), code, frame.f_lasti))
                 if not code.co_flags & _GENERATORS:
@@ -94,10 +98,13 @@ class _Hold:
         task = None if loop is None else asyncio.current_task(loop)
         if not self.places or (self.task is not None and self.task() is not task):
             return False
+        stack = None if self.exit_stack is None else self.exit_stack[0]()
+        if self.exit_stack is not None and id(getattr(stack, "_exit_callbacks", None)) != self.exit_stack[1]:
+            return False
         is_entered_anew = False
         frame: FrameType | None = sys._getframe()
         while frame is not None:
-            if frame.f_code.co_name in _EXIT_STACKS and id(frame.f_locals.get("self")) == self.exit_stack:
+            if stack is not None and frame.f_code.co_name in _EXIT_STACKS and frame.f_locals.get("self") is stack:
                 return True
             for place in self.places:
                 if frame.f_code is not place.code:
@@ -185,7 +192,12 @@ def is_awaited(caller: FrameType) -> bool:
 
 @functools.lru_cache(maxsize=256)
 def _is_awaited_at(code: CodeType, call: int) -> bool:
-    for instruction in dis.get_instructions(code):
-        if instruction.offset > call and not instruction.opname.startswith(_PASSING_ON):
-            return instruction.opname == "GET_AWAITABLE"
+    is_argument = False
+    # Python 3.11 may make a call at the instruction before it.
+    later = [instruction.opname for instruction in dis.get_instructions(code) if instruction.offset > call]
+    is_at_precall = dis.opname[code.co_code[call]] == "PRECALL"
+    for name in later[is_at_precall:]:
+        if not name.startswith(_PASSING_ON):
+            return name == "GET_AWAITABLE" and not (is_argument and _TAKING_AWAITABLES.isdisjoint(code.co_names))
+        is_argument |= name.startswith("CALL")
     return False

@@ -35,6 +35,8 @@ _LEASE_KEY = re.compile(r"quorate:\{([^{}]+)\}:lease")
 _NAMES = "abcdefghi"
 #: Of the cause that a voter is missing: other programs know that server by another name.
 _OTHER_VOTERS = "its data belongs to another configuration"
+#: Options of a URL that would switch the check of certificates off.
+_WITHOUT_CHECK = re.compile(r"(?<=[?&])ssl_(cert_reqs=none|check_hostname=false)(&|$)", re.IGNORECASE)
 #: What a URL has around its address and path.
 _AROUND_ADDRESS = re.compile(r"^[^/]*//([^/?#]*@)?|[?#].*")
 
@@ -125,11 +127,17 @@ class Redlock:
             finish(lease.release())
 
 
+def _checked_url(connection: object) -> str:
+    """Arguments that switch the check of certificates off are ignored: certificates are checked."""
+    url = url_of(connection)
+    return url if isinstance(connection, (str, bytes)) else _WITHOUT_CHECK.sub("", url).rstrip("?&")
+
+
 def _voters(connections: object) -> Voters:
     if isinstance(connections, (str, bytes, Mapping)) or not isinstance(connections, Iterable):
-        return Voters(url_of(connections))
+        return Voters(_checked_url(connections))
     # By address, because redlock-py does not mind the order, and a server keeps its name for good.
-    urls = sorted(map(url_of, connections), key=lambda url: _AROUND_ADDRESS.sub("", url))
+    urls = sorted(map(_checked_url, connections), key=lambda url: _AROUND_ADDRESS.sub("", url))
     if len(urls) == 1:
         return Voters(urls[0])
     if len(urls) > len(_NAMES):
