@@ -74,7 +74,7 @@ fn bad_options_are_usage_errors_with_what_is_allowed() {
         ("--health-interval", "0", "more than 0"),
         ("--on-exit", "restart", "release"),
         ("--acquire-timeout", "-5s", "a duration with its unit"),
-        ("--health-interval", "1s", "--health-http <URL>|--health-cmd <LINE>"),
+        ("--health-interval", "1s", "--health-http <URL>|--health-tcp <HOST:PORT>|--health-cmd <LINE>"),
     ] {
         let output = Command::new(env!("CARGO_BIN_EXE_quorate"))
             .args(["exec", option, value, "--", "true"])

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_proto::{Moment, Timing};
 
 use super::slots::left_of;
 use crate::library::election::{Election, SharedElection};
@@ -25,8 +26,8 @@ struct Room {
     takers: usize,
     /// Held by the first taker. It is fair.
     door: Arc<tokio::sync::Mutex<()>>,
-    /// The candidate of the first taker.
-    first: Weak<SharedElection>,
+    /// The candidate of the first taker, and when it started.
+    first: (Weak<SharedElection>, Moment),
     /// What the candidate before it knew at its end.
     last_refusal: Option<Box<NotAcquired>>,
 }
@@ -58,13 +59,13 @@ impl WaitingRooms {
             }
         };
         let mut election = start();
-        seat.with_room(|room| room.first = election.downgrade());
+        seat.with_room(|room| room.first = (election.downgrade(), clock::now().at));
         let taken = match left_of(wait, begun) {
             Some(left) => election.campaign_explained(left).await,
             None => election.campaign_patiently().await.map_err(NotAcquired::from),
         };
         let taken = taken.map_err(|refused| match refused.error {
-            Error::Undecided { .. } => seat.refusal(wait.unwrap_or_default()),
+            Error::Undecided { .. } | Error::VotersMissing { .. } => seat.refusal(wait.unwrap_or_default()),
             _ => refused,
         });
         if seat.with_room(|room| room.takers > 1) {
@@ -93,12 +94,18 @@ impl Seat<'_> {
         self.rooms.all().get_mut(&self.key).map(act).unwrap_or_default()
     }
 
-    /// Why this taker has no lock, by what the first one knows. A candidate that has just started knows nothing.
+    /// Why this taker has no lock, by what the first one knows. If that has just started, not all voters may have
+    /// responded to it yet, and the one before it knew more.
     fn refusal(&self, waited: Duration) -> NotAcquired {
-        let (first, last) = self.with_room(|room| (room.first.upgrade(), room.last_refusal.clone()));
-        let known = first.map(|first| first.why_not(waited)).into_iter().chain(last.map(|last| *last));
-        let mut decided = known.filter(|refused| !matches!(refused.error, Error::Undecided { .. }));
-        decided.next().unwrap_or_else(|| Error::Undecided { lock: self.key.1.clone(), waited }.into())
+        let ((first, started), last) = self.with_room(|room| (room.first.clone(), room.last_refusal.clone()));
+        let age = clock::now().at.observer_elapsed(started);
+        let is_new = age < Timing::of_ttl(self.key.2).voter_timeout && last.is_some();
+        let of_first = first.upgrade().map(|first| first.why_not(age));
+        let of_first =
+            of_first.filter(|refused| !(is_new && matches!(refused.error, Error::VotersMissing { .. })));
+        let mut known = of_first.into_iter().chain(last.map(|last| *last));
+        let decided = known.find(|refused| !matches!(refused.error, Error::Undecided { .. }));
+        decided.unwrap_or_else(|| Error::Undecided { lock: self.key.1.clone(), waited }.into())
     }
 }
 
