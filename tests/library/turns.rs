@@ -7,7 +7,8 @@ use futures_util::FutureExt;
 use nix::sys::signal::{Signal, kill};
 use quorate::{Error, Lock, LockBuilder, Voters};
 use quorate_local::LocalServer;
-use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, children};
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters as Servers, children};
+use quorate_testkit::forwarder::Forwarder;
 use tokio::task::JoinHandle;
 
 use crate::{PATIENCE, block_on, connect, soon};
@@ -49,7 +50,7 @@ async fn terms(waiters: Vec<JoinHandle<u64>>) -> Vec<u64> {
 }
 
 /// A busy machine may keep a waiter from running for so long that the next one passes it. So the order has to be right
-/// in one of a few rounds, which a race among eight would be in one of ten thousand.
+/// in one of a few rounds.
 async fn in_one_of_some_rounds(round: impl AsyncFn() -> bool) {
     for _ in 0..4 {
         if round().await {
@@ -91,33 +92,28 @@ fn without_the_first_voter_the_next_one_keeps_the_queue() {
 }
 
 #[test]
-fn a_program_that_takes_a_lock_with_a_limit_again_does_not_pass_a_waiter() {
+fn a_program_that_takes_a_lock_again_does_not_pass_a_waiter_that_is_further_away() {
     let servers = Servers::experienced(3, TTL);
-    block_on(async {
+    let far = |server: &LocalServer| Forwarder::slow(server.port(), Duration::from_millis(15));
+    let links: Vec<_> = servers.servers.iter().map(far).collect();
+    let round = async |limit| {
         let holder = connect(&servers);
-        let first_slot = lock(&holder).limit(2).take().await.unwrap();
-        let _second_slot = lock(&holder).limit(2).take().await.unwrap();
-        first_slot.release().await;
-        let round = async || {
-            let held = lock(&holder).limit(2).take().await.unwrap();
-            let first = waiter(lock(&connect(&servers)).limit(2));
-            until(|| queued(&servers.servers) >= 1).await;
-            held.release().await;
-            let second = waiter(lock(&holder).limit(2));
-            let terms = terms(vec![first, second]).await;
-            until(|| queued(&servers.servers) == 0).await;
-            terms.is_sorted()
-        };
-        in_one_of_some_rounds(async || {
-            for _ in 0..8 {
-                if !round().await {
-                    return false;
-                }
-            }
-            true
-        })
-        .await;
-    });
+        let other = Voters::new(LETTERS.into_iter().zip(links.iter().map(Forwarder::url))).unwrap();
+        let mut slots = Vec::new();
+        for _ in 0..limit {
+            slots.push(lock(&holder).limit(limit).take().await.unwrap());
+        }
+        let first = waiter(lock(&other));
+        until(|| queued(&servers.servers) >= 1).await;
+        slots.remove(0).release().await;
+        let terms = terms(vec![first, waiter(lock(&holder).limit(limit))]).await;
+        futures_util::future::join_all(slots.into_iter().map(Lock::release)).await;
+        until(|| queued(&servers.servers) == 0).await;
+        terms.is_sorted()
+    };
+    for limit in [1, 2] {
+        block_on(in_one_of_some_rounds(async || round(limit).await));
+    }
 }
 
 #[test]
