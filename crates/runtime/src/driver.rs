@@ -17,8 +17,8 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{
-    Ballot, Candidate, Cooldown, EndReason, Event, Mismatch, Moment, Now, Term, Timing, VoterResponse,
-    whole_ms,
+    Ballot, Candidate, Cooldown, EndReason, Event, Mismatch, Moment, Now, Term, Timing, VoterIndex,
+    VoterResponse, whole_ms,
 };
 use quorate_redis::Notification;
 use tokio::sync::watch;
@@ -58,6 +58,8 @@ struct LatestAttempt {
     ballot: Ballot,
     begun: Moment,
     who: Arc<str>,
+    /// The voters that have granted its ballot.
+    granted: Vec<VoterIndex>,
 }
 
 /// Why this candidate is inert.

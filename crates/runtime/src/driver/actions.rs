@@ -75,7 +75,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             && self.attempt.as_ref().is_none_or(|attempt| attempt.ballot != ballot)
         {
             let who = self.describe(now);
-            self.attempt = Some(LatestAttempt { ballot, begun: now.at, who });
+            self.attempt = Some(LatestAttempt { ballot, begun: now.at, who, granted: Vec::new() });
             self.predecessor.attempted(ballot);
             if self.leading_term.is_none() {
                 self.handle.set_activity(CandidateActivity::Electing);

@@ -68,17 +68,22 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     /// Notes the end of a request. It may be the release after which another candidate can be elected.
+    ///
+    /// Only voters that had granted count. The process may end as soon as it is told, and its other releases may then be
+    /// lost. So any other voter may still be held by a process that has ended in this way.
     pub(super) fn note_release(&mut self, answered: &CompletedRequest) {
+        let Some(attempt) = &mut self.attempt else { return };
+        let is_grant = matches!(answered.reply.response, VoterResponse::Granted { .. });
+        if is_grant
+            && !answered.sent.at.is_before(attempt.begun)
+            && !attempt.granted.contains(&answered.sent.voter)
+        {
+            attempt.granted.push(answered.sent.voter);
+        }
         let Some(releasing) = &mut self.releasing else { return };
         releasing.note(answered);
-        // Another holder may have been left at a voter, because its process ended before all its releases were sent.
-        let is_spare = |voter: &VoterIndex| {
-            let shown = self.core.voter(*voter).observation;
-            !releasing.asked.contains(voter)
-                && shown.is_some_and(|shown| can_vote_without(releasing.ballot, &shown))
-        };
-        let spare = (0..self.handle.candidate_info().voters.len()).filter(is_spare).count();
-        let (term, free) = (releasing.term, releasing.heard.len() + spare);
+        let (term, free) =
+            (releasing.term, releasing.heard.iter().filter(|voter| attempt.granted.contains(voter)).count());
         if free >= self.handle.candidate_info().quorum() {
             self.progress
                 .send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
