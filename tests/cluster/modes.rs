@@ -76,7 +76,7 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
 #[test]
 fn orphans_in_a_voter_do_not_stay_as_zombies() {
     let space = Space::new("orphans");
-    let values = [&VALUES[..], &["--set=replicas=0,timing.ttl=4s"]].concat();
+    let values = [&VALUES[..], &["--set=replicas=0"]].concat();
     Release::of(&space, HELMS[1]).install_chart(&package().join("charts/quorate"), &values);
     let run = |line: &str| space.said(&["exec", "elector-quorate-voter-0", "--", "sh", "-c", line]);
     let orphan = run("sleep 1 >/dev/null 2>&1 & echo $!");
