@@ -37,8 +37,8 @@ _SAME_CALL = 4
 _PASSING_ON = ("LOAD_", "PRECALL", "CALL", "KW_NAMES", "PUSH_NULL", "EXTENDED_ARG")
 #: Functions that take an awaitable. To others a lease may be an ordinary argument.
 _TAKING_AWAITABLES = frozenset({"wait_for", "shield", "gather", "create_task", "ensure_future"})
-
-_of_thread = threading.local()
+#: How many names that are not in use any more a thread may keep.
+_PRUNE_AT_LEAST = 64
 
 
 class Wanted(NamedTuple):
@@ -128,17 +128,35 @@ class _Uses:
         self.waiting: dict[int, int] = {}
 
 
-def _by_name() -> weakref.WeakValueDictionary[Hashable, _Uses]:
-    try:
-        by_name: weakref.WeakValueDictionary[Hashable, _Uses] = _of_thread.by_name
-    except AttributeError:
-        _of_thread.by_name = by_name = weakref.WeakValueDictionary()
-    return by_name
+class _ByName(threading.local):
+    """The uses of each name in this thread.
+
+    No `WeakValueDictionary`: it runs Python code when a lease goes, and a `KeyboardInterrupt` in there is lost.
+    """
+
+    def __init__(self) -> None:
+        self._references: dict[Hashable, weakref.ref[_Uses]] = {}
+        self._prune_at = _PRUNE_AT_LEAST
+
+    def get(self, key: Hashable) -> _Uses | None:
+        reference = self._references.get(key)
+        return None if reference is None else reference()
+
+    def of(self, key: Hashable) -> _Uses:
+        if (uses := self.get(key)) is None:
+            if len(self._references) >= self._prune_at:
+                self._references = {other: one for other, one in self._references.items() if one() is not None}
+                self._prune_at = _PRUNE_AT_LEAST + 2 * len(self._references)
+            uses = _Uses()
+            self._references[key] = weakref.ref(uses)
+        return uses
+
+
+_by_name = _ByName()
 
 
 def _uses(wanted: Wanted) -> list[_Uses]:
-    by_name = _by_name()
-    return [by_name.setdefault((wanted.scope, name), _Uses()) for name in wanted.names]
+    return [_by_name.of((wanted.scope, name)) for name in wanted.names]
 
 
 def note_hold(lease: _AnyLease, wanted: Wanted, entering: FrameType | None) -> object:
@@ -165,9 +183,8 @@ def task_waits(wanted: Wanted) -> Iterator[None]:
 
 def refuse_endless_wait(wanted: Wanted, stops_event_loop: bool) -> None:
     """`stops_event_loop`: the wait has no limit, and blocks the thread."""
-    by_name = _by_name()
     for name in wanted.names:
-        if (uses := by_name.get((wanted.scope, name))) is None:
+        if (uses := _by_name.get((wanted.scope, name))) is None:
             continue
         loop = asyncio._get_running_loop()
         holds = [hold for hold in uses.holds if hold.slot < wanted.limit and hold.lasts()]
