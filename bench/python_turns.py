@@ -135,7 +135,7 @@ class Run:
         self.size, self.seconds, self.name = size, seconds, uuid.uuid4().hex
         self.counter = multiprocessing.RawValue("q")
         self.end = multiprocessing.RawValue("d")
-        #: Of each member: all its locks, and those before the end. Whoever waits at the end still gets one.
+        #: Of each member: all its locks, and those before the end. A member that waits then still gets one.
         self.locks, self.in_time = multiprocessing.RawArray("q", size), multiprocessing.RawArray("q", size)
         self.longest = multiprocessing.RawArray("d", size)
         #: Processor time, of each process.

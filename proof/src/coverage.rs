@@ -68,7 +68,7 @@ counters! {
     Deferred => "candidates told to wait",
     /// A candidate was told that others are ahead of it in a queue.
     Queued => "candidates told to queue",
-    /// A candidate was given a turn, whoever else had one.
+    /// A candidate was given a turn, even if another had one.
     TurnGiven => "turns given",
     /// A leader was told to hand over to others.
     HandOverWished => "leaders told to hand over to others",

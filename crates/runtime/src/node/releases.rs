@@ -43,7 +43,7 @@ impl ReleaseListener {
     }
 
     /// The same for a candidate that polls next, unless it has subscribed already. Returns when a quorum of voters has
-    /// responded: one of them will tell of any release, and the others may hang.
+    /// responded: one of them will report any release, and the others may hang.
     pub(crate) async fn subscribe_first(&self) {
         if self.is_subscribed.swap(true, Ordering::Relaxed) {
             return;
