@@ -1,15 +1,20 @@
 //! Commands to a server over its Unix socket, with every wait bounded.
 
-use std::io;
+use std::io::{self, Read, Write};
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::Duration;
 
-use redis::{Client, Connection, ConnectionAddr, IntoConnectionInfo, RedisConnectionInfo, RedisError, Value};
+use redis::{Parser, Value};
 
 use super::LocalError;
 
-/// A connection to one server.
-pub struct Control(Connection);
+/// A connection to one server. It has no handshake: the server may be suspended, and tests count the commands that it
+/// gets.
+pub struct Control {
+    socket: UnixStream,
+    parser: Parser,
+}
 
 impl Control {
     /// Connects; no reply may then take longer than the limit.
@@ -18,14 +23,10 @@ impl Control {
     ///
     /// Nobody listens.
     pub fn open(socket: &Path, limit: Duration) -> Result<Self, LocalError> {
-        // No handshake: the server may be suspended, and tests count the commands that it gets.
-        let settings = RedisConnectionInfo::default().set_skip_set_lib_name();
-        let address = ConnectionAddr::Unix(socket.to_owned()).into_connection_info().map_err(system)?;
-        let client = Client::open(address.set_redis_settings(settings)).map_err(system)?;
-        let connection = client.get_connection().map_err(system)?;
-        connection.set_read_timeout(Some(limit)).map_err(system)?;
-        connection.set_write_timeout(Some(limit)).map_err(system)?;
-        Ok(Self(connection))
+        let socket = UnixStream::connect(socket).map_err(system)?;
+        socket.set_read_timeout(Some(limit)).map_err(system)?;
+        socket.set_write_timeout(Some(limit)).map_err(system)?;
+        Ok(Self { socket, parser: Parser::new() })
     }
 
     /// Runs one command. Returns the reply as text, with a line for each element of an array.
@@ -34,16 +35,31 @@ impl Control {
     ///
     /// The server's error reply, or none within the limit: then the connection is of no more use.
     pub fn ask(&mut self, words: &[&str]) -> Result<String, LocalError> {
-        self.0.send_packed_command(&redis::Cmd::new().arg(words).get_packed_command()).map_err(system)?;
-        match self.0.recv_response().map_err(system)? {
+        self.socket.write_all(&redis::Cmd::new().arg(words).get_packed_command()).map_err(system)?;
+        let reply = self.parser.parse_value(Uninterrupted(&self.socket));
+        match reply.map_err(|error| system(io::Error::other(error)))? {
             error @ Value::ServerError(_) => Err(LocalError::Refused(text(&error))),
             reply => Ok(text(&reply)),
         }
     }
 }
 
-fn system(error: RedisError) -> LocalError {
-    LocalError::System { what: "cannot speak with the server", source: io::Error::other(error) }
+/// Reads again after a signal. Linux does not do that for a socket with a timeout, and neither does the redis crate.
+struct Uninterrupted<'a>(&'a UnixStream);
+
+impl Read for Uninterrupted<'_> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            match self.0.read(buffer) {
+                Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+                read => return read,
+            }
+        }
+    }
+}
+
+fn system(source: io::Error) -> LocalError {
+    LocalError::System { what: "cannot speak with the server", source }
 }
 
 fn text(reply: &Value) -> String {
