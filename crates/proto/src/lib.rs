@@ -8,6 +8,7 @@ pub mod balance;
 mod candidate;
 mod event;
 mod identity;
+pub mod lease;
 mod ledger;
 mod mark;
 mod planted;

@@ -148,6 +148,18 @@ bugs! {
     OneOddVoterStopsAll,
     /// A lock waits as long as an election before it takes voters for unreadable.
     LockWaitsForUnreadable,
+    /// A client counts its lease from the agent's response, not from before its request.
+    LeaseFromResponse,
+    /// An agent extends a lease whose promised end has passed.
+    LeaseRevived,
+    /// An agent releases as soon as it says stop.
+    LeaseReleasedAtStop,
+    /// An agent forgets what it has promised when the leadership is lost.
+    LeasePromiseTakenBack,
+    /// An agent promises more than its claim.
+    LeaseBeyondClaim,
+    /// An agent keeps the lease of a silent client.
+    LeaseWithoutClient,
 }
 
 /// Which rule is left out: none, in a product build.

@@ -30,6 +30,7 @@ mod ending;
 mod healing;
 mod lab;
 mod leading;
+mod leases;
 mod marks;
 mod messages;
 mod names;

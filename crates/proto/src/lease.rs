@@ -1,0 +1,275 @@
+//! The rules by which an agent holds a leadership for a client in another process, and the client's arithmetic.
+//!
+//! Promise: a client that follows [`ClientLease`] has ended its work before [`Lease::may_release`] is true, whether
+//! messages are late or lost, and whichever of the two hangs. Assumed: both run on one host, or on clocks whose rates
+//! differ by less than 1 %.
+//!
+//! 1. Silence ends the lease. A duration counts from the agent's receipt of the request; the client adds it to the
+//!    time before it sent the request. Once over, always over.
+//! 2. A promise is never taken back, and none reaches beyond the claim.
+//! 3. A client that does not keep its lease loses it at the promised end.
+
+use std::time::Duration;
+
+use super::event::{EndReason, end_word};
+use super::planted::{Bug, Mutation};
+use super::time::Moment;
+
+/// A client shortens each duration by this part, for clocks that run at different rates.
+const RATE_MARGIN_PART: u32 = 100;
+
+/// The instants of a leadership, as of its last renewal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Deadlines {
+    /// From here on work must be stopping.
+    pub soft: Moment,
+    /// From here on work must not run.
+    pub hard: Moment,
+    /// Nobody else can hold the name before this instant.
+    pub until: Moment,
+}
+
+/// Why a client has to stop its work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StopReason {
+    /// The leadership ends.
+    Ended(EndReason),
+    /// The client sent no `keep` before the promised stop.
+    Silent,
+    /// The agent is ending.
+    Shutdown,
+}
+
+/// A response to a client. The durations count from the agent's receipt of the request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Promise {
+    /// When the work has to begin to stop; zero if there is a `reason`.
+    pub stop_in: Duration,
+    /// When the work must not run any more.
+    pub ends_in: Duration,
+    /// Why the work has to stop now, if it has to.
+    pub reason: Option<StopReason>,
+}
+
+/// The agent's record of one lease. In each method, `claim` is `None` if the leadership is gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Lease {
+    /// The latest instants that the client may have been told.
+    promised: Deadlines,
+    drain_timeout: Duration,
+    stopping: Option<Stopping>,
+    is_deleted: bool,
+    planted: Mutation,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Stopping {
+    reason: StopReason,
+    /// No later end is promised from now on.
+    drained_by: Moment,
+    is_told: bool,
+}
+
+/// A client's record of its lease, on the client's clocks.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ClientLease {
+    stop_at: Moment,
+    ends_at: Moment,
+    planted: Mutation,
+}
+
+impl StopReason {
+    /// The word for it in JSON and logs.
+    #[must_use]
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Ended(reason) => end_word(reason),
+            Self::Silent => "silent",
+            Self::Shutdown => "shutdown",
+        }
+    }
+}
+
+impl Lease {
+    /// A lease on a leadership that has just begun. The first response is that of a [`keep`](Self::keep) with the
+    /// receipt of the request for the lease. After a stop, the work may take `drain_timeout` to end.
+    #[must_use]
+    pub fn new(claim: Deadlines, drain_timeout: Duration, planted: Mutation) -> Self {
+        Self { promised: claim, drain_timeout, stopping: None, is_deleted: false, planted }
+    }
+
+    /// The response at `now` to a request that was `received` then; `None` if the lease is over.
+    pub fn keep(&mut self, received: Moment, now: Moment, claim: Option<Deadlines>) -> Option<Promise> {
+        self.check(now, claim);
+        if self.is_over(now) && !self.planted.has(Bug::LeaseRevived) {
+            return None;
+        }
+        self.promised = self.extended(claim);
+        let reason = self.stopping.as_mut().map(|stopping| {
+            stopping.is_told = true;
+            stopping.reason
+        });
+        let stop_in =
+            if reason.is_some() { Duration::ZERO } else { self.promised.soft.observer_elapsed(received) };
+        Some(Promise { stop_in, ends_in: self.promised.hard.observer_elapsed(received), reason })
+    }
+
+    /// Whether a `keep` would tell the client something new. Call [`check`](Self::check) first.
+    #[must_use]
+    pub fn has_news(&self, now: Moment, claim: Option<Deadlines>) -> bool {
+        self.is_over(now)
+            || self.stopping.is_some_and(|stopping| !stopping.is_told)
+            || self.extended(claim) != self.promised
+    }
+
+    /// Stops the lease if the leadership or the promised stop has run out. Call it at [`next_deadline`](Self::next_deadline).
+    pub fn check(&mut self, now: Moment, claim: Option<Deadlines>) {
+        if claim.is_none_or(|claim| !now.is_before(claim.soft)) {
+            self.stop(now, StopReason::Ended(EndReason::Lapsed));
+        } else if !now.is_before(self.promised.soft) && !self.planted.has(Bug::LeaseWithoutClient) {
+            self.stop(now, StopReason::Silent);
+        }
+    }
+
+    /// The work has to stop, for good. The first reason stays.
+    pub fn stop(&mut self, now: Moment, reason: StopReason) {
+        self.stopping.get_or_insert(Stopping {
+            reason,
+            drained_by: now.plus(self.drain_timeout),
+            is_told: false,
+        });
+    }
+
+    /// The client says that its work has ended.
+    pub fn delete(&mut self) {
+        self.is_deleted = true;
+    }
+
+    /// Why the work has to stop, once it has to. The agent then gives the leadership up, but does not release it yet.
+    #[must_use]
+    pub fn stop_reason(&self) -> Option<StopReason> {
+        self.stopping.map(|stopping| stopping.reason)
+    }
+
+    /// Whether the client has said that its work has ended.
+    #[must_use]
+    pub fn is_deleted(&self) -> bool {
+        self.is_deleted
+    }
+
+    /// The latest end that the client may have been told.
+    #[must_use]
+    pub fn promised_end(&self) -> Moment {
+        self.promised.hard
+    }
+
+    /// Whether nothing is promised any more, by the clock that says so first.
+    #[must_use]
+    pub fn is_over(&self, now: Moment) -> bool {
+        self.is_deleted || !now.is_before(self.promised.hard)
+    }
+
+    /// Whether the agent may release the name, or give it to another client. Without the client's word, both clocks must
+    /// have passed the promised end and the fence margin, in which a client that ends itself at that instant is gone.
+    #[must_use]
+    pub fn may_release(&self, now: Moment) -> bool {
+        if self.planted.has(Bug::LeaseReleasedAtStop) && self.stopping.is_some() {
+            return true;
+        }
+        if self.planted.has(Bug::LeaseWithoutClient) && self.stopping.is_none() {
+            return self.is_deleted;
+        }
+        self.is_deleted || self.promised.until.is_at_or_before(now)
+    }
+
+    /// When [`check`](Self::check) or [`may_release`](Self::may_release) can next change without a request or a stop.
+    #[must_use]
+    pub fn next_deadline(&self) -> Moment {
+        if self.stopping.is_some() { self.promised.until } else { self.promised.soft }
+    }
+
+    /// What a `keep` promises by this claim: never less than before.
+    fn extended(&self, claim: Option<Deadlines>) -> Deadlines {
+        let Some(mut claim) = claim else {
+            let is_taken_back = self.planted.has(Bug::LeasePromiseTakenBack);
+            return if is_taken_back { Deadlines::default() } else { self.promised };
+        };
+        if self.planted.has(Bug::LeaseBeyondClaim) {
+            let longer = claim.until.leader_elapsed(claim.soft);
+            claim = Deadlines {
+                soft: claim.until,
+                hard: claim.until.plus(longer),
+                until: claim.until.plus(longer),
+            };
+        }
+        if let Some(Stopping { drained_by, .. }) = self.stopping {
+            let margin = claim.until.leader_elapsed(claim.hard);
+            let (hard, until) =
+                (claim.hard.earliest(drained_by), claim.until.earliest(drained_by.plus(margin)));
+            claim = Deadlines { soft: self.promised.soft, hard, until };
+        }
+        let Deadlines { soft, hard, until } = self.promised;
+        Deadlines {
+            soft: soft.latest(claim.soft),
+            hard: hard.latest(claim.hard),
+            until: until.latest(claim.until),
+        }
+    }
+}
+
+impl ClientLease {
+    /// Begins the work at `now`, by the response to a request that was `sent` then. `None`: the work must not begin by
+    /// this response. Unless it has a `reason`, the response to a `keep` may do: after a long wait, 1 % is all of a lease.
+    #[must_use]
+    pub fn begin(sent: Moment, now: Moment, promise: Promise, planted: Mutation) -> Option<Self> {
+        let lease = Self::promised(sent, now, promise, planted);
+        lease.may_work(now).then_some(lease)
+    }
+
+    /// Takes in, at `now`, the response to a `keep` that was `sent` then; `None`: the agent says that the lease is over.
+    pub fn kept(&mut self, sent: Moment, now: Moment, promise: Option<Promise>) {
+        let Some(promise) = promise else {
+            self.stop_at = self.stop_at.earliest(now);
+            return;
+        };
+        let new = Self::promised(sent, now, promise, self.planted);
+        if !self.has_ended(now) {
+            self.ends_at = self.ends_at.latest(new.ends_at);
+        }
+        if promise.reason.is_some() {
+            self.stop_at = self.stop_at.earliest(now);
+        } else if self.may_work(now) {
+            self.stop_at = self.stop_at.latest(new.stop_at);
+        }
+    }
+
+    /// Whether the work may go on. Once false, always false.
+    #[must_use]
+    pub fn may_work(&self, now: Moment) -> bool {
+        now.is_before(self.stop_at)
+    }
+
+    /// Whether the work must not run any more, not even to finish an act. Once true, always true.
+    #[must_use]
+    pub fn has_ended(&self, now: Moment) -> bool {
+        !now.is_before(self.ends_at)
+    }
+
+    /// When the work has to begin to stop.
+    #[must_use]
+    pub fn stop_at(&self) -> Moment {
+        self.stop_at
+    }
+
+    /// When the work must not run any more.
+    #[must_use]
+    pub fn ends_at(&self) -> Moment {
+        self.ends_at
+    }
+
+    fn promised(sent: Moment, now: Moment, promise: Promise, planted: Mutation) -> Self {
+        let from = if planted.has(Bug::LeaseFromResponse) { now } else { sent };
+        let at = |duration: Duration| from.plus(duration.saturating_sub(duration / RATE_MARGIN_PART));
+        Self { stop_at: at(promise.stop_in), ends_at: at(promise.ends_in), planted }
+    }
+}

@@ -1,0 +1,114 @@
+//! Leases that an agent holds for its clients.
+
+use std::time::Duration;
+
+use quorate_proto::lease::{ClientLease, Deadlines, Lease, StopReason};
+use quorate_proto::{Bug, EndReason, Moment, Mutation};
+
+use super::{only_without, planted};
+
+const DRAIN: Duration = Duration::from_secs(30);
+const RESIGNED: StopReason = StopReason::Ended(EndReason::Resigned);
+
+fn at(ms: u64) -> Moment {
+    Moment::default().plus(Duration::from_millis(ms))
+}
+
+/// With a ttl of 10 s.
+fn renewed(ms: u64) -> Deadlines {
+    Deadlines { soft: at(ms + 6500), hard: at(ms + 9500), until: at(ms + 10_000) }
+}
+
+/// Both sides of a lease that was requested and granted at 0.
+fn granted(asked: Mutation) -> (Lease, ClientLease) {
+    let mut lease = Lease::new(renewed(0), DRAIN, planted(asked));
+    let promise = lease.keep(at(0), at(0), Some(renewed(0))).unwrap();
+    (lease, ClientLease::begin(at(0), at(0), promise, planted(asked)).unwrap())
+}
+
+#[test]
+fn a_late_response_promises_a_client_nothing_more() {
+    only_without(Bug::LeaseFromResponse, |planted| {
+        let (mut lease, mut client) = granted(planted);
+        let promise = lease.keep(at(1000), at(1000), Some(renewed(1000)));
+        client.kept(at(1000), at(6000), promise);
+        client.has_ended(lease.promised_end())
+    });
+}
+
+#[test]
+fn a_lease_that_is_over_stays_over() {
+    only_without(Bug::LeaseRevived, |planted| {
+        let (mut lease, _) = granted(planted);
+        // The agent hung with the request in its hands.
+        lease.keep(at(1000), at(9500), Some(renewed(9000))).is_none()
+    });
+}
+
+#[test]
+fn no_response_undoes_the_stop_or_the_end_of_a_client() {
+    let (mut lease, mut client) = granted(Mutation::none());
+    let promise = lease.keep(at(6000), at(6000), Some(renewed(6000)));
+    let mut ended = client;
+    client.kept(at(6000), at(6500), promise);
+    assert!(!client.may_work(at(6500)) && !client.has_ended(at(15_000)), "it may still drain");
+    ended.kept(at(6000), at(9500), promise);
+    assert!(ended.has_ended(at(9500)));
+}
+
+#[test]
+fn after_a_long_wait_the_work_begins_only_with_a_keep() {
+    let (hour, none) = (3_600_000, planted(Mutation::none()));
+    let mut lease = Lease::new(renewed(hour), DRAIN, none);
+    let first = lease.keep(at(0), at(hour), Some(renewed(hour))).unwrap();
+    assert_eq!(ClientLease::begin(at(0), at(hour), first, none), None);
+    let second = lease.keep(at(hour), at(hour), Some(renewed(hour))).unwrap();
+    assert_eq!(ClientLease::begin(at(hour), at(hour), second, none).unwrap().stop_at(), at(hour + 6435));
+}
+
+#[test]
+fn a_stopped_lease_is_released_only_when_deleted_or_past_its_end() {
+    only_without(Bug::LeaseReleasedAtStop, |planted| {
+        let (mut lease, _) = granted(planted);
+        lease.stop(at(1000), RESIGNED);
+        let mut deleted = lease;
+        deleted.delete();
+        !lease.may_release(at(9999)) && lease.may_release(at(10_000)) && deleted.may_release(at(1000))
+    });
+}
+
+#[test]
+fn a_promise_outlasts_the_loss_of_the_leadership() {
+    only_without(Bug::LeasePromiseTakenBack, |planted| {
+        let (mut lease, client) = granted(planted);
+        let promise = lease.keep(at(1000), at(1000), None).unwrap();
+        promise.reason.is_some() && !lease.may_release(client.ends_at())
+    });
+}
+
+#[test]
+fn no_promise_reaches_beyond_the_claim() {
+    only_without(Bug::LeaseBeyondClaim, |planted| granted(planted).1.has_ended(renewed(0).hard));
+}
+
+#[test]
+fn a_lease_without_a_keep_ends_although_the_voters_renew() {
+    only_without(Bug::LeaseWithoutClient, |planted| {
+        let (mut lease, _) = granted(planted);
+        lease.check(lease.next_deadline(), Some(renewed(6000)));
+        lease.stop_reason() == Some(StopReason::Silent) && lease.may_release(at(10_000))
+    });
+}
+
+#[test]
+fn a_client_that_drains_keeps_its_lease_up_to_the_drain_timeout() {
+    let (mut lease, _) = granted(Mutation::none());
+    lease.stop(at(1000), RESIGNED);
+    for now in (1000..31_000).step_by(2000) {
+        assert_eq!(lease.has_news(at(now), Some(renewed(now))), now < 25_000, "{now}");
+        let promise = lease.keep(at(now), at(now), Some(renewed(now))).unwrap();
+        assert_eq!((promise.stop_in, promise.reason), (Duration::ZERO, Some(RESIGNED)));
+        assert!(!lease.has_news(at(now), Some(renewed(now))));
+    }
+    assert_eq!((lease.promised_end(), lease.next_deadline()), (at(31_000), at(31_500)));
+}
