@@ -3,6 +3,8 @@
 //! Promise: it changes no memory, no record and no lease in force. It polls as a candidate would, but proposes nothing,
 //! and tests permissions by commands that write nothing.
 
+mod access;
+mod address;
 mod election;
 mod examine;
 mod finding;

@@ -214,8 +214,7 @@ impl VotersBuilder {
 
     fn check_files(&self) -> Result<(), Error> {
         let unreadable = |setting: &str, file: &PathBuf, error: FileError| {
-            Error::setting(setting, error.to_string(), "give a file that this process may read")
-                .with_value(&file.display().to_string())
+            Error::setting(setting, error.to_string(), error.remedy()).with_value(&file.display().to_string())
         };
         if let Some(PasswordSource::File(file)) = &self.credentials.password {
             files::read_password(file).map_err(|error| unreadable("password_file", file, error))?;
@@ -254,7 +253,11 @@ impl VotersBuilder {
             previous_password_file: self.credentials.previous_password_file.clone(),
         };
         if credentials.username.is_some() && credentials.password.is_none() {
-            return Err(Error::setting("username", "needs a password", "give password_file or password"));
+            return Err(Error::setting(
+                "username",
+                "needs a password",
+                "give password_file or password; in a URL it follows a colon: redis://:PASSWORD@HOST",
+            ));
         }
         Ok(VoterSettings { name: name.to_owned(), endpoint, credentials })
     }

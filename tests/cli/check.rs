@@ -1,5 +1,9 @@
 //! `quorate check`, through the real binary, over real servers: what is wrong, why it matters, what to do.
 
+mod address;
+mod certificates;
+mod commands;
+
 use std::process::Command;
 use std::time::Duration;
 
@@ -30,6 +34,11 @@ fn said(urls: &[String], more: &[&str]) -> (String, Option<i32>) {
 fn json(urls: &[String], more: &[&str]) -> (Value, Option<i32>) {
     let (text, code) = said(urls, &[&["-o", "json"], more].concat());
     (serde_json::from_str(&text).unwrap(), code)
+}
+
+/// With one voter.
+fn alone(url: &str, more: &[&str]) -> (Value, Option<i32>) {
+    json(&[url.to_owned()], &[&["--allow-single-voter"], more].concat())
 }
 
 /// Severity and words of what is found about a voter (or none) under a topic.
@@ -307,7 +316,13 @@ fn servers_that_are_no_independent_voters_are_found() {
     let (verdict, _) = json(&trio.urls, &[]);
     is_found(&verdict, "b", "role", "failure", "a replica of 127.0.0.1");
     is_found(&verdict, "b", "distinct", "failure", "the same replication history as a");
-    is_found(&verdict, "a", "role", "note", "1 replica attached");
+    is_found(
+        &verdict,
+        "a",
+        "role",
+        "warning",
+        "1 replica attached, and no witnesses | under Sentinel write redis+sentinel://",
+    );
 
     let cluster = Version::Redis70.start_cluster_node();
     let (verdict, _) = json(&[trio.urls[0].clone(), trio.urls[2].clone(), cluster.url()], &[]);

@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, count, ev
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
 use quorate_testkit::process::quorate;
-use quorate_testkit::{FORMER_RIGHTS, PATIENT, Version};
+use quorate_testkit::{FORMER_RIGHTS, PATIENT, RIGHTS, Version};
 
 const TTL: Duration = Duration::from_secs(1);
 const MEMORY: &str = "quorate:memory";
@@ -281,4 +281,32 @@ fn without_a_quorum_a_yes_or_anything_to_remove_it_says_so() {
     let (code, said) = reset(&voters.urls(), &["--yes"]);
     says(&said, &["1 of 3 voters can be read, and 2 are needed", "c: nothing listens at the address"]);
     assert_eq!(code, Some(69));
+}
+
+#[test]
+fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
+    let options =
+        || Version::Redis70.options().line(format!("user quorate on >secret {RIGHTS} +pubsub|numsub +scan"));
+    let voters = Voters { servers: (0..3).map(|_| quorate_testkit::start(options())).collect() };
+    let elsewhere: Vec<_> = voters.urls().into_iter().map(|(name, url)| (name, url + "/1")).collect();
+    let other = candidate("other", &elsewhere);
+    let listens = |server: &LocalServer| server.command(&["PUBSUB", "CHANNELS"]).unwrap().contains("orders");
+    let has_data = |server: &LocalServer| server.command(&["INFO", "keyspace"]).unwrap().contains("db1:");
+    eventually("it is known to all", || {
+        voters.servers.iter().all(|server| listens(server) && has_data(server))
+    });
+
+    // The server's list of clients shows their database; a user who may not read it is told what is unknown.
+    for (urls, is_unknown) in [(voters.urls(), false), (modest(voters.urls()), true)] {
+        voters.educate(TTL);
+        let (code, said) = reset(&urls, &["--yes"]);
+        assert_eq!((code, said.contains("may belong to database 1")), (Some(0), is_unknown), "{said}");
+        assert!(voters.servers.iter().all(|server| !remembers(server) && has_data(server)));
+    }
+
+    voters.educate(TTL);
+    let own = candidate("own", &voters.urls());
+    eventually("all three held", || own.holds(3));
+    says(&reset(&voters.urls(), &["--yes"]).1, &["nothing was removed: one candidate listens"]);
+    drop(other);
 }

@@ -197,14 +197,14 @@ on_every_server! {
     async fn whoever_listens_to_hints_is_counted(version) {
         let rig = Rig::new(version);
         let (tell, _hints) = tokio::sync::mpsc::channel(1);
-        assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap(), 0);
+        assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap().own, 0);
         let other = Voter::new(settings(&rig.server.url()));
         other.listen(&Scope::new("quorate", "orders", NAMES, "a"), tell);
         let request = VoterRequest::from(Operation::observe(None));
         other.ask(&rig.scope, &request, WHO, PATIENT).await;
         let mut count = 0;
         for _ in 0..200 {
-            count = rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap();
+            count = rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap().own;
             if count > 0 {
                 break;
             }

@@ -118,21 +118,8 @@ pub(super) fn checked_file<T>(
     let path = PathBuf::from(&entry.value);
     match read(&path) {
         Ok(_) => Ok(path),
-        Err(why) => {
-            let remedy = match why {
-                FileError::Unreadable(_) => "give the path of a file that this process may read",
-                FileError::Pipe => "write it to a file, and give the path of that",
-                FileError::NotText | FileError::Empty => "write the password into it, and nothing else",
-                FileError::EncryptedKey => {
-                    "write the key without its passphrase to another file, by `openssl pkey -in KEY -out NEW`, and name that"
-                }
-                FileError::NoCertificate | FileError::NoPrivateKey => {
-                    "give the path of a PEM file, with lines of -----BEGIN … and -----END …"
-                }
-            };
-            Err(Problem::new(key, format!("names a file that {why}"), remedy)
-                .with_value(&entry.value)
-                .at(&entry.origin))
-        }
+        Err(why) => Err(Problem::new(key, format!("names a file that {why}"), why.remedy())
+            .with_value(&entry.value)
+            .at(&entry.origin)),
     }
 }

@@ -98,7 +98,7 @@ pub const KEYS: &[Key] = &[
     key("auth.previousPasswordFile", "none", "a readable file, next to a password", |_| None,
         "The password before the last rotation, tried after the present one. An empty file means none"),
     key("tls.caFile", "the system's authorities", "a readable PEM file", |_| None,
-        "The authorities that may have signed the voters' certificates, or these certificates themselves").flag("--ca-file", "FILE"),
+        "The authorities that may have signed the voters' certificates, or these certificates themselves (X.509 version 3)").flag("--ca-file", "FILE"),
     key("tls.certFile", "none", "a readable PEM file, next to `keyFile`", |_| None,
         "The candidate's certificate, if voters ask for one").flag("--cert-file", "FILE"),
     key("tls.keyFile", "none", "a readable PEM file, next to `certFile`", |_| None,

@@ -170,7 +170,7 @@ fn joined(
     // If the username is the common one, this is reported once for all voters.
     if auth.username.is_some() && auth.password.is_none() && common.username.is_none() {
         let rule = "must have a password, because the voter has a username";
-        let remedy = "give auth.passwordFile or auth.passwordEnv";
+        let remedy = "give auth.passwordFile or auth.passwordEnv; in a URL a password follows a colon: redis://:PASSWORD@HOST";
         return Err(Problem::new(format!("{label}auth"), rule, remedy).at(origin));
     }
     Ok(auth)

@@ -48,6 +48,29 @@ pub enum FileError {
     EncryptedKey,
 }
 
+impl FileError {
+    /// What to do about it.
+    #[must_use]
+    pub fn remedy(&self) -> &'static str {
+        match self {
+            Self::Unreadable(_) => "give the path of a file that this process may read",
+            Self::Pipe => "write it to a file, and give the path of that",
+            Self::NotText | Self::Empty => "write the password into it, and nothing else",
+            Self::EncryptedKey => {
+                "write the key without its passphrase to another file, by `openssl pkey -in KEY -out NEW`, and name that"
+            }
+            Self::NoCertificate => {
+                "give the path of a PEM file, with a line -----BEGIN CERTIFICATE-----. Convert DER or a TRUSTED CERTIFICATE by \
+                 `openssl x509 -in FILE -out NEW`, PKCS #12 by `openssl pkcs12 -in FILE -nodes -out NEW`"
+            }
+            Self::NoPrivateKey => {
+                "give the path of a PEM file, with a line -----BEGIN PRIVATE KEY-----. Convert DER by \
+                 `openssl pkey -in FILE -out NEW`, PKCS #12 by `openssl pkcs12 -in FILE -nodes -out NEW`"
+            }
+        }
+    }
+}
+
 /// Reads a whole file of at most [`FILE_LIMIT_BYTES`].
 ///
 /// # Errors

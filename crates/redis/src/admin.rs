@@ -3,6 +3,7 @@
 //! No candidate does this. To candidates, a removal looks like a voter that lost its data. A memory may have 100,000
 //! names, so it is read in pages, which keeps each command short.
 
+mod listeners;
 mod removal;
 mod survey;
 
@@ -13,6 +14,7 @@ use super::error::{VoterError, VoterErrorKind};
 use super::redis::{SURVEY, Script, VoterConnection};
 use super::{Scope, Voter};
 
+pub use self::listeners::Listeners;
 pub use self::removal::Removal;
 use self::survey::surveyed;
 pub use self::survey::{Stamp, Survey, SurveyedKey, SurveyedRecord};
@@ -129,23 +131,6 @@ impl Voter {
             }
             cursor = next;
         }
-    }
-
-    /// How many connections are subscribed to the release notifications of one of these elections; of several elections
-    /// the largest number. Each candidate subscribes for each of its elections.
-    ///
-    /// # Errors
-    ///
-    /// Why the voter does not say; usually [`VoterErrorKind::NoPerm`], because nothing else needs this right.
-    pub async fn listeners<'a>(
-        &self,
-        scope: &Scope,
-        elections: impl IntoIterator<Item = &'a str>,
-        timeout: Duration,
-    ) -> Result<u64, VoterError> {
-        let channels: Vec<String> =
-            elections.into_iter().map(|election| scope.key(election, "hint")).collect();
-        self.with_connection(timeout, async |connection| connection.listeners(&channels).await).await
     }
 
     async fn run_admin(

@@ -3,6 +3,7 @@
 //! An error never has a password, a URL or a server's raw bytes. Servers may echo the arguments of a command that they
 //! refuse, so only the part of their message before the echo is kept.
 
+mod commands;
 mod server;
 
 use quorate_proto::words;
@@ -16,10 +17,14 @@ pub struct VoterError {
     /// The kind of error, for a metric's label and to notice changes.
     pub kind: VoterErrorKind,
     detail: String,
+    /// The problem, if there is a more precise one than that of the kind.
+    problem: Option<Box<str>>,
     /// The remedy, if there is a more precise one than that of the kind.
     remedy: Option<String>,
     /// The right that the user lacks, as in an ACL.
     lacks: Option<String>,
+    /// Whether the server does not know a command.
+    is_disabled: bool,
 }
 
 words! {
@@ -156,7 +161,7 @@ impl VoterError {
             Some((what, remedy)) => (what, Some(remedy)),
             None => (self.kind.sentence(), None),
         };
-        (what, self.remedy.as_deref().or(usual))
+        (self.problem.as_deref().unwrap_or(what), self.remedy.as_deref().or(usual))
     }
 
     pub(super) fn new(kind: VoterErrorKind) -> Self {
@@ -165,7 +170,17 @@ impl VoterError {
 
     /// With a detail that helps to find the cause. Text from a server must be made harmless first.
     pub(super) fn with(kind: VoterErrorKind, detail: impl Into<String>) -> Self {
-        Self { kind, detail: detail.into(), remedy: None, lacks: None }
+        Self { kind, detail: detail.into(), problem: None, remedy: None, lacks: None, is_disabled: false }
+    }
+
+    /// With the problem of this case, in place of that of the kind.
+    pub(super) fn with_problem(self, problem: &str) -> Self {
+        Self { problem: Some(problem.into()), ..self }
+    }
+
+    /// Whether the cause is known more precisely than the kind says.
+    pub(super) fn has_own_remedy(&self) -> bool {
+        self.remedy.is_some()
     }
 
     /// With a remedy for this case.

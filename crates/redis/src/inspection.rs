@@ -3,15 +3,25 @@
 //! Nothing is written. Rights are tested by commands that fail or do nothing after the server has checked the rights
 //! (probe.lua): the documented user may not call `ACL DRYRUN`, and Redis 6.2 does not have it.
 
+mod census;
+mod diagnosis;
+
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::Duration;
 
+use futures_util::future;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now};
 
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::{PROBE, VoterConnection};
 use super::{Scope, Voter, products};
+
+pub use self::census::ServerBehind;
+
+/// After this time without a result the search for a cause begins, so that a silent server costs one timeout, not two.
+const HEAD_START: Duration = Duration::from_secs(1);
 
 /// The result of an inspection.
 #[derive(Clone, Debug)]
@@ -63,6 +73,20 @@ impl Voter {
     ///
     /// Why the server cannot be inspected.
     pub async fn inspect(&self, scope: &Scope, patience: Duration) -> Result<Inspection, VoterError> {
+        let mut inspecting = pin!(self.inspect_connection(scope, patience));
+        let probing = diagnosis::peer(self.address(), patience.saturating_sub(HEAD_START));
+        let (inspection, peer) = match tokio::time::timeout(HEAD_START, &mut inspecting).await {
+            Ok(Err(error)) if diagnosis::is_vague(&error) => (Err(error), Some(probing.await)),
+            Ok(inspection) => (inspection, None),
+            Err(_) => future::join(inspecting, async { Some(probing.await) }).await,
+        };
+        inspection.map_err(|error| match peer {
+            Some(peer) if diagnosis::is_vague(&error) => diagnosis::explained(error, self.address(), peer),
+            _ => error,
+        })
+    }
+
+    async fn inspect_connection(&self, scope: &Scope, patience: Duration) -> Result<Inspection, VoterError> {
         let begun = clock::now().at;
         self.with_connection(patience, async |connection| {
             let connect = clock::now().at.leader_elapsed(begun);
@@ -70,7 +94,7 @@ impl Voter {
             let asked = clock::now();
             let facts = facts(connection, &mut lacking).await?;
             let clock_offset_us = offset_us(&facts, asked, clock::now().at);
-            let failing = rights(connection, scope, &mut lacking).await?;
+            let mut failing = rights(connection, scope, &mut lacking).await?;
             let may_tidy = !lacking.iter().any(|right| TIDYING.contains(&right.as_str()));
             lacking.retain(|right| !TIDYING.contains(&right.as_str()));
             let channels = [scope.hint_channel().to_owned()];
@@ -78,7 +102,12 @@ impl Voter {
             let backlog_ttl = connection.backlog_ttl().await;
             let deaf = connection.subscribe(&channels).await.err();
             if deaf.is_none() {
-                connection.unsubscribe(scope.hint_channel()).await?;
+                match connection.unsubscribe(scope.hint_channel()).await {
+                    Err(error) if error.is_disabled_command() => {
+                        failing.push(("UNSUBSCRIBE".to_owned(), error));
+                    }
+                    unsubscribed => unsubscribed?,
+                }
             }
             Ok(Inspection {
                 connect,
@@ -106,10 +135,17 @@ async fn facts(
             lacking.push("+info".to_owned());
             String::new()
         }
+        // The probe of the scripts' commands reports it.
+        Err(error) if error.is_disabled_command() => String::new(),
         Err(error) => return Err(error),
     };
-    let pairs = text.lines().filter_map(|line| line.trim_end().split_once(':'));
-    Ok(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect())
+    Ok(fields(&text))
+}
+
+/// The fields of a reply to `INFO`.
+fn fields(info: &str) -> BTreeMap<String, String> {
+    let pairs = info.lines().filter_map(|line| line.trim_end().split_once(':'));
+    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
 }
 
 fn offset_us(facts: &BTreeMap<String, String>, asked: Now, answered: Moment) -> Option<i64> {
@@ -139,7 +175,11 @@ async fn rights(
             Some(Denial::Place) => lacking.push(format!("~{}", keys.join(" ~"))),
             None => {
                 let (code, message) = error.split_once(' ').unwrap_or((error, ""));
-                failing.push((command.clone(), products::trouble_of_script(code, message)));
+                let error = products::trouble_of_script(code, message);
+                let error = if error.is_disabled_command() { VoterError::disabled(command) } else { error };
+                if failing.iter().all(|(known, _)| known != command) {
+                    failing.push((command.clone(), error));
+                }
             }
         }
     }

@@ -43,9 +43,9 @@ use self::shared_connection::ConnectionState;
 use self::subscriptions::Listener;
 use self::transport::Route;
 
-pub use self::admin::{Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
+pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
-pub use self::inspection::Inspection;
+pub use self::inspection::{Inspection, ServerBehind};
 pub use self::naming::{
     InvalidText, MOST_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
     is_dns_label, object_name, slot_name, without_slot,

@@ -354,9 +354,7 @@ fn trouble_of(error: &RedisError) -> VoterError {
     }
     match error.kind() {
         ErrorKind::Parse => VoterError::new(VoterErrorKind::Garbage),
-        ErrorKind::RESP3NotSupported => {
-            VoterError::with(VoterErrorKind::Other, "too old: needs Redis 6.2 or later")
-        }
+        ErrorKind::RESP3NotSupported => VoterError::disabled("HELLO"),
         ErrorKind::Io => {
             // The crate keeps the error of the stream in an `Arc`.
             let source =

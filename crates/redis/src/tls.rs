@@ -3,6 +3,7 @@
 //! If a `caFile` is configured, only its certificates are trusted, and the operating system's store is not read. The
 //! provider of cryptography is named here, so nothing depends on one that another crate installed.
 
+mod advice;
 mod pinned;
 
 use std::path::Path;
@@ -14,13 +15,15 @@ use quorate_host::clock;
 use quorate_host::files::{self, FileError};
 use quorate_proto::Moment;
 use rustls::client::WebPkiServerVerifier;
+use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::{AlertDescription, CertificateError, ClientConfig, Error, RootCertStore};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{ClientConfig, Error, InconsistentKeys, RootCertStore};
 
 use self::pinned::Pinned;
 
 use super::error::{VoterError, VoterErrorKind};
-use super::settings::TlsSettings;
+use super::settings::{TlsIdentity, TlsSettings};
 
 /// Reading the system's store takes longer than a request may, and an unreachable voter is dialled repeatedly.
 const SYSTEM_ROOTS_KEPT: Duration = Duration::from_mins(1);
@@ -40,7 +43,7 @@ pub(super) async fn client_config(settings: &TlsSettings) -> Result<Arc<ClientCo
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let webpki = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider)).build();
     let webpki = webpki.map_err(|error| tls_error(error.to_string()))?;
-    let builder = ClientConfig::builder_with_provider(provider)
+    let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
         .map_err(|error| tls_error(error.to_string()))?
         .dangerous()
@@ -48,15 +51,8 @@ pub(super) async fn client_config(settings: &TlsSettings) -> Result<Arc<ClientCo
     let config = match &settings.identity {
         None => builder.with_no_client_auth(),
         Some(identity) => {
-            let chain = read(&identity.cert_file, files::read_certificates).await?;
-            let key = read(&identity.key_file, files::read_private_key).await?;
-            builder.with_client_auth_cert(chain, key).map_err(|error| {
-                refused(&error).and(&format!(
-                    "{} and {}",
-                    identity.cert_file.display(),
-                    identity.key_file.display()
-                ))
-            })?
+            let key = certified_key(identity, &provider).await?;
+            builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(key)))
         }
     };
     Ok(Arc::new(config))
@@ -77,42 +73,35 @@ pub(super) fn no_session(error: &std::io::Error) -> VoterError {
 
 /// Why one end refused the other, and the remedy.
 pub(super) fn refused(error: &Error) -> VoterError {
-    let remedy = match error {
-        _ if pinned::is_authority(error) => {
-            "the server shows the certificate of an authority (CA:TRUE) that tls.caFile does not have; add it there, or make one \
-             for the server with CA:FALSE: `openssl req -x509 … -addext basicConstraints=CA:FALSE`"
+    let refusal = tls_error(error.to_string());
+    match advice::of(error) {
+        Some((cause, remedy)) => refusal.with_problem(cause).with_remedy(remedy),
+        None => refusal,
+    }
+}
+
+/// The client's certificate and key.
+async fn certified_key(
+    identity: &TlsIdentity,
+    provider: &CryptoProvider,
+) -> Result<CertifiedKey, VoterError> {
+    let TlsIdentity { cert_file, key_file } = identity;
+    let chain = read(cert_file, files::read_certificates).await?;
+    let key = read(key_file, files::read_private_key).await?;
+    let key = provider.key_provider.load_private_key(key).map_err(|error| {
+        unusable(key_file, error).with_problem("tls.keyFile has a kind of key that is not supported").with_remedy(
+            "use a key of RSA (2048 to 4096 bits), P-256, P-384 or Ed25519. If it spells out its curve, convert it: \
+             `openssl ec -in KEY -param_enc named_curve -out NEW`",
+        )
+    })?;
+    let certified = CertifiedKey::new(chain, key);
+    match certified.keys_match() {
+        Err(error @ Error::InconsistentKeys(InconsistentKeys::KeyMismatch)) => {
+            Err(refused(&error).and(&format!("{} and {}", cert_file.display(), key_file.display())))
         }
-        Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "name the certificate of the authority that signed the server's in tls.caFile"
-        }
-        Error::InvalidCertificate(CertificateError::NotValidForNameContext { presented, .. }) => {
-            if presented.is_empty() {
-                "the server's certificate has no subjectAltName, and its common name does not count; make one with \
-                 `-addext subjectAltName=DNS:NAME`"
-            } else {
-                "use a name of the certificate in the voter's url, or give it as tls.serverName"
-            }
-        }
-        Error::InvalidCertificate(
-            CertificateError::Expired
-            | CertificateError::ExpiredContext { .. }
-            | CertificateError::NotValidYet
-            | CertificateError::NotValidYetContext { .. },
-        ) => "renew the server's certificate, or set the clock of this host right",
-        Error::AlertReceived(
-            AlertDescription::CertificateRequired
-            | AlertDescription::BadCertificate
-            | AlertDescription::UnknownCA,
-        ) => {
-            "the server wants a certificate of ours that it trusts; give tls.certFile and tls.keyFile, or set tls-auth-clients to \
-             no on the server"
-        }
-        Error::InconsistentKeys(_) => {
-            "tls.keyFile is not the key of the certificate in tls.certFile; give the two that belong together"
-        }
-        _ => return tls_error(error.to_string()),
-    };
-    tls_error(error.to_string()).with_remedy(remedy)
+        // The server judges this certificate, and may accept one that webpki cannot read, such as X.509 version 1.
+        _ => Ok(certified),
+    }
 }
 
 /// What a `caFile` makes trusted: certificates that its authorities have signed, and its own certificates.

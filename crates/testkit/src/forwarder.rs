@@ -26,6 +26,8 @@ struct Shared {
     /// The delay of every packet.
     delay_us: AtomicU64,
     target: AtomicU16,
+    /// The targets that connections go to in turn; if empty, all go to `target`.
+    in_turn: Vec<u16>,
     is_cut: AtomicBool,
     /// Whether a cut lets data from the target through.
     is_one_way: AtomicBool,
@@ -66,11 +68,21 @@ impl Forwarder {
 
     /// Listens on another address of this host.
     pub fn at(address: IpAddr, target: u16) -> Self {
-        let listener = TcpListener::bind((address, 0)).unwrap();
+        Self::listen((address, 0).into(), target, Vec::new())
+    }
+
+    /// Sends each new connection to the next of these ports, as a balancer does.
+    pub fn balancing(address: SocketAddr, targets: &[u16]) -> Self {
+        Self::listen(address, 0, targets.to_vec())
+    }
+
+    fn listen(address: SocketAddr, target: u16, in_turn: Vec<u16>) -> Self {
+        let listener = TcpListener::bind(address).unwrap();
         let address = listener.local_addr().unwrap();
         let shared = Arc::new(Shared {
             delay_us: AtomicU64::new(0),
             target: AtomicU16::new(target),
+            in_turn,
             is_cut: AtomicBool::new(false),
             is_one_way: AtomicBool::new(false),
             is_over: AtomicBool::new(false),
@@ -181,7 +193,8 @@ impl Shared {
     fn serve(self: &Arc<Self>, number: usize, near: TcpStream) {
         self.wait_for_the_network();
         let target = self.target.load(Ordering::SeqCst);
-        let Ok(far) = TcpStream::connect((Ipv4Addr::LOCALHOST, target)) else { return };
+        let port = self.in_turn.iter().cycle().nth(number).copied().unwrap_or(target);
+        let Ok(far) = TcpStream::connect((Ipv4Addr::LOCALHOST, port)) else { return };
         let connection = Arc::new(Connection { number, near, far, is_reset: AtomicBool::new(false) });
         {
             let mut open = self.open.lock().unwrap();

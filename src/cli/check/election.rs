@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use quorate_config::duration;
 use quorate_proto::{Observation, VoterResponse, whole_ms};
-use quorate_redis::{VoterError, VoterErrorKind};
+use quorate_redis::VoterErrorKind;
 
+use super::access;
 use super::examine::Examined;
 use super::finding::{Findings, Severity, Topic};
-use super::server;
 use crate::cli::status::report::{Condition, Report, State, VoterReport};
 use crate::cli::style::some_of;
 use crate::cli::voters::twins;
@@ -26,14 +26,10 @@ pub(super) fn judge(
     ttl: Duration,
     findings: &mut Findings<'_>,
 ) {
-    let is_unsuitable = |(_, error): &(String, VoterError)| error.kind == VoterErrorKind::Unsuitable;
-    let has_cause = voter.inspection.as_ref().map_or(true, |inspection| {
-        !inspection.lacking_to_vote().is_empty() || inspection.failing.iter().any(is_unsuitable)
-    });
     match report.state {
         // Replicas, duplicates and errors of the connection have findings of their own.
         Condition::Member | Condition::Duplicate | Condition::Replica => {}
-        Condition::Silent if has_cause => {}
+        Condition::Silent if access::explains_silence(voter) => {}
         Condition::Silent => {
             let unknown = || ("does not answer about the election".to_owned(), None);
             let (what, remedy) = voter.poll.advice.clone().unwrap_or_else(unknown);
@@ -113,7 +109,7 @@ fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) 
         Err(error) if voter.inspection.is_ok() => {
             let by_hand = "compare the voters in all configurations with this `keyPrefix`";
             let (what, remedy) = if error.kind == VoterErrorKind::NoPerm {
-                let grant = server::grant(voter, "+scan");
+                let grant = access::grant(voter, "+scan");
                 ("the user lacks +scan".to_owned(), format!("{grant}, for this check alone; or {by_hand}"))
             } else {
                 let (what, remedy) = error.advice();

@@ -1,8 +1,9 @@
 //! Examines all voters at once: the servers, and the election there. Proposes nothing.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_redis::{Address, Inspection, Scope, Survey, Voter, VoterError, VoterErrorKind};
+use quorate_redis::{Address, Inspection, Scope, ServerBehind, Survey, Voter, VoterError, VoterErrorKind};
 use quorate_runtime::ScopedVoter;
 
 use crate::cli::status::report::PollResult;
@@ -26,6 +27,8 @@ pub(super) struct Examined {
     pub(super) survey: Result<Survey, VoterError>,
     /// What it stores for the configured election, if the user may not look for others.
     pub(super) narrow_survey: Option<Survey>,
+    /// The servers that its address leads to, by `run_id`.
+    pub(super) servers: BTreeMap<String, ServerBehind>,
     /// Its response about the election.
     pub(super) poll: PollResult,
     /// The median of a few.
@@ -61,7 +64,10 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let (inspections, first) = futures_util::future::join(inspecting, voters.poll()).await;
     let surveying = voters.ask(async |voter, scope| {
         match &inspections.iter().find(|inspected| inspected.name == voter.name())?.result {
-            Ok(_) => Some(Ok(survey(voter, scope, patience).await)),
+            Ok(inspection) => {
+                let (survey, narrow_survey) = survey(voter, scope, patience).await;
+                Some(Ok((survey, narrow_survey, servers(voter, inspection, patience).await)))
+            }
             Err(error) => Some(Err(error.clone())),
         }
     });
@@ -81,7 +87,8 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
             let of_it = looks.iter().filter(|look| look.name == poll.name);
             let round_trip = middle(of_it.filter_map(|look| look.round_trip).collect());
             let inspection = inspection.result;
-            let (survey, narrow_survey) = survey.result.unwrap_or_else(|error| (Err(error), None));
+            let (survey, narrow_survey, servers) =
+                survey.result.unwrap_or_else(|error| (Err(error), None, BTreeMap::new()));
             let About { host, username, prefix, look_up } = info;
             let name = poll.name.clone();
             Examined {
@@ -90,6 +97,7 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
                 inspection,
                 survey,
                 narrow_survey,
+                servers,
                 poll,
                 round_trip,
                 look_up,
@@ -112,6 +120,19 @@ async fn survey(
         }
         survey => (survey, None),
     }
+}
+
+/// [`Examined::servers`]: those that new connections reach, and the one that was inspected.
+async fn servers(
+    voter: &Voter,
+    inspection: &Inspection,
+    patience: Duration,
+) -> BTreeMap<String, ServerBehind> {
+    let Some(id) = inspection.facts.get("run_id") else { return BTreeMap::new() };
+    let mut servers = voter.servers_behind(patience).await;
+    servers.entry(id.clone()).or_default().is_replica =
+        inspection.facts.get("role").is_some_and(|role| role != "master");
+    servers
 }
 
 /// What is known of a voter without a request.

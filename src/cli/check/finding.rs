@@ -31,6 +31,8 @@ pub(super) enum Topic {
     Connection,
     /// The permissions of the user.
     Rights,
+    /// Commands that are disabled or renamed.
+    Commands,
     /// Whether the server accepts writes.
     Writes,
     /// Whether the server is a primary of its own, without replicas.
@@ -38,7 +40,7 @@ pub(super) enum Topic {
     /// Whether the server is part of a Redis Cluster.
     Cluster,
     Version,
-    /// Whether several voters are one server.
+    /// Whether several voters are one server, or one voter is several servers.
     Distinct,
     /// `maxmemory-policy`.
     Eviction,

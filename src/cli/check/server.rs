@@ -1,14 +1,15 @@
-//! Findings about one server: connection, permissions and settings.
+//! Findings about one server: its role, version, settings and speed.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use quorate_config::duration;
 use quorate_proto::Timing;
-use quorate_redis::{Inspection, VoterError, VoterErrorKind};
+use quorate_redis::Inspection;
 
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
+use super::{access, address};
 
 /// A release series, such as 7.0.
 type Series = (u32, u32);
@@ -26,14 +27,13 @@ const TIMEOUTS_TO_CONNECT: u32 = 2;
 /// An election takes two round trips, or three after a race, and should rarely exceed the voter timeout.
 const ROUND_TRIPS_IN_A_TIMEOUT: u32 = 3;
 
-const LOOK_INTO_LOG: &str = "read the server's log";
-
 pub(super) fn judge(voter: &Examined, timing: &Timing, findings: &mut Findings<'_>) {
     let inspection = match &voter.inspection {
         Ok(inspection) => inspection,
-        Err(error) => return unreachable(error, findings),
+        Err(error) => return access::unreachable(error, findings),
     };
-    rights(voter, inspection, findings);
+    address::judge(voter, findings);
+    access::rights(voter, inspection, findings);
     role(voter, findings);
     backups(voter, inspection, findings);
     version(voter, findings);
@@ -41,79 +41,6 @@ pub(super) fn judge(voter: &Examined, timing: &Timing, findings: &mut Findings<'
     resources(voter, findings);
     speed(voter, inspection, timing, findings);
     clock(voter, inspection, findings);
-}
-
-fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
-    let topic = match error.kind {
-        VoterErrorKind::NoPerm => Topic::Rights,
-        VoterErrorKind::Cluster => Topic::Cluster,
-        VoterErrorKind::Unsuitable => Topic::Version,
-        VoterErrorKind::Misconf | VoterErrorKind::ReadOnly | VoterErrorKind::OutOfMemory => Topic::Writes,
-        _ => Topic::Connection,
-    };
-    let (what, remedy) = error.advice();
-    // Also for servers that answer, and refuse.
-    let why = "the voter does not vote until this is fixed";
-    findings.failure(topic, what, why, &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()));
-}
-
-/// The command that grants permissions to the user of a voter.
-pub(super) fn grant(voter: &Examined, rights: &str) -> String {
-    format!("ACL SETUSER {} {rights}", voter.username)
-}
-
-fn rights(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_>) {
-    let Inspection { failing, subscription_error: deaf, .. } = inspection;
-    let lacking = inspection.lacking_to_vote();
-    if !lacking.is_empty() {
-        findings.failure(
-            Topic::Rights,
-            format!("the user lacks {}", lacking.join(" ")),
-            "the scripts of an election need these rights, and without them the voter does not vote",
-            &format!("{}; the whole line is in docs/voters.md", grant(voter, &lacking.join(" "))),
-        );
-    }
-    if !inspection.may_tidy {
-        findings.note(
-            Topic::Rights,
-            "the user lacks +hdel or +hscan",
-            "elections work without them, but then voters keep records of names that nobody holds any more",
-            &grant(voter, "+hdel +hscan"),
-        );
-    }
-    // A replica refuses writes as it should, and has a finding of its own.
-    let is_primary = voter.fact("role").is_none_or(|role| role == "master");
-    for (command, error) in failing.iter().filter(|_| is_primary && lacking.is_empty()) {
-        let (what, remedy) = error.advice();
-        if error.kind == VoterErrorKind::Unsuitable {
-            unreachable(error, findings);
-            continue;
-        }
-        findings.failure(
-            Topic::Writes,
-            format!("{command}: {what}"),
-            "a voter that cannot write does not vote",
-            &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()),
-        );
-    }
-    let why = "a clean handover then waits for the next poll";
-    if !inspection.may_notify() {
-        let remedy = format!("{}; the whole line is in docs/voters.md", grant(voter, "+publish"));
-        let what = "release notifications are not sent: the user lacks +publish";
-        findings.warning(Topic::Hints, what, why, &remedy);
-    }
-    if let Some(error) = deaf {
-        let (what, _) = error.advice();
-        findings.warning(
-            Topic::Hints,
-            format!("release notifications do not arrive: {what}"),
-            why,
-            &format!(
-                "{}; the whole line is in docs/voters.md",
-                grant(voter, &format!("&{}* +subscribe +unsubscribe", voter.prefix))
-            ),
-        );
-    }
 }
 
 fn role(voter: &Examined, findings: &mut Findings<'_>) {
@@ -124,15 +51,6 @@ fn role(voter: &Examined, findings: &mut Findings<'_>) {
             format!("a replica of {primary}"),
             "a replica takes no writes, and its data is a copy",
             "give the address of a primary of its own",
-        );
-    }
-    if let Some(count @ 1..) = voter.number("connected_slaves") {
-        findings.note(
-            Topic::Role,
-            format!("{count} replica{} attached", if count == 1 { "" } else { "s" }),
-            "replicas make a voter no safer: it counts as having lost its data after a failover to one, when \
-             the first one attaches, and when the backlog ends after the last one has gone",
-            "run it without replicas; if something else needs them, set repl-backlog-ttl to 0",
         );
     }
     if voter.fact("cluster_enabled") == Some("1") {

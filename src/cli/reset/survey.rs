@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_host::clock;
-use quorate_redis::{Removal, Survey, Voter};
+use quorate_redis::{Listeners, Removal, Survey, Voter};
 
 use crate::cli::voters::{Response, VoterClients};
 
@@ -61,7 +61,7 @@ impl ResetClient {
     }
 
     /// How many candidates listen at each readable voter: for the elections that it names, and for the configured one.
-    pub(super) async fn listeners(&self, surveyed: &[Surveyed]) -> Vec<Response<u64>> {
+    pub(super) async fn listeners(&self, surveyed: &[Surveyed]) -> Vec<Response<Listeners>> {
         let asking = self.voters.ask(async |voter, scope| {
             let named = response_of(surveyed, voter)?.records().map(|(election, _)| election);
             let elections = named.take(ELECTIONS_LISTENED_TO).chain([scope.election()]);

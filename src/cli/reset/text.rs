@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_proto::Term;
-use quorate_redis::{Survey, SurveyedKey, VoterError, VoterErrorKind};
+use quorate_redis::{Listeners, Survey, SurveyedKey, VoterError, VoterErrorKind};
 use quorate_runtime::{HolderInfo, printable};
 
 use super::plan::Plan;
@@ -46,10 +46,10 @@ fn some_of(held: &BTreeSet<String>) -> String {
 }
 
 /// Everyone who listens for release notifications is a candidate. `None` if there is nobody, as far as is known.
-pub(super) fn still_listening(listening: &[Response<u64>]) -> Option<String> {
-    let (name, count) = listening
-        .iter()
-        .find_map(|voter| Some((&voter.name, *voter.result.as_ref().ok().filter(|&&count| count > 0)?)))?;
+pub(super) fn still_listening(listening: &[Response<Listeners>]) -> Option<String> {
+    let (name, count) = listening.iter().find_map(|voter| {
+        Some((&voter.name, voter.result.as_ref().ok().filter(|listeners| listeners.own > 0)?.own))
+    })?;
     let (who, them) =
         if count == 1 { ("one candidate listens", "it") } else { ("candidates listen", "them") };
     Some(format!(
@@ -64,7 +64,7 @@ pub(super) fn plan(
     config: &Config,
     plan: &Plan,
     surveys: &[Surveyed],
-    listening: &[Response<u64>],
+    listening: &[Response<Listeners>],
 ) -> String {
     let mut text = String::new();
     let mut configured: Vec<&str> = config.voters.iter().map(|voter| voter.name.as_str()).collect();
@@ -123,7 +123,24 @@ pub(super) fn plan(
             names(&unknown)
         );
     }
-    text
+    text + &listening_elsewhere(listening)
+}
+
+/// A line for each voter whose listeners may be candidates of another database.
+fn listening_elsewhere(listening: &[Response<Listeners>]) -> String {
+    let line = |voter: &Response<Listeners>| {
+        let databases: Vec<String> =
+            voter.result.as_ref().ok()?.maybe_of.iter().map(u32::to_string).collect();
+        (!databases.is_empty()).then(|| {
+            format!(
+                "Candidates listen at {}, but they may belong to database {}, because all databases of a server share its \
+                 channels: make sure that those of this database have been stopped. Other databases stay as they are.\n",
+                voter.name,
+                databases.join(" or ")
+            )
+        })
+    };
+    listening.iter().filter_map(line).collect()
 }
 
 fn last_term(largest: Term, surveys: &[Surveyed]) -> String {

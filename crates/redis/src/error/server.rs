@@ -8,16 +8,20 @@ const MESSAGE_LIMIT: usize = 160;
 impl VoterError {
     /// From an error reply: its first word, and the rest.
     pub(crate) fn of_server(code: &str, message: &str) -> Self {
+        // An error of Quorate's scripts has no code: its first word is "quorate:".
+        let whole = format!("{code} {message}");
+        let detail = harmless(&whole);
+        if let Some(error) = Self::of_unknown_command(without_echo(&whole)) {
+            return Self { detail, ..error };
+        }
         let kind = kind_of_code(code)
             // 6.2 wraps errors inside a script: "ERR Error running script (call to f_…): @user_script: 12: -OOM …".
             .or_else(|| message.split([' ', '-', ':']).find_map(kind_of_code))
             .or_else(|| kind_of_words(message))
             .unwrap_or(VoterErrorKind::Other);
         let lacks = (kind == VoterErrorKind::NoPerm).then(|| missing_right(message)).flatten();
-        // An error of Quorate's scripts has no code: its first word is "quorate:".
-        let whole = format!("{code} {message}");
         let remedy = remedy_of_words(&whole).map(str::to_owned);
-        Self { kind, detail: harmless(&whole), remedy, lacks }
+        Self { remedy, lacks, ..Self::with(kind, detail) }
     }
 
     /// Adds the command that grants the missing right to this user, if the server named the right.
@@ -93,12 +97,16 @@ fn missing_right(message: &str) -> Option<String> {
 
 /// A server's message in one line of limited length, without the arguments that it may echo.
 fn harmless(message: &str) -> String {
-    let told = message.split_once("with args").map_or(message, |(told, _echo)| told);
-    told.trim_end_matches([' ', ','])
+    without_echo(message)
+        .trim_end_matches([' ', ','])
         .chars()
         .map(|c| if c.is_control() { ' ' } else { c })
         .take(MESSAGE_LIMIT)
         .collect()
+}
+
+fn without_echo(message: &str) -> &str {
+    message.split_once("with args").map_or(message, |(told, _echo)| told)
 }
 
 #[cfg(test)]

@@ -94,6 +94,14 @@ impl VoterConnection {
         }
     }
 
+    /// A line for each connection that is subscribed to a channel. Needs the right `client|list`.
+    pub(crate) async fn subscribers(&self) -> Result<String, VoterError> {
+        match self.call(cmd("CLIENT").arg("LIST").arg("TYPE").arg("pubsub")).await? {
+            Value::VerbatimString { text, .. } => Ok(text),
+            value => lossy(value),
+        }
+    }
+
     /// After how many seconds without a replica the server drops its replication backlog, 0 for never. `None` if it
     /// does not say. Redis 6.2 is not asked: its statistics show a `CONFIG GET` like a `CONFIG RESETSTAT`.
     pub(crate) async fn backlog_ttl(&self) -> Option<u64> {

@@ -1,8 +1,8 @@
 //! Trusts the certificates of a `caFile` also if a server presents one of them as its own.
 //!
-//! `openssl req -x509` makes such a certificate: it signs itself and may sign others. OpenSSL accepts it from a server
-//! that has its key; webpki refuses it, because an authority is no server. The dates, the server's name and the proof
-//! that the server has the key are checked as for other certificates.
+//! Then it does not matter who signed it, or that it is an authority's, as `openssl req -x509` makes them. The dates and
+//! the proof that the server has the key are checked as for other certificates, and so is the name if it has any. One
+//! without names gains nothing by that: as a trusted authority, its key could sign a certificate for any name.
 
 use std::sync::Arc;
 
@@ -12,18 +12,33 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
 use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 
-/// The error of webpki if a server presents an authority's certificate. It comes after the check of the dates.
-const IS_AUTHORITY: &str = "CaUsedAsEndEntity";
-
 #[derive(Debug)]
 pub(super) struct Pinned {
     pub(super) webpki: Arc<WebPkiServerVerifier>,
     pub(super) trusted: Vec<CertificateDer<'static>>,
 }
 
-/// Whether a certificate was refused because it is an authority's, after all earlier checks had passed.
-pub(super) fn is_authority(error: &Error) -> bool {
-    matches!(error, Error::InvalidCertificate(CertificateError::Other(cause)) if cause.to_string() == IS_AUTHORITY)
+/// Whether this is the error of webpki with that name, for which rustls has no variant.
+pub(super) fn is_webpki(error: &Error, name: &str) -> bool {
+    matches!(error, Error::InvalidCertificate(CertificateError::Other(cause)) if cause.to_string() == name)
+}
+
+/// Whether a certificate was refused for its issuer, or for being one. webpki checks the dates before both.
+fn is_about_issuer(error: &Error) -> bool {
+    use CertificateError::{
+        BadSignature, UnknownIssuer, UnsupportedSignatureAlgorithmContext,
+        UnsupportedSignatureAlgorithmForPublicKeyContext,
+    };
+    is_webpki(error, "CaUsedAsEndEntity")
+        || matches!(
+            error,
+            Error::InvalidCertificate(
+                UnknownIssuer
+                    | BadSignature
+                    | UnsupportedSignatureAlgorithmContext { .. }
+                    | UnsupportedSignatureAlgorithmForPublicKeyContext { .. }
+            )
+        )
 }
 
 impl ServerCertVerifier for Pinned {
@@ -37,12 +52,20 @@ impl ServerCertVerifier for Pinned {
     ) -> Result<ServerCertVerified, Error> {
         let verified =
             self.webpki.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
-        match verified {
-            Err(error) if is_authority(&error) && self.trusted.contains(end_entity) => {
-                verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)?;
-                Ok(ServerCertVerified::assertion())
+        if !self.trusted.contains(end_entity) {
+            return verified;
+        }
+        let named = match verified {
+            Err(error) if is_about_issuer(&error) => {
+                verify_server_name(&ParsedCertificate::try_from(end_entity)?, server_name)
             }
-            verified => verified,
+            verified => verified.map(drop),
+        };
+        match named {
+            Err(Error::InvalidCertificate(CertificateError::NotValidForNameContext {
+                presented, ..
+            })) if presented.is_empty() => Ok(ServerCertVerified::assertion()),
+            named => named.map(|()| ServerCertVerified::assertion()),
         }
     }
 

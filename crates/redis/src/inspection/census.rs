@@ -1,0 +1,81 @@
+//! Finds out how many servers are behind a voter's address.
+//!
+//! It opens new connections, to each IP address of the host name, and compares the servers' `run_id`. A balancer that
+//! sends all connections of one client to the same server cannot be seen from one host.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use super::fields;
+use crate::{Address, Voter, VoterSettings};
+
+/// Connections that are open at the same time, so that a balancer that prefers idle servers spreads them, too.
+const AT_ONCE: usize = 4;
+/// With the voter's own connection these are 17. They miss one of two servers, chosen at random, once in 65,536 times.
+const ROUNDS: usize = 4;
+
+/// One of the servers behind an address.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ServerBehind {
+    /// Whether it is a replica.
+    pub is_replica: bool,
+    /// The addresses of the host name that led to it; empty if the name has only one.
+    pub addresses: BTreeSet<IpAddr>,
+}
+
+impl Voter {
+    /// The servers that new connections reach within `patience`, by `run_id`. Connections that fail are left out.
+    pub async fn servers_behind(&self, patience: Duration) -> BTreeMap<String, ServerBehind> {
+        let mut servers = BTreeMap::<String, ServerBehind>::new();
+        let counting = async {
+            let routes = routes(&self.shared.settings).await;
+            let count = routes.len().max(AT_ONCE * ROUNDS);
+            let routes: Vec<_> = routes.iter().cycle().take(count).collect();
+            for round in routes.chunks(AT_ONCE) {
+                let voters: Vec<_> = round.iter().map(|(_, settings)| Self::new(settings.clone())).collect();
+                let asking = voters.iter().map(|voter| {
+                    voter.with_connection(patience, async |connection| connection.info(&[]).await)
+                });
+                for ((address, _), info) in round.iter().zip(join_all(asking).await) {
+                    let mut facts = fields(&info.unwrap_or_default());
+                    let Some(id) = facts.remove("run_id") else { continue };
+                    let server = servers.entry(id).or_default();
+                    server.is_replica = facts.get("role").is_some_and(|role| role != "master");
+                    server.addresses.extend(address);
+                }
+            }
+        };
+        // What was found until then counts.
+        let _ = tokio::time::timeout(patience, counting).await;
+        servers
+    }
+}
+
+/// The settings for each IP address of the host name, or the given ones if there are not several.
+async fn routes(settings: &VoterSettings) -> Vec<(Option<IpAddr>, VoterSettings)> {
+    let addresses: BTreeSet<IpAddr> = match &settings.endpoint.address {
+        Address::Tcp { host, port } | Address::Tls { host, port, .. } => {
+            let found = tokio::net::lookup_host((host.as_str(), *port)).await;
+            found.into_iter().flatten().map(|address| address.ip()).collect()
+        }
+        Address::Unix { .. } => BTreeSet::new(),
+    };
+    if addresses.len() < 2 {
+        return vec![(None, settings.clone())];
+    }
+    addresses.into_iter().map(|address| (Some(address), at(settings.clone(), address))).collect()
+}
+
+fn at(mut settings: VoterSettings, address: IpAddr) -> VoterSettings {
+    match &mut settings.endpoint.address {
+        Address::Tcp { host, .. } => *host = address.to_string(),
+        Address::Tls { host, tls, .. } => {
+            tls.server_name.get_or_insert(std::mem::replace(host, address.to_string()));
+        }
+        Address::Unix { .. } => {}
+    }
+    settings
+}

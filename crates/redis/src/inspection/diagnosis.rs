@@ -1,0 +1,142 @@
+//! Finds out what listens at an address at which no session comes about.
+//!
+//! A wrong scheme, a proxy, a balancer without a server and a slow server all look alike to a client: silence, or a closed
+//! connection. They differ in how they treat a plain `PING` and a TLS handshake. Neither carries a password.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_host::clock;
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, RootCertStore};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+
+use crate::{Address, VoterError, VoterErrorKind};
+
+const PING: &[u8] = b"*1\r\n$4\r\nPING\r\n";
+const HELLO: &[u8] = b"*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n";
+/// An inspection takes about fifteen round trips in five seconds. With shorter ones than this, time is not what it lacked.
+const SLOW: Duration = Duration::from_millis(150);
+
+/// What listens at an address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Peer {
+    /// It answers in the Redis protocol, without TLS, after this time.
+    Plain(Duration),
+    /// It answers `PING`, and hangs up at `HELLO`, as twemproxy does.
+    Proxy,
+    /// It answers a TLS handshake, after this time.
+    Tls(Duration),
+    Http,
+    /// It accepts connections and closes them.
+    HangsUp,
+    /// It accepts connections and sends nothing.
+    Silent,
+    Unknown,
+}
+
+/// What listens at `address`, within `patience`.
+pub(super) async fn peer(address: &Address, patience: Duration) -> Peer {
+    let (Address::Tcp { host, port } | Address::Tls { host, port, .. }) = address else {
+        return Peer::Unknown;
+    };
+    let mut is_connected = false;
+    let probing = async {
+        let connect = async || TcpStream::connect((host.as_str(), *port)).await.ok();
+        let socket = connect().await?;
+        is_connected = true;
+        let sent = clock::now().at;
+        let reply = first_bytes(socket, PING).await;
+        let took = clock::now().at.leader_elapsed(sent);
+        Some(match reply.as_slice() {
+            // There may be no time for another request.
+            [b'+' | b'-', ..] if took > patience / 8 => Peer::Plain(took),
+            [b'+' | b'-', ..] if first_bytes(connect().await?, HELLO).await.is_empty() => Peer::Proxy,
+            [b'+' | b'-', ..] => Peer::Plain(took),
+            [b'H', b'T', b'T', b'P', ..] => Peer::Http,
+            _ if speaks_tls(connect().await?, host).await? => Peer::Tls(took),
+            [] => Peer::HangsUp,
+            _ => Peer::Unknown,
+        })
+    };
+    match tokio::time::timeout(patience, probing).await {
+        Ok(peer) => peer.unwrap_or(Peer::Unknown),
+        Err(_) if is_connected => Peer::Silent,
+        Err(_) => Peer::Unknown,
+    }
+}
+
+/// The beginning of the reply; empty if the connection is closed instead.
+async fn first_bytes(mut socket: TcpStream, request: &[u8]) -> Vec<u8> {
+    let mut reply = Vec::with_capacity(64);
+    if socket.write_all(request).await.is_ok() {
+        // After an error the reply is empty.
+        let _ = socket.read_buf(&mut reply).await;
+    }
+    reply
+}
+
+/// Trusts nobody, so the handshake ends at the server's certificate at the latest.
+async fn speaks_tls(socket: TcpStream, host: &str) -> Option<bool> {
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let config = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().ok()?;
+    let config = config.with_root_certificates(RootCertStore::empty()).with_no_client_auth();
+    let name = ServerName::try_from(host.to_owned()).ok()?;
+    let error = tokio_rustls::TlsConnector::from(Arc::new(config)).connect(name, socket).await.err()?;
+    let cause = error.get_ref().and_then(|inner| inner.downcast_ref::<rustls::Error>());
+    Some(cause.is_some_and(|cause| !matches!(cause, rustls::Error::InvalidMessage(_))))
+}
+
+/// Whether [`peer`] may find a better cause for this error.
+pub(super) fn is_vague(error: &VoterError) -> bool {
+    use VoterErrorKind::{Garbage, Timeout, Tls, Unreachable};
+    matches!(error.kind, Timeout | Unreachable | Garbage | Tls) && !error.has_own_remedy()
+}
+
+/// The error with the cause and the remedy that follow from what listens at the address.
+pub(super) fn explained(error: VoterError, address: &Address, peer: Peer) -> VoterError {
+    let is_tls = matches!(address, Address::Tls { .. });
+    let (is_timeout, kind) = (error.kind == VoterErrorKind::Timeout, error.kind);
+    let because =
+        |problem: &str, remedy: &str| VoterError::new(kind).with_problem(problem).with_remedy(remedy);
+    let with_scheme = |scheme: &str| {
+        let url = address.to_string();
+        format!("{scheme}://{}", url.split_once("://").map_or("", |(_, rest)| rest))
+    };
+    match peer {
+        Peer::Plain(_) | Peer::Proxy if is_tls => because(
+            "the url asks for TLS, and the server speaks none at this port",
+            &format!("give the server's `tls-port`; or, without TLS, write {}", with_scheme("redis")),
+        ),
+        Peer::Tls(_) if !is_tls => because(
+            "the server speaks TLS at this port, and the url does not",
+            &format!("write {}", with_scheme("rediss")),
+        ),
+        Peer::Proxy => VoterError::proxy(),
+        Peer::Http => because(
+            "an HTTP server or proxy answers at this address",
+            "give the port of Redis; a proxy in between must forward plain TCP (HAProxy's `mode tcp`)",
+        ),
+        Peer::HangsUp => because(
+            "something accepts connections and closes them, with TLS and without: usually a proxy or balancer that \
+             reaches no server",
+            "check the servers behind the proxy, and that it lets this host in; or give the address of the server itself",
+        ),
+        Peer::Plain(took) | Peer::Tls(took) if is_timeout && took >= SLOW => because(
+            &format!("the server answers, but slowly: a round trip takes {} ms", took.as_millis()),
+            "look for the delay in the network and at the server (`redis-cli --latency`, SLOWLOG GET); or raise \
+             timing.voterTimeout, with timing.ttl",
+        ),
+        Peer::Plain(_) if is_timeout => because(
+            "the server answers PING at once, and Quorate's commands not in time",
+            "if writes are paused, as during a failover, wait or type CLIENT UNPAUSE; else look at SLOWLOG GET",
+        ),
+        Peer::Silent if is_timeout => because(
+            "no answer in time, although the server accepts connections",
+            "it is suspended, overloaded or busy with a slow command, or a proxy waits for it: look at its host, and at \
+             SLOWLOG GET",
+        ),
+        Peer::Plain(_) | Peer::Tls(_) | Peer::Silent | Peer::Unknown => error,
+    }
+}

@@ -1,0 +1,120 @@
+//! Findings about what a server lets Quorate do: connect, and run the commands that it needs.
+
+use quorate_redis::{Inspection, VoterError, VoterErrorKind};
+
+use super::examine::Examined;
+use super::finding::{Findings, Severity, Topic};
+
+const LOOK_INTO_LOG: &str = "read the server's log";
+const WITHOUT_NOTIFICATIONS: &str = "a clean handover then waits for the next poll";
+const WITHOUT_TIDYING: &str =
+    "elections work nevertheless, but voters keep records of names that nobody holds any more";
+
+pub(super) fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
+    let topic = match error.kind {
+        _ if error.is_disabled_command() => Topic::Commands,
+        VoterErrorKind::NoPerm => Topic::Rights,
+        VoterErrorKind::Cluster => Topic::Cluster,
+        VoterErrorKind::Unsuitable => Topic::Version,
+        VoterErrorKind::Misconf | VoterErrorKind::ReadOnly | VoterErrorKind::OutOfMemory => Topic::Writes,
+        _ => Topic::Connection,
+    };
+    let (what, remedy) = error.advice();
+    // Also for servers that answer, and refuse.
+    let why = "the voter does not vote until this is fixed";
+    findings.failure(topic, what, why, &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()));
+}
+
+/// The command that grants permissions to the user of a voter.
+pub(super) fn grant(voter: &Examined, rights: &str) -> String {
+    format!("ACL SETUSER {} {rights}", voter.username)
+}
+
+pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut Findings<'_>) {
+    let Inspection { failing, subscription_error: deaf, .. } = inspection;
+    let lacking = inspection.lacking_to_vote();
+    if !lacking.is_empty() {
+        findings.failure(
+            Topic::Rights,
+            format!("the user lacks {}", lacking.join(" ")),
+            "the scripts of an election need these rights, and without them the voter does not vote",
+            &format!("{}; the whole line is in docs/voters.md", grant(voter, &lacking.join(" "))),
+        );
+    }
+    if !inspection.may_tidy {
+        findings.note(
+            Topic::Rights,
+            "the user lacks +hdel or +hscan",
+            WITHOUT_TIDYING,
+            &grant(voter, "+hdel +hscan"),
+        );
+    }
+    // A replica refuses writes as it should, and has a finding of its own.
+    let is_primary = voter.fact("role").is_none_or(|role| role == "master");
+    for (command, error) in failing.iter().filter(|_| is_primary && lacking.is_empty()) {
+        let (what, remedy) = error.advice();
+        if error.is_disabled_command() {
+            disabled(command, error, findings);
+            continue;
+        }
+        if error.kind == VoterErrorKind::Unsuitable {
+            unreachable(error, findings);
+            continue;
+        }
+        findings.failure(
+            Topic::Writes,
+            format!("{command}: {what}"),
+            "a voter that cannot write does not vote",
+            &remedy.unwrap_or_else(|| LOOK_INTO_LOG.to_owned()),
+        );
+    }
+    let why = WITHOUT_NOTIFICATIONS;
+    if !inspection.may_notify() {
+        let remedy = format!("{}; the whole line is in docs/voters.md", grant(voter, "+publish"));
+        let what = "release notifications are not sent: the user lacks +publish";
+        findings.warning(Topic::Hints, what, why, &remedy);
+    }
+    if let Some(error) = deaf.as_ref().filter(|error| error.is_disabled_command()) {
+        disabled("SUBSCRIBE", error, findings);
+    } else if let Some(error) = deaf {
+        let (what, _) = error.advice();
+        findings.warning(
+            Topic::Hints,
+            format!("release notifications do not arrive: {what}"),
+            why,
+            &format!(
+                "{}; the whole line is in docs/voters.md",
+                grant(voter, &format!("&{}* +subscribe +unsubscribe", voter.prefix))
+            ),
+        );
+    }
+}
+
+/// How bad it is if a command is disabled, and why: as bad as a missing right to it.
+fn without(command: &str) -> (Severity, &'static str) {
+    match command {
+        "PUBLISH" | "SUBSCRIBE" => (Severity::Warning, WITHOUT_NOTIFICATIONS),
+        "UNSUBSCRIBE" => {
+            (Severity::Warning, "a process then keeps its subscriptions for elections that have ended")
+        }
+        "HDEL" | "HSCAN" => (Severity::Note, WITHOUT_TIDYING),
+        _ => (Severity::Failure, "an election needs this command, and without it the voter does not vote"),
+    }
+}
+
+/// Whether [`rights`] or [`unreachable`] reports why the voter does not vote.
+pub(super) fn explains_silence(voter: &Examined) -> bool {
+    let is_cause = |(command, error): &(String, VoterError)| {
+        error.kind == VoterErrorKind::Unsuitable
+            || (error.is_disabled_command() && without(command).0 == Severity::Failure)
+    };
+    voter.inspection.as_ref().map_or(true, |inspection| {
+        !inspection.lacking_to_vote().is_empty() || inspection.failing.iter().any(is_cause)
+    })
+}
+
+fn disabled(command: &str, error: &VoterError, findings: &mut Findings<'_>) {
+    let (severity, why) = without(command);
+    let (what, remedy) = error.advice();
+    findings.add(severity, Topic::Commands, what, why, &remedy.unwrap_or_default());
+}

@@ -1,0 +1,53 @@
+//! Findings about what is behind a voter's address: one server, and who may take its place.
+
+use super::examine::Examined;
+use super::finding::{Findings, Topic};
+
+pub(super) fn judge(voter: &Examined, findings: &mut Findings<'_>) {
+    several_servers(voter, findings);
+    replicas(voter, findings);
+}
+
+fn several_servers(voter: &Examined, findings: &mut Findings<'_>) {
+    let servers = &voter.servers;
+    if servers.len() < 2 {
+        return;
+    }
+    let replicas = servers.values().filter(|server| server.is_replica).count();
+    let mut what = format!("the address leads to {} different servers", servers.len());
+    if replicas > 0 {
+        what = format!("{what}, {replicas} of them {}", if replicas == 1 { "a replica" } else { "replicas" });
+    }
+    let mut addresses: Vec<_> = servers.values().flat_map(|server| &server.addresses).collect();
+    addresses.sort_unstable();
+    addresses.dedup();
+    if !addresses.is_empty() {
+        let addresses: Vec<_> = addresses.iter().map(ToString::to_string).collect();
+        what = format!("{what}: its host name stands for {}", addresses.join(", "));
+    }
+    let (why, remedy) = if servers.len() - replicas > 1 {
+        (
+            "candidates that reach different servers each get this voter's vote, so several may lead at once",
+            "give an address that leads to one server only, such as that of one pod of a StatefulSet, not of a Service or \
+             balancer over several. Independent servers can each be a voter. If the server has just restarted, check again",
+        )
+    } else {
+        (
+            "a candidate that reaches a replica gets no vote",
+            "give an address that leads to the primary only; under Sentinel write redis+sentinel://S1:26379,S2:26379,S3:26379/NAME",
+        )
+    };
+    findings.failure(Topic::Distinct, what, why, remedy);
+}
+
+fn replicas(voter: &Examined, findings: &mut Findings<'_>) {
+    let Some(count @ 1..) = voter.number("connected_slaves") else { return };
+    findings.warning(
+        Topic::Role,
+        format!("{count} replica{} attached, and no witnesses", if count == 1 { "" } else { "s" }),
+        "if a replica is promoted while some candidates still reach the old primary, this voter votes twice, and two may lead. \
+         Even a planned failover of Sentinel leaves the old primary writable for some seconds",
+        "under Sentinel write redis+sentinel://S1:26379,S2:26379,S3:26379/NAME with all Sentinels. Else run it without \
+         replicas, or make sure that a failover ends the old primary (docs/voters.md)",
+    );
+}

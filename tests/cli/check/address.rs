@@ -1,0 +1,101 @@
+//! What is behind an address: several servers, a proxy, another protocol, or a server that is slow.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::{Ipv4Addr, TcpListener};
+use std::time::Duration;
+
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::mock::Mock;
+use quorate_testkit::wall_clock::compiled;
+use quorate_testkit::{Version, port_that_says};
+use serde_json::Value;
+
+use super::{alone, command, found, is_found, json};
+
+#[test]
+fn an_address_with_several_servers_behind_it_fails() {
+    let [one, two] = [Version::Redis70.start(), Version::Valkey81.start()];
+    let any_port = (Ipv4Addr::LOCALHOST, 0).into();
+    let balancer = Forwarder::balancing(any_port, &[one.port(), one.port(), two.port()]);
+    let (verdict, code) = alone(&balancer.url(), &[]);
+    is_found(
+        &verdict,
+        "a",
+        "distinct",
+        "failure",
+        "leads to 2 different servers | give an address that leads to one",
+    );
+    assert_eq!(code, Some(1));
+    let proxy = Forwarder::to(one.port());
+    assert_eq!(alone(&proxy.url(), &[]).1, Some(0), "a TCP proxy to one server is fine");
+
+    // A host name with two addresses, as a headless Service has.
+    let by_name = |second: u16| {
+        let _second = Forwarder::balancing(([127, 0, 0, 2], one.port()).into(), &[second]);
+        let url = format!("redis://two.example:{}", one.port());
+        let mut command = command(&[url], &["--allow-single-voter", "-o", "json"]);
+        let output = command.env("LD_PRELOAD", compiled("slow_names")).output().unwrap();
+        serde_json::from_slice::<Value>(&output.stdout).unwrap()
+    };
+    is_found(
+        &by_name(two.port()),
+        "a",
+        "distinct",
+        "failure",
+        "its host name stands for 127.0.0.1, 127.0.0.2",
+    );
+
+    two.replicate(Some(&one)).unwrap();
+    is_found(&alone(&balancer.url(), &[]).0, "a", "distinct", "failure", "1 of them a replica");
+}
+
+/// Behaves as twemproxy 0.5.0 was seen to: it answers `PING`, and hangs up at a command that it does not know.
+fn like_twemproxy() -> String {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+    let url = format!("redis://{}", listener.local_addr().unwrap());
+    std::thread::spawn(move || {
+        for mut stream in listener.incoming().flatten() {
+            let command = BufReader::new(&stream).lines().nth(2);
+            if command.is_some_and(|command| command.is_ok_and(|command| command == "PING")) {
+                // The client may be gone already.
+                let _ = stream.write_all(b"+PONG\r\n");
+            }
+        }
+    });
+    url
+}
+
+/// Mocks, because Debian has no Envoy, and the package of twemproxy starts a service.
+#[test]
+fn a_proxy_is_named_as_one() {
+    let saying = |reply: &'static str| Mock::new(move |_, _| Some(format!("-{reply}\r\n"))).url();
+    let urls = [
+        like_twemproxy(),
+        saying("unsupported command 'HELLO'"),
+        saying("NOPROTO unsupported protocol version"),
+        format!("redis://127.0.0.1:{}", port_that_says(b"HTTP/1.1 400 Bad request\r\n\r\n".to_vec(), false)),
+        format!("redis://127.0.0.1:{}", port_that_says(Vec::new(), false)),
+    ];
+    let (verdict, code) = json(&urls, &[]);
+    for voter in ["a", "b", "c"] {
+        is_found(&verdict, voter, "version", "failure", "redis_proxy");
+        is_found(&verdict, voter, "version", "failure", "| give the address of the server itself");
+    }
+    is_found(&verdict, "d", "connection", "failure", "an HTTP server or proxy");
+    is_found(&verdict, "e", "connection", "failure", "a proxy or balancer that reaches no server");
+    assert_eq!(code, Some(69));
+}
+
+#[test]
+fn a_server_that_is_slow_or_stopped_is_not_taken_for_one_of_another_scheme() {
+    let [far, stopped, paused] = [(); 3].map(|()| Version::Redis70.start());
+    let slow = Forwarder::slow(far.port(), Duration::from_millis(400));
+    stopped.suspend().unwrap();
+    paused.command(&["CLIENT", "PAUSE", "600000", "WRITE"]).unwrap();
+    let (verdict, _) = json(&[slow.url(), stopped.url(), paused.url()], &[]);
+    is_found(&verdict, "a", "connection", "failure", "answers, but slowly: a round trip takes");
+    is_found(&verdict, "b", "connection", "failure", "although the server accepts connections");
+    // On a busy machine the `PING` is slow, too.
+    assert!(found(&verdict, Some("c"), "connection").1.starts_with("the server answers"), "{verdict:#}");
+    assert!(!verdict.to_string().contains("scheme"), "{verdict:#}");
+}

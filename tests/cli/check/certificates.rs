@@ -1,0 +1,135 @@
+//! Certificates as people make them with `openssl`, and the remedies for those that are refused.
+
+use std::process::Command;
+
+use quorate_local::LocalServer;
+use quorate_testkit::{Version, start};
+use serde_json::Value;
+
+use super::{command, found, is_found};
+
+const NEW_KEY: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes";
+const NAME: &str = "subjectAltName=DNS:localhost";
+
+/// A folder with an authority, `ca.crt`.
+struct Folder(tempfile::TempDir);
+
+impl Folder {
+    fn new() -> Self {
+        let folder = Self(tempfile::tempdir().unwrap());
+        folder.run(&format!("openssl req -x509 {NEW_KEY} -keyout ca.key -out ca.crt -subj /CN=ca"));
+        folder
+    }
+
+    fn run(&self, line: &str) {
+        let output = Command::new("sh").args(["-ec", line]).current_dir(self.0.path()).output().unwrap();
+        assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+    }
+
+    fn sign(&self, name: &str, issuer: &str, extension: &str) {
+        self.run(&format!(
+            "echo {extension} >ext; openssl req -new {NEW_KEY} -keyout {name}.key -subj /CN={name} |
+             openssl x509 -req -CA {issuer}.crt -CAkey {issuer}.key -extfile ext -out {name}.crt"
+        ));
+    }
+
+    fn server(&self, certificate: &str, key: &str, asks_for_ours: &str) -> LocalServer {
+        let file = |name: &str| self.0.path().join(name).display().to_string();
+        let mut options = Version::Redis70
+            .options()
+            .line(format!("tls-cert-file {}", file(certificate)))
+            .line(format!("tls-key-file {}", file(key)))
+            .line(format!("tls-ca-cert-file {}", file("ca.crt")))
+            .line(format!("tls-auth-clients {asks_for_ours}"));
+        options.is_tls = true;
+        start(options)
+    }
+
+    /// `settings` are names of variables after `QUORATE_TLS_`, and their values.
+    fn check(&self, url: &str, settings: &[(&str, &str)]) -> Value {
+        let mut command = command(&[url.to_owned()], &["--allow-single-voter", "-o", "json"]);
+        command.envs(settings.iter().map(|(name, value)| (format!("QUORATE_TLS_{name}"), value)));
+        let output = command.current_dir(self.0.path()).output().unwrap();
+        serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|_| String::from_utf8_lossy(&output.stderr).into())
+    }
+}
+
+fn url(server: &LocalServer) -> String {
+    format!("rediss://localhost:{}", server.port())
+}
+
+fn passes(verdict: &Value) {
+    assert_eq!(verdict["failures"], 0, "{verdict:#}");
+}
+
+fn fails(verdict: &Value, words: &str) {
+    is_found(verdict, "a", "connection", "failure", words);
+}
+
+/// The first command in backticks that begins with these words.
+fn advised<'a>(text: &'a str, beginning: &str) -> &'a str {
+    text.split('`')
+        .find(|part| part.starts_with(beginning))
+        .unwrap_or_else(|| panic!("no {beginning} in {text}"))
+}
+
+/// Redis's `gen-test-certs.sh` makes `server.crt` without a subjectAltName, and `redis.crt` without any extension.
+#[test]
+fn the_certificates_of_the_redis_manual_work_after_the_advised_command() {
+    let folder = Folder::new();
+    folder.sign("server", "ca", "keyUsage=digitalSignature");
+    let server = folder.server("server.crt", "server.key", "no");
+    fails(&folder.check(&url(&server), &[("CA_FILE", "ca.crt")]), "has no subjectAltName");
+    passes(&folder.check(&url(&server), &[("CA_FILE", "server.crt")]));
+
+    // OpenSSL 3.2 and later make version 3 even so, except with this option.
+    folder.run(&format!(
+        "v1=$(openssl req -help 2>&1 | grep -o -e -x509v1 | head -n 1); touch empty
+         openssl req -config empty -x509 $v1 {NEW_KEY} -keyout server.key -CA ca.crt -CAkey ca.key -subj /CN=any -out server.crt"
+    ));
+    let server = folder.server("server.crt", "server.key", "no");
+    let verdict = folder.check(&url(&server), &[("CA_FILE", "ca.crt")]);
+    fails(&verdict, "X.509 version 1");
+    folder.run(&advised(&found(&verdict, Some("a"), "connection").1, "echo").replace("NAME", "localhost"));
+    let server = folder.server("new.crt", "server.key", "yes");
+    // A client may keep its certificate of version 1.
+    let ours = [("CA_FILE", "ca.crt"), ("CERT_FILE", "server.crt"), ("KEY_FILE", "server.key")];
+    passes(&folder.check(&url(&server), &ours));
+}
+
+#[test]
+fn ca_file_may_have_an_intermediate_authority_or_the_servers_own_certificate() {
+    let folder = Folder::new();
+    folder.sign("middle", "ca", "basicConstraints=CA:TRUE");
+    folder.sign("server", "middle", NAME);
+    folder.sign("sibling", "middle", NAME);
+    let server = folder.server("server.crt", "server.key", "no");
+    let by_address = url(&server).replace("localhost", "127.0.0.1");
+    for file in ["middle.crt", "server.crt"] {
+        passes(&folder.check(&url(&server), &[("CA_FILE", file)]));
+        fails(&folder.check(&by_address, &[("CA_FILE", file)]), "give it as tls.serverName");
+    }
+    passes(&folder.check(&by_address, &[("CA_FILE", "server.crt"), ("SERVER_NAME", "localhost")]));
+    fails(&folder.check(&url(&server), &[("CA_FILE", "ca.crt")]), "any intermediate one");
+    fails(&folder.check(&url(&server), &[("CA_FILE", "sibling.crt")]), "no trusted authority");
+
+    folder.run("openssl x509 -in middle.crt -outform der -out FILE");
+    let refusal = folder.check(&url(&server), &[("CA_FILE", "FILE")]);
+    folder.run(advised(refusal.as_str().unwrap(), "openssl x509"));
+    passes(&folder.check(&url(&server), &[("CA_FILE", "NEW")]));
+}
+
+#[test]
+fn the_wrong_scheme_gets_the_url_to_write() {
+    let folder = Folder::new();
+    folder.sign("server", "ca", NAME);
+    let (secure, plain) = (folder.server("server.crt", "server.key", "no"), Version::Redis70.start());
+    let verdict = folder.check(&url(&secure).replace("rediss", "redis"), &[]);
+    fails(
+        &verdict,
+        &format!("the server speaks TLS at this port, and the url does not | write {}", url(&secure)),
+    );
+    let verdict = folder.check(&url(&plain), &[("CA_FILE", "ca.crt")]);
+    fails(&verdict, &format!("without TLS, write redis://localhost:{}", plain.port()));
+}
