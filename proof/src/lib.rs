@@ -13,6 +13,7 @@ pub mod event_queue;
 pub mod fault_rates;
 pub mod host;
 pub mod invariants;
+pub mod leases;
 pub mod limits;
 pub mod matrix;
 pub mod mutants;
