@@ -1,0 +1,593 @@
+openapi: 3.1.0
+info:
+  title: Quorate
+  version: 0.1.0
+  summary: The HTTP API of `quorate run`, `quorate exec` and `quorate agent`.
+  description: |
+    A path that takes GET also takes HEAD and OPTIONS, with the same status code. Other methods get 405, and other
+    paths 404. Later versions may add fields to responses.
+
+    How to use it: docs/http-api.md, and docs/leases.md for the leases.
+  license: { name: Apache-2.0, identifier: Apache-2.0 }
+servers:
+  - url: http://localhost:9797
+    description: "`http.listen`. `quorate agent` also answers on the Unix socket `http.socket`."
+security: []
+tags:
+  - { name: leases, description: Leases for local programs. Only `quorate agent` has these routes. }
+  - { name: election, description: "Who leads, and planned handovers." }
+  - { name: health, description: Probes and metrics. }
+  - { name: page, description: The page for browsers. }
+
+paths:
+  /leases:
+    post:
+      tags: [leases]
+      operationId: takeLease
+      summary: Take a lease
+      description: |
+        Without `waitMs`, `onlyIfFree` and `limit` this is a campaign: it waits until it has the lease, and pause,
+        switchover, priority and history apply. Otherwise it is a lock. Closing the connection gives the wait up.
+      security: [{}, token: []]
+      requestBody:
+        required: true
+        content: { application/json: { schema: { $ref: "#/components/schemas/LeaseRequest" } } }
+      responses:
+        "200":
+          description: The client holds the lease. The durations include the wait.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Lease" } } }
+        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: a field is missing, unknown or wrong." }
+        "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
+        "408": { $ref: "#/components/responses/Error", description: "`timeout`: the body did not arrive within 10 s." }
+        "409":
+          description: The lease was not taken.
+          content: { application/json: { schema: { $ref: "#/components/schemas/NotTaken" } } }
+        "413": { $ref: "#/components/responses/Error", description: "`too-large`: the body has more than 4096 bytes." }
+        "415": { $ref: "#/components/responses/Error", description: "`unsupported-media-type`: the body is not `application/json`." }
+        "429":
+          description: "`too-many-leases` or `too-many-waiting`."
+          headers:
+            Retry-After: { description: Seconds., required: true, schema: { type: integer } }
+          content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
+        "500": { $ref: "#/components/responses/Error", description: "`internal`." }
+        "503": { $ref: "#/components/responses/Error", description: "`shutting-down`: the agent is ending. Requests that wait get this, too." }
+
+  /leases/{id}/keep:
+    post:
+      tags: [leases]
+      operationId: keepLease
+      summary: Keep a lease, and learn whether the work must stop
+      security: [{}, token: []]
+      parameters: [$ref: "#/components/parameters/LeaseId"]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                waitMs:
+                  description: Respond when there is news, at the latest after this time or half a ttl.
+                  type: [integer, "null"]
+                  minimum: 0
+                  maximum: 86400000
+      responses:
+        "200":
+          description: A new promise. An end never moves back.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Promise" } } }
+        "400": { $ref: "#/components/responses/Error", description: "`bad-request`: a field is missing, unknown or wrong." }
+        "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
+        "408": { $ref: "#/components/responses/Error", description: "`timeout`: the body did not arrive within 10 s." }
+        "410": { $ref: "#/components/responses/Error", description: "`over`: deleted, past its end, or unknown. Stop the work." }
+        "413": { $ref: "#/components/responses/Error", description: "`too-large`: the body has more than 4096 bytes." }
+        "415": { $ref: "#/components/responses/Error", description: "`unsupported-media-type`: the body is not `application/json`." }
+
+  /leases/{id}:
+    delete:
+      tags: [leases]
+      operationId: releaseLease
+      summary: Say that the work has ended
+      security: [{}, token: []]
+      parameters: [$ref: "#/components/parameters/LeaseId"]
+      responses:
+        "204": { description: Others can take the name. Also if the lease was over or unknown. }
+        "403": { $ref: "#/components/responses/Error", description: "`forbidden`: see who may ask in docs/leases.md." }
+
+  /leaderz:
+    get:
+      tags: [election]
+      operationId: leaderz
+      summary: Whether this candidate leads
+      description: For a worker, before each act.
+      parameters: [$ref: "#/components/parameters/Election"]
+      responses:
+        "200":
+          description: It leads, for long enough to stop its work in time.
+          headers:
+            Quorate-Term: { $ref: "#/components/headers/Term" }
+            Quorate-Leader: { $ref: "#/components/headers/Leader" }
+            Quorate-Validity-Ms: { $ref: "#/components/headers/Validity" }
+          content: { text/plain: { schema: { type: string } } }
+        "400": { $ref: "#/components/responses/WhichElection" }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+        "503":
+          description: It does not lead, or its work must stop.
+          headers:
+            Quorate-Term: { $ref: "#/components/headers/Term" }
+            Quorate-Leader: { $ref: "#/components/headers/Leader" }
+            Quorate-Validity-Ms: { $ref: "#/components/headers/Validity" }
+          content: { text/plain: { schema: { type: string } } }
+
+  /verify:
+    get:
+      tags: [election]
+      operationId: verify
+      summary: Ask the voters whether a term still leads
+      description: For an act that no resource can refuse.
+      parameters:
+        - { name: term, in: query, required: true, schema: { $ref: "#/components/schemas/Term" } }
+        - $ref: "#/components/parameters/Election"
+      responses:
+        "200": { $ref: "#/components/responses/Text", description: A majority confirmed the term after the request arrived. }
+        "400": { $ref: "#/components/responses/Text", description: "`term` is no number, or no election is named." }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+        "409": { $ref: "#/components/responses/Text", description: A majority confirmed another term. }
+        "503": { $ref: "#/components/responses/Text", description: "This candidate does not lead, or no majority answered." }
+
+  /status:
+    get:
+      tags: [election]
+      operationId: status
+      summary: Everything that this candidate knows
+      parameters: [$ref: "#/components/parameters/Election"]
+      responses:
+        "200":
+          description: The status of one election, or a summary of several.
+          content:
+            application/json:
+              schema:
+                oneOf:
+                  - $ref: "#/components/schemas/Status"
+                  - $ref: "#/components/schemas/SetStatus"
+        "400": { $ref: "#/components/responses/WhichElection" }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+
+  /watch:
+    get:
+      tags: [election]
+      operationId: watch
+      summary: The present state, then every change
+      parameters: [$ref: "#/components/parameters/Election"]
+      responses:
+        "200":
+          description: |
+            Server-sent events, and a comment every 15 s. OpenAPI 3.1 cannot describe a stream: the schema is that of
+            one event, with its `data` parsed as JSON. HEAD and OPTIONS get no stream.
+          content:
+            text/event-stream:
+              schema: { $ref: "#/components/schemas/Event" }
+        "400": { $ref: "#/components/responses/WhichElection" }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+        "503": { $ref: "#/components/responses/Text", description: 128 clients watch already. }
+
+  /resign:
+    post:
+      tags: [election]
+      operationId: resign
+      summary: Hand leadership over
+      description: Responds when the work has stopped and the lease is released.
+      security: [{}, token: []]
+      parameters:
+        - name: forMs
+          in: query
+          description: How long this candidate does not campaign.
+          schema: { type: integer, minimum: 1000, maximum: 3600000, default: 30000 }
+        - name: election
+          in: query
+          description: Some of several elections. Without it, all.
+          schema: { type: array, items: { type: string } }
+      responses:
+        "200":
+          description: This candidate does not lead any more.
+          headers:
+            Quorate-Term: { $ref: "#/components/headers/Term", description: "The term that ended, if it was one." }
+          content: { text/plain: { schema: { type: string } } }
+        "202":
+          description: Its work takes longer than a minute to stop.
+          headers:
+            Quorate-Term: { $ref: "#/components/headers/Term", description: "The term that ends, if it is one." }
+          content: { text/plain: { schema: { type: string } } }
+        "400": { $ref: "#/components/responses/Text", description: A parameter is unknown or wrong. }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+
+  /switchover:
+    post:
+      tags: [election]
+      operationId: switchover
+      summary: Choose the next leader
+      description: Any candidate of the election takes this request.
+      security: [{}, token: []]
+      parameters:
+        - { name: to, in: query, required: true, description: The identity of the next leader., schema: { type: string, minLength: 1 } }
+        - { name: dryRun, in: query, description: Change nothing., schema: { type: boolean, default: false } }
+        - $ref: "#/components/parameters/Election"
+      responses:
+        "200": { $ref: "#/components/responses/Text", description: "That candidate leads, or would lead." }
+        "202": { $ref: "#/components/responses/Text", description: The leader's work takes longer than a minute to stop. }
+        "400": { $ref: "#/components/responses/Text", description: "A parameter is missing, unknown or wrong." }
+        "403": { $ref: "#/components/responses/Forbidden" }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+        "409": { $ref: "#/components/responses/Text", description: "Refused, or another candidate took over." }
+
+  /readyz:
+    get:
+      tags: [health]
+      operationId: readyz
+      summary: Whether this candidate is able to take part
+      parameters: [$ref: "#/components/parameters/Role", $ref: "#/components/parameters/Election"]
+      responses:
+        "200": { $ref: "#/components/responses/Text", description: Ready. }
+        "400": { $ref: "#/components/responses/Text", description: "`role` is unknown." }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+        "503": { $ref: "#/components/responses/Text", description: Not ready. }
+
+  /livez:
+    get:
+      tags: [health]
+      operationId: livez
+      summary: Whether the election loop runs, and the candidate is not stuck
+      responses:
+        "200": { $ref: "#/components/responses/Text", description: Alive. }
+        "503": { $ref: "#/components/responses/Text", description: The process should be restarted. }
+
+  /healthz:
+    get:
+      tags: [health]
+      operationId: healthz
+      summary: "`/livez` under another name"
+      responses:
+        "200": { $ref: "#/components/responses/Text", description: Alive. }
+        "503": { $ref: "#/components/responses/Text", description: The process should be restarted. }
+
+  /metrics:
+    get:
+      tags: [health]
+      operationId: metrics
+      summary: The series of docs/metrics.md
+      responses:
+        "200": { $ref: "#/components/responses/Text", description: The text format of Prometheus. }
+        "500": { $ref: "#/components/responses/Text", description: The series cannot be written. }
+
+  /:
+    get:
+      tags: [page]
+      operationId: root
+      summary: A page for browsers, and the leader's name for programs
+      description: A client that accepts `text/html` gets the page. The status code is that of `/readyz`.
+      parameters: [$ref: "#/components/parameters/Role", $ref: "#/components/parameters/Election"]
+      responses:
+        "200": { $ref: "#/components/responses/Root", description: Ready. }
+        "400": { $ref: "#/components/responses/Text", description: "`role` is unknown." }
+        "404": { $ref: "#/components/responses/NoSuchElection" }
+        "503": { $ref: "#/components/responses/Root", description: Not ready. }
+
+  /page.css:
+    get:
+      tags: [page]
+      operationId: pageStyle
+      summary: The style of the page
+      responses:
+        "200": { description: The style., content: { text/css: { schema: { type: string } } } }
+
+  /page.js:
+    get:
+      tags: [page]
+      operationId: pageScript
+      summary: The script of the page
+      responses:
+        "200": { description: The script., content: { text/javascript: { schema: { type: string } } } }
+
+components:
+  securitySchemes:
+    token:
+      type: http
+      scheme: bearer
+      description: The token of `http.resignTokenFile`. Clients on the Unix socket or on loopback need none.
+
+  parameters:
+    Election:
+      name: election
+      in: query
+      description: One of the several elections that a candidate takes part in.
+      schema: { type: string }
+    Role:
+      name: role
+      in: query
+      description: "`any`: able to take part; `leader`: leading; `standby`: able, and not leading. Without it, the key `readiness` decides."
+      schema: { type: string, enum: [any, leader, standby] }
+    LeaseId:
+      name: id
+      in: path
+      required: true
+      schema: { $ref: "#/components/schemas/LeaseId" }
+
+  headers:
+    Term:
+      description: The term of the leader that this candidate knows.
+      schema: { $ref: "#/components/schemas/Term" }
+    Leader:
+      description: The identity of that leader.
+      schema: { type: string }
+    Validity:
+      description: What is left of this candidate's own lease; 0 on a standby.
+      required: true
+      schema: { $ref: "#/components/schemas/Milliseconds" }
+
+  responses:
+    Text:
+      description: A sentence for people.
+      content: { text/plain: { schema: { type: string } } }
+    WhichElection:
+      description: The candidate takes part in several elections, and the request must name exactly one.
+      content: { text/plain: { schema: { type: string } } }
+    NoSuchElection:
+      description: The candidate takes no part in that election.
+      content: { text/plain: { schema: { type: string } } }
+    Forbidden:
+      description: The request is from a browser, has a wrong token, or comes from another host or through a proxy without one.
+      content: { text/plain: { schema: { type: string } } }
+    Root:
+      description: The page, or the leader's name.
+      content:
+        text/html: { schema: { type: string } }
+        application/json:
+          schema:
+            type: object
+            required: [name]
+            properties:
+              name: { type: string, description: The leader's identity; empty without a leader. }
+    Error:
+      description: A request for a lease failed.
+      content: { application/json: { schema: { $ref: "#/components/schemas/Error" } } }
+
+  schemas:
+    Term:
+      description: The number of a leadership, and its fencing token. Later leaderships of a name have larger terms.
+      type: integer
+      format: int64
+      minimum: 0
+    Milliseconds: { type: integer, format: int64, minimum: 0 }
+    Time: { type: string, format: date-time }
+    Role: { type: string, enum: [leader, standby] }
+    Phase:
+      description: "`jeopardy`: it leads, but its work must stop."
+      type: string
+      enum: [observing, electing, leading, jeopardy, stopping, resigned, paused]
+
+    LeaseId: { type: string, pattern: "^[0-9a-f]{32}$", description: A secret. Anyone who has it can end the lease. }
+    StopIn:
+      $ref: "#/components/schemas/Milliseconds"
+      description: When to begin to stop the work, counted from the agent's receipt of the request.
+    EndsIn:
+      $ref: "#/components/schemas/Milliseconds"
+      description: When the work must have ended, counted from the agent's receipt of the request.
+
+    LeaseRequest:
+      type: object
+      required: [name]
+      additionalProperties: false
+      properties:
+        name: { type: string, minLength: 1, maxLength: 200, description: Printable text of at most 200 bytes. }
+        waitMs: { type: [integer, "null"], minimum: 0, maximum: 86400000, description: How long to wait; 0 is one try. }
+        ttlMs: { type: [integer, "null"], minimum: 1000, maximum: 600000, description: By default the agent's ttl. }
+        onlyIfFree:
+          description: Give up as soon as a live holder is seen. `waitMs` then waits only for voters and crashed holders.
+          type: [boolean, "null"]
+        limit: { type: [integer, "null"], minimum: 1, maximum: 64, description: How many may hold the name at a time. }
+
+    Lease:
+      type: object
+      required: [id, name, slot, term, ttlMs, stopInMs, endsInMs]
+      properties:
+        id: { $ref: "#/components/schemas/LeaseId" }
+        name: { type: string, description: "In Unicode's form NFC. With a `limit`, the name of the slot." }
+        slot: { type: integer, minimum: 0, description: "Which of the `limit` slots, from 0. Each has its own terms." }
+        term: { $ref: "#/components/schemas/Term" }
+        ttlMs: { $ref: "#/components/schemas/Milliseconds" }
+        stopInMs: { $ref: "#/components/schemas/StopIn" }
+        endsInMs: { $ref: "#/components/schemas/EndsIn" }
+
+    Promise:
+      type: object
+      required: [stopInMs, endsInMs]
+      properties:
+        stopInMs: { $ref: "#/components/schemas/StopIn" }
+        endsInMs: { $ref: "#/components/schemas/EndsIn" }
+        reason:
+          description: Present if the work must stop; `stopInMs` is then 0 for good. For logs; more words may be added.
+          type: string
+          examples: [resigned, shutdown, silent, lapsed, lost]
+
+    Error:
+      type: object
+      required: [error, code]
+      properties:
+        error: { type: string, description: "A sentence for people, with the remedy." }
+        code: { type: string, description: A word for programs. Each response names its words. }
+
+    NotTaken:
+      type: object
+      required: [error, code]
+      properties:
+        error: { type: string, description: A sentence for people. }
+        code:
+          description: A campaign can get only the last two.
+          type: string
+          enum: [locked, voters-missing, voters-started, undecided, other-voters, other-format]
+        holder: { $ref: "#/components/schemas/Leader" }
+        holders: { type: array, items: { $ref: "#/components/schemas/Leader" }, description: "With a `limit`: one for each slot." }
+        retryInMs: { $ref: "#/components/schemas/Milliseconds", description: From when another try can succeed. }
+
+    Leader:
+      description: Who leads, or holds a name; null if nobody is known to.
+      type: [object, "null"]
+      required: [identity, cluster, address, term]
+      properties:
+        identity: { type: [string, "null"] }
+        cluster: { type: [string, "null"] }
+        namespace: { type: string, description: In Kubernetes. }
+        node: { type: string, description: In Kubernetes. }
+        address: { type: [string, "null"], description: Its `advertise` address. }
+        term: { $ref: "#/components/schemas/Term" }
+
+    Status:
+      type: object
+      required:
+        [election, identity, role, phase, term, since, validityRemainingMs, leaseRemainingMs, ttlMs, quorum, voters,
+         votersHeld, leader, voter, lastTransitions, pause, history, candidates]
+      properties:
+        election: { type: string }
+        identity: { type: string, description: The name of this candidate. }
+        namespace: { type: string, description: In Kubernetes. }
+        node: { type: string, description: In Kubernetes. }
+        role: { $ref: "#/components/schemas/Role" }
+        phase: { $ref: "#/components/schemas/Phase" }
+        term: { type: [integer, "null"], format: int64, description: The term that this candidate leads; null on a standby. }
+        since: { $ref: "#/components/schemas/Time", description: When the role last changed. }
+        validityRemainingMs: { $ref: "#/components/schemas/Milliseconds", description: What is left of its lease; 0 on a standby. }
+        leaseRemainingMs:
+          $ref: "#/components/schemas/Milliseconds"
+          description: What is left of the known leader's lease unless it is renewed; 0 without a leader.
+        ttlMs: { $ref: "#/components/schemas/Milliseconds" }
+        quorum: { type: integer, description: How many voters a leader needs. }
+        voters: { type: integer, description: How many voters there are. }
+        votersHeld: { type: integer, description: How many voters count towards its lease. }
+        leader: { $ref: "#/components/schemas/Leader" }
+        voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
+        lastTransitions:
+          description: The latest 16 changes, oldest first.
+          type: array
+          maxItems: 16
+          items: { $ref: "#/components/schemas/Transition" }
+        pause: { $ref: "#/components/schemas/Pause" }
+        history:
+          description: The latest leaderships of this election by any candidate, oldest first.
+          type: array
+          items: { $ref: "#/components/schemas/Leadership" }
+        candidates: { $ref: "#/components/schemas/Candidates" }
+
+    SetStatus:
+      description: Of a process with several elections, if the request names none.
+      type: object
+      required: [identity, ttlMs, quorum, voters, elections, candidates]
+      properties:
+        identity: { type: string }
+        namespace: { type: string, description: In Kubernetes. }
+        node: { type: string, description: In Kubernetes. }
+        ttlMs: { $ref: "#/components/schemas/Milliseconds" }
+        quorum: { type: integer }
+        voters: { type: integer }
+        elections:
+          type: array
+          items:
+            description: The fields are those of `Status`.
+            type: object
+            required: [election, role, phase, term, since, validityRemainingMs, leader]
+            properties:
+              election: { type: string }
+              role: { $ref: "#/components/schemas/Role" }
+              phase: { $ref: "#/components/schemas/Phase" }
+              term: { type: [integer, "null"], format: int64 }
+              since: { $ref: "#/components/schemas/Time" }
+              validityRemainingMs: { $ref: "#/components/schemas/Milliseconds" }
+              leader: { $ref: "#/components/schemas/Leader" }
+        candidates: { $ref: "#/components/schemas/Candidates" }
+
+    Candidates:
+      description: Read from the voters at least every 10 s. A candidate that crashed is listed for up to 30 s.
+      type: array
+      items:
+        type: object
+        required: [identity, address, priority, unable]
+        properties:
+          identity: { type: string }
+          address: { type: [string, "null"] }
+          priority: { type: integer, minimum: 0 }
+          unable: { type: [string, "null"], description: Why it cannot lead. }
+
+    Voter:
+      type: object
+      required: [name, reachable, standing, holdsUs, holdsLeader, roundTripMs, clockOffsetMs, version, foreignKey, error]
+      properties:
+        name: { type: string }
+        reachable: { type: boolean }
+        standing:
+          description: "`joining` after it lost its data; null if it has never responded."
+          type: [string, "null"]
+          enum: [member, joining, null]
+        holdsUs: { type: boolean, description: It counts towards this candidate's lease. }
+        holdsLeader: { type: boolean, description: It holds the known leader's lease. }
+        roundTripMs: { type: [number, "null"] }
+        clockOffsetMs: { type: [number, "null"], description: Its wall clock minus that of this host. }
+        version: { type: [string, "null"], description: Of the server. }
+        foreignKey:
+          description: Another client's lock in the place of the lease key (docs/redlock.md).
+          type: [object, "null"]
+          required: [ttlMs]
+          properties:
+            ttlMs: { type: [integer, "null"], description: Null if it never expires. }
+        error: { type: [string, "null"], description: Why it does not respond. }
+
+    Transition:
+      type: object
+      required: [at, event, term, reason]
+      properties:
+        at: { $ref: "#/components/schemas/Time" }
+        event:
+          type: string
+          enum: [elected, jeopardy, safe, lost, released, leader-changed, quorum, no-quorum, inert, halted, epoch-reset]
+        term: { type: [integer, "null"], format: int64 }
+        reason: { type: [string, "null"] }
+        leader: { type: string, description: "With `leader-changed`: the identity of the new leader." }
+
+    Pause:
+      description: Null unless the election is paused.
+      type: [object, "null"]
+      required: [by, reason, since, until]
+      properties:
+        by: { type: string }
+        reason: { type: [string, "null"] }
+        since: { $ref: "#/components/schemas/Time" }
+        until: { $ref: "#/components/schemas/Time" }
+
+    Leadership:
+      type: object
+      required: [election, identity, cluster, term, from, to, ended, by, nobodyLedMs]
+      properties:
+        election: { type: string }
+        identity: { type: string }
+        cluster: { type: [string, "null"] }
+        term: { $ref: "#/components/schemas/Term" }
+        from: { $ref: "#/components/schemas/Time" }
+        to: { type: [string, "null"], format: date-time, description: "Null while it leads, or if it is not known when it crashed." }
+        endedBefore: { $ref: "#/components/schemas/Time", description: "If it is not known when it crashed: when the next one began." }
+        ended: { type: [string, "null"], description: Why it ended (docs/operations.md). }
+        by: { type: [string, "null"], description: "Who asked for the end, if a person did." }
+        nobodyLedMs: { type: [number, "null"], description: How long nobody had led before it. }
+
+    Event:
+      type: object
+      required: [event, id, data]
+      properties:
+        event: { type: string, enum: [elected, jeopardy, safe, lost, released, leader-changed] }
+        id: { type: string }
+        data:
+          type: object
+          required: [term, validityRemainingMs, reason, leader]
+          properties:
+            election: { type: string, description: With several elections. }
+            term: { type: [integer, "null"], format: int64 }
+            validityRemainingMs: { $ref: "#/components/schemas/Milliseconds" }
+            reason: { type: [string, "null"] }
+            leader: { $ref: "#/components/schemas/Leader" }
