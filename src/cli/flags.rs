@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
-use quorate_config::keys::{CONFIG_ENVIRONMENT, ELECTION, HARD_FENCE, KEYS, Key, VOTERS, WATCHDOG};
+use quorate_config::keys::{
+    CONFIG_ENVIRONMENT, ELECTION, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTERS, WATCHDOG,
+};
 use quorate_config::{Flags, LIST, duration};
 use quorate_host::files;
 
@@ -73,7 +75,7 @@ fn argument(key: &Key) -> Option<Arg> {
         // So that the configuration can refuse a negative one.
         _ => argument.allow_hyphen_values(key.value == "DURATION"),
     };
-    Some(argument.help(help).hide(key.path == HARD_FENCE))
+    Some(argument.help(help).hide([HARD_FENCE, SOCKET, SOCKET_MODE].contains(&key.path)))
 }
 
 /// Keys that only candidates read.

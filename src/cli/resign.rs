@@ -187,7 +187,7 @@ mod tests {
     fn the_own_agent_is_asked_over_loopback_where_it_listens_there() {
         let own = |listen: &str| {
             let listen = listen.parse().unwrap();
-            own_address(&Http { listen, is_listen_given: true, resign_token_file: None })
+            own_address(&Http { listen, is_listen_given: true, resign_token_file: None, socket: None })
         };
         assert_eq!(own("[::]:9797").as_deref(), Some("127.0.0.1:9797"));
         assert_eq!(own("0.0.0.0:80").as_deref(), Some("127.0.0.1:80"));

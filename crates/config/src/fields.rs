@@ -47,7 +47,8 @@ pub(super) fn http(judge: &mut Judge<'_>) -> Option<Http> {
         }
     };
     let is_listen_given = judge.text("http.listen").is_some();
-    Some(Http { listen: listen?, is_listen_given, resign_token_file: resign_token_file? })
+    let socket = super::socket::judge(judge).ok();
+    Some(Http { listen: listen?, is_listen_given, resign_token_file: resign_token_file?, socket: socket? })
 }
 
 fn listen(judge: &mut Judge<'_>) -> Option<SocketAddr> {

@@ -59,6 +59,10 @@ pub const VOTERS: &str = "voters";
 pub const ELECTION: &str = "election";
 /// The key of what happens if work has not stopped in time.
 pub const WATCHDOG: &str = "watchdog";
+/// The key of the agent's Unix socket.
+pub const SOCKET: &str = "http.socket";
+/// The key of its permissions.
+pub const SOCKET_MODE: &str = "http.socketMode";
 /// The former name of [`WATCHDOG`].
 pub const HARD_FENCE: &str = "hardFence";
 
@@ -133,6 +137,10 @@ pub const KEYS: &[Key] = &[
         "The [status file](http-api.md#the-status-file), for workers that read files").flag("--status-file", "FILE"),
     key("http.listen", "`[::]:9797`", "IP address and port", |c| Some(text(c.http.listen.to_string())),
         "Where HTTP listens; `[::]` takes IPv4 too; port 0 lets the kernel choose. If it is not configured, [`exec` may take another port](exec.md#several-on-one-host)").flag("--listen", "IP:PORT"),
+    key(SOCKET, "none", "a path of at most 100 bytes in an existing directory", |c| c.http.socket.as_ref().map(|socket| path(&socket.path)),
+        "The Unix socket on which `quorate agent` listens, too").flag("--socket", "PATH"),
+    key(SOCKET_MODE, "`0600`", "an octal mode from `0600` to `0777`", |c| c.http.socket.as_ref().map(|socket| text(format!("{:04o}", socket.mode))),
+        "The permissions of that socket. Every user who may write to it can take leases and ask for a handover").flag("--socket-mode", "MODE"),
     key("http.resignTokenFile", "none: this host alone", "a readable file, not empty", |c| c.http.resign_token_file.as_deref().map(path),
         "A file with the token that lets other hosts [ask for a handover](commands.md#who-may-ask); read again at each request"),
     key("metrics.setName", "`several`", "as the name of an election", |c| c.election_set.as_ref().map(|_| text(&c.metrics.set_name)),
@@ -203,6 +211,8 @@ pub const CONFIG_ENVIRONMENT: &str = "QUORATE_CONFIG";
 /// The variable of a key: words are split at capitals, levels are joined by `_`.
 #[must_use]
 pub fn environment_name(path: &str) -> String {
+    // Clients find the agent by the same variable.
+    let path = if [SOCKET, SOCKET_MODE].contains(&path) { path.trim_start_matches("http.") } else { path };
     let mut name = String::from("QUORATE_");
     for character in path.chars() {
         match character {

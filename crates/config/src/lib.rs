@@ -17,6 +17,7 @@ pub mod masking;
 mod preference;
 mod print;
 mod problem;
+mod socket;
 mod timing;
 mod values;
 mod voters;
@@ -44,6 +45,7 @@ pub use environment::Environment;
 pub use gates::{GateSettings, PodInfo};
 pub use log::{Log, LogFormat, LogLevel};
 pub use problem::{ConfigError, Origin, Problem};
+pub use socket::Socket;
 pub use timing::ElectionTiming;
 
 /// Read if no other file is named and this one exists.
@@ -106,6 +108,8 @@ pub struct Http {
     pub is_listen_given: bool,
     /// The file with the token that lets other hosts ask for a handover.
     pub resign_token_file: Option<PathBuf>,
+    /// The Unix socket of `quorate agent`.
+    pub socket: Option<Socket>,
 }
 
 /// The metrics of several elections.

@@ -1,0 +1,54 @@
+//! The Unix socket of `quorate agent`.
+
+use std::path::PathBuf;
+
+use super::judge::Judge;
+use super::keys::{SOCKET, SOCKET_MODE};
+use super::problem::ProblemNoted;
+
+/// The kernel takes 107 bytes.
+const LONGEST_PATH: usize = 100;
+const OWNER_ONLY: u32 = 0o600;
+
+/// A Unix socket to listen on.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Socket {
+    /// Its file.
+    pub path: PathBuf,
+    /// The permissions of that file.
+    pub mode: u32,
+}
+
+/// The socket, if one is given. Whether it can be bound is found when it is bound.
+pub(super) fn judge(judge: &mut Judge<'_>) -> Result<Option<Socket>, ProblemNoted> {
+    let mode = judge.text(SOCKET_MODE).map_or(Some(OWNER_ONLY), |entry| mode(&entry.value));
+    if mode.is_none() {
+        let remedy = "write 0600 for this user alone, 0660 for its group, too; in YAML in quotes";
+        judge.refuse(SOCKET_MODE, "must be an octal mode that lets the owner read and write", remedy);
+    }
+    let Some(entry) = judge.text(SOCKET) else { return mode.map(|_| None).ok_or(ProblemNoted) };
+    let (text, path) = (&entry.value, PathBuf::from(&entry.value));
+    let is_file = path.file_name().is_some() && !text.ends_with('/') && !text.contains("://");
+    if !is_file || text.len() > LONGEST_PATH || text.contains('\0') {
+        let rule = format!("must be the path of a file, of at most {LONGEST_PATH} bytes");
+        judge.refuse(SOCKET, rule, "give one such as /run/quorate/agent.sock");
+        return Err(ProblemNoted);
+    }
+    Ok(Some(Socket { path, mode: mode.ok_or(ProblemNoted)? }))
+}
+
+fn mode(text: &str) -> Option<u32> {
+    let mode = u32::from_str_radix(text.strip_prefix("0o").unwrap_or(text), 8).ok()?;
+    (OWNER_ONLY..=0o777).contains(&mode).then_some(mode)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mode_is_octal_and_one_that_a_template_made_decimal_is_refused() {
+        assert_eq!(["0660", "660", "0o660"].map(mode), [Some(0o660); 3]);
+        assert_eq!(["432", "384", "438", "511", "4660", "rw", ""].map(mode), [None; 7]);
+    }
+}
