@@ -4,6 +4,7 @@
 //! environment, so that precedence and error messages have one place. For the exit codes see [`Exit`].
 
 mod admin_client;
+mod agent;
 mod check;
 mod completion;
 #[cfg(feature = "demo")]
@@ -75,6 +76,9 @@ Examples:
   quorate run --config quorate.yaml
   quorate exec --config quorate.yaml -- ./worker
 
+  # hold locks and leaderships for programs in any language
+  quorate agent --config quorate.yaml --socket /run/quorate/agent.sock
+
   # who leads?
   quorate status --config quorate.yaml
 
@@ -95,6 +99,7 @@ Exit codes: 0 success, 1 failed, 2 usage, 64 configuration refused, 69 no quorum
 enum Command {
     Run(Box<run::RunArguments>),
     Exec(Box<exec::ExecArguments>),
+    Agent(Box<agent::AgentArguments>),
     Wait(wait::WaitArguments),
     Status(status::StatusArguments),
     Check(check::CheckArguments),
@@ -197,6 +202,9 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         }),
         Command::Exec(arguments) => campaigning(&arguments.config, supervision, |loaded| {
             exec::execute(loaded, &arguments, supervision)
+        }),
+        Command::Agent(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
+            agent::execute(loaded, &arguments, supervision)
         }),
         Command::Wait(arguments) => configured(&arguments.config, |loaded| wait::execute(loaded, &arguments)),
         Command::Status(arguments) => {

@@ -78,6 +78,8 @@
 //! Without default features (`default-features = false`) this is the library alone, without the binary's command line,
 //! HTTP and configuration. Add the feature `metrics` for `Metrics`. Needs Linux, and Rust 1.95 or later.
 
+#[cfg(feature = "cli")]
+mod leases;
 mod library;
 
 #[cfg(feature = "metrics")]

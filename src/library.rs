@@ -1,8 +1,7 @@
 //! The public Rust API: voters that elections share, elections that campaign on request, leaderships with their fencing
 //! token, locks for short work, and sets of elections that are spread over the programs that take part in them.
 //!
-//! Nothing else is promised. The modules below are public for the benchmarks and tests of this repository only, and
-//! hidden from the documentation (docs/adr/0006-library.md).
+//! Nothing else is promised (docs/adr/0006-library.md).
 
 mod builder;
 mod election;
@@ -10,6 +9,8 @@ mod elections;
 mod error;
 mod events;
 mod holding;
+#[cfg(feature = "cli")]
+pub(crate) mod hosting;
 mod leadership;
 mod lock;
 #[cfg(feature = "metrics")]

@@ -134,7 +134,7 @@ fn worker_health(config: &Config, flags: &HealthFlags) -> Option<WorkerHealth> {
 }
 
 /// The signals that ask for a clean end. SIGHUP stays ignored if it was ignored before (`nohup`).
-fn stops() -> Vec<Signal> {
+pub(super) fn stops() -> Vec<Signal> {
     let hangs_up = (!processes::is_ignored(Signal::SIGHUP)).then_some(Signal::SIGHUP);
     [Signal::SIGTERM, Signal::SIGINT].into_iter().chain(hangs_up).collect()
 }

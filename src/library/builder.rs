@@ -1,5 +1,7 @@
 //! How a candidate is described and started.
 
+mod configured;
+
 use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -17,6 +19,7 @@ use tracing::Dispatch;
 use tracing::instrument::WithSubscriber;
 use tracing::subscriber::NoSubscriber;
 
+pub(super) use self::configured::Configured;
 use super::election::Election;
 use super::error::Error;
 #[cfg(feature = "metrics")]
@@ -49,6 +52,8 @@ pub struct ElectionBuilder {
     preference: Preference,
     #[cfg(feature = "metrics")]
     metrics: Option<Metrics>,
+    /// Only in `quorate agent`.
+    configured: Option<Arc<Configured>>,
 }
 
 /// Keeps an election or a set in the program's metrics, if it has any, until this is dropped.
@@ -78,6 +83,7 @@ impl ElectionBuilder {
             preference: Preference::default(),
             #[cfg(feature = "metrics")]
             metrics: None,
+            configured: None,
         }
     }
 
@@ -193,7 +199,10 @@ impl ElectionBuilder {
     ) -> Election {
         let lock_log = LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_one_try };
         let voter_timeout = settings.timing.voter_timeout;
-        let joined = voters.node(&self.key_prefix).lock(settings, lock_log, takes_turns);
+        let mut joined = voters.node(&self.key_prefix).lock(settings, lock_log, takes_turns);
+        if let Some(configured) = &self.configured {
+            joined.metrics_sink = Arc::clone(&configured.lock_sink);
+        }
         let (election, run) = Election::new(joined, voter_timeout);
         tokio::spawn(run.with_subscriber(SILENCE.clone()));
         election
@@ -282,6 +291,9 @@ impl ElectionBuilder {
             check_text_for_people(text).map_err(|unfit| Error::unfit(setting, text, unfit))?;
         }
         let (timing, margins) = self.timing()?;
+        if let Some(configured) = &self.configured {
+            return Ok(configured.settings_of(slot_name(&election, self.slot), timing, margins, is_lock));
+        }
         let info = CandidateInfo {
             election: slot_name(&election, self.slot),
             identity: self.identity.clone().map_or_else(host_name, Ok)?,

@@ -129,7 +129,7 @@ impl Leadership {
     }
 
     /// The same, but returns as soon as the next leader can be elected.
-    pub(super) async fn hand_over(self) {
+    pub(crate) async fn hand_over(self) {
         self.give_back(|progress| progress.released.max(progress.settled)).await;
     }
 
@@ -140,7 +140,11 @@ impl Leadership {
 
     /// Notes that the work has stopped: the lease can be released as soon as the last clone is dropped.
     pub(super) fn has_stopped(&self) {
-        self.guard.is_resigned.store(true, Ordering::SeqCst);
+        self.set_stopped(true);
+    }
+
+    pub(super) fn set_stopped(&self, has_stopped: bool) {
+        self.guard.is_resigned.store(has_stopped, Ordering::SeqCst);
     }
 
     async fn give_back(self, given_back: impl Fn(&ElectionProgress) -> Term) {

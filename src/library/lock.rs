@@ -162,6 +162,11 @@ impl LockBuilder {
         self.acquire(IfHeld::GiveUp).await
     }
 
+    #[cfg(feature = "cli")]
+    pub(super) fn of_candidate(self, candidate: ElectionBuilder) -> Self {
+        Self { candidate, ..self }
+    }
+
     async fn acquire(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
         self.check_limit()?;
         self.check_hold()?;
@@ -252,6 +257,15 @@ impl Lock {
     /// last clone is dropped.
     pub fn leadership(&self) -> Leadership {
         self.leadership.clone()
+    }
+
+    /// For work that does not stop when a guard is dropped, because it runs in another process.
+    #[cfg(feature = "cli")]
+    pub(crate) fn into_leadership(self) -> Leadership {
+        let leadership = self.leadership();
+        drop(self);
+        leadership.set_stopped(false);
+        leadership
     }
 
     /// How long nobody else can have the lock from now on, extended or not; zero once it is lost. Use it to limit the

@@ -60,6 +60,13 @@ impl Voters {
         }
     }
 
+    /// The voters of a node that exists already.
+    #[cfg(feature = "cli")]
+    pub(super) fn of_node(voters: &[Voter], key_prefix: &str, node: Node) -> Self {
+        let nodes = Arc::new(Mutex::new(BTreeMap::from([(key_prefix.to_owned(), node)])));
+        Self { nodes, ..Self::of(voters.iter().cloned()) }
+    }
+
     /// Voters with more settings: credentials, certificates, or a single voter.
     pub fn builder() -> VotersBuilder {
         VotersBuilder::default()

@@ -8,6 +8,7 @@ mod forms;
 mod gates;
 mod hostile;
 mod http;
+mod leases;
 mod names;
 mod one_voter;
 mod operations;

@@ -13,7 +13,7 @@ fn out(output: &Output) -> &str {
     std::str::from_utf8(&output.stdout).unwrap()
 }
 
-const COMMANDS: [&str; 17] = [
+const COMMANDS: [&str; 18] = [
     "run",
     "exec",
     "wait",
@@ -23,6 +23,7 @@ const COMMANDS: [&str; 17] = [
     "check",
     "resign",
     "switchover",
+    "agent",
     "pause",
     "resume",
     "history",

@@ -64,7 +64,7 @@ pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     let node = pod.and_then(|pod| pod.node.as_deref());
     let (identity, cluster) = (&config.identity, config.cluster.as_deref());
     let elections = config.election_set.as_ref().map(|set| set.names.len());
-    let election = elections.is_none().then_some(&config.election);
+    let election = config.named_election().filter(|_| elections.is_none());
     tracing::info!(file, election, elections, identity, cluster, namespace, node, "configuration loaded");
     Ok((config, written_at_the_end))
 }
@@ -159,7 +159,7 @@ async fn run<'a>(
     };
     // Requests about a single election find it from the first one on.
     let only = if several.is_none() { Some(set.next().await) } else { None };
-    let http = server.begin(config, port)?;
+    let http = server.begin(config, port, None, None)?;
     let cluster = Cluster::start(config, &directory).context("cannot start the thread for Kubernetes")?;
     let context = AgentContext { address, directory: directory.clone(), shutdown: shutdown.clone() };
     let AgentExtension { gates, companion, outlasts } = extend(context)?;
@@ -355,7 +355,7 @@ fn advertised(advertise: &Advertise, port: u16, is_listen_given: bool) -> String
 }
 
 /// The first signal asks for a clean end. The second ends the process at once, with 128 + its number.
-fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
+pub(crate) fn end_on_signals(shutdown: CancellationToken, stops: Stops, log: Log) -> anyhow::Result<()> {
     let mut stops = stops.listen().context("cannot listen for signals")?;
     tokio::spawn(async move {
         let first = stops.next().await;

@@ -6,6 +6,7 @@
 
 mod answers;
 mod choice;
+mod leases;
 mod resign;
 mod root;
 mod server;
@@ -22,6 +23,7 @@ use quorate_runtime::Directory;
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use leases::LeaseRoutes;
 use resign::Refusals;
 pub use server::serve;
 
@@ -42,6 +44,7 @@ pub struct Endpoints {
     watchers: Arc<Semaphore>,
     /// Cancelled when the server closes.
     closing: CancellationToken,
+    leases: Option<LeaseRoutes>,
 }
 
 impl Endpoints {
@@ -63,7 +66,12 @@ impl Endpoints {
             readiness,
             watchers: Arc::new(Semaphore::new(WATCHERS_LIMIT)),
             closing,
+            leases: None,
         }
+    }
+
+    pub(crate) fn with_leases(self, leases: Option<LeaseRoutes>) -> Self {
+        Self { leases, ..self }
     }
 }
 

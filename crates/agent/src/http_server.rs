@@ -1,7 +1,7 @@
 //! A candidate's HTTP server, on a thread of its own. It runs from before the campaign until after the handover.
 
 use std::net::{SocketAddr, TcpListener};
-use std::os::unix::net::UnixDatagram;
+use std::os::unix::net::{UnixDatagram, UnixListener};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
 use crate::agent_discovery;
-use crate::http::{self, Endpoints};
+use crate::http::{self, Endpoints, LeaseRoutes};
 
 /// How long to wait for the end of HTTP. Its own limit is shorter, unless a token file is on a file system that hangs.
 const HTTP_PATIENCE: Duration = Duration::from_secs(2);
@@ -58,7 +58,7 @@ impl Port {
 /// The elections of this process and their metrics.
 pub(crate) struct HttpServer {
     pub(crate) directory: Directory,
-    metrics: Metrics,
+    pub(crate) metrics: Metrics,
 }
 
 impl HttpServer {
@@ -70,13 +70,21 @@ impl HttpServer {
     }
 
     /// Starts the server.
-    pub(crate) fn begin(self, config: &Config, port: Port) -> anyhow::Result<RunningHttpServer> {
+    pub(crate) fn begin(
+        self,
+        config: &Config,
+        port: Port,
+        socket: Option<UnixListener>,
+        leases: Option<LeaseRoutes>,
+    ) -> anyhow::Result<RunningHttpServer> {
         let Self { directory, metrics } = self;
         let Port { listener, address } = port;
         let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
         let shown = has_moved.then(|| agent_discovery::show(address)).flatten();
         // Logged only now, because a reader of this line may send a signal at once.
-        tracing::info!(%address, "listening");
+        let path =
+            config.http.socket.as_ref().filter(|_| socket.is_some()).map(|socket| socket.path.display());
+        tracing::info!(%address, socket = path.map(tracing::field::display), "listening");
         let closing = CancellationToken::new();
         let all = directory.clone();
         let scrape: http::Scrape = Arc::new(move || {
@@ -84,8 +92,9 @@ impl HttpServer {
             metrics.render(&handles).map_err(|error| error.to_string())
         });
         let token_file = config.http.resign_token_file.clone();
-        let endpoints = Endpoints::new(directory, scrape, config.readiness, token_file, closing.clone());
-        let ended = on_a_thread("quorate-http", move || http::serve(listener, endpoints))
+        let endpoints = Endpoints::new(directory, scrape, config.readiness, token_file, closing.clone())
+            .with_leases(leases);
+        let ended = on_a_thread("quorate-http", move || http::serve(listener, socket, endpoints))
             .context("cannot start the thread for HTTP")?;
         Ok(RunningHttpServer { closing, ended, _shown: shown })
     }

@@ -1,7 +1,8 @@
 //! The agent: a process that campaigns for one election or a set, and shows the result by HTTP, metrics, a status file
 //! and Kubernetes objects.
 //!
-//! [`campaign()`] puts these parts together, for `quorate run` and `quorate exec` alike.
+//! [`campaign()`] puts these parts together, for `quorate run` and `quorate exec` alike. [`serve_leases`] does
+//! that for `quorate agent`.
 
 pub mod agent_discovery;
 mod campaign;
@@ -10,12 +11,15 @@ mod http;
 mod http_server;
 #[cfg(feature = "kubernetes")]
 mod kubernetes;
+mod lease_host;
 mod name_file;
 #[cfg(not(feature = "kubernetes"))]
 mod no_cluster;
+mod socket;
 mod status_file;
 pub mod telemetry;
 
 pub use campaign::{AgentContext, AgentExtension, CompanionTask, GateMaker, begin, campaign, settings};
 pub use exit::Exit;
 pub use http_server::TakenPort;
+pub use lease_host::{LeaseContext, LeaseLimits, serve_leases};

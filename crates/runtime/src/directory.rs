@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
@@ -41,9 +41,31 @@ pub struct ElectionEntry {
     /// How far a handover is.
     pub progress: watch::Receiver<ElectionProgress>,
     control: CandidateControl,
+    roster: watch::Receiver<Roster>,
+    away_until: Mutex<Option<Moment>>,
 }
 
 impl ElectionEntry {
+    /// The candidates that have announced themselves and have not expired at `now`, this one included.
+    #[must_use]
+    pub fn candidates(&self, now: Moment) -> Vec<CandidateStatus> {
+        self.roster.borrow().present(now).cloned().collect()
+    }
+
+    /// Until when [`Directory::resign`] has asked this candidate not to campaign, for an owner that starts and stops its
+    /// campaigns.
+    #[must_use]
+    pub fn away_until(&self) -> Option<Moment> {
+        *self.away_until.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn resign(&self, away: Duration) {
+        let until = clock::now().at.plus(away);
+        let mut noted = self.away_until.lock().unwrap_or_else(PoisonError::into_inner);
+        *noted = Some(noted.map_or(until, |before| before.latest(until)));
+        self.resigner.resign(Cooldown::For(away));
+    }
+
     fn set_worker_healthy(&self, is_healthy: bool) {
         self.handle.set_unhealthy(!is_healthy);
         if is_healthy { self.control.campaign() } else { self.control.stop_campaigning() }
@@ -116,15 +138,22 @@ impl Directory {
             switcher,
             progress: election.control.progress(),
             control: election.control.clone(),
+            roster: self.shared.roster.subscribe(),
+            away_until: Mutex::default(),
         });
+        self.list(Arc::clone(&entry));
+        entry
+    }
+
+    /// Adds an election that has entered another directory. [`leave`](Self::leave) removes it.
+    pub fn list(&self, entry: Arc<ElectionEntry>) {
         let name = entry.handle.candidate_info().election.clone();
         self.shared.entries.send_modify(|entries| {
             if self.shared.is_unhealthy.load(Ordering::Relaxed) {
                 entry.set_worker_healthy(false);
             }
-            entries.insert(name, Arc::clone(&entry));
+            entries.insert(name, entry);
         });
-        entry
     }
 
     /// While their worker is not healthy, all elections hand over and do not campaign, including those that join.
@@ -235,7 +264,7 @@ impl Directory {
             self.shared.away_until_boot_ns.fetch_max(until, Ordering::Relaxed);
         }
         for entry in entries {
-            entry.resigner.resign(Cooldown::For(away));
+            entry.resign(away);
         }
         away
     }

@@ -6,6 +6,7 @@
 
 mod elections;
 mod families;
+mod leases;
 mod series;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use quorate_host::clock;
 
 use self::elections::ElectionSeries;
 use self::families::Families;
+pub use self::leases::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
 use self::series::Series;
 use crate::{CandidateInfo, ElectionHandle, MetricsSink};
 
@@ -26,6 +28,8 @@ pub struct Metrics {
     families: Families,
     series: Arc<Series>,
     elections: Mutex<ElectionSeries>,
+    /// Shows the voters while there is no election.
+    voters_seen: Option<ElectionHandle>,
 }
 
 impl Metrics {
@@ -41,7 +45,17 @@ impl Metrics {
         families.build_info.get_metric_with_label_values(&[env!("CARGO_PKG_VERSION")])?.set(1.0);
         let series = Arc::new(Series::new(&families, info)?);
         let elections = Mutex::new(ElectionSeries::new(&families, info, most_named)?);
-        Ok(Self { registry, families, series, elections })
+        Ok(Self { registry, families, series, elections, voters_seen: None })
+    }
+
+    /// Adds the series of leases. `voters_seen` shows the voters while there is no election.
+    ///
+    /// # Errors
+    ///
+    /// If it is called twice: a bug.
+    pub fn of_leases(&mut self, voters_seen: ElectionHandle) -> Result<LeaseMetrics, prometheus::Error> {
+        self.voters_seen = Some(voters_seen);
+        LeaseMetrics::register(&self.registry)
     }
 
     /// Counts events of all elections of this process.
@@ -61,6 +75,9 @@ impl Metrics {
     fn gather(&self, elections: &[ElectionHandle]) -> Result<Vec<MetricFamily>, prometheus::Error> {
         let now = clock::now();
         self.series.read(elections, now);
+        if let Some(handle) = elections.first().or(self.voters_seen.as_ref()) {
+            self.series.read_voters(handle, now);
+        }
         self.elections.lock().unwrap_or_else(PoisonError::into_inner).read(&self.families, elections, now)?;
         Ok(self.registry.gather())
     }

@@ -19,7 +19,7 @@ use self::candidacy::{Candidacy, WeakCandidacy};
 pub use self::election_set::ElectionSet;
 pub use self::joined::JoinedElection;
 pub(crate) use self::releases::ReleaseListener;
-use super::directory::{Directory, Mode};
+use super::directory::{Directory, ElectionEntry, Mode};
 use super::metrics_sink::MetricsSink;
 use super::port::ScopedVoter;
 use super::steering::Preference;
@@ -87,6 +87,20 @@ impl Node {
         preference: Preference,
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<JoinedElection, ElectionError> {
+        Ok(self.join_listed(settings, preference, metrics_sink)?.0)
+    }
+
+    /// As [`join`](Self::join), and returns the election's entry, for [`Directory::list`].
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub fn join_listed(
+        &self,
+        settings: ElectionSettings,
+        preference: Preference,
+        metrics_sink: Arc<dyn MetricsSink>,
+    ) -> Result<(JoinedElection, Arc<ElectionEntry>), ElectionError> {
         let directory = Directory::new(settings.candidate_info.clone(), Mode::One, metrics_sink);
         // Others can only respect a priority that they know of.
         let has_room = Arc::strong_count(&self.shared.announced) <= MOST_ANNOUNCED

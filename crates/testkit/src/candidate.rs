@@ -148,6 +148,15 @@ impl Launch {
         Self::of("run", identity, voters, ttl)
     }
 
+    /// `quorate agent`.
+    pub fn agent<N: Display, U: Display>(
+        identity: &str,
+        voters: impl IntoIterator<Item = (N, U)>,
+        ttl: Duration,
+    ) -> Self {
+        Self::of("agent", identity, voters, ttl).without("--election=orders")
+    }
+
     /// `quorate exec` of a command.
     pub fn exec<N: Display, U: Display>(
         identity: &str,

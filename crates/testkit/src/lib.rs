@@ -14,6 +14,7 @@ pub mod alone;
 pub mod candidate;
 pub mod failover;
 pub mod forwarder;
+pub mod lease_client;
 pub mod mock;
 pub mod onlookers;
 pub mod process;

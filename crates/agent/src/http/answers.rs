@@ -17,7 +17,7 @@ use quorate_runtime::{ElectionHandle, InertReason, Phase, SetStatus};
 use serde::Serialize;
 
 use super::choice::{ErrorResponse, parameter};
-use super::{Endpoints, Readiness, resign, root, switchover, watch};
+use super::{Endpoints, Readiness, leases, resign, root, switchover, watch};
 
 /// The text of `/readyz` for a leader.
 const LEADING: &str = "leading";
@@ -38,6 +38,8 @@ const READ_METHODS: HeaderValue = HeaderValue::from_static("GET, HEAD, OPTIONS")
 pub(super) fn router(endpoints: Endpoints) -> Router {
     // Only GET returns the endless stream.
     let no_stream = async || text_response(StatusCode::OK, "GET this path for a stream of changes");
+    let leases = leases::guarded(&endpoints);
+    let more = if leases.is_some() { " /leases" } else { "" };
     Router::new()
         .route("/", only(on(READS, root::root)))
         .route("/page.css", only(on(READS, root::style)))
@@ -64,10 +66,11 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
                 text_response(StatusCode::METHOD_NOT_ALLOWED, "this path hands leadership over: use POST")
             }),
         )
-        .fallback(async || {
-            text_response(StatusCode::NOT_FOUND, format!("nothing is here; ask for one of {PATHS}"))
+        .fallback(async move || {
+            text_response(StatusCode::NOT_FOUND, format!("nothing is here; ask for one of {PATHS}{more}"))
         })
         .with_state(endpoints)
+        .merge(leases.unwrap_or_default())
 }
 
 fn only(route: MethodRouter<Endpoints>) -> MethodRouter<Endpoints> {
@@ -121,8 +124,15 @@ pub(super) fn ready(
     let entries = endpoints.named(query)?;
     let handles = || entries.iter().map(|entry| &entry.handle);
     let now = clock::now().at;
-    let is_able = handles().any(ElectionHandle::is_able);
-    let is_untried = || waits_for_work && is_able && handles().all(|handle| handle.has_untried_work(now));
+    // Clients of an agent come and go, and it is ready without them.
+    let voters_seen = endpoints.leases.as_ref().map(|leases| &leases.voters_seen);
+    let is_able = handles().chain(voters_seen).any(ElectionHandle::is_able);
+    let is_untried = || {
+        waits_for_work
+            && is_able
+            && !entries.is_empty()
+            && handles().all(|handle| handle.has_untried_work(now))
+    };
     // One broken shard must not stop the rollouts of all.
     let has_failed = || !entries.is_empty() && handles().all(|handle| handle.has_failed_work(now));
     let (is_ready, role) = match (parameter(query, "role").next().as_deref(), endpoints.readiness) {
@@ -245,12 +255,18 @@ async fn status(
         priority,
         unable,
     };
-    let mut candidates: Vec<_> = endpoints.directory.candidates(now.at).into_iter().map(describe).collect();
-    candidates.sort();
+    let listed = |all: Vec<CandidateStatus>| {
+        let mut candidates: Vec<_> = all.into_iter().map(describe).collect();
+        candidates.sort();
+        candidates
+    };
     let document = if endpoints.is_about_set(query) {
+        let candidates = listed(endpoints.directory.candidates(now.at));
         Json(Status { own: SetStatus::new(&endpoints.directory, now), candidates }).into_response()
     } else {
-        Json(Status { own: endpoints.one(query)?.handle.snapshot(now), candidates }).into_response()
+        let entry = endpoints.one(query)?;
+        Json(Status { own: entry.handle.snapshot(now), candidates: listed(entry.candidates(now.at)) })
+            .into_response()
     };
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
 }

@@ -4,7 +4,7 @@
 //! `http.resignTokenFile`. Browsers may not: any web page can make them send requests, also to this host, without the
 //! user's knowledge. Such requests have an `Origin` header.
 
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -24,7 +24,7 @@ use subtle::ConstantTimeEq;
 use super::Endpoints;
 use super::answers::{TERM, number, text_response};
 use super::choice::ErrorResponse;
-use super::server::Connection;
+use super::server::{Connection, Peer};
 
 /// How long this candidate does not campaign if the request does not say.
 const STAND_BACK: Duration = Duration::from_secs(30);
@@ -40,6 +40,7 @@ const READING_LIMIT: Duration = Duration::from_secs(5);
 const REFUSAL_INTERVAL: Duration = Duration::from_secs(10);
 /// The scheme before a token.
 const BEARER: &[u8] = b"Bearer ";
+pub(super) const BROWSERS: &str = "requests of browsers are refused, because any web page could send them";
 /// Headers that show that a proxy forwarded the request.
 const FORWARDED: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 
@@ -182,20 +183,24 @@ pub(super) async fn refusal(
     wanted: &str,
 ) -> Option<Response> {
     let sentence = allowed(endpoints, connection, headers).await.err()?;
-    if endpoints.refusals.is_worth_telling(clock::now().at) {
-        tracing::warn!(peer = %connection.peer, "asked to {wanted}, and refused: {sentence}");
-    }
+    log_refusal(endpoints, connection, wanted, sentence);
     Some(text_response(StatusCode::FORBIDDEN, sentence))
 }
 
+pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, wanted: &str, sentence: &str) {
+    if endpoints.refusals.is_worth_telling(clock::now().at) {
+        tracing::warn!(peer = %connection.peer, "asked to {wanted}, and refused: {sentence}");
+    }
+}
+
 /// An error is a sentence that says why the request is not allowed.
-async fn allowed(
+pub(super) async fn allowed(
     endpoints: &Endpoints,
     connection: &Connection,
     headers: &HeaderMap,
 ) -> Result<(), &'static str> {
     if headers.contains_key(ORIGIN) {
-        return Err("requests of browsers are refused, because any web page could send them");
+        return Err(BROWSERS);
     }
     match (headers.get(AUTHORIZATION), &endpoints.resign_token_file) {
         (Some(given), Some(file)) => {
@@ -228,7 +233,8 @@ async fn token(file: PathBuf) -> Option<String> {
 
 /// Whether the client is a process of this host. Only the usual loopback addresses prove that: other addresses of this
 /// host may come from address translation, and a service mesh forwards requests of others from 127.0.0.6.
-fn is_here(peer: SocketAddr) -> bool {
+fn is_here(peer: Peer) -> bool {
+    let Peer::Tcp(peer) = peer else { return true };
     let peer = peer.ip().to_canonical();
     peer == Ipv4Addr::LOCALHOST || peer == Ipv6Addr::LOCALHOST
 }
@@ -241,12 +247,12 @@ mod tests {
     #[test]
     fn only_the_loopback_addresses_that_everybody_uses_are_this_host() {
         for here in ["127.0.0.1:5", "[::ffff:127.0.0.1]:5", "[::1]:5"] {
-            assert!(is_here(here.parse().unwrap()), "{here}");
+            assert!(is_here(Peer::Tcp(here.parse().unwrap())), "{here}");
         }
         for elsewhere in
             ["127.0.0.6:5", "10.1.2.3:5", "[::ffff:10.1.2.4]:5", "[fe80::2]:5", "0.0.0.0:5", "[::]:5"]
         {
-            assert!(!is_here(elsewhere.parse().unwrap()), "{elsewhere}");
+            assert!(!is_here(Peer::Tcp(elsewhere.parse().unwrap())), "{elsewhere}");
         }
     }
 }

@@ -2,16 +2,17 @@
 //!
 //! A process usually has 1,024 descriptors, and the voters need some of them. So connections are limited: when all are
 //! in use, a new one closes the oldest that is idle. Thousands of idle clients neither lock out a probe nor cost a
-//! voter its connection.
+//! voter its connection. A Unix socket has a limit of its own, so that no other host can lock out its clients.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
-use std::io;
 use std::net::{SocketAddr, TcpListener};
+use std::os::unix::net::UnixListener;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
+use std::{fmt, io};
 
 use axum::Router;
 use axum::http::header::CONTENT_TYPE;
@@ -21,7 +22,7 @@ use hyper::service::{Service, service_fn};
 use hyper::{Request, Response, Uri};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -44,8 +45,23 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 pub(super) struct Connection {
     is_busy: AtomicBool,
     pub(super) end: CancellationToken,
-    /// The client's address.
-    pub(super) peer: SocketAddr,
+    pub(super) peer: Peer,
+}
+
+/// Where a client is.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Peer {
+    Tcp(SocketAddr),
+    Socket,
+}
+
+impl fmt::Display for Peer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Tcp(address) => address.fmt(f),
+            Self::Socket => f.write_str("socket"),
+        }
+    }
 }
 
 /// Serves requests until `closing` is cancelled, and then for at most a second more.
@@ -53,45 +69,77 @@ pub(super) struct Connection {
 /// # Errors
 ///
 /// If this runtime cannot use the listener or a timer.
-pub async fn serve(listener: TcpListener, endpoints: Endpoints) -> io::Result<()> {
+pub async fn serve(
+    listener: TcpListener,
+    socket: Option<UnixListener>,
+    endpoints: Endpoints,
+) -> io::Result<()> {
     let listener = tokio::net::TcpListener::from_std(listener)?;
+    let socket = socket.map(tokio::net::UnixListener::from_std).transpose()?;
     let closing = endpoints.closing.clone();
     let notices = watch::notices(endpoints.directory.clone())?;
+    let limit = CONNECTIONS_LIMIT + endpoints.leases.as_ref().map_or(0, |leases| leases.most_leases);
     let router = answers::router(endpoints);
-    let mut connections = Connections::default();
-    let accepting = async {
+    let [mut of_port, mut of_socket] = [(); 2].map(|()| Connections {
+        tasks: JoinSet::new(),
+        oldest_first: VecDeque::new(),
+        limit,
+        router: router.clone(),
+        closing: closing.clone(),
+    });
+    let from_port = || async {
+        let (stream, peer) = listener.accept().await?;
+        // Responses are single small segments, which the kernel might delay. An error is harmless.
+        let _ = stream.set_nodelay(true);
+        Ok((stream, Peer::Tcp(peer)))
+    };
+    let from_socket = || async {
+        let Some(socket) = &socket else { return std::future::pending().await };
+        Ok((socket.accept().await?.0, Peer::Socket))
+    };
+    tokio::select! {
+        () = closing.cancelled() => {}
+        () = of_port.accept(from_port) => {}
+        () = of_socket.accept(from_socket) => {}
+        broken = notices => return broken,
+    }
+    // Requests that are still open are cut off with their tasks.
+    let closed = async { tokio::join!(of_port.all_closed(), of_socket.all_closed()) };
+    let _ = tokio::time::timeout(CLOSING_LIMIT, closed).await;
+    Ok(())
+}
+
+trait Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send + 'static> Stream for S {}
+
+/// The connections of one listener.
+struct Connections {
+    tasks: JoinSet<()>,
+    oldest_first: VecDeque<Arc<Connection>>,
+    limit: usize,
+    router: Router,
+    closing: CancellationToken,
+}
+
+impl Connections {
+    async fn accept<S: Stream, F: Future<Output = io::Result<(S, Peer)>>>(&mut self, next: impl Fn() -> F) {
         loop {
-            match listener.accept().await {
-                Ok((stream, peer)) => connections.open(stream, peer, &router, &closing),
+            match next().await {
+                Ok((stream, peer)) => self.open(stream, peer),
                 Err(error) => {
                     tracing::debug!(%error, "a connection was not accepted");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
             }
         }
-    };
-    tokio::select! {
-        () = closing.cancelled() => {}
-        () = accepting => {}
-        broken = notices => return broken,
     }
-    // Requests that are still open are cut off with their tasks.
-    let _ = tokio::time::timeout(CLOSING_LIMIT, connections.all_closed()).await;
-    Ok(())
-}
 
-#[derive(Default)]
-struct Connections {
-    tasks: JoinSet<()>,
-    oldest_first: VecDeque<Arc<Connection>>,
-}
-
-impl Connections {
-    fn open(&mut self, stream: TcpStream, peer: SocketAddr, router: &Router, closing: &CancellationToken) {
+    fn open(&mut self, stream: impl Stream, peer: Peer) {
         while self.tasks.try_join_next().is_some() {}
         // A connection's task holds one of the two references while it lives.
         self.oldest_first.retain(|connection| Arc::strong_count(connection) > 1);
-        if self.oldest_first.len() >= CONNECTIONS_LIMIT {
+        if self.oldest_first.len() >= self.limit {
             let Some(idle) = self.oldest_first.iter().position(|open| !open.is_busy.load(Ordering::Relaxed))
             else {
                 return;
@@ -103,7 +151,7 @@ impl Connections {
         let connection = Connection { is_busy: AtomicBool::new(false), end: CancellationToken::new(), peer };
         let connection = Arc::new(connection);
         self.oldest_first.push_back(Arc::clone(&connection));
-        self.tasks.spawn(converse(stream, router.clone(), connection, closing.clone()));
+        self.tasks.spawn(converse(stream, self.router.clone(), connection, self.closing.clone()));
     }
 
     async fn all_closed(&mut self) {
@@ -112,13 +160,11 @@ impl Connections {
 }
 
 async fn converse(
-    stream: TcpStream,
+    stream: impl Stream,
     router: Router,
     connection: Arc<Connection>,
     closing: CancellationToken,
 ) {
-    // Responses are single small segments, which the kernel might delay. An error is harmless.
-    let _ = stream.set_nodelay(true);
     let answers = TowerToHyperService::new(router);
     let mine = Arc::clone(&connection);
     let service = service_fn(move |mut request: Request<Incoming>| {

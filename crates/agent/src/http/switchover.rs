@@ -1,6 +1,5 @@
 //! `POST /switchover?to=NAME`, at any candidate: hands over to NAME. `&election=` names one of a set. Allowed to the same clients as `POST /resign`.
 
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +16,7 @@ use super::Endpoints;
 use super::answers::text_response;
 use super::choice::ErrorResponse;
 use super::resign::refusal;
-use super::server::Connection;
+use super::server::{Connection, Peer};
 
 /// How long a request waits for the next leader, before the response says that the work still has to stop.
 const PATIENCE: Duration = Duration::from_mins(1);
@@ -39,13 +38,16 @@ pub(super) async fn switchover(
     Ok(switch(&entry, connection.peer, &query.unwrap_or_default()).await)
 }
 
-async fn switch(entry: &ElectionEntry, peer: SocketAddr, query: &str) -> Response {
+async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     let Some((to, is_rehearsal)) = asked(query) else {
         let sentence = "name the next leader: /switchover?to=IDENTITY, and &dryRun=true to change nothing";
         return text_response(StatusCode::BAD_REQUEST, sentence);
     };
     tracing::info!(%peer, to, is_rehearsal, "asked to switch over");
-    let by = format!("{} over HTTP", peer.ip().to_canonical());
+    let by = match peer {
+        Peer::Tcp(address) => format!("{} over HTTP", address.ip().to_canonical()),
+        Peer::Socket => "a client of the socket".to_owned(),
+    };
     let plan = match entry
         .switcher
         .switch(&entry.handle, SwitchoverRequest { to, by, is_dry_run: is_rehearsal })

@@ -55,7 +55,7 @@ impl Agent {
         let directory = Directory::new(handle.candidate_info().clone(), Mode::One, Arc::new(()));
         let _entry = directory.enter(&election, quorate_runtime::steering::switchover_channel().0);
         let endpoints = Endpoints::new(directory, scrape, readiness, None, closing.clone());
-        let serving = tokio::spawn(serve(listener, endpoints));
+        let serving = tokio::spawn(serve(listener, None, endpoints));
         Self { handle, address, serving, _close: closing.clone().drop_guard(), closing, _election: election }
     }
 

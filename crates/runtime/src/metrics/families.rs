@@ -104,7 +104,7 @@ fn with_election<'a>(labels: &[&'a str]) -> Vec<&'a str> {
     std::iter::once("election").chain(labels.iter().copied()).collect()
 }
 
-fn register<C: Collector + Clone + 'static>(registry: &Registry, family: C) -> MetricResult<C> {
+pub(super) fn register<C: Collector + Clone + 'static>(registry: &Registry, family: C) -> MetricResult<C> {
     registry.register(Box::new(family.clone()))?;
     Ok(family)
 }

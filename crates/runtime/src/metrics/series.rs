@@ -112,7 +112,7 @@ impl Series {
         })
     }
 
-    /// Sets the series that are no counters; for several elections, to the worst value. All have the same voters.
+    /// Sets the series that are no counters; for several elections, to the worst value.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
         let led = || elections.iter().filter(|handle| handle.holds(now.at));
         let validity = led().map(|handle| handle.remaining(now.at)).min();
@@ -124,8 +124,11 @@ impl Series {
         let pauses: Vec<_> = elections.iter().filter_map(ElectionHandle::pause).collect();
         self.paused.set(truth(!pauses.is_empty()));
         self.paused_until.set(pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max));
-        let Some(snapshot) = elections.first().map(|handle| handle.snapshot(now)) else { return };
-        for (series, voter) in self.voters.iter().zip(&snapshot.voter) {
+    }
+
+    /// The same for the voters, which all elections have in common.
+    pub(super) fn read_voters(&self, handle: &ElectionHandle, now: Now) {
+        for (series, voter) in self.voters.iter().zip(&handle.snapshot(now).voter) {
             series.up.set(truth(voter.reachable));
             series.joining.set(truth(voter.standing == Some(StandingWord::Joining)));
             series.foreign_key.set(truth(voter.foreign_key.is_some_and(ForeignKey::is_endless)));

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Node;
 use super::joined::{JoinedElection, Membership};
-use crate::directory::{Directory, Mode};
+use crate::directory::{Directory, ElectionEntry, Mode};
 use crate::steering::{self, Change, NoteStore, Preference, SeatId, SteeringPorts, SteeringSettings};
 use crate::{ElectionError, ElectionSettings, ElectionTask};
 
@@ -70,7 +70,11 @@ impl Candidacy {
     }
 
     /// Adds an election, and lists it in `directory`.
-    pub(super) fn join(&self, settings: ElectionSettings, directory: &Directory) -> JoinedElection {
+    pub(super) fn join(
+        &self,
+        settings: ElectionSettings,
+        directory: &Directory,
+    ) -> (JoinedElection, Arc<ElectionEntry>) {
         let CandidacyState { node, member, ports, first_wait, seats, .. } = &*self.shared;
         let takes_turns = settings.is_lock;
         let task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
@@ -83,8 +87,13 @@ impl Candidacy {
         };
         self.change(Change::Join(seat.clone(), task.handle.clone(), task.control.clone()));
         let entry = directory.enter(&task, ports.switcher.clone());
-        let membership = Membership { candidacy: self.clone(), seat, directory: directory.clone(), entry };
-        JoinedElection::new(node, task, takes_turns).with(membership)
+        let membership = Membership {
+            candidacy: self.clone(),
+            seat,
+            directory: directory.clone(),
+            entry: Arc::clone(&entry),
+        };
+        (JoinedElection::new(node, task, takes_turns).with(membership), entry)
     }
 
     /// The names of all its elections, including those that have yet to join.

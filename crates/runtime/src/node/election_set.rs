@@ -64,7 +64,7 @@ impl ElectionSet {
         settings.timing = settings.timing.of_many(elections);
         let removed = CancellationToken::new();
         self.started.insert(name, removed.clone());
-        (self.candidacy.join(settings, self.candidacy.directory()), removed)
+        (self.candidacy.join(settings, self.candidacy.directory()).0, removed)
     }
 
     /// Gives up the share of this process, and ends all elections. The future returns when they have ended, and the

@@ -1,0 +1,86 @@
+//! Who may use the routes of leases: as for `POST /resign`, and on loopback only under a name of loopback.
+//!
+//! A page whose own name was made to point to 127.0.0.1 (DNS rebinding) reaches this host as its own origin. Browsers
+//! send `Origin` with each POST and DELETE even then; the `Host` shows it if one does not.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use axum::http::header::{AUTHORIZATION, CACHE_CONTROL, HOST};
+use axum::http::uri::Authority;
+use axum::http::{HeaderMap, StatusCode};
+use axum::middleware::{self, Next};
+use axum::response::{IntoResponse, Response};
+use axum::{Extension, Json, Router};
+use quorate_runtime::ElectionHandle;
+use serde_json::json;
+
+use super::Endpoints;
+use super::resign::{BROWSERS, allowed, log_refusal};
+use super::server::{Connection, Peer};
+
+/// What `quorate agent` adds to the endpoints.
+#[derive(Clone)]
+pub(crate) struct LeaseRoutes {
+    pub(crate) routes: Router,
+    /// Each may keep a connection open.
+    pub(crate) most_leases: usize,
+    /// Knows whether the voters respond, also while there is no election.
+    pub(crate) voters_seen: ElectionHandle,
+}
+
+/// The routes of leases, for those who may ask.
+pub(super) fn guarded(endpoints: &Endpoints) -> Option<Router> {
+    let routes = endpoints.leases.as_ref()?.routes.clone();
+    Some(routes.route_layer(middleware::from_fn_with_state(endpoints.clone(), guard)))
+}
+
+async fn guard(
+    State(endpoints): State<Endpoints>,
+    Extension(connection): Extension<Arc<Connection>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let headers = request.headers();
+    let needs_host = connection.peer != Peer::Socket && !headers.contains_key(AUTHORIZATION);
+    let sentence = match allowed(&endpoints, &connection, headers).await {
+        Err(sentence) => sentence,
+        Ok(()) if headers.contains_key("sec-fetch-site") => BROWSERS,
+        Ok(()) if needs_host && !names_loopback(headers) => {
+            "the Host must be localhost or a loopback address; any other needs the token of http.resignTokenFile"
+        }
+        Ok(()) => return next.run(request).await,
+    };
+    log_refusal(&endpoints, &connection, "use a lease", sentence);
+    let body = Json(json!({ "error": sentence, "code": "forbidden" }));
+    (StatusCode::FORBIDDEN, [(CACHE_CONTROL, "no-store")], body).into_response()
+}
+
+/// A request without a `Host` is not from a browser.
+fn names_loopback(headers: &HeaderMap) -> bool {
+    headers.get_all(HOST).iter().all(|host| {
+        Authority::try_from(host.as_bytes()).is_ok_and(|authority| {
+            let host = authority.host();
+            let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
+            host.eq_ignore_ascii_case("localhost") || address.is_ok_and(|ip| ip.to_canonical().is_loopback())
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use axum::http::HeaderValue;
+
+    use super::*;
+
+    #[test]
+    fn only_names_that_no_web_page_can_have_are_loopback() {
+        let is_it = |host| names_loopback(&HeaderMap::from_iter([(HOST, HeaderValue::from_static(host))]));
+        assert_eq!(["localhost", "LocalHost:9797", "127.0.0.1:1", "[::1]:9797"].map(is_it), [true; 4]);
+        assert_eq!(
+            ["localhost.example", "127.0.0.1.example:80", "0.0.0.0", "a b", ""].map(is_it),
+            [false; 5]
+        );
+    }
+}

@@ -1,0 +1,135 @@
+//! The process of `quorate agent`: the endpoints of `run`, on a Unix socket too, and no election of its own.
+//!
+//! The caller adds the routes of leases. As in `run`, elections are on the main thread and HTTP is on another one, so
+//! that no number of requests delays a renewal.
+
+use std::sync::Arc;
+
+use anyhow::Context;
+use axum::Router;
+use futures_util::future::join_all;
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_proto::{Operation, Timing, VoterView};
+use quorate_redis::Voter;
+use quorate_runtime::metrics::LeaseMetrics;
+use quorate_runtime::{Directory, ElectionHandle, ElectionSettings, Mode, Node, ScopedVoter, VoterState};
+use quorate_supervisor::guardian::Stops;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::runtime;
+use tokio_util::sync::CancellationToken;
+
+use crate::campaign::{end_on_signals, settings};
+use crate::http::LeaseRoutes;
+use crate::http_server::{HttpServer, Port, TakenPort};
+use crate::{Exit, socket};
+
+/// How much the clients of an agent may ask for at a time.
+#[derive(Clone, Copy, Debug)]
+pub struct LeaseLimits {
+    /// Leases that are held or waited for. Each may keep a connection open.
+    pub leases: u16,
+    /// Requests that wait.
+    pub waiting: u16,
+}
+
+/// What the leases of an agent are made of.
+pub struct LeaseContext {
+    /// The agent at its voters.
+    pub node: Node,
+    /// The same voters.
+    pub voters: Arc<[Voter]>,
+    /// The configured settings, for any name.
+    pub settings: ElectionSettings,
+    /// Lists the elections for which clients campaign.
+    pub directory: Directory,
+    /// Counts the leases.
+    pub metrics: LeaseMetrics,
+    /// Limits them.
+    pub limits: LeaseLimits,
+    /// Cancelled when the process has to end.
+    pub shutdown: CancellationToken,
+}
+
+/// Serves leases until the process ends. `start` is called once, within the runtime of the elections. It returns the
+/// routes, and a future that ends after the shutdown, when all leases are released.
+///
+/// # Errors
+///
+/// If the port or the socket cannot be bound, or the HTTP server cannot start or ends unexpectedly.
+pub fn serve_leases<F: Future<Output = ()>>(
+    config: &Config,
+    stops: Stops,
+    limits: LeaseLimits,
+    start: impl FnOnce(LeaseContext) -> (Router, F),
+) -> anyhow::Result<Exit> {
+    allow_all_descriptors();
+    // Without a socket, clients expect the agent on its port.
+    let taken_port = if config.http.socket.is_some() { TakenPort::Replace } else { TakenPort::Refuse };
+    let port = Port::bind(config, taken_port)?;
+    let (socket, _file) = config.http.socket.as_ref().map(socket::bind).transpose()?.unzip();
+    let main = runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
+    let exit = main.block_on(async {
+        let shutdown = CancellationToken::new();
+        end_on_signals(shutdown.clone(), stops, config.log)?;
+        let mut settings = settings(config, port.address);
+        settings.candidate_info.election.clone_from(&config.metrics.set_name);
+        let voters: Arc<[_]> = config.voters.iter().cloned().map(Voter::new).collect();
+        let node = Node::new(Arc::clone(&voters), &config.key_prefix);
+        let seen = ElectionHandle::new(settings.candidate_info.clone(), clock::now());
+        tokio::spawn(watch_voters(node.clone(), seen.clone(), settings.timing));
+        let mut server =
+            HttpServer::new(config, settings.candidate_info.clone(), Mode::Set { weight: None })?;
+        let (directory, metrics) = (server.directory.clone(), server.metrics.of_leases(seen.clone())?);
+        let context =
+            LeaseContext { node, voters, settings, directory, metrics, limits, shutdown: shutdown.clone() };
+        let (routes, released) = start(context);
+        let leases = LeaseRoutes { routes, most_leases: limits.leases.into(), voters_seen: seen };
+        let mut http = server.begin(config, port, socket, Some(leases))?;
+        let failure = shutdown.run_until_cancelled(http.broken()).await;
+        // Even without HTTP, what was promised has to pass.
+        shutdown.cancel();
+        released.await;
+        if let Some(failure) = failure {
+            return Err(failure);
+        }
+        http.end().await?;
+        tracing::info!("ended");
+        Ok(Exit::Success)
+    });
+    // A look-up of a host name that hangs must not delay the exit.
+    main.shutdown_background();
+    exit
+}
+
+/// The usual soft limit of 1,024 is for programs that use `select`. If it stays, connections wait to be accepted.
+fn allow_all_descriptors() {
+    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+}
+
+/// Polls the voters for readiness, metrics and the log, and so keeps the connections ready for the first lease. Such a
+/// poll writes nothing, and does not count as a use of a new server.
+async fn watch_voters(node: Node, seen: ElectionHandle, timing: Timing) {
+    let voters = node.scoped(&seen.candidate_info().election).enumerate();
+    let seen = &seen;
+    let watch = async |(index, ScopedVoter { voter, scope })| {
+        let mut was_reachable = true;
+        loop {
+            let reply = voter.ask(&scope, &Operation::observe(None).into(), "", timing.voter_timeout).await;
+            let error: Option<Arc<str>> = reply.error.map(|error| error.to_string().into());
+            let reachable = error.is_none();
+            match (&error, std::mem::replace(&mut was_reachable, reachable)) {
+                (Some(error), true) => {
+                    tracing::warn!(voter = voter.name(), %error, "a voter cannot grant leases");
+                }
+                (None, false) => tracing::info!(voter = voter.name(), "a voter can grant leases again"),
+                _ => {}
+            }
+            let view = VoterView { reachable, ..VoterView::default() };
+            seen.set_voter(index, VoterState { view, error, ..VoterState::default() });
+            tokio::time::sleep(if reachable { timing.ttl / 2 } else { timing.observe_interval }).await;
+        }
+    };
+    join_all(voters.map(watch)).await;
+}

@@ -1,0 +1,92 @@
+//! The Unix socket of an agent: its file has the configured mode from the first instant, and is gone at the end.
+//!
+//! The socket of a process that was killed is replaced. One on which a process listens, even a stopped one, is not, nor
+//! is any other kind of file.
+
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{FileTypeExt, MetadataExt};
+use std::os::unix::net::{UnixDatagram, UnixListener};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use nix::sys::stat::{Mode, umask};
+use quorate_config::Socket;
+
+/// How often, and at which interval, to try for the lock of the directory. Another agent has it for a moment.
+const LOCK_TRIES: (u32, Duration) = (100, Duration::from_millis(10));
+
+/// The socket cannot be bound.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SocketError {
+    #[error("http.socket: another process listens on {0}: stop it, or give another path")]
+    Live(PathBuf),
+    #[error("http.socket: {0} exists and is not a socket: remove it, or give another path")]
+    OtherFile(PathBuf),
+    #[error("http.socket: {0} cannot be bound; give a path in a directory that this process may write to")]
+    Refused(PathBuf, #[source] io::Error),
+}
+
+/// Removes the file when it is dropped, unless another one has taken its place.
+pub(crate) struct SocketFile {
+    path: PathBuf,
+    /// Device and inode. The listener keeps the inode in use, so no later file has the same.
+    identity: (u64, u64),
+    _listener: UnixListener,
+}
+
+/// Binds the socket. No other thread may create files meanwhile, because the umask belongs to the process.
+pub(crate) fn bind(Socket { path, mode }: &Socket) -> Result<(UnixListener, SocketFile), SocketError> {
+    let refused = |error| SocketError::Refused(path.clone(), error);
+    let _lock = lock_directory(path);
+    remove_stale(path)?;
+    let before = umask(Mode::from_bits_truncate(!mode & 0o777));
+    let bound = UnixListener::bind(path);
+    umask(before);
+    let listener = bound.map_err(refused)?;
+    let (identity, kept) = (identity(path).map_err(refused)?, listener.try_clone().map_err(refused)?);
+    let file = SocketFile { path: path.clone(), identity, _listener: kept };
+    listener.set_nonblocking(true).map_err(refused)?;
+    Ok((listener, file))
+}
+
+/// Keeps two agents that start at once from replacing each other's socket. Some file systems have no such locks.
+fn lock_directory(path: &Path) -> Option<File> {
+    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
+    let directory = File::open(directory.unwrap_or(Path::new("."))).ok()?;
+    let (tries, pause) = LOCK_TRIES;
+    for _ in 0..tries {
+        match directory.try_lock() {
+            Err(fs::TryLockError::WouldBlock) => std::thread::sleep(pause),
+            locked => return locked.ok().map(|()| directory),
+        }
+    }
+    None
+}
+
+fn remove_stale(path: &Path) -> Result<(), SocketError> {
+    let refused = |error| SocketError::Refused(path.to_owned(), error);
+    let Ok(present) = fs::symlink_metadata(path) else { return Ok(()) };
+    if !present.file_type().is_socket() {
+        return Err(SocketError::OtherFile(path.to_owned()));
+    }
+    // A datagram socket never waits for a listener that hangs: the kernel says at once that it has another type.
+    match UnixDatagram::unbound().map_err(refused)?.connect(path) {
+        Err(error) if error.kind() == ErrorKind::ConnectionRefused => fs::remove_file(path).map_err(refused),
+        Err(error) if error.kind() == ErrorKind::PermissionDenied => Err(refused(error)),
+        _ => Err(SocketError::Live(path.to_owned())),
+    }
+}
+
+fn identity(path: &Path) -> io::Result<(u64, u64)> {
+    fs::symlink_metadata(path).map(|file| (file.dev(), file.ino()))
+}
+
+impl Drop for SocketFile {
+    fn drop(&mut self) {
+        if identity(&self.path).is_ok_and(|present| present == self.identity) {
+            // If that fails, the next agent replaces it.
+            let _ = fs::remove_file(&self.path);
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! `quorate agent`: holds locks and leaderships for other programs, which ask over HTTP.
+
+use clap::{Arg, Args, value_parser};
+use quorate::Voters;
+use quorate_agent::LeaseLimits;
+use quorate_config::keys::{ELECTION, SOCKET, SOCKET_MODE, WATCHDOG};
+use quorate_config::{Config, Loaded, Watchdog};
+
+use super::flags::ConfigFlags;
+use super::{Exit, Supervision, output, run};
+
+/// Hold locks and leaderships for other programs, which ask over HTTP
+#[derive(Debug, Args)]
+#[command(after_help = EXAMPLES, mut_args = shown)]
+pub(super) struct AgentArguments {
+    /// Print the effective configuration as YAML, passwords masked, and end
+    #[arg(long)]
+    print_config: bool,
+    /// The most leases at a time, including those that requests wait for
+    #[arg(long, value_name = "NUMBER", default_value_t = 4096, value_parser = value_parser!(u16).range(1..))]
+    max_leases: u16,
+    /// The most requests that wait at a time; one with a limit counts once for each slot
+    #[arg(long, value_name = "NUMBER", default_value_t = 1024, value_parser = value_parser!(u16).range(1..))]
+    max_waiting: u16,
+    #[command(flatten)]
+    pub(super) config: ConfigFlags,
+}
+
+const EXAMPLES: &str = "\
+Examples:
+  # for the programs of this user, which find it by QUORATE_SOCKET
+  export QUORATE_SOCKET=/run/quorate/agent.sock
+  quorate agent --config quorate.yaml
+
+  # take a lock, waiting at most 5 s; keep it; release it
+  curl --unix-socket $QUORATE_SOCKET http://localhost/leases \\
+    -H 'Content-Type: application/json' \\
+    -d '{\"name\": \"invoice-42\", \"waitMs\": 5000}'
+  curl --unix-socket $QUORATE_SOCKET -X POST http://localhost/leases/ID/keep
+  curl --unix-socket $QUORATE_SOCKET -X DELETE http://localhost/leases/ID
+
+A client stops its work by its own clock, at the times that the agent has promised. A request without waitMs is a \
+campaign, to which pause, switchover, resign and priorities apply.
+
+SIGTERM, SIGINT and SIGHUP tell all clients to stop. When they have released their leases, or the promised ends have \
+passed, the agent ends with 0. A second signal ends it at once, and the leases have to expire.";
+
+/// The agent has a socket, and neither an election nor work of its own.
+fn shown(argument: Arg) -> Arg {
+    match argument.get_id().as_str() {
+        SOCKET | SOCKET_MODE => argument.hide(false),
+        ELECTION | "electionFile" | WATCHDOG | "statusFile" => argument.hide(true),
+        _ => argument,
+    }
+}
+
+pub(super) fn execute(
+    mut loaded: Loaded,
+    arguments: &AgentArguments,
+    supervision: Supervision,
+) -> anyhow::Result<Exit> {
+    let &AgentArguments { print_config, max_leases, max_waiting, config: _ } = arguments;
+    loaded.warnings.extend(ignored(&loaded.config));
+    if print_config {
+        output::print(&super::warned(loaded).to_yaml()?)?;
+        return Ok(Exit::Success);
+    }
+    let (_, stops) = supervision.begin(&run::stops(), &[])?;
+    let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
+    let limits = LeaseLimits { leases: max_leases, waiting: max_waiting };
+    quorate_agent::serve_leases(&config, stops, limits, |context| Voters::serve_leases(&config, context))
+}
+
+/// A file may be shared with `run`, so keys for that are no error.
+fn ignored(config: &Config) -> impl Iterator<Item = String> + use<> {
+    let keys = [
+        ("statusFile", config.status_file.is_some()),
+        ("gates", config.gates.is_any()),
+        (WATCHDOG, config.watchdog.is_some_and(|kind| kind != Watchdog::None)),
+    ];
+    let given = keys.into_iter().filter(|(_, is_given)| *is_given);
+    given.map(|(key, _)| format!("{key} is ignored: only `run` and `exec` use it"))
+}

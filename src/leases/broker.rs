@@ -1,0 +1,282 @@
+//! All leases of the agent: takes them within the limits, finds them by their ids, and releases them when they end.
+//!
+//! Promise: two clients of this agent never have one name at a time, whatever the voters grant. A request that is
+//! dropped before its response leaves nothing behind.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use quorate_agent::{LeaseContext, LeaseLimits};
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_proto::lease::{Lease, Promise, StopReason};
+use quorate_proto::{EndReason, Moment, Mutation};
+use quorate_runtime::Preference;
+use quorate_runtime::metrics::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
+use tokio::runtime::Handle;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::{AbortOnDropHandle, TaskTracker};
+
+use super::campaigns::{Campaigns, Turn};
+use super::held::{Held, LeaseId};
+use super::refusal::Refusal;
+use super::request::Wanted;
+use crate::library::hosting::Host;
+use crate::{Error, Leadership};
+
+/// At the end of the process, the time for a lock that was waited for to leave its queue. No task can be awaited for that.
+const LEAVING_TIME: Duration = Duration::from_millis(50);
+
+/// Clones are the same leases.
+#[derive(Clone)]
+pub(super) struct Leases(Arc<Shared>);
+
+struct Shared {
+    host: Host,
+    campaigns: Arc<Campaigns>,
+    table: Mutex<Table>,
+    limits: LeaseLimits,
+    lease_places: Arc<Semaphore>,
+    waiting_places: Semaphore,
+    ttl: Duration,
+    drain_timeout: Duration,
+    metrics: LeaseMetrics,
+    shutdown: CancellationToken,
+    /// Where the elections run, and all of `tasks`.
+    runtime: Handle,
+    tasks: TaskTracker,
+}
+
+/// The leases that may not be released yet.
+#[derive(Default)]
+struct Table {
+    by_id: HashMap<LeaseId, Arc<Held>>,
+    by_name: HashMap<String, Arc<Held>>,
+}
+
+/// A leadership of which no client knows yet.
+struct Won {
+    leadership: Leadership,
+    slot: usize,
+    turn: Option<Turn>,
+}
+
+/// A lease on its way to the client. Dropping it deletes the lease: without the id no work has begun.
+pub(super) struct Grant {
+    held: Arc<Held>,
+    promise: Promise,
+    is_delivered: bool,
+}
+
+/// Counts a request while it waits, and its failure when it is dropped.
+struct Waiting<'a> {
+    metrics: &'a LeaseMetrics,
+    kind: LeaseKind,
+    failure: Option<LeaseFailure>,
+}
+
+impl Leases {
+    /// Must be called within the runtime of the elections.
+    pub(super) fn new(config: &Config, context: LeaseContext) -> Self {
+        let LeaseContext { node, voters, settings, directory, metrics, limits, shutdown } = context;
+        let preference = Preference { priority: config.priority, failback: config.failback };
+        let (lock_sink, tasks) = (Arc::new(LockSink(directory.metrics_sink())), TaskTracker::new());
+        Self(Arc::new(Shared {
+            ttl: settings.timing.ttl,
+            drain_timeout: settings.drain_timeout,
+            host: Host::new(node, &voters, &config.key_prefix, settings, preference, lock_sink),
+            campaigns: Campaigns::new(directory, tasks.clone()),
+            table: Mutex::default(),
+            limits,
+            lease_places: Arc::new(Semaphore::new(limits.leases.into())),
+            waiting_places: Semaphore::new(limits.waiting.into()),
+            metrics,
+            shutdown,
+            runtime: Handle::current(),
+            tasks,
+        }))
+    }
+
+    pub(super) fn find(&self, id: LeaseId) -> Option<Arc<Held>> {
+        self.0.table().by_id.get(&id).cloned()
+    }
+
+    /// Waits for a lease, for a request that was `received` then. Dropping the future gives up.
+    pub(super) async fn take(&self, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
+        let mut waiting = Waiting::begin(&self.0.metrics, wanted.kind());
+        let taken = self.take_within_limits(wanted, received).await;
+        waiting.failure = taken.as_ref().err().and_then(|refusal| refusal.failure);
+        taken
+    }
+
+    /// Returns after the shutdown, when nothing is held or waited for any more.
+    pub(super) async fn all_released(&self) {
+        self.0.tasks.close();
+        self.0.tasks.wait().await;
+    }
+
+    async fn take_within_limits(&self, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
+        let Shared { limits, lease_places, waiting_places, runtime, tasks, .. } = &*self.0;
+        let place = Arc::clone(lease_places).try_acquire_owned().map_err(|_| {
+            let sentence = format!(
+                "this agent holds or waits for {} leases: release some, or raise --max-leases",
+                limits.leases
+            );
+            Refusal::failed(LeaseFailure::TooManyLeases, sentence)
+        })?;
+        // A request waits for each slot.
+        let _waiting =
+            waiting_places.try_acquire_many(wanted.limit.min(limits.waiting).into()).map_err(|_| {
+                let sentence =
+                    "too many requests wait at this agent: try again later, or raise --max-waiting";
+                Refusal::failed(LeaseFailure::TooManyWaiting, sentence)
+            })?;
+        let shared = Arc::clone(&self.0);
+        let taking = async move {
+            if let Some(taken) =
+                shared.shutdown.run_until_cancelled(shared.take(&wanted, received, place)).await
+            {
+                return taken;
+            }
+            shared.tasks.spawn(tokio::time::sleep(LEAVING_TIME));
+            Err(Refusal::failed(LeaseFailure::ShuttingDown, "this agent is ending: ask the next one"))
+        };
+        AbortOnDropHandle::new(tasks.spawn_on(taking, runtime)).await.map_err(Refusal::internal)?
+    }
+}
+
+impl Shared {
+    async fn take(
+        self: &Arc<Self>,
+        wanted: &Wanted,
+        received: Moment,
+        place: OwnedSemaphorePermit,
+    ) -> Result<Grant, Refusal> {
+        let (id, ttl) = (LeaseId::new().map_err(Refusal::internal)?, wanted.ttl.unwrap_or(self.ttl));
+        let elapsed = || clock::now().at.observer_elapsed(received);
+        let mut wait = wanted.wait;
+        loop {
+            let won = self.win(wanted, ttl, wait).await?;
+            // The voters may have lost a lease whose client is still within its promise.
+            let earlier = self.table().by_name.get(won.leadership.election()).cloned();
+            if let Some((held, promise)) = self.begin(id, &won, ttl, received).filter(|_| earlier.is_none()) {
+                self.metrics.granted(wanted.kind(), elapsed());
+                self.hold(&held, won, wanted.kind(), place);
+                return Ok(Grant { held, promise, is_delivered: false });
+            }
+            won.leadership.resign().await;
+            let left = || wanted.wait.map(|limit| limit.saturating_sub(elapsed()));
+            let patience = left().unwrap_or(if wanted.only_if_free { Duration::ZERO } else { Duration::MAX });
+            let lock = wanted.name.clone();
+            match earlier {
+                Some(earlier) => tokio::time::timeout(patience, earlier.released())
+                    .await
+                    .map_err(|_| Error::Locked { lock, holder: None })?,
+                None if patience.is_zero() => return Err(Error::Undecided { lock, waited: elapsed() }.into()),
+                None => {}
+            }
+            wait = left();
+        }
+    }
+
+    async fn win(&self, wanted: &Wanted, ttl: Duration, wait: Option<Duration>) -> Result<Won, Refusal> {
+        if wanted.kind() == LeaseKind::Campaign {
+            let (leadership, turn) = self.campaigns.campaign(&self.host, &wanted.name, ttl).await?;
+            return Ok(Won { leadership, slot: 0, turn: Some(turn) });
+        }
+        let mut lock = self.host.lock(&wanted.name, ttl).limit(wanted.limit.into());
+        if let Some(wait) = wait {
+            lock = lock.wait(wait);
+        }
+        let lock = if wanted.only_if_free {
+            lock.try_take_explained().await?
+        } else {
+            lock.take_explained().await?
+        };
+        Ok(Won { slot: lock.slot(), leadership: lock.into_leadership(), turn: None })
+    }
+
+    /// The lease and its first promise; `None` if the leadership is ending already.
+    fn begin(&self, id: LeaseId, won: &Won, ttl: Duration, received: Moment) -> Option<(Arc<Held>, Promise)> {
+        let lease = Lease::new(won.leadership.view().deadlines()?, self.drain_timeout, Mutation::none());
+        let held = Arc::new(Held::new(id, &won.leadership, won.slot, ttl, lease));
+        let promise = held.promise(received).filter(|promise| promise.reason.is_none())?;
+        Some((held, promise))
+    }
+
+    /// Lists the lease, and starts the task that releases it. The elections have one thread, so nobody has listed the
+    /// name since the caller's look.
+    fn hold(self: &Arc<Self>, held: &Arc<Held>, won: Won, kind: LeaseKind, place: OwnedSemaphorePermit) {
+        let mut table = self.table();
+        table.by_id.insert(held.id, Arc::clone(held));
+        table.by_name.insert(held.name.clone(), Arc::clone(held));
+        let (shared, held, begun) = (Arc::clone(self), Arc::clone(held), clock::now().at);
+        self.tasks.spawn(async move {
+            let Won { leadership, slot: _, turn } = won;
+            let lease = held.hold(&leadership, &shared.shutdown).await;
+            shared.forget(&held);
+            drop(place);
+            shared.metrics.released(kind, clock::now().at.observer_elapsed(begun));
+            shared.report(&held, &lease, kind);
+            held.release(leadership).await;
+            drop(turn);
+        });
+    }
+
+    fn forget(&self, held: &Held) {
+        let mut table = self.table();
+        table.by_id.remove(&held.id);
+        table.by_name.remove(&held.name);
+    }
+
+    /// Logs and counts an end that nobody had asked for.
+    fn report(&self, held: &Held, lease: &Lease, kind: LeaseKind) {
+        let (election, term) = (&held.name, held.term);
+        let reason = lease.stop_reason().map(StopReason::word);
+        if matches!(lease.stop_reason(), Some(StopReason::Ended(reason)) if reason != EndReason::Resigned) {
+            self.metrics.failed(kind, LeaseFailure::Lost);
+            tracing::warn!(%election, term, reason, "a lease was lost, and its client had to stop");
+        } else if !lease.is_deleted() {
+            self.metrics.failed(kind, LeaseFailure::Expired);
+            tracing::warn!(%election, term, reason, "a client did not release its lease before the promised end");
+        }
+    }
+
+    fn table(&self) -> MutexGuard<'_, Table> {
+        self.table.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Grant {
+    /// From here on the client may know the lease.
+    pub(super) fn deliver(mut self) -> (Arc<Held>, Promise) {
+        self.is_delivered = true;
+        (Arc::clone(&self.held), self.promise)
+    }
+}
+
+impl Drop for Grant {
+    fn drop(&mut self) {
+        if !self.is_delivered {
+            self.held.delete();
+        }
+    }
+}
+
+impl<'a> Waiting<'a> {
+    fn begin(metrics: &'a LeaseMetrics, kind: LeaseKind) -> Self {
+        metrics.add_waiting(kind, 1);
+        Self { metrics, kind, failure: Some(LeaseFailure::Abandoned) }
+    }
+}
+
+impl Drop for Waiting<'_> {
+    fn drop(&mut self) {
+        self.metrics.add_waiting(self.kind, -1);
+        if let Some(failure) = self.failure {
+            self.metrics.failed(self.kind, failure);
+        }
+    }
+}

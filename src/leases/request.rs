@@ -1,0 +1,130 @@
+//! Reads and checks the bodies of requests about leases.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use axum::body::to_bytes;
+use axum::extract::Request;
+use axum::http::StatusCode;
+use axum::http::header::CONTENT_TYPE;
+use quorate_proto::{LONGEST_TTL, SHORTEST_TTL, whole_ms};
+use quorate_redis::{InvalidText, MOST_SLOTS, check_election};
+use quorate_runtime::metrics::LeaseKind;
+use serde_json::{Map, Value};
+
+use super::refusal::Refusal;
+
+/// Room for the longest name with every byte escaped.
+const BODY_LIMIT: usize = 4096;
+/// As for the headers.
+const BODY_TIMEOUT: Duration = Duration::from_secs(10);
+/// A day. More is usually a duration in another unit.
+const WAIT_MS: RangeInclusive<u64> = 0..=86_400_000;
+/// How much of an unknown field's name a response repeats.
+const SHOWN_CHARACTERS: usize = 40;
+
+/// The lease that a client asks for.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Wanted {
+    /// In NFC.
+    pub(super) name: String,
+    pub(super) wait: Option<Duration>,
+    pub(super) ttl: Option<Duration>,
+    pub(super) only_if_free: bool,
+    pub(super) limit: u16,
+}
+
+/// The fields of a JSON object; none if the body is empty.
+pub(super) struct Fields(Map<String, Value>);
+
+impl Wanted {
+    pub(super) fn kind(&self) -> LeaseKind {
+        let is_lock = self.wait.is_some() || self.only_if_free || self.limit > 1;
+        if is_lock { LeaseKind::Lock } else { LeaseKind::Campaign }
+    }
+}
+
+impl Fields {
+    pub(super) async fn read(request: Request) -> Result<Self, Refusal> {
+        let kind = request.headers().get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()?.split(';').next());
+        let is_json = kind.is_some_and(|kind| kind.trim().eq_ignore_ascii_case("application/json"));
+        let body = tokio::time::timeout(BODY_TIMEOUT, to_bytes(request.into_body(), BODY_LIMIT)).await;
+        let body = body.map_err(|_| {
+            let sentence =
+                format!("the body did not arrive within {BODY_TIMEOUT:?}: check the Content-Length");
+            Refusal::new(StatusCode::REQUEST_TIMEOUT, "timeout", sentence)
+        })?;
+        let body = body.map_err(|_| {
+            let sentence = format!("the body must be complete, and at most {BODY_LIMIT} bytes");
+            Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", sentence)
+        })?;
+        if body.is_empty() {
+            return Ok(Self(Map::new()));
+        }
+        // A form of a web page cannot send this type.
+        if !is_json {
+            let sentence = "send the body as JSON, with the header Content-Type: application/json";
+            return Err(Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported-media-type", sentence));
+        }
+        Self::parse(&body)
+    }
+
+    fn parse(body: &[u8]) -> Result<Self, Refusal> {
+        match serde_json::from_slice(body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)) {
+            Ok(Value::Object(fields)) => Ok(Self(fields)),
+            Ok(_) => Err(Refusal::bad_request("the body must be a JSON object")),
+            Err(error) => Err(Refusal::bad_request(format!("the body must be JSON in UTF-8: {error}"))),
+        }
+    }
+
+    /// The body of `POST /leases`.
+    pub(super) fn wanted(self) -> Result<Wanted, Refusal> {
+        self.check_known(&["name", "waitMs", "ttlMs", "onlyIfFree", "limit"])?;
+        let name = self.get("name").and_then(Value::as_str);
+        let name = name
+            .ok_or_else(|| Refusal::bad_request(r#"name must be given, as text: {"name": "invoice-42"}"#))?;
+        let name = check_election(name)
+            .map_err(|InvalidText { rule, remedy }| Refusal::bad_request(format!("name {rule}: {remedy}")))?;
+        let only_if_free = self.get("onlyIfFree").map_or(Some(false), Value::as_bool);
+        let limit = self.number("limit", 1..=MOST_SLOTS as u64)?;
+        Ok(Wanted {
+            name,
+            wait: self.number("waitMs", WAIT_MS)?.map(Duration::from_millis),
+            ttl: self
+                .number("ttlMs", whole_ms(SHORTEST_TTL)..=whole_ms(LONGEST_TTL))?
+                .map(Duration::from_millis),
+            only_if_free: only_if_free
+                .ok_or_else(|| Refusal::bad_request("onlyIfFree must be true or false"))?,
+            limit: limit.and_then(|limit| limit.try_into().ok()).unwrap_or(1),
+        })
+    }
+
+    /// The body of a `keep`: how long it may be held open.
+    pub(super) fn patience(self) -> Result<Duration, Refusal> {
+        self.check_known(&["waitMs"])?;
+        Ok(Duration::from_millis(self.number("waitMs", WAIT_MS)?.unwrap_or(0)))
+    }
+
+    /// A misspelt `waitMs` would turn a lock into a campaign.
+    fn check_known(&self, known: &[&str]) -> Result<(), Refusal> {
+        let Some(unknown) = self.0.keys().find(|key| !known.contains(&key.as_str())) else { return Ok(()) };
+        let shown: String = unknown.chars().take(SHOWN_CHARACTERS).collect();
+        Err(Refusal::bad_request(format!("the field {shown:?} is unknown: use {}", known.join(", "))))
+    }
+
+    fn get(&self, field: &str) -> Option<&Value> {
+        self.0.get(field).filter(|value| !value.is_null())
+    }
+
+    fn number(&self, field: &str, allowed: RangeInclusive<u64>) -> Result<Option<u64>, Refusal> {
+        let Some(value) = self.get(field) else { return Ok(None) };
+        // Many languages write 5 × 1000.0 as 5000.0.
+        let number = value.as_u64().or_else(|| value.as_f64()?.to_string().parse().ok());
+        number.filter(|number| allowed.contains(number)).map(Some).ok_or_else(|| {
+            let (least, most) = allowed.into_inner();
+            Refusal::bad_request(format!(
+                "{field} must be a whole number from {least} to {most}, without quotes"
+            ))
+        })
+    }
+}

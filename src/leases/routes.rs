@@ -1,0 +1,107 @@
+//! `POST /leases`, `POST /leases/ID/keep` and `DELETE /leases/ID`. The caller checks who may ask.
+//!
+//! Each handler reads the clock first: the durations of its response count from there.
+
+use axum::extract::rejection::PathRejection;
+use axum::extract::{Path, Request, State};
+use axum::http::StatusCode;
+use axum::http::header::CACHE_CONTROL;
+use axum::response::{IntoResponse, Response};
+use axum::routing::{delete, post};
+use axum::{Json, Router};
+use quorate_host::clock;
+use quorate_proto::lease::{Promise, StopReason};
+use quorate_proto::{Term, whole_ms};
+use serde::Serialize;
+
+use super::broker::Leases;
+use super::held::LeaseId;
+use super::refusal::Refusal;
+use super::request::Fields;
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Granted<'a> {
+    id: String,
+    name: &'a str,
+    slot: usize,
+    term: Term,
+    ttl_ms: u64,
+    #[serde(flatten)]
+    times: Times,
+}
+
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct Times {
+    stop_in_ms: u64,
+    ends_in_ms: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<&'static str>,
+}
+
+/// An id that cannot be read is that of no lease.
+type IdInPath = Result<Path<String>, PathRejection>;
+
+impl From<Promise> for Times {
+    fn from(Promise { stop_in, ends_in, reason }: Promise) -> Self {
+        Self {
+            stop_in_ms: whole_ms(stop_in),
+            ends_in_ms: whole_ms(ends_in),
+            reason: reason.map(StopReason::word),
+        }
+    }
+}
+
+pub(super) fn router(leases: Leases) -> Router {
+    let other_method = async || {
+        let sentence = "use POST /leases, POST /leases/ID/keep or DELETE /leases/ID";
+        Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", sentence)
+    };
+    Router::new()
+        .route("/leases", post(take).fallback(other_method))
+        .route("/leases/{id}/keep", post(keep).fallback(other_method))
+        .route("/leases/{id}", delete(release).fallback(other_method))
+        .with_state(leases)
+}
+
+async fn take(State(leases): State<Leases>, request: Request) -> Result<Response, Refusal> {
+    let received = clock::now().at;
+    let wanted = Fields::read(request).await?.wanted()?;
+    let (held, promise) = leases.take(wanted, received).await?.deliver();
+    Ok(json(Granted {
+        id: held.id.reveal(),
+        name: &held.name,
+        slot: held.slot,
+        term: held.term,
+        ttl_ms: whole_ms(held.ttl),
+        times: promise.into(),
+    }))
+}
+
+async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> Result<Response, Refusal> {
+    let received = clock::now().at;
+    let patience = Fields::read(request).await?.patience()?;
+    let over = || {
+        let sentence = "this lease is over, or was not granted by this run of the agent: stop the work";
+        Refusal::new(StatusCode::GONE, "over", sentence)
+    };
+    let held = parse(id).and_then(|id| leases.find(id)).ok_or_else(over)?;
+    Ok(json(Times::from(held.keep(received, patience).await.ok_or_else(over)?)))
+}
+
+async fn release(State(leases): State<Leases>, id: IdInPath) -> StatusCode {
+    if let Some(held) = parse(id).and_then(|id| leases.find(id)) {
+        held.delete();
+        held.released().await;
+    }
+    StatusCode::NO_CONTENT
+}
+
+fn parse(id: IdInPath) -> Option<LeaseId> {
+    LeaseId::parse(&id.ok()?)
+}
+
+fn json(body: impl Serialize) -> Response {
+    ([(CACHE_CONTROL, "no-store")], Json(body)).into_response()
+}

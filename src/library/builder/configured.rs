@@ -1,0 +1,70 @@
+//! Candidates of `quorate agent`. Their settings come from a configuration, which has more of them than the builder.
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::Timing;
+use quorate_runtime::{ElectionSettings, Margins, MetricsSink};
+
+pub(in crate::library) struct Configured {
+    pub(in crate::library) settings: ElectionSettings,
+    /// Receives the events of locks.
+    pub(in crate::library) lock_sink: Arc<dyn MetricsSink>,
+}
+
+impl Configured {
+    /// The settings for a name. `timing` and `margins` apply if their ttl is not the configured one.
+    pub(super) fn settings_of(
+        &self,
+        name: String,
+        timing: Timing,
+        margins: Margins,
+        is_lock: bool,
+    ) -> ElectionSettings {
+        let mut settings =
+            ElectionSettings { is_lock, drain_timeout: Duration::ZERO, ..self.settings.clone() };
+        let info = &mut settings.candidate_info;
+        info.election = name;
+        if timing.ttl != info.ttl {
+            (info.ttl, info.margins) = (timing.ttl, margins);
+            // The voters are as far away as for any ttl.
+            let voter_timeout = settings.timing.voter_timeout.min(timing.ttl / 10).max(timing.voter_timeout);
+            settings.timing = Timing { voter_timeout, ..timing };
+        }
+        settings
+    }
+}
+
+impl fmt::Debug for Configured {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.settings.fmt(f)
+    }
+}
+
+#[cfg(feature = "cli")]
+impl super::ElectionBuilder {
+    pub(in crate::library) fn configured(
+        configured: Configured,
+        preference: quorate_runtime::Preference,
+    ) -> Self {
+        Self { preference, configured: Some(Arc::new(configured)), ..Self::new(String::new()) }
+    }
+
+    /// As [`start`](Self::start), and returns the election's entry for another directory.
+    pub(in crate::library) fn start_listed(
+        self,
+        voters: &crate::Voters,
+        sink: Arc<dyn MetricsSink>,
+    ) -> Result<(crate::Election, Arc<quorate_runtime::ElectionEntry>), crate::Error> {
+        let settings = self.settings(voters, &self.election, false)?;
+        let voter_timeout = settings.timing.voter_timeout;
+        let (joined, entry) = voters
+            .node(&self.key_prefix)
+            .join_listed(settings, self.preference, sink)
+            .map_err(|error| crate::Error::of_election(&error))?;
+        let (election, run) = crate::Election::new(joined, voter_timeout);
+        tokio::spawn(run);
+        Ok((election, entry))
+    }
+}

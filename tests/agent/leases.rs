@@ -1,0 +1,109 @@
+//! `quorate agent` and its clients, on real servers. No two clients believe that they hold a name, and terms grow.
+
+mod faults;
+mod locks;
+mod operators;
+mod requests;
+mod socket;
+
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use quorate_proto::Moment;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use quorate_testkit::lease_client::{Client, Lease, Response};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+/// For tests that wait for a lease to end.
+const SHORT_TTL: Duration = Duration::from_secs(3);
+/// For all others: no lease lapses on a busy machine.
+const TTL: Duration = Duration::from_secs(30);
+
+/// An agent with a socket in a directory of its own.
+struct Host {
+    agent: Agent,
+    client: Client,
+    directory: TempDir,
+}
+
+/// A client that waits for a lease.
+struct Rival(JoinHandle<Response>, Client);
+
+fn campaign() -> Value {
+    json!({ "name": "orders" })
+}
+
+fn lock() -> Value {
+    json!({ "name": "orders", "waitMs": 50_000 })
+}
+
+fn socket_in(directory: &TempDir) -> PathBuf {
+    directory.path().join("agent.sock")
+}
+
+fn on_socket(launch: Launch, socket: &Path) -> Launch {
+    launch.flag("--socket", socket.to_str().unwrap())
+}
+
+impl Host {
+    fn new(identity: &str, voters: &Voters, ttl: Duration) -> Self {
+        Self::of(Launch::agent(identity, voters.urls(), ttl))
+    }
+
+    fn of(launch: Launch) -> Self {
+        Self::at(launch, TempDir::new().unwrap())
+    }
+
+    fn at(launch: Launch, directory: TempDir) -> Self {
+        let socket = socket_in(&directory);
+        Self { agent: on_socket(launch, &socket).start(), client: Client::Socket(socket), directory }
+    }
+
+    fn waiting(&self) -> u64 {
+        self.count("quorate_leases_waiting", "")
+    }
+
+    /// The sum of a family over both kinds, with these further labels.
+    fn count(&self, family: &str, labels: &str) -> u64 {
+        let of = |kind| self.agent.metric(&format!("{family}{{kind=\"{kind}\",{labels}}}"));
+        (of("lock") + of("campaign")).to_string().parse().unwrap()
+    }
+
+    fn failures(&self, reason: &str) -> u64 {
+        self.count("quorate_lease_failures_total", &format!("reason=\"{reason}\""))
+    }
+
+    /// Returns when the agent has the request.
+    fn rival(&self, wanted: &Value) -> Rival {
+        let (before, pending) = (self.waiting(), self.client.request(wanted));
+        let rival = Rival(thread::spawn(move || pending.response().unwrap()), self.client.clone());
+        eventually("the request waits", || self.waiting() > before || rival.0.is_finished());
+        rival
+    }
+}
+
+impl Deref for Host {
+    type Target = Client;
+
+    fn deref(&self) -> &Client {
+        &self.client
+    }
+}
+
+impl Rival {
+    fn response(self) -> Response {
+        self.0.join().unwrap()
+    }
+
+    /// Checks that it gets the name with a larger term, and not before the work of that term has `ended`.
+    #[track_caller]
+    fn follows(self, term: u64, ended: Moment) -> Option<Lease> {
+        let (client, granted) = (self.1.clone(), self.response());
+        assert!(granted.body["term"].as_u64() > Some(term), "{}", granted.text);
+        assert!(ended.is_before(granted.arrived), "{:?} too early", ended.leader_elapsed(granted.arrived));
+        client.begin(granted)
+    }
+}

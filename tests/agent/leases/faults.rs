@@ -1,0 +1,119 @@
+//! An agent, a client or the voters fail. The next client gets the name only after the end that the first one believes in.
+
+use nix::sys::signal::Signal;
+use quorate_host::clock;
+use quorate_testkit::lease_client::Pending;
+
+use super::*;
+
+#[test]
+fn a_hung_agent_promises_nothing_more_when_it_wakes_up() {
+    let voters = Voters::experienced(3, SHORT_TTL);
+    let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
+    let rival_of = |name: &str| b.rival(&json!({ "name": name }));
+    let mut leases =
+        [campaign(), json!({ "name": "invoice", "waitMs": 50_000 })].map(|wanted| a.take(&wanted));
+    let rivals = ["orders", "invoice"].map(rival_of);
+    for lease in &mut leases {
+        lease.keep(SHORT_TTL);
+    }
+    a.agent.signal(Signal::SIGSTOP);
+    let keeps = leases.each_ref().map(|lease| lease.send_keep(Duration::ZERO).unwrap());
+    let granted = rivals.map(Rival::response);
+    a.agent.signal(Signal::SIGCONT);
+    for ((mut lease, keep), granted) in leases.into_iter().zip(keeps).zip(granted) {
+        lease.kept(&keep.response().unwrap());
+        assert!(lease.times.has_ended(granted.arrived) && granted.body["term"].as_u64() > Some(lease.term));
+        assert_eq!(lease.keep(Duration::ZERO).refusal(), (410, "over"));
+    }
+}
+
+#[test]
+fn a_restarted_agent_waits_for_the_clients_of_the_killed_one() {
+    let voters = Voters::experienced(3, SHORT_TTL);
+    let Host { agent, client, directory } = Host::new("a", &voters, SHORT_TTL);
+    let wanted = [campaign(), json!({ "name": "invoice", "waitMs": 50_000 })];
+    let mut leases = wanted.each_ref().map(|wanted| client.take(wanted));
+    for lease in &mut leases {
+        lease.keep(SHORT_TTL);
+    }
+    agent.crash();
+    // The same identity, host and socket, whose file is still there.
+    let again = Host::at(Launch::agent("a", voters.urls(), SHORT_TTL), directory);
+    let rivals = wanted.each_ref().map(|wanted| again.rival(wanted));
+    for lease in &mut leases {
+        assert_eq!(lease.keep(Duration::ZERO).refusal(), (410, "over"));
+    }
+    for (lease, rival) in leases.into_iter().zip(rivals) {
+        rival.follows(lease.term, lease.times.ends_at());
+    }
+}
+
+#[test]
+fn a_frozen_client_loses_its_lease_at_the_promised_end_and_a_late_response_does_not_help() {
+    let voters = Voters::experienced(3, SHORT_TTL);
+    let a = Host::new("a", &voters, SHORT_TTL);
+    let mut lease = a.take(&campaign());
+    let rival = a.rival(&campaign());
+    // It freezes before it reads the response.
+    let keep = lease.send_keep(SHORT_TTL).unwrap();
+    let granted = rival.response();
+    let (late, mut punctual) = (keep.response().unwrap(), lease.clone());
+    lease.kept(&late);
+    assert!(!lease.may_work() && granted.body["term"].as_u64() > Some(lease.term));
+    let promised = late.sent.plus(Duration::from_millis(late.body["endsInMs"].as_u64().unwrap_or(0)));
+    assert!(promised.is_before(granted.arrived) && punctual.times.has_ended(granted.arrived));
+    assert_eq!(punctual.keep(Duration::ZERO).refusal(), (410, "over"));
+    assert!(a.failures("expired") + a.failures("lost") > 0);
+}
+
+#[test]
+fn a_client_that_drains_for_ever_loses_its_lease_after_the_drain_timeout() {
+    let voters = Voters::experienced(3, SHORT_TTL);
+    let launch =
+        Launch::agent("a", voters.urls(), SHORT_TTL).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1s");
+    let a = Host::of(launch);
+    let mut lease = a.take(&lock());
+    let rival = a.rival(&lock());
+    // Too slow for the promised stop.
+    let stop = lease.granted.arrived.plus(SHORT_TTL.mul_f64(0.7));
+    thread::sleep(stop.leader_elapsed(clock::now().at));
+    eventually("the lease is over", || {
+        let kept = lease.keep(SHORT_TTL);
+        assert!(kept.code == 410 || kept.body["stopInMs"] == 0 && lease.reason.is_some(), "{}", kept.text);
+        kept.code == 410
+    });
+    rival.follows(lease.term, lease.times.ends_at());
+}
+
+#[test]
+fn without_a_majority_of_voters_the_client_is_stopped_and_none_is_granted() {
+    let voters = Voters::experienced(3, SHORT_TTL);
+    let [a, b] = ["a", "b"].map(|identity| Host::new(identity, &voters, SHORT_TTL));
+    let mut lease = a.take(&campaign());
+    let rival = b.rival(&campaign());
+    voters.stop(0..2);
+    while lease.keep(SHORT_TTL).code == 200 && lease.reason.is_none() {}
+    assert!(!lease.may_work());
+    assert_eq!(a.try_take(&json!({ "name": "other", "waitMs": 500 })).code, 409);
+    voters.resume(0..2);
+    rival.follows(lease.term, lease.times.ends_at());
+    eventually("the loss is counted", || a.failures("lost") == 1);
+}
+
+/// The voters grant the name again at once, so only the agent keeps the two clients apart.
+#[test]
+fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
+    let ttl = Duration::from_secs(5);
+    let voters = Voters::experienced(3, ttl);
+    let a = Host::new("a", &voters, ttl);
+    let mut lease = a.take(&lock());
+    for server in &voters.servers {
+        assert_eq!(server.command(&["FLUSHALL"]).unwrap(), "OK");
+    }
+    voters.educate(ttl);
+    let pending: Pending = a.request(&lock());
+    let rival = Rival(thread::spawn(move || pending.response().unwrap()), a.client.clone());
+    while lease.keep(ttl).code == 200 && lease.reason.is_none() {}
+    rival.follows(0, lease.times.ends_at());
+}

@@ -1,0 +1,120 @@
+//! Requests that are wrong, too many, or from somebody who may not ask.
+
+use std::fs;
+
+use quorate_testkit::candidate::NOWHERE;
+use quorate_testkit::lease_client::JSON;
+
+use super::*;
+
+/// Its requests wait for ever.
+fn without_voters() -> Launch {
+    Launch::agent("a", NOWHERE, TTL)
+}
+
+#[test]
+fn a_wrong_request_is_told_what_is_wrong() {
+    let a = Host::of(without_voters());
+    let (long, deep) = (json!({ "name": "x".repeat(201) }).to_string(), "[".repeat(4000));
+    let bodies: [(&[u8], &str); 16] = [
+        (b"", "name must be given"),
+        (b"{", "must be JSON"),
+        (b"{\"name\": \"\xff\"}", "UTF-8"),
+        (deep.as_bytes(), "must be JSON"),
+        (br#"["orders"]"#, "a JSON object"),
+        (br#"{"name": 7}"#, "as text"),
+        (br#"{"name": ""}"#, "name must"),
+        (br#"{"name": "a\nb"}"#, "name must"),
+        (long.as_bytes(), "200"),
+        (br#"{"name": "a", "wait": 5}"#, "\"wait\" is unknown: use name, waitMs"),
+        (br#"{"name": "a", "waitMs": -1}"#, "waitMs must be a whole number from 0"),
+        (br#"{"name": "a", "waitMs": "5"}"#, "without quotes"),
+        (br#"{"name": "a", "waitMs": 1e300}"#, "waitMs must"),
+        (br#"{"name": "a", "ttlMs": 10}"#, "ttlMs must be a whole number from 1000 to 600000"),
+        (br#"{"name": "a", "limit": 65}"#, "limit must be a whole number from 1 to 64"),
+        (br#"{"name": "a", "onlyIfFree": 1}"#, "true or false"),
+    ];
+    for (body, words) in bodies {
+        let refused = a.ask("POST", "/leases", &[JSON], body);
+        assert_eq!(refused.refusal(), (400, "bad-request"), "{words}");
+        assert!(refused.body["error"].as_str().unwrap().contains(words), "{}", refused.text);
+    }
+    let one_try = "\u{feff}{\"name\": \"a\", \"waitMs\": 0}\r\n".as_bytes();
+    let typed = |kind| a.ask("POST", "/leases", &[kind], one_try);
+    assert_eq!(typed("content-type: Application/JSON; charset=utf-8").refusal(), (409, "voters-missing"));
+    assert_eq!(typed("Content-Type: text/plain").refusal(), (415, "unsupported-media-type"));
+    assert_eq!(a.ask("POST", "/leases", &[JSON], &[b' '; 4097]).refusal(), (413, "too-large"));
+    assert_eq!(a.ask("GET", "/leases", &[], b"").refusal(), (405, "method-not-allowed"));
+    assert_eq!(a.ask("POST", "/leases/%ff/keep", &[], b"").refusal(), (410, "over"));
+    assert_eq!(a.ask("POST", "/leases/0/keep", &[JSON], br#"{"ttlMs": 1}"#).refusal(), (400, "bad-request"));
+    assert_eq!((a.agent.code("/healthz"), a.agent.code("/readyz")), (200, 503));
+}
+
+#[test]
+fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
+    let voters = Voters::experienced(3, TTL);
+    let a =
+        Host::of(Launch::agent("a", voters.urls(), TTL).flag("--max-leases", "3").flag("--max-waiting", "1"));
+    eventually("it is ready without an election", || a.agent.code("/readyz") == 200);
+    eventually("it shows the voters", || a.agent.metric(r#"quorate_voter_up{voter="a"}"#) > 0.0);
+    let named = |name| json!({ "name": name, "waitMs": 20_000 });
+    let mut lease = a.take(&lock());
+    let rival = a.rival(&lock());
+    let refused = a.try_take(&named("second"));
+    assert!(refused.refusal() == (429, "too-many-waiting") && refused.head.contains("retry-after: 1"));
+    assert_eq!(lease.keep(Duration::ZERO).code, 200);
+    let _held = (rival.follows(lease.term, lease.delete()), a.take(&named("second")));
+    let third = a.take(&named("third"));
+    assert_eq!(a.try_take(&named("fourth")).refusal(), (429, "too-many-leases"));
+    third.delete();
+    a.take(&named("fourth"));
+}
+
+#[test]
+fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
+    let directory = TempDir::new().unwrap();
+    let file = directory.path().join("token");
+    fs::write(&file, "sesame\n").unwrap();
+    let a = Host::of(without_voters().environment("QUORATE_HTTP_RESIGN_TOKEN_FILE", file.to_str().unwrap()));
+    let (port, token) = (Client::Tcp(a.agent.address), "Authorization: Bearer sesame");
+    let cases: [(&Client, &[&str], bool); 11] = [
+        (&a, &["Host: quorate"], true),
+        (&a, &["Origin: http://localhost"], false),
+        (&port, &[], true),
+        (&port, &["Host: 127.0.0.1:9797"], true),
+        (&port, &["Host: rebound.example:9797"], false),
+        (&port, &["Host: agent.example:9797", token], true),
+        (&port, &["Origin: http://localhost:9797", token], false),
+        (&port, &["Sec-Fetch-Site: cross-site"], false),
+        (&port, &["X-Forwarded-For: 192.0.2.1"], false),
+        (&port, &["X-Forwarded-For: 192.0.2.1", token], true),
+        (&port, &["Authorization: Bearer other"], false),
+    ];
+    for (client, headers, may) in cases {
+        for (method, path, code) in
+            [("POST", "/leases", 400), ("POST", "/leases/0/keep", 410), ("DELETE", "/leases/0", 204)]
+        {
+            let response = client.ask(method, path, headers, b"");
+            assert_eq!(response.code, if may { code } else { 403 }, "{path} {headers:?}: {}", response.text);
+        }
+    }
+    let preflight = port.ask("OPTIONS", "/leases", &["Origin: http://page.example"], b"");
+    assert!(preflight.refusal() == (403, "forbidden") && !preflight.head.contains("access-control"));
+}
+
+#[test]
+fn the_documented_series_of_leases_are_those_that_an_agent_exports() {
+    let (page, metrics) =
+        (include_str!("../../../docs/metrics.md"), Host::of(without_voters()).agent.ask("/metrics").1);
+    let families = metrics.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split_once(' '));
+    let families: Vec<_> = families.filter(|(name, _)| name.starts_with("quorate_lease")).collect();
+    let rows: Vec<_> = page.lines().filter(|line| line.starts_with("| `quorate_lease")).collect();
+    assert_eq!((families.len(), rows.len()), (5, 5));
+    for (name, meaning) in families {
+        assert!(rows.iter().any(|row| row.contains(name) && row.contains(meaning)), "{name}");
+    }
+    let failures = metrics.lines().filter(|line| line.starts_with("quorate_lease_failures_total"));
+    for reason in failures.map(|line| line.rsplit('"').nth(1).unwrap()) {
+        assert!(rows.concat().contains(reason), "{reason}");
+    }
+}

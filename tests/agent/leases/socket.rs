@@ -1,0 +1,47 @@
+//! The file of the Unix socket.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt;
+
+use nix::sys::signal::Signal;
+use quorate_testkit::candidate::NOWHERE;
+
+use super::*;
+
+fn launch() -> Launch {
+    Launch::agent("a", NOWHERE, TTL)
+}
+
+#[test]
+fn the_socket_has_its_mode_whatever_the_umask() {
+    for (umask, launch, mode) in
+        [("0", launch(), 0o600), ("077", launch().flag("--socket-mode", "0660"), 0o660)]
+    {
+        let a = Host::of(launch.under("sh", &["-c", &format!("umask {umask} && exec \"$0\" \"$@\"")]));
+        assert_eq!(fs::metadata(socket_in(&a.directory)).unwrap().permissions().mode() & 0o777, mode);
+    }
+}
+
+#[test]
+fn neither_the_socket_of_a_hung_agent_nor_another_file_is_replaced() {
+    let a = Host::of(launch());
+    let (socket, file) = (socket_in(&a.directory), a.directory.path().join("notes"));
+    a.agent.signal(Signal::SIGSTOP);
+    assert!(on_socket(launch(), &socket).refused(1).contains("another process listens"));
+    a.agent.signal(Signal::SIGCONT);
+    assert_eq!(a.ask("GET", "/healthz", &[], b"").code, 200);
+    fs::write(&file, "kept").unwrap();
+    assert!(on_socket(launch(), &file).refused(1).contains("is not a socket"));
+    assert_eq!(fs::read_to_string(&file).unwrap(), "kept");
+    assert!(on_socket(launch(), &file.join("agent.sock")).refused(1).contains("cannot be bound"));
+    assert!(on_socket(launch(), &file.join("x".repeat(100))).refused(64).contains("at most 100 bytes"));
+}
+
+#[test]
+fn an_agent_that_ends_leaves_the_socket_of_its_successor() {
+    let Host { agent, directory, .. } = Host::of(launch());
+    fs::remove_file(socket_in(&directory)).unwrap();
+    let next = Host::at(launch(), directory);
+    assert_eq!(agent.end().0, Some(0));
+    assert_eq!(next.ask("GET", "/healthz", &[], b"").code, 200);
+}
