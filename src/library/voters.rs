@@ -35,7 +35,8 @@ pub struct Voters {
 
 impl Voters {
     /// Voters by name and URL: `redis://host:port`, `rediss://host:port` or `unix:///path`, each with
-    /// `user:password@`, a database and the options of redis-py if needed, percent-encoded.
+    /// `user:password@`, a database and the options of redis-py if needed, percent-encoded. A primary under Sentinel is
+    /// `redis+sentinel://s1:26379,s2:26379,s3:26379/NAME`, a cluster `redis+cluster://n1:6379,n2:6379,n3:6379`.
     ///
     /// There must be three, five, seven or nine. Their names are written into the voters' records and must be the same
     /// at all candidates. A voter keeps its name for good.
@@ -139,7 +140,7 @@ impl VotersBuilder {
         self
     }
 
-    /// A file with the password, read again at every connection.
+    /// A file with the password. When it changes, open connections log in again.
     pub fn password_file(mut self, file: impl Into<PathBuf>) -> Self {
         self.credentials.password = Some(PasswordSource::File(file.into()));
         self
@@ -148,6 +149,24 @@ impl VotersBuilder {
     /// A file with the previous password, which is tried if the present one is refused: for the rotation of passwords.
     pub fn previous_password_file(mut self, file: impl Into<PathBuf>) -> Self {
         self.credentials.previous_password_file = Some(file.into());
+        self
+    }
+
+    /// The ACL user at the Sentinels; their default user unless given.
+    pub fn sentinel_username(mut self, name: impl Into<String>) -> Self {
+        self.credentials.sentinel_username = Some(name.into());
+        self
+    }
+
+    /// The password of the Sentinels, which never get that of the servers.
+    pub fn sentinel_password(mut self, password: impl Into<String>) -> Self {
+        self.credentials.sentinel_password = Some(PasswordSource::Literal(Secret::new(password)));
+        self
+    }
+
+    /// A file with the password of the Sentinels. It may change while the program runs.
+    pub fn sentinel_password_file(mut self, file: impl Into<PathBuf>) -> Self {
+        self.credentials.sentinel_password = Some(PasswordSource::File(file.into()));
         self
     }
 
@@ -226,6 +245,9 @@ impl VotersBuilder {
         if let Some(PasswordSource::File(file)) = &self.credentials.password {
             files::read_password(file).map_err(|error| unreadable("password_file", file, error))?;
         }
+        if let Some(PasswordSource::File(file)) = &self.credentials.sentinel_password {
+            files::read_password(file).map_err(|error| unreadable("sentinel_password_file", file, error))?;
+        }
         if let Some(file) = &self.tls.ca_file {
             files::read_certificates(file).map_err(|error| unreadable("ca_file", file, error))?;
         }
@@ -247,7 +269,9 @@ impl VotersBuilder {
         endpoint.add_tls(&self.tls).map_err(|error| Error::url(name, error))?;
         let refuse =
             |rule: &str, remedy: &str| Err(Error::setting(format!("the URL of voter {name}"), rule, remedy));
-        let Credentials { username, password, previous_password_file: _ } = from_url;
+        let mut common = self.credentials.clone();
+        common.add_for_sentinels(&from_url).map_err(|error| Error::url(name, error))?;
+        let Credentials { username, password, .. } = from_url;
         if username.is_some() && self.credentials.username.is_some() {
             return refuse("has a username, and one is given for all voters", "remove one of the two");
         }
@@ -257,7 +281,7 @@ impl VotersBuilder {
         let credentials = Credentials {
             username: username.or_else(|| self.credentials.username.clone()),
             password: password.or_else(|| self.credentials.password.clone()),
-            previous_password_file: self.credentials.previous_password_file.clone(),
+            ..common
         };
         if credentials.username.is_some() && credentials.password.is_none() {
             return Err(Error::setting(

@@ -21,7 +21,9 @@ pub(super) fn credentials_or(own: Credentials, common: &Credentials) -> Credenti
         None => (common.password.clone(), common.previous_password_file.clone()),
     };
     let username = own.username.or_else(|| common.username.clone());
-    Credentials { username, password, previous_password_file }
+    let sentinel_username = own.sentinel_username.or_else(|| common.sentinel_username.clone());
+    let sentinel_password = own.sentinel_password.or_else(|| common.sentinel_password.clone());
+    Credentials { username, password, previous_password_file, sentinel_username, sentinel_password }
 }
 
 /// A voter's own TLS settings, completed by the common ones.
@@ -56,29 +58,25 @@ impl AuthSection<'_> {
     }
 
     /// The password that is given here, by a file or a variable; of two sources the later one.
-    fn password(&self) -> Result<Option<PasswordSource>, Problem> {
-        let (file, variable) = (self.entry("auth.passwordFile"), self.entry("auth.passwordEnv"));
-        match (file, variable) {
+    fn password(&self, keys: [&str; 2]) -> Result<Option<PasswordSource>, Problem> {
+        let [file_key, variable_key] = keys;
+        let in_file = |file| {
+            let path = self.password_file(file_key, file, files::read_password)?;
+            Ok(Some(PasswordSource::File(path)))
+        };
+        match (self.entry(file_key), self.entry(variable_key)) {
             (None, None) => Ok(None),
-            (Some(file), Some(variable)) if file.origin.is_stronger_than(&variable.origin) => {
-                self.password_in_file(file)
-            }
+            (Some(file), Some(variable)) if file.origin.is_stronger_than(&variable.origin) => in_file(file),
             (Some(file), Some(variable)) if variable.origin.is_stronger_than(&file.origin) => {
-                self.password_in_variable(variable)
+                self.password_in_variable(keys, variable)
             }
             (Some(file), Some(_)) => {
-                let rule = "cannot be combined with auth.passwordEnv";
-                Err(Problem::new(self.name("auth.passwordFile"), rule, "keep one of the two")
-                    .at(&file.origin))
+                let rule = format!("cannot be combined with {variable_key}");
+                Err(Problem::new(self.name(file_key), rule, "keep one of the two").at(&file.origin))
             }
-            (Some(file), None) => self.password_in_file(file),
-            (None, Some(variable)) => self.password_in_variable(variable),
+            (Some(file), None) => in_file(file),
+            (None, Some(variable)) => self.password_in_variable(keys, variable),
         }
-    }
-
-    fn password_in_file(&self, entry: &SourcedValue) -> Result<Option<PasswordSource>, Problem> {
-        let path = self.password_file("auth.passwordFile", entry, files::read_password)?;
-        Ok(Some(PasswordSource::File(path)))
     }
 
     fn password_file<T>(
@@ -92,9 +90,12 @@ impl AuthSection<'_> {
         checked.map_err(|problem| if entry.value.contains('/') { problem } else { problem.without_value() })
     }
 
-    fn password_in_variable(&self, entry: &SourcedValue) -> Result<Option<PasswordSource>, Problem> {
-        let problem =
-            |rule, remedy| Problem::new(self.name("auth.passwordEnv"), rule, remedy).at(&entry.origin);
+    fn password_in_variable(
+        &self,
+        [file_key, key]: [&str; 2],
+        entry: &SourcedValue,
+    ) -> Result<Option<PasswordSource>, Problem> {
+        let problem = |rule, remedy: &str| Problem::new(self.name(key), rule, remedy).at(&entry.origin);
         let is_name = |c: char| c.is_ascii_uppercase() || c.is_ascii_digit() || c == '_';
         if !entry.value.chars().all(is_name) {
             // Not repeated: it may be the password itself.
@@ -103,13 +104,15 @@ impl AuthSection<'_> {
         }
         match self.environment.text(&entry.value) {
             Some(_) => Ok(Some(PasswordSource::Env(entry.value.clone()))),
-            None => Err(problem("names a variable that is not set", "set it, or use auth.passwordFile")
+            None => Err(problem("names a variable that is not set", &format!("set it, or use {file_key}"))
                 .with_value(&entry.value)),
         }
     }
 
     pub(super) fn auth(&self, problems: &mut Problems) -> Option<Credentials> {
-        let password = problems.note(self.password());
+        let password = problems.note(self.password(["auth.passwordFile", "auth.passwordEnv"]));
+        let sentinel_password =
+            problems.note(self.password(["auth.sentinelPasswordFile", "auth.sentinelPasswordEnv"]));
         let previous = self.entry("auth.previousPasswordFile");
         // Empty before the first rotation, and after the old password was revoked.
         let may_be_empty = |path: &Path| match files::read_password(path) {
@@ -120,15 +123,18 @@ impl AuthSection<'_> {
             .map(|entry| self.password_file("auth.previousPasswordFile", entry, may_be_empty))
             .transpose();
         let previous = problems.note(previous);
-        let username = problems.note(self.text(
-            "auth.username",
-            |name| !name.contains(char::is_whitespace),
-            [
-                "must not contain blanks or line ends, because no user of Redis has any",
-                "write the name alone",
-            ],
-        ))?;
-        let auth = Credentials { username, password: password?, previous_password_file: previous? };
+        let [username, sentinel_username] = ["auth.username", "auth.sentinelUsername"].map(|key| {
+            let rule = "must not contain blanks or line ends, because no user of Redis has any";
+            let is_name = |name: &str| !name.contains(char::is_whitespace);
+            problems.note(self.text(key, is_name, [rule, "write the name alone"]))
+        });
+        let auth = Credentials {
+            username: username?,
+            password: password?,
+            previous_password_file: previous?,
+            sentinel_username: sentinel_username?,
+            sentinel_password: sentinel_password?,
+        };
         if let (Some(_), None) = (&auth.previous_password_file, &auth.password) {
             let remedy = "give auth.passwordFile or auth.passwordEnv too";
             let key = self.name("auth.previousPasswordFile");

@@ -89,7 +89,9 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
                 let rule = "has a comma after a password in a URL's query, and no URL after that";
                 problems.push(Problem::new(key.path, rule, "write a comma in a password as %2C").at(&origin));
             }
-            Some(text) if key.path == VOTERS => values.set_voters(on_one_line(text).split(','), &origin),
+            Some(text) if key.path == VOTERS => {
+                values.set_voters(entries(&on_one_line(text)).iter().map(String::as_str), &origin);
+            }
             Some(text) => values.set(key.path, text, origin),
             None => {
                 problems.push(Problem::new(key.path, "must be UTF-8", "write it in plain text").at(&origin));
@@ -99,10 +101,34 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
     environment.variables.keys().filter_map(|name| warning(&name.to_string_lossy())).collect()
 }
 
+/// The voters of a list. The commas between the hosts of Sentinels or a cluster separate none.
+fn entries(list: &str) -> Vec<String> {
+    let is_among_hosts = |entry: &str| {
+        entry.split_once("://").is_some_and(|(start, rest)| {
+            let start = start.to_ascii_lowercase();
+            (start.ends_with("sentinel") || start.ends_with("cluster")) && !rest.contains(['/', '?'])
+        })
+    };
+    let (mut entries, mut goes_on) = (Vec::<String>::new(), false);
+    for piece in list.split(',') {
+        match entries.last_mut() {
+            Some(last) if goes_on && !piece.trim().is_empty() && !piece.contains("://") => {
+                last.extend([",", piece.trim_start()]);
+                goes_on = !piece.contains(['/', '?']);
+            }
+            _ => {
+                goes_on = is_among_hosts(piece);
+                entries.push(piece.to_owned());
+            }
+        }
+    }
+    entries
+}
+
 /// Whether an entry of a list of voters may be the rest of a password, which the error about it would show.
 fn may_cut_a_password(list: &str) -> bool {
     let has_password = |entry: &str| entry.split_once('?').is_some_and(|(_, query)| query.contains("pass"));
-    let mut later = list.split(',').skip_while(|entry| !has_password(entry)).skip(1);
+    let mut later = entries(list).into_iter().skip_while(|entry| !has_password(entry)).skip(1);
     later.any(|entry| !entry.trim().is_empty() && !entry.contains("://"))
 }
 
@@ -145,6 +171,19 @@ fn on_one_line(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_hosts_of_sentinels_and_clusters_stay_together() {
+        let voters = [
+            "a=redis+sentinel://s1,s2:1,s3/main?sentinel_password=p",
+            "b=redis+cluster://n1,n2",
+            "c=redis://c",
+            "d",
+        ];
+        assert_eq!(entries(&voters.join(",")), voters);
+        assert!(!may_cut_a_password(&[voters[0], voters[1]].join(",")));
+        assert!(may_cut_a_password("a=redis+sentinel://s1,s2/main?sentinel_password=p,q"));
+    }
 
     #[test]
     fn what_kubernetes_and_exec_put_there_is_not_worth_a_warning() {

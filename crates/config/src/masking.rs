@@ -47,7 +47,9 @@ pub fn masked_url(text: &str) -> String {
 /// Whether what stands before the first `/`, `?` or `#` is a host, with a port or without.
 fn shows_an_address(rest: &str) -> bool {
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    authority.starts_with('[') || authority.split_once(':').is_none_or(|(_, port)| is_digits(port))
+    let is_host =
+        |host: &str| host.starts_with('[') || host.split_once(':').is_none_or(|(_, port)| is_digits(port));
+    authority.split(',').all(is_host)
 }
 
 fn is_digits(text: &str) -> bool {

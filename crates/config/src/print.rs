@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use quorate_redis::{Address, Credentials, MASK, PasswordSource, TlsSettings, VoterSettings};
+use quorate_redis::{Credentials, MASK, PasswordSource, TlsSettings, VoterSettings};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::Config;
@@ -78,27 +78,37 @@ pub(super) fn voters(voters: &[VoterSettings]) -> PrintedValue {
     PrintedValue::Voters(voters.iter().map(voter).collect())
 }
 
-fn voter(voter: &VoterSettings) -> Mapping {
-    let VoterSettings { name, endpoint, credentials } = voter;
-    let Credentials { username, password, previous_password_file } = credentials;
-    let (password_file, password_env, masked) = match password {
+/// The file, the variable or the mask that stands for a password.
+fn source(password: Option<&PasswordSource>) -> (Option<&Path>, Option<&String>, Option<&'static str>) {
+    match password {
         Some(PasswordSource::File(path)) => (Some(path), None, None),
         Some(PasswordSource::Env(name)) => (None, Some(name), None),
         Some(PasswordSource::Literal(_)) => (None, None, Some(MASK)),
         None => (None, None, None),
-    };
-    let none = TlsSettings::default();
-    let TlsSettings { ca_file, identity, server_name } = match &endpoint.address {
-        Address::Tls { tls, .. } => tls,
-        Address::Tcp { .. } | Address::Unix { .. } => &none,
-    };
+    }
+}
+
+fn voter(voter: &VoterSettings) -> Mapping {
+    let VoterSettings { name, endpoint, credentials } = voter;
+    let Credentials { username, password, previous_password_file, sentinel_username, sentinel_password } =
+        credentials;
+    let (password_file, password_env, masked) = source(password.as_ref());
+    let (sentinel_file, sentinel_env, sentinel_masked) = source(sentinel_password.as_ref());
+    let TlsSettings { ca_file, identity, server_name } = endpoint.address.tls().cloned().unwrap_or_default();
+    let mut url = endpoint.url(masked);
+    if let Some(mask) = sentinel_masked {
+        url = format!("{url}{}sentinel_password={mask}", if url.contains('?') { '&' } else { '?' });
+    }
     Mapping::new([
         ("name", Some(text(name))),
-        ("url", Some(text(endpoint.url(masked)))),
+        ("url", Some(text(url))),
         ("auth.username", username.as_ref().map(text)),
-        ("auth.passwordFile", password_file.map(|file| path(file))),
+        ("auth.passwordFile", password_file.map(path)),
         ("auth.passwordEnv", password_env.map(text)),
         ("auth.previousPasswordFile", previous_password_file.as_deref().map(path)),
+        ("auth.sentinelUsername", sentinel_username.as_ref().map(text)),
+        ("auth.sentinelPasswordFile", sentinel_file.map(path)),
+        ("auth.sentinelPasswordEnv", sentinel_env.map(text)),
         ("tls.caFile", ca_file.as_deref().map(path)),
         ("tls.certFile", identity.as_ref().map(|identity| path(&identity.cert_file))),
         ("tls.keyFile", identity.as_ref().map(|identity| path(&identity.key_file))),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_redis::{Address, Credentials, Endpoint, InvalidText, TlsSettings, VoterSettings, check_voter};
+use quorate_redis::{Credentials, Endpoint, InvalidText, TlsSettings, VoterSettings, check_voter};
 
 use super::credentials::{AuthSection, credentials_or, tls_or};
 use super::environment::Environment;
@@ -106,7 +106,7 @@ fn one(
     let (name, (mut endpoint, from_url), own_auth, own_tls) = (name?, parsed?, auth?, tls?);
     let joined = joined(from_url, own_auth, &common.auth, &label, &written.origin);
     let credentials = problems.note(joined)?;
-    if place.has("tls.") && !matches!(endpoint.address, Address::Tls { .. }) {
+    if place.has("tls.") && endpoint.address.tls().is_none() {
         let rule = "is given for a voter whose URL is not rediss://";
         let remedy = "write rediss:// in its URL, or remove its tls";
         problems.push(Problem::new(format!("{label}tls"), rule, remedy).at(&written.origin));
@@ -152,6 +152,9 @@ fn joined(
 ) -> Result<Credentials, Problem> {
     let mut auth = credentials_or(own, common);
     let refuse = |rule: &str, remedy: &str| Err(Problem::new(format!("{label}url"), rule, remedy).at(origin));
+    if let Err(InvalidText { rule, remedy }) = auth.add_for_sentinels(&from_url) {
+        return refuse(&rule, remedy);
+    }
     match (from_url.username, &auth.username) {
         (Some(_), Some(_)) => {
             return refuse("has a username, and auth has one too", "remove one of the two");
@@ -200,5 +203,5 @@ fn check_distinct(voters: &[(VoterSettings, &Origin)], problems: &mut Problems) 
 }
 
 fn is_tls(voter: &VoterSettings) -> bool {
-    matches!(voter.endpoint.address, Address::Tls { .. })
+    voter.endpoint.address.tls().is_some()
 }

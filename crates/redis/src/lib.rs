@@ -57,7 +57,7 @@ pub use self::queue::{QueuePlace, QueueVisit, Ticket};
 pub use self::scope::{DEFAULT_KEY_PREFIX, Scope};
 pub use self::secret::{MASK, Secret};
 pub use self::settings::{
-    Address, Credentials, Endpoint, PasswordSource, TlsIdentity, TlsSettings, VoterSettings,
+    Address, Credentials, Endpoint, Group, PasswordSource, TlsIdentity, TlsSettings, VoterSettings,
 };
 pub use self::shared_log::{Message, SharedLog};
 pub use self::subscriptions::Notification;

@@ -88,6 +88,12 @@ impl Address {
                 .unwrap_or_else(|_| path.components().collect())
                 .display()
                 .to_string(),
+            Self::Group(group) => {
+                let mut members: Vec<String> = group.members().map(|member| member.server()).collect();
+                members.sort_unstable();
+                let name = group.primary_name.as_ref().map_or_else(String::new, |name| format!("/{name}"));
+                members.join(",") + &name
+            }
         }
     }
 }

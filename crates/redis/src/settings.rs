@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use quorate_host::files;
 
 use super::error::{VoterError, VoterErrorKind};
+use super::naming::InvalidText;
 use super::reading::read;
 use super::secret::Secret;
 
@@ -61,6 +62,74 @@ pub enum Address {
         /// The absolute path of the socket.
         path: PathBuf,
     },
+    /// `redis+sentinel://` or `redis+cluster://`
+    Group(Box<Group>),
+}
+
+impl Address {
+    pub(super) fn network(host: &str, port: u16, tls: Option<&TlsSettings>) -> Self {
+        let host = host.to_owned();
+        match tls {
+            Some(tls) => Self::Tls { host, port, tls: tls.clone() },
+            None => Self::Tcp { host, port },
+        }
+    }
+
+    /// The settings for TLS, if any connection of this voter uses it.
+    #[must_use]
+    pub fn tls(&self) -> Option<&TlsSettings> {
+        match self {
+            Self::Tls { tls, .. } => Some(tls),
+            Self::Group(group) => (group.servers_use_tls || group.members_use_tls).then_some(&group.tls),
+            Self::Tcp { .. } | Self::Unix { .. } => None,
+        }
+    }
+}
+
+/// Sentinels or nodes of a cluster, which say where the voter's server is.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Group {
+    /// The name of the primary at the Sentinels; `None` for a cluster.
+    pub primary_name: Option<String>,
+    pub(super) members: Vec<(String, u16)>,
+    pub(super) members_use_tls: bool,
+    pub(super) servers_use_tls: bool,
+    pub(super) tls: TlsSettings,
+}
+
+impl Group {
+    /// The fewest nodes of a cluster that are witnesses. With fewer, the loss of one would silence the voter.
+    const FEWEST_WITNESS_NODES: usize = 3;
+
+    /// The Sentinels or nodes.
+    pub fn members(&self) -> impl Iterator<Item = Address> {
+        let tls = self.members_use_tls.then_some(&self.tls);
+        self.members.iter().map(move |(host, port)| Address::network(host, *port, tls))
+    }
+
+    /// Whether a response of the server counts only if a majority of the members names that server.
+    #[must_use]
+    pub fn has_witnesses(&self) -> bool {
+        self.primary_name.is_some() || self.members.len() >= Self::FEWEST_WITNESS_NODES
+    }
+
+    /// The address of a server that a member has named.
+    pub(super) fn server(&self, host: &str, port: u16) -> Address {
+        Address::network(host, port, self.servers_use_tls.then_some(&self.tls))
+    }
+
+    /// The cluster to which the server at this address belongs.
+    pub(super) fn of_node(address: &Address) -> Option<Self> {
+        let (Address::Tcp { host, port } | Address::Tls { host, port, .. }) = address else { return None };
+        let tls = address.tls();
+        Some(Self {
+            primary_name: None,
+            members: vec![(host.clone(), *port)],
+            members_use_tls: tls.is_some(),
+            servers_use_tls: tls.is_some(),
+            tls: tls.cloned().unwrap_or_default(),
+        })
+    }
 }
 
 /// User and password. If all fields are absent, the server's default user without a password.
@@ -72,6 +141,10 @@ pub struct Credentials {
     pub password: Option<PasswordSource>,
     /// The password to try when the first one is refused, for password rotation. The file may be absent.
     pub previous_password_file: Option<PathBuf>,
+    /// The ACL user at the Sentinels.
+    pub sentinel_username: Option<String>,
+    /// The password at the Sentinels. They never get that of the servers.
+    pub sentinel_password: Option<PasswordSource>,
 }
 
 /// The source of a password.
@@ -115,12 +188,43 @@ pub(super) struct Passwords {
 }
 
 impl Credentials {
+    /// Takes the Sentinels' user and password from a voter's URL.
+    ///
+    /// # Errors
+    ///
+    /// If one of them is given here, too, or there is a user without a password.
+    pub fn add_for_sentinels(&mut self, from_url: &Self) -> Result<(), InvalidText> {
+        let refuse = |rule: &str, remedy| Err(InvalidText { rule: rule.to_owned(), remedy });
+        if self.sentinel_username.is_some() && from_url.sentinel_username.is_some()
+            || self.sentinel_password.is_some() && from_url.sentinel_password.is_some()
+        {
+            let rule = "has a user or password for the Sentinels, and one is given next to it";
+            return refuse(rule, "remove one of the two");
+        }
+        self.sentinel_username = self.sentinel_username.take().or_else(|| from_url.sentinel_username.clone());
+        self.sentinel_password = self.sentinel_password.take().or_else(|| from_url.sentinel_password.clone());
+        if self.sentinel_username.is_some() && self.sentinel_password.is_none() {
+            let remedy =
+                "give auth.sentinelPasswordFile (sentinel_password_file), or ?sentinel_password= in the URL";
+            return refuse("has a user for the Sentinels, but no password", remedy);
+        }
+        Ok(())
+    }
+
+    pub(super) fn of_sentinels(&self) -> Self {
+        Self {
+            username: self.sentinel_username.clone(),
+            password: self.sentinel_password.clone(),
+            ..Self::default()
+        }
+    }
+
     /// Reads the passwords to try; if there are none, the login has no password. If the file can no longer be read, the
     /// `last` known password is used. The error is [`VoterErrorKind::Credentials`]; a missing previous password is
     /// none.
     pub(super) async fn passwords(&self, last: Option<Secret>) -> Result<Passwords, VoterError> {
         let mut unreadable = None;
-        let Self { username: _, password, previous_password_file } = self;
+        let Self { password, previous_password_file, .. } = self;
         let current = match password {
             None => None,
             Some(PasswordSource::Literal(secret)) => Some(secret.clone()),
@@ -147,7 +251,7 @@ impl Credentials {
     }
 }
 
-async fn secret_in(file: &Path) -> Result<Secret, VoterError> {
+pub(super) async fn secret_in(file: &Path) -> Result<Secret, VoterError> {
     read(file, files::read_password).await.map(Secret::new).map_err(no_password)
 }
 

@@ -145,6 +145,7 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
         Address::Unix { path } => {
             Box::new(UnixStream::connect(path).await.map_err(|error| VoterError::of_stream(&error))?)
         }
+        Address::Group(_) => return Err(VoterError::new(VoterErrorKind::Cluster)),
         Address::Tcp { host, port } => Box::new(route.connect(host, *port).await?),
         Address::Tls { host, port, tls } => {
             let config = tls::client_config(tls).await?;

@@ -3,6 +3,7 @@
 //! A URL may have a password, so no error repeats it. What is shown is an [`Endpoint`] or an [`Address`], which have
 //! none.
 
+mod group;
 mod query;
 
 use std::fmt;
@@ -32,7 +33,8 @@ fn complaint<T>(rule: &str, remedy: &'static str) -> Result<T, InvalidText> {
 impl Endpoint {
     /// Parses `redis://[user[:password]@]host[:port][/DB]`, the same with `rediss://`, or
     /// `unix://[user[:password]@]/path`, each with the options of redis-py in its query. `valkey://` and `valkeys://`
-    /// are other names for the first two. User, password, path and options are percent-encoded. No file is read.
+    /// are other names for the first two. With `+sentinel` or `+cluster` after the scheme there may be several hosts,
+    /// and Sentinels are followed by `/NAME`. User, password, path and options are percent-encoded. No file is read.
     ///
     /// # Errors
     ///
@@ -43,8 +45,18 @@ impl Endpoint {
         if text.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return complaint("must not contain blanks or control characters", "percent-encode them, as %20");
         }
+        group::parse(text).unwrap_or_else(|| Self::of_one_server(text))
+    }
+
+    fn of_one_server(text: &str) -> Result<(Self, Credentials), InvalidText> {
         let url = match Url::parse(&with_socket_host(text)) {
             Ok(url) => url,
+            Err(ParseError::InvalidPort) if group::lists_hosts(text) => {
+                return complaint(
+                    "names several hosts",
+                    "write redis+sentinel://HOSTS/NAME for Sentinels, redis+cluster://HOSTS for a cluster, or a voter for each host",
+                );
+            }
             Err(ParseError::InvalidPort) => {
                 return complaint(
                     "has a port that is none",
@@ -72,10 +84,11 @@ impl Endpoint {
             }
         };
         let options = Options::parse(url.query().unwrap_or_default(), is_tls)?;
+        options.refuse_those_of_sentinels()?;
         let (address, in_path) = if url.scheme() == "unix" {
             (socket(&url)?, None)
         } else {
-            network(&url, is_tls.then(|| options.tls()).transpose()?)?
+            network(&url, is_tls.then(|| options.tls()).transpose()?.as_ref())?
         };
         let database = either("db", in_path, options.get("db").map(database).transpose()?)?.unwrap_or(0);
         Ok((Self { address, database }, credentials(&url, &options)?))
@@ -88,7 +101,12 @@ impl Endpoint {
     ///
     /// If such a file cannot be used, or the settings name another one, because one of the two would be ignored.
     pub fn add_tls(&mut self, given: &TlsSettings) -> Result<(), InvalidText> {
-        let Address::Tls { tls, .. } = &mut self.address else { return Ok(()) };
+        let uses_tls = self.address.tls().is_some();
+        let tls = match &mut self.address {
+            Address::Tls { tls, .. } => tls,
+            Address::Group(group) if uses_tls => &mut group.tls,
+            _ => return Ok(()),
+        };
         let unusable = |option: &str, error: FileError| InvalidText {
             rule: format!("has a file in {option} that {error}"),
             remedy: "give a PEM file that this process may read",
@@ -119,6 +137,7 @@ impl Endpoint {
         let Self { address, database } = self;
         let user = password.map_or_else(String::new, |password| format!(":{password}@"));
         match (address, database) {
+            (Address::Group(group), _) => group.url(&user, *database),
             (Address::Unix { .. }, 0) => address.text(&user),
             (Address::Unix { .. }, number) => format!("{}?db={number}", address.text(&user)),
             (_, 0) => address.text(&user),
@@ -129,13 +148,17 @@ impl Endpoint {
 
 impl Address {
     fn text(&self, user: &str) -> String {
-        let bracketed = |host: &str| if host.contains(':') { format!("[{host}]") } else { host.to_owned() };
         match self {
+            Self::Group(group) => group.url(user, 0),
             Self::Tcp { host, port } => format!("redis://{user}{}:{port}", bracketed(host)),
             Self::Tls { host, port, tls: _ } => format!("rediss://{user}{}:{port}", bracketed(host)),
             Self::Unix { path } => format!("unix://{user}{}", path.display()),
         }
     }
+}
+
+fn bracketed(host: &str) -> String {
+    if host.contains(':') { format!("[{host}]") } else { host.to_owned() }
 }
 
 impl fmt::Display for Address {
@@ -159,7 +182,7 @@ fn with_socket_host(text: &str) -> String {
 }
 
 /// The address, and the database if the path names one.
-fn network(url: &Url, tls: Option<TlsSettings>) -> Result<(Address, Option<u32>), InvalidText> {
+fn network(url: &Url, tls: Option<&TlsSettings>) -> Result<(Address, Option<u32>), InvalidText> {
     let host = match url.host() {
         Some(Host::Domain(name)) if !name.is_empty() => plain_host(name)?,
         Some(Host::Ipv4(ip)) => ip.to_string(),
@@ -174,25 +197,24 @@ fn network(url: &Url, tls: Option<TlsSettings>) -> Result<(Address, Option<u32>)
         "" => None,
         number => Some(database(number)?),
     };
-    let address = match tls {
-        Some(tls) => Address::Tls { host, port, tls },
-        None => Address::Tcp { host, port },
-    };
-    Ok((address, database))
+    Ok((Address::network(&host, port, tls), database))
 }
 
 fn credentials(url: &Url, options: &Options) -> Result<Credentials, InvalidText> {
     let one = |name, before| either(name, decoded(before)?, options.get(name).map(str::to_owned));
     let username = one("username", url.username())?;
-    let password = one("password", url.password().unwrap_or_default())?;
+    let password = literal(one("password", url.password().unwrap_or_default())?)?;
+    Ok(Credentials { username, password, ..Credentials::default() })
+}
+
+fn literal(password: Option<String>) -> Result<Option<PasswordSource>, InvalidText> {
     if password.as_deref() == Some(MASK) {
         return complaint(
             "has `***` in place of its password, as a configuration that was printed does",
             "write the password, or better name a file that has it in auth.passwordFile",
         );
     }
-    let password = password.map(|text| PasswordSource::Literal(Secret::new(text)));
-    Ok(Credentials { username, password, previous_password_file: None })
+    Ok(password.map(|text| PasswordSource::Literal(Secret::new(text))))
 }
 
 fn plain_host(name: &str) -> Result<String, InvalidText> {

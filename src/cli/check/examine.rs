@@ -146,7 +146,7 @@ struct About {
 fn info((ScopedVoter { voter, scope }, look_up): (&ScopedVoter, Duration)) -> About {
     let host = match voter.address() {
         Address::Tcp { host, .. } | Address::Tls { host, .. } => Some(host.to_ascii_lowercase()),
-        Address::Unix { .. } => None,
+        Address::Unix { .. } | Address::Group(_) => None,
     };
     About { host, username: voter.username().to_owned(), prefix: scope.prefix().to_owned(), look_up }
 }

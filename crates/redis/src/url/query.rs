@@ -98,6 +98,15 @@ impl Options {
         self.0.get(name).map(String::as_str)
     }
 
+    pub(super) fn refuse_those_of_sentinels(&self) -> Result<(), InvalidText> {
+        self.0.keys().find(|name| name.starts_with("sentinel_")).map_or(Ok(()), |name| {
+            complaint(
+                &format!("has the option {name}, but names no Sentinels"),
+                "write redis+sentinel://HOSTS/NAME, or remove the option",
+            )
+        })
+    }
+
     /// The files for TLS. Without `ssl_keyfile` the key is in the file of the certificate, as in Python.
     pub(super) fn tls(&self) -> Result<TlsSettings, InvalidText> {
         let file = |name| self.get(name).map(PathBuf::from);
@@ -141,15 +150,23 @@ fn unknown<T>(name: &str, number: usize, may_be_password: bool) -> Result<T, Inv
     )
 }
 
+/// As redis-py reads a switch.
+pub(super) fn is_on(value: &str) -> bool {
+    !matches!(value.to_ascii_lowercase().as_str(), "0" | "f" | "false" | "n" | "no")
+}
+
 fn verdict(name: &str, value: &str, is_tls: bool) -> Verdict {
     use Verdict::{Ignored, Refused, Unknown, Used};
     let value = value.to_ascii_lowercase();
-    let is_on = !matches!(value.as_str(), "0" | "f" | "false" | "n" | "no");
+    let is_on = is_on(&value);
     match name {
         "db" => Used("db"),
         // The short names are those of the crate `redis`.
         "username" | "user" => Used("username"),
         "password" | "pass" => Used("password"),
+        "sentinel_username" => Used("sentinel_username"),
+        "sentinel_password" => Used("sentinel_password"),
+        "sentinel_tls" => Used("sentinel_tls"),
         "ssl_ca_certs" => Used("ssl_ca_certs"),
         "ssl_certfile" => Used("ssl_certfile"),
         "ssl_keyfile" => Used("ssl_keyfile"),
