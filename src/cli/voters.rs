@@ -48,7 +48,7 @@ pub(super) fn scoped(config: &Config) -> Vec<ScopedVoter> {
 fn scope(config: &Config, election: &str, voter: Voter) -> ScopedVoter {
     let names = config.voters.iter().map(|voter| voter.name.as_str());
     let scope = Scope::new(&config.key_prefix, election, names, voter.name());
-    ScopedVoter { voter, scope }
+    ScopedVoter { voter: voter.for_prefix(&config.key_prefix), scope }
 }
 
 /// The other voters that have the same identifier as this one, such as that of the server's process: then they are two

@@ -85,10 +85,7 @@ impl Voters {
     /// This program at these voters and this key prefix.
     pub(super) fn node(&self, key_prefix: &str) -> Node {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        nodes
-            .entry(key_prefix.to_owned())
-            .or_insert_with(|| Node::new(Arc::clone(&self.all), key_prefix))
-            .clone()
+        nodes.entry(key_prefix.to_owned()).or_insert_with(|| Node::new(&self.all, key_prefix)).clone()
     }
 }
 

@@ -18,3 +18,4 @@ mod resign;
 mod run;
 mod several;
 mod upgrade;
+mod witnesses;

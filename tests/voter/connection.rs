@@ -3,9 +3,12 @@
 
 mod access;
 mod busy;
+mod cluster;
+mod expiring;
 mod mocked;
 mod reach;
 mod replaced;
+mod sentinels;
 mod servers;
 mod shared;
 mod tls;

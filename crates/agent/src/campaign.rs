@@ -153,7 +153,8 @@ async fn run<'a>(
     let directory = server.directory.clone();
     let mut set = {
         let _inside = runtime.enter();
-        let node = Node::new(config.voters.iter().cloned().map(Voter::new).collect(), &config.key_prefix);
+        let node =
+            Node::new(&config.voters.iter().cloned().map(Voter::new).collect::<Vec<_>>(), &config.key_prefix);
         let preference = Preference { priority: config.priority, failback: config.failback };
         node.join_set(names.clone(), settings, preference, directory.clone())?
     };

@@ -75,7 +75,7 @@ pub fn serve_leases<F: Future<Output = ()>>(
         let mut settings = settings(config, port.address);
         settings.candidate_info.election.clone_from(&config.metrics.set_name);
         let voters: Arc<[_]> = config.voters.iter().cloned().map(Voter::new).collect();
-        let node = Node::new(Arc::clone(&voters), &config.key_prefix);
+        let node = Node::new(&voters, &config.key_prefix);
         let seen = ElectionHandle::new(settings.candidate_info.clone(), clock::now());
         tokio::spawn(watch_voters(node.clone(), seen.clone(), settings.timing));
         let mut server =

@@ -37,6 +37,8 @@ pub struct ServerOptions {
     pub binary: PathBuf,
     /// Whether the port speaks TLS; `lines` then name the certificates.
     pub is_tls: bool,
+    /// Whether it is a Sentinel. Its data is its configuration, which it rewrites.
+    pub is_sentinel: bool,
     /// More lines of the server's configuration, such as `requirepass …`.
     pub lines: Vec<String>,
 }
@@ -45,7 +47,7 @@ impl ServerOptions {
     /// A plain server without configuration of its own.
     #[must_use]
     pub fn new(binary: impl Into<PathBuf>) -> Self {
-        Self { binary: binary.into(), is_tls: false, lines: Vec::new() }
+        Self { binary: binary.into(), is_tls: false, is_sentinel: false, lines: Vec::new() }
     }
 
     /// Adds a line of configuration.
@@ -184,7 +186,9 @@ impl LocalServer {
     /// As [`Self::start`]; if data is to be saved, also as [`Self::command`].
     pub fn restart(&mut self, memory: RestartData) -> Result<(), LocalError> {
         match memory {
-            RestartData::Saved if self.process.is_some() => drop(self.command(&["SAVE"])?),
+            RestartData::Saved if self.process.is_some() && !self.options.is_sentinel => {
+                drop(self.command(&["SAVE"])?)
+            }
             RestartData::Saved => {}
             RestartData::Empty => self.forget(),
         }
@@ -196,6 +200,7 @@ impl LocalServer {
     fn forget(&self) {
         let inside = |name| self.directory.path().join(name);
         // Most of them do not exist.
+        let _ = std::fs::remove_file(inside("server.conf"));
         let _ = std::fs::remove_file(inside("dump.rdb"));
         let _ = std::fs::remove_file(inside("appendonly.aof"));
         let _ = std::fs::remove_dir_all(inside("appendonlydir"));
@@ -244,12 +249,15 @@ impl LocalServer {
         let system = |source| LocalError::System { what: "cannot write the server's configuration", source };
         let binary = || self.options.binary.clone();
         let config = self.directory.path().join("server.conf");
-        std::fs::write(&config, self.config()?).map_err(system)?;
+        if !(self.options.is_sentinel && config.exists()) {
+            std::fs::write(&config, self.config()?).map_err(system)?;
+        }
         let log = std::fs::File::create(self.log()).map_err(system)?;
         // With the former process's socket, this server would seem to be up.
         let _ = std::fs::remove_file(self.socket());
         let server = Command::new(&self.options.binary)
             .arg(&config)
+            .args(self.options.is_sentinel.then_some("--sentinel"))
             .stdin(Stdio::null())
             .stdout(log.try_clone().map_err(system)?)
             .stderr(log)

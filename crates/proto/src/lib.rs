@@ -17,6 +17,7 @@ mod released;
 mod time;
 mod timing;
 mod voter_set;
+mod witnesses;
 mod words;
 
 pub use candidate::{Candidate, KnownVoter, Outlook, SharedPolls};
@@ -38,3 +39,4 @@ pub use timing::{
     leader_validity, observer_wait, required_ttl,
 };
 pub use voter_set::{MOST_VOTERS, quorum_of};
+pub use witnesses::{Primary, Testimony, Witnesses};

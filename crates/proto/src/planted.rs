@@ -140,6 +140,10 @@ bugs! {
     UsedServerTrusted,
     /// The uptime counts although not all voters are unused.
     SomeUnusedTrusted,
+    /// One witness names the primary, as for an ordinary client of Sentinel.
+    OneWitnessIsEnough,
+    /// Witnesses count although a higher epoch was seen.
+    ForgetsWitnessEpoch,
     /// A reset although a voter shows another list of voters.
     ResetNextToOddVoter,
     /// A holder at a voter with another list of voters is ignored.

@@ -63,8 +63,10 @@ words! {
         ReadOnly = "readonly",
         /// `OOM`: refuses writes because its memory is full.
         OutOfMemory = "oom",
-        /// It is part of a cluster, or a sentinel.
+        /// A cluster does not serve the keys now, or the URL's scheme does not fit a Sentinel or a cluster.
         Cluster = "cluster",
+        /// No majority of the Sentinels, or of the listed nodes of a cluster, names one primary.
+        Witnesses = "witnesses",
         /// Its connections are used up.
         MaxClients = "maxclients",
         /// It is not a primary.
@@ -124,7 +126,12 @@ impl VoterErrorKind {
             Self::OutOfMemory => {
                 "no writes, because the memory is full (OOM); raise maxmemory or free memory"
             }
-            Self::Cluster => "in cluster or sentinel mode; a voter must be a standalone server of its own",
+            Self::Cluster => {
+                "the keys are not served there; that passes if a cluster fails over or moves their slot, else see `CLUSTER INFO`"
+            }
+            Self::Witnesses => {
+                "no majority of the witnesses names one primary; that passes after a failover, else `quorate check` shows what each says"
+            }
             Self::MaxClients => "no connection left (maxclients); raise maxclients or close idle clients",
             Self::Replica => "it is a replica; a voter must be a primary of its own",
             Self::Mismatch => {

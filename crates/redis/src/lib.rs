@@ -7,10 +7,13 @@
 mod admin;
 mod batches;
 mod error;
+mod group;
 mod inspection;
+mod kind;
 mod known;
 mod lanes;
 mod liveness;
+mod login;
 mod naming;
 mod notes;
 mod products;
@@ -30,14 +33,17 @@ mod warnings;
 mod wire;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::try_join;
 use quorate_host::clock;
 use quorate_proto::{
     ClockReading, Instance, KnownVoter, Moment, Operation, ServerUse, VoterRequest, VoterResponse,
 };
 
+use self::group::Members;
+use self::kind::Kind;
 use self::known::VoterCache;
 use self::shared_connection::ConnectionState;
 use self::subscriptions::Listener;
@@ -45,6 +51,7 @@ use self::transport::Route;
 
 pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
+pub use self::group::{GroupSurvey, MemberAnswer};
 pub use self::inspection::{Inspection, ServerBehind};
 pub use self::naming::{
     InvalidText, MOST_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
@@ -102,18 +109,24 @@ pub struct Details {
 /// One configured server.
 #[derive(Clone)]
 pub struct Voter {
-    shared: Arc<ConnectedVoter>,
+    root: Arc<ConnectedVoter>,
+    key_prefix: Arc<str>,
 }
 
 struct ConnectedVoter {
     settings: VoterSettings,
+    kind: Kind,
+    /// Set once the voter is known to be a cluster. Then this one connects no more.
+    cluster: OnceLock<Group>,
+    /// Those that do, by key prefix: each has its own slot. They share this one's listeners and tickets.
+    in_cluster: Mutex<HashMap<Arc<str>, Arc<Self>>>,
     route: Route,
     /// Locked for a few instructions at a time, never across an `await`.
     state: Mutex<ConnectionState>,
     /// The listeners of each channel.
-    listeners: Mutex<HashMap<String, Vec<Listener>>>,
+    listeners: Arc<Mutex<HashMap<String, Vec<Listener>>>>,
     /// How to call each ticket of a queue, by its text.
-    tickets: Mutex<HashMap<String, Arc<tokio::sync::Notify>>>,
+    tickets: Arc<Mutex<HashMap<String, Arc<tokio::sync::Notify>>>>,
     /// Channels to which the present connection could not subscribe, and why.
     failed_subscriptions: Mutex<HashMap<String, VoterError>>,
     /// Why the configured password could not be read for the last connection.
@@ -124,56 +137,122 @@ struct ConnectedVoter {
     log: Arc<SharedLog>,
 }
 
+impl ConnectedVoter {
+    fn new(settings: VoterSettings, kind: Kind) -> Self {
+        Self {
+            settings,
+            kind,
+            cluster: OnceLock::new(),
+            in_cluster: Mutex::default(),
+            route: Route::default(),
+            state: Mutex::default(),
+            listeners: Arc::default(),
+            tickets: Arc::default(),
+            failed_subscriptions: Mutex::default(),
+            unreadable: Mutex::default(),
+            password: Mutex::default(),
+            known: Mutex::default(),
+            log: Arc::default(),
+        }
+    }
+
+    /// Whether the channel is of a key prefix that uses this connection.
+    fn serves(&self, channel: &str) -> bool {
+        let prefix = self.kind.members().and_then(|members| members.key_prefix.as_deref());
+        prefix.is_none_or(|prefix| channel.strip_prefix(prefix).is_some_and(|rest| rest.starts_with(":{")))
+    }
+}
+
 impl Voter {
-    /// A voter without a connection; the first request opens one.
+    /// A voter without a connection, for the default key prefix; the first request opens one.
     #[must_use]
     pub fn new(settings: VoterSettings) -> Self {
-        Self {
-            shared: Arc::new(ConnectedVoter {
-                settings,
-                route: Route::default(),
-                state: Mutex::default(),
-                listeners: Mutex::default(),
-                tickets: Mutex::default(),
-                failed_subscriptions: Mutex::default(),
-                unreadable: Mutex::default(),
-                password: Mutex::default(),
-                known: Mutex::default(),
-                log: Arc::default(),
-            }),
+        let Address::Group(group) = &settings.endpoint.address else {
+            return Self::of_kind(settings, Kind::Standalone);
+        };
+        let group = Group::clone(group);
+        if group.primary_name.is_some() {
+            let members = Members::new(group, &settings.credentials, None);
+            return Self::of_kind(settings, Kind::Named(Arc::new(members)));
         }
+        let voter = Self::of_kind(settings, Kind::Standalone);
+        voter.root.cluster.get_or_init(|| group);
+        voter
+    }
+
+    fn of_kind(settings: VoterSettings, kind: Kind) -> Self {
+        Self { root: Arc::new(ConnectedVoter::new(settings, kind)), key_prefix: DEFAULT_KEY_PREFIX.into() }
+    }
+
+    /// The same voter for the keys of this prefix. It shares the connection, unless the voter is a cluster.
+    #[must_use]
+    pub fn for_prefix(&self, key_prefix: &str) -> Self {
+        Self { root: Arc::clone(&self.root), key_prefix: key_prefix.into() }
+    }
+
+    /// What has the connection for this key prefix.
+    fn shared(&self) -> Arc<ConnectedVoter> {
+        let (root, prefix) = (&self.root, &self.key_prefix);
+        let Some(group) = root.cluster.get() else { return Arc::clone(root) };
+        let new = || {
+            let members = Members::new(group.clone(), &root.settings.credentials, Some(Arc::clone(prefix)));
+            Arc::new(ConnectedVoter {
+                listeners: Arc::clone(&root.listeners),
+                tickets: Arc::clone(&root.tickets),
+                ..ConnectedVoter::new(root.settings.clone(), Kind::Named(Arc::new(members)))
+            })
+        };
+        Arc::clone(lock(&root.in_cluster).entry(Arc::clone(prefix)).or_insert_with(new))
+    }
+
+    /// Whether the voter is a cluster. For an ordinary URL that is known after the first request.
+    #[must_use]
+    pub fn is_cluster(&self) -> bool {
+        self.root.cluster.get().is_some()
+    }
+
+    /// What each Sentinel or node says; `None` for a standalone server, as far as is [known](Self::is_cluster).
+    pub async fn survey_group(&self, timeout: Duration) -> Option<GroupSurvey> {
+        Some(self.shared().kind.members()?.survey(timeout).await)
     }
 
     /// The configured name.
     #[must_use]
     pub fn name(&self) -> &str {
-        &self.shared.settings.name
+        &self.root.settings.name
     }
 
     /// The server's address.
     #[must_use]
     pub fn address(&self) -> &Address {
-        &self.shared.settings.endpoint.address
+        &self.root.settings.endpoint.address
     }
 
     /// The user that logs in at the server.
     #[must_use]
     pub fn username(&self) -> &str {
-        self.shared.settings.username()
+        self.root.settings.username()
     }
 
     /// What the elections of this process have logged about the voter.
     #[must_use]
     pub fn log(&self) -> Arc<SharedLog> {
-        Arc::clone(&self.shared.log)
+        Arc::clone(&self.root.log)
     }
 
     /// Returns when the host name of this voter is resolved, or after `longest`. For callers that send a single
     /// request; a candidate need not wait, because it retries.
     pub async fn look_up(&self, longest: Duration) {
-        if self.shared.connected().is_none() {
+        let shared = self.shared();
+        let looking_up = async {
+            match shared.kind.members() {
+                Some(members) => members.look_up().await,
+                None => shared.route.look_up(self.address()).await,
+            }
+        };
+        if shared.connected().is_none() {
             // If the look-up takes longer, the first request reports that.
-            let _ = tokio::time::timeout(longest, self.shared.route.look_up(self.address())).await;
+            let _ = tokio::time::timeout(longest, looking_up).await;
         }
     }
 
@@ -185,12 +264,20 @@ impl Voter {
     pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
         let (mut used, began) = (None, clock::now().at);
         let asked = tokio::time::timeout(timeout, async {
-            let (connection, _) = used.insert((self.shared.connection(timeout).await?, clock::now().at));
+            let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
             let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
-            let (mut request, may_be_unused) = (*request, !lock(&self.shared.known).has_seen_floor);
+            let (mut request, may_be_unused) = (*request, !lock(&self.shared().known).has_seen_floor);
             let is_used = connection.prepare(&mut request.operation, may_be_unused).await?;
             let answering = connection.ask(ScopedRequest { scope: scope.clone(), request, who }, timeout);
-            let (response, received) = answering.reply().await?;
+            let shared = self.shared();
+            // A release promises nothing.
+            let (response, received) = if shared.kind.members().is_none()
+                || matches!(request.operation, Operation::Release { .. })
+            {
+                answering.reply().await?
+            } else {
+                Box::pin(try_join(answering.reply(), shared.witnessed(connection, timeout))).await?.0
+            };
             let mut parsed = wire::parse_response(scope, request.operation, &response);
             if is_used
                 && let Ok(wire::ParsedResponse { response: VoterResponse::Observed(shown), .. }) = &mut parsed
@@ -209,17 +296,17 @@ impl Voter {
             Ok((parsed?, received))
         })
         .await
-        .unwrap_or_else(|_| Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout))));
+        .unwrap_or_else(|_| Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout))));
         if let Some((connection, sent)) = &used {
             match asked.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
-                Some(error) => self.shared.note_error(connection, error, *sent, timeout),
-                None => self.shared.retry_subscriptions(connection, timeout),
+                Some(error) => self.shared().note_error(connection, error, *sent, timeout),
+                None => self.shared().retry_subscriptions(connection, timeout),
             }
         }
         match asked {
             Ok((wire::ParsedResponse { response, details, error: failure }, received)) => {
                 let took = received.leader_elapsed(began);
-                lock(&self.shared.known).answered(scope, &request.operation, &response, received, took);
+                lock(&self.shared().known).answered(scope, &request.operation, &response, received, took);
                 let version =
                     || used.map(|(connection, _)| connection.version().to_owned()).unwrap_or_default();
                 let details = details.map(|details| Details { server_version: version(), ..details });
@@ -227,7 +314,7 @@ impl Voter {
             }
             Err(failure) => {
                 let failure = failure.of_user(self.username());
-                lock(&self.shared.known).is_silent = true;
+                lock(&self.shared().known).is_silent = true;
                 // A replica may refuse to run the script, which then cannot answer *replica*.
                 let is_replica = matches!(failure.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);
                 let response = if is_replica { VoterResponse::Replica } else { VoterResponse::Silent };
@@ -239,29 +326,29 @@ impl Voter {
     /// What earlier elections of this key prefix have read from this voter, if it answered the last request.
     #[must_use]
     pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
-        lock(&self.shared.known).info(scope)
+        lock(&self.shared().known).info(scope)
     }
 
     /// Whether the last request to this voter has failed.
     #[must_use]
     pub fn is_silent(&self) -> bool {
-        lock(&self.shared.known).is_silent
+        lock(&self.shared().known).is_silent
     }
 
     /// The voter's clock as another election polled it in this interval, if the voter still has the memory `instance`.
     #[must_use]
     pub fn share_poll(&self, scope: &Scope, instance: Instance, interval: Duration) -> Option<ClockReading> {
-        lock(&self.shared.known).share_poll(scope, instance, interval)
+        lock(&self.shared().known).share_poll(scope, instance, interval)
     }
 
     /// Problems that this election has with the voter although requests are answered.
     #[must_use]
     pub fn warnings(&self, scope: &Scope) -> Warnings {
         let notifications =
-            lock(&self.shared.failed_subscriptions).get(&scope.keys.notification).cloned().map(Box::new);
+            lock(&self.shared().failed_subscriptions).get(&scope.keys.notification).cloned().map(Box::new);
         Warnings {
             subscription: notifications,
-            password: lock(&self.shared.unreadable).clone().map(Box::new),
+            password: lock(&self.shared().unreadable).clone().map(Box::new),
         }
     }
 }

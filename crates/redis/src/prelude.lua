@@ -5,10 +5,10 @@
 --   fast_path.lua  answers the usual requests without the rules
 --   dispatch.lua   handles the requests in order, then writes the changes
 -- KEYS: the memory; then, for each request, the record of format 1 and the lease key.
--- ARGV: the list of voters and this voter's name; then, for each request, its kind, the election, the field of its group,
+-- ARGV: the list of voters, this voter's name and its epoch; then, for each request, its kind, the election, the field of its group,
 -- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
 -- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
-local MEMORY, OUR_VOTERS, OUR_VOTER = KEYS[1], ARGV[1], ARGV[2]
+local MEMORY, OUR_VOTERS, OUR_VOTER, EPOCH = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
 local FORMAT = '2'
 -- How many arguments of its own each kind has.
 local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 6}
@@ -23,7 +23,7 @@ local _, before_history = string.find(REPLICATION, '\nmaster_replid:', 1, true)
 local HISTORY = string.sub(REPLICATION, before_history + 1, before_history + 40)
 
 local places, wanted = {}, {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
-local next_place, only_renews = 3, true
+local next_place, only_renews = 4, true
 while ARGV[next_place] do
   local kind, election = ARGV[next_place], ARGV[next_place + 1]
   places[#places + 1] = next_place
@@ -60,6 +60,8 @@ local changed, removed, groups = {}, {}, {}
 
 -- The memory is from before a restart or a promotion of the server, or does not exist.
 local is_lost = string.sub(memory[':run'] or '', -40) ~= HISTORY or not memory[':instance'] or not memory[':waited']
+-- Or it is from before the witnesses named this server for the last time: meanwhile they may have named another.
+is_lost = is_lost or EPOCH ~= '0' and tonumber(EPOCH) > (tonumber(redis.call('HMGET', MEMORY, ':epoch')[1]) or 0)
 
 -- The server's time as a text: one instant for the whole script.
 local now

@@ -47,7 +47,7 @@ impl Voter {
     #[must_use]
     pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
         let (text, called) = (format!("{process:016x}{number:08x}"), Arc::default());
-        lock(&self.shared.tickets).insert(text.clone(), Arc::clone(&called));
+        lock(&self.root.tickets).insert(text.clone(), Arc::clone(&called));
         Ticket { voter: self.clone(), scope: scope.clone(), text, called }
     }
 }
@@ -72,7 +72,7 @@ impl Ticket {
         let channels = format!("{}turn:", self.scope.prefix());
         let queue = format!("{}:queue", self.scope.keys_begin());
         let visiting = async {
-            let connection = self.voter.shared.connection(timeout).await?;
+            let connection = self.voter.connection(timeout).await?;
             connection.subscribe_once(format!("{channels}{}", &self.text[..16])).await?;
             connection.queue(&[&queue, self.scope.lease_key()], &[action, &self.text, &channels]).await
         };
@@ -90,7 +90,7 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        lock(&self.voter.shared.tickets).remove(&self.text);
+        lock(&self.voter.root.tickets).remove(&self.text);
     }
 }
 

@@ -6,6 +6,7 @@
 
 mod admin;
 mod marker;
+mod members;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
@@ -23,6 +24,7 @@ use tokio::task::AbortHandle;
 
 use super::batches::Batches;
 use super::error::{VoterError, VoterErrorKind};
+use super::kind::Naming;
 use super::liveness::Liveness;
 use super::secret::Secret;
 use super::transport::Stream;
@@ -79,11 +81,10 @@ pub(super) static PROBE: LazyLock<Script> = script!("probe.lua");
 static NOTES: LazyLock<Script> = script!("notes.lua");
 static QUEUE: LazyLock<Script> = script!("queue.lua");
 
-/// The credentials, and the database to select.
+/// The credentials.
 pub(super) struct Login<'a> {
     pub(super) username: Option<&'a str>,
     pub(super) password: Option<&'a Secret>,
-    pub(super) database: u32,
 }
 
 /// A connection that is ready for requests. When it is dropped, it closes, and the requests under way end.
@@ -105,11 +106,11 @@ pub(super) struct VoterConnection {
     /// The channels on which queues call this process: one for each key prefix.
     turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
+    pub(super) naming: Naming,
 }
 
 impl VoterConnection {
-    /// Logs in, refuses servers that are not standalone or cannot vote, and loads the scripts. `hear` gets the channel
-    /// and the text of every message on a subscribed channel, and must not block.
+    /// Logs in. `hear` gets the channel and the text of every message on a subscribed channel, and must not block.
     pub(super) async fn open(
         stream: Stream,
         login: Login<'_>,
@@ -136,7 +137,7 @@ impl VoterConnection {
             .await
             .map_err(|error| trouble_of(&error))?;
         let driver = tokio::spawn(driver).abort_handle();
-        let mut link = Self {
+        Ok(Self {
             connection,
             driver,
             has_flags: false,
@@ -148,25 +149,34 @@ impl VoterConnection {
             marked: tokio::sync::Mutex::default(),
             turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
-        };
-        link.get_ready(login.database).await?;
-        Ok(link)
+            naming: Naming::default(),
+        })
     }
 
-    async fn get_ready(&mut self, database: u32) -> Result<(), VoterError> {
+    pub(super) async fn log_in_again(&self, user: &str, password: &Secret) -> Result<(), VoterError> {
+        match self.send(cmd("AUTH").arg(user).arg(password.expose())).await? {
+            Value::ServerError(_) => Err(VoterError::new(VoterErrorKind::WrongPass)),
+            _ => Ok(()),
+        }
+    }
+
+    /// Refuses products that cannot vote. Returns the server's mode.
+    pub(super) async fn greet(&mut self) -> Result<String, VoterError> {
         // The crate has sent a `HELLO` to log in, but does not show the reply.
         let hello = self.call(cmd("HELLO").arg(3)).await?;
         let fact = |name| fact(&hello, name).unwrap_or_default();
         if let Some(error) = products::by_hello(|name| self::fact(&hello, name)) {
             return Err(error);
         }
-        let mode = fact("mode");
-        if mode != "standalone" {
-            return Err(VoterError::with(VoterErrorKind::Cluster, format!("mode {mode:?}")));
-        }
         fact("version").clone_into(&mut self.version);
         let major = self.version.split('.').next().and_then(|digits| digits.parse::<u32>().ok());
         self.has_flags = major.is_some_and(|major| major >= FIRST_WITH_FLAGS);
+        Ok(fact("mode").to_owned())
+    }
+
+    /// Selects the database, and loads the script of the operations.
+    pub(super) async fn get_ready(&mut self, database: u32, naming: Naming) -> Result<(), VoterError> {
+        self.naming = naming;
         if database != 0 {
             self.call(cmd("SELECT").arg(database)).await?;
         }
@@ -186,11 +196,11 @@ impl VoterConnection {
             .arg("EVALSHA")
             .arg(&self.text_of(&OPERATIONS).hash)
             .arg(1 + 2 * asked.len())
-            .arg(&first.keys.memory);
+            .arg(&*self.naming.key(&first.keys.memory));
         for ScopedRequest { scope, .. } in asked {
-            command.arg(&scope.keys.record).arg(&scope.keys.lease);
+            command.arg(&*self.naming.key(&scope.keys.record)).arg(&*self.naming.key(&scope.keys.lease));
         }
-        command.arg(&first.keys.electorate).arg(&*first.voter);
+        command.arg(&first.keys.electorate).arg(&*first.voter).arg(self.naming.epoch);
         for ScopedRequest { scope, request, who } in asked {
             wire::arguments(scope, request, who.as_deref().unwrap_or_default(), |text| {
                 command.arg(text);
@@ -305,13 +315,15 @@ impl VoterConnection {
         }
     }
 
-    /// Marks the connection as broken if the server demands another login or has no connections left.
+    /// Marks the connection as broken if the server demands another login, has no connections left, or has lost the slot.
     fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
         let error = products::trouble_of_script(code, details.unwrap_or_default());
-        if matches!(
-            error.kind,
-            VoterErrorKind::NoAuth | VoterErrorKind::WrongPass | VoterErrorKind::MaxClients
-        ) {
+        if code == "MOVED"
+            || matches!(
+                error.kind,
+                VoterErrorKind::NoAuth | VoterErrorKind::WrongPass | VoterErrorKind::MaxClients
+            )
+        {
             self.set_broken();
         }
         error

@@ -84,6 +84,9 @@ local function begin_memory(proposal)
   end
   memory[':age'], memory[':marks'], memory[':unused'], memory[':lost'] = false, false, false, false
   put(':run', run)
+  if EPOCH ~= '0' then
+    put(':epoch', EPOCH)
+  end
   -- The time keeps a late duplicate of an old proposal from bringing an old instance back.
   put(':instance', proposal .. ' ' .. time_us() .. ' ' .. run)
   put(':waited', '0')

@@ -20,10 +20,8 @@ use tokio::sync::watch;
 
 use super::error::{VoterError, VoterErrorKind};
 use super::lanes::{Lane, PerLane};
-use super::redis::{Login, VoterConnection};
-use super::secret::Secret;
-use super::settings::{Passwords, VoterSettings};
-use super::{ConnectedVoter, Voter, lock, transport};
+use super::redis::VoterConnection;
+use super::{ConnectedVoter, Voter, lock};
 
 /// An attempt to connect may last twice as long as the requests of its lane. So a handshake of several round trips
 /// that is too slow for one request is finished for the next one, and an attempt that began during an outage soon makes
@@ -81,6 +79,15 @@ impl ConnectionState {
 }
 
 impl Voter {
+    /// The connection to the voter's server. The first one shows whether an ordinary URL leads to a cluster.
+    pub(super) async fn connection(&self, timeout: Duration) -> Opened {
+        let before = self.shared();
+        match before.connection(timeout).await {
+            Err(_) if !Arc::ptr_eq(&before, &self.shared()) => self.shared().connection(timeout).await,
+            opened => opened,
+        }
+    }
+
     /// Runs `act` on the connection, within a limit that includes connecting.
     pub(super) async fn with_connection<T>(
         &self,
@@ -89,15 +96,15 @@ impl Voter {
     ) -> Result<T, VoterError> {
         let mut used = None;
         let acting = async {
-            let (connection, _) = used.insert((self.shared.connection(timeout).await?, clock::now().at));
+            let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
             act(connection).await
         };
         let acted = tokio::time::timeout(timeout, acting).await;
         let acted = acted.unwrap_or_else(|_| {
-            Err(self.shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
+            Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
         });
         if let (Some((connection, sent)), Err(error)) = (&used, &acted) {
-            self.shared.note_error(connection, error, *sent, timeout);
+            self.shared().note_error(connection, error, *sent, timeout);
         }
         acted.map_err(|error| error.of_user(self.username()))
     }
@@ -167,7 +174,7 @@ impl ConnectedVoter {
         let (shared, mut opened) = (Arc::clone(self), state.opened.subscribe());
         tokio::spawn(async move {
             let outcome = tokio::select! {
-                outcome = tokio::time::timeout(limit, shared.connect(patience)) => outcome.ok(),
+                outcome = tokio::time::timeout(limit, shared.connect(limit / ATTEMPT_PER_QUESTION, patience)) => outcome.ok(),
                 _ = opened.changed() => None,
             };
             let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.route.mark_known()));
@@ -201,36 +208,10 @@ impl ConnectedVoter {
         };
         drop(outcome_sender);
         // Only after the state was set: a listener that is added from now on subscribes by itself.
-        let channels: Vec<_> = lock(&self.listeners).keys().cloned().collect();
+        let channels: Vec<_> =
+            lock(&self.listeners).keys().filter(|channel| self.serves(channel)).cloned().collect();
         self.subscribe(&new, &channels).await;
         new.has_subscribed.store(true, Ordering::Relaxed);
-    }
-
-    async fn connect(self: &Arc<Self>, patience: Duration) -> Opened {
-        let VoterSettings { name: _, endpoint, credentials } = &self.settings;
-        let last = lock(&self.password).clone();
-        let Passwords { current, previous, unreadable } = credentials.passwords(last).await?;
-        lock(&self.password).clone_from(&current);
-        *lock(&self.unreadable) = unreadable;
-        let mut passwords = current.into_iter().chain(previous);
-        let mut password = passwords.next();
-        loop {
-            let stream = transport::dial(&endpoint.address, &self.route).await?;
-            let username = credentials.username.as_deref();
-            let login = Login { username, password: password.as_ref(), database: endpoint.database };
-            match VoterConnection::open(stream, login, patience, self.push_handler()).await {
-                Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
-                    Some(previous) => password = Some(previous),
-                    None if password.as_ref().is_some_and(Secret::has_blank_at_an_end) => {
-                        return Err(
-                            error.and("the password that was sent begins or ends with a blank or line end")
-                        );
-                    }
-                    None => return Err(error),
-                },
-                other => return other.map(Arc::new),
-            }
-        }
     }
 
     /// The open connection, if there is one.

@@ -52,33 +52,33 @@ impl Voter {
     pub fn listen(&self, scope: &Scope, listener: mpsc::Sender<Box<Notification>>) -> Option<JoinHandle<()>> {
         let notification = Notification::unknown(scope);
         {
-            let mut listeners = lock(&self.shared.listeners);
+            let mut listeners = lock(&self.root.listeners);
             let of_this_scope = listeners.entry(scope.keys.notification.clone()).or_default();
             of_this_scope.reserve_exact(1);
             of_this_scope.retain(|(_, listener)| !listener.is_closed());
             of_this_scope.push((notification, listener));
         }
-        let (connection, runtime) = (self.shared.connected()?, tokio::runtime::Handle::try_current().ok()?);
-        let (shared, channel) = (Arc::clone(&self.shared), scope.keys.notification.clone());
+        let (connection, runtime) = (self.shared().connected()?, tokio::runtime::Handle::try_current().ok()?);
+        let (shared, channel) = (self.shared(), scope.keys.notification.clone());
         Some(runtime.spawn(async move { shared.subscribe(&connection, &[channel]).await }))
     }
 
     /// Removes a listener of this scope's releases. The last one to go ends the subscription.
     pub fn stop_listening(&self, scope: &Scope, listener: &mpsc::Sender<Box<Notification>>) {
         {
-            let mut listeners = lock(&self.shared.listeners);
+            let mut listeners = lock(&self.root.listeners);
             let Some(of_this_scope) = listeners.get_mut(&scope.keys.notification) else { return };
             of_this_scope.retain(|(_, other)| !other.same_channel(listener) && !other.is_closed());
             if !of_this_scope.is_empty() {
                 return;
             }
             listeners.remove(&scope.keys.notification);
-            lock(&self.shared.failed_subscriptions).remove(&scope.keys.notification);
+            lock(&self.shared().failed_subscriptions).remove(&scope.keys.notification);
         }
         if let (Some(connection), Ok(runtime)) =
-            (self.shared.connected(), tokio::runtime::Handle::try_current())
+            (self.shared().connected(), tokio::runtime::Handle::try_current())
         {
-            let (shared, channel) = (Arc::clone(&self.shared), scope.keys.notification.clone());
+            let (shared, channel) = (self.shared(), scope.keys.notification.clone());
             runtime.spawn(async move { shared.unsubscribe(&connection, channel).await });
         }
     }

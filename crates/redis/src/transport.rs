@@ -45,6 +45,8 @@ struct Resolver {
 }
 
 struct Lookup {
+    /// The host and port. Those of a group's primary change.
+    name: (String, u16),
     task: JoinHandle<io::Result<Vec<SocketAddr>>>,
     found: Option<Resolved>,
 }
@@ -52,7 +54,11 @@ struct Lookup {
 impl Lookup {
     fn begin(host: &str, port: u16) -> Self {
         let name = (host.to_owned(), port);
-        Self { task: tokio::spawn(async move { Ok(lookup_host(name).await?.collect()) }), found: None }
+        Self {
+            name: name.clone(),
+            task: tokio::spawn(async move { Ok(lookup_host(name).await?.collect()) }),
+            found: None,
+        }
     }
 
     async fn end(&mut self, host: &str) {
@@ -76,6 +82,7 @@ impl Resolver {
             return Ok(vec![SocketAddr::new(address, port)]);
         }
         let mut running = self.running.lock().await;
+        running.take_if(|lookup| (lookup.name.0.as_str(), lookup.name.1) != (host, port));
         running.get_or_insert_with(|| Lookup::begin(host, port)).end(host).await;
         running.take().and_then(|lookup| lookup.found).unwrap_or_else(|| Ok(Vec::new()))
     }
@@ -229,7 +236,8 @@ mod tests {
             Ok(vec![address])
         });
         let route = Route::default();
-        *route.resolver.running.lock().await = Some(Lookup { task, found: None });
+        *route.resolver.running.lock().await =
+            Some(Lookup { name: ("redis.example".to_owned(), 6379), task, found: None });
         let url = Address::Tcp { host: "redis.example".to_owned(), port: 6379 };
         let impatient = tokio::time::timeout(Duration::from_millis(5), route.look_up(&url)).await;
         assert!(impatient.is_err());

@@ -49,7 +49,8 @@ struct NodeState {
 impl Node {
     /// Connects to no voter yet.
     #[must_use]
-    pub fn new(voters: Arc<[Voter]>, key_prefix: &str) -> Self {
+    pub fn new(voters: &[Voter], key_prefix: &str) -> Self {
+        let voters: Arc<[Voter]> = voters.iter().map(|voter| voter.for_prefix(key_prefix)).collect();
         let (announced, unannounced) = (Arc::default(), Mutex::default());
         let (key_prefix, queues) = (key_prefix.to_owned(), Arc::new(Queues::new(voters.len())));
         Self { shared: Arc::new(NodeState { voters, key_prefix, queues, announced, unannounced }) }
@@ -169,7 +170,7 @@ mod tests {
                 Endpoint::parse(&format!("unix://{}/{name}", directory.path().display())).unwrap();
             Voter::new(VoterSettings { name: name.to_owned(), endpoint, credentials: Credentials::default() })
         };
-        let node = Node::new(["a", "b", "c"].map(voter).into(), "quorate");
+        let node = Node::new(["a", "b", "c"].map(voter).as_slice(), "quorate");
         let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));
         // The task ends with the runtime on which it was started.
         let joined =

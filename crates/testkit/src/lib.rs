@@ -12,12 +12,14 @@
 
 pub mod alone;
 pub mod candidate;
+mod cluster;
 pub mod failover;
 pub mod forwarder;
 pub mod lease_client;
 pub mod mock;
 pub mod onlookers;
 pub mod process;
+mod sentinels;
 pub mod wall_clock;
 
 use std::io::{Read, Write};
@@ -31,6 +33,9 @@ use quorate_proto::{
     VoterResponse,
 };
 use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
+
+pub use self::cluster::Cluster;
+pub use self::sentinels::Sentinels;
 
 /// Longer than anything on loopback takes on a busy machine.
 pub const PATIENT: Duration = Duration::from_secs(15);
@@ -92,8 +97,7 @@ impl Version {
 
     /// A node of a cluster. It also needs the port 10000 above its own, which another process may have.
     pub fn start_cluster_node(self) -> LocalServer {
-        let options = || self.options().line("cluster-enabled yes");
-        (0..20).find_map(|_| LocalServer::start(options()).ok()).unwrap_or_else(|| start(options()))
+        cluster::start_node(&self.options())
     }
 
     /// Whether the server knows the flags of `#!lua`, by which it may refuse a script before that begins.

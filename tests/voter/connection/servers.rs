@@ -91,11 +91,11 @@ on_every_server! {
 }
 
 on_every_server! {
-    async fn a_server_in_cluster_mode_is_refused(version) {
+    async fn a_cluster_without_slots_is_told_as_such(version) {
         let server = version.start_cluster_node();
         let error = error(&Voter::new(settings(&server.url()))).await;
         assert_eq!(error.kind, VoterErrorKind::Cluster);
-        assert!(error.to_string().contains("standalone"), "{error}");
+        assert!(error.to_string().contains("no node has slot"), "{error}");
     }
 }
 

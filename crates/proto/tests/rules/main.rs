@@ -49,3 +49,4 @@ mod unused;
 mod voter;
 mod waiting_together;
 mod watching;
+mod witnesses;

@@ -50,7 +50,7 @@ impl Voter {
                 clients.split_whitespace().filter_map(|field| field.strip_prefix("db=")?.parse().ok());
             fields.filter(|database| databases.contains(database)).count() as u64
         };
-        Ok(match count(&[self.shared.settings.endpoint.database]) {
+        Ok(match count(&[self.root.settings.endpoint.database]) {
             0 => Listeners::default(),
             _ => Listeners { own: all.saturating_sub(count(&others)), maybe_of: others },
         })
@@ -63,10 +63,9 @@ impl Voter {
         let info = info.unwrap_or_default();
         let used = info.lines().filter_map(|line| line.strip_prefix("db")?.split_once(':')?.0.parse().ok());
         let mut others = Vec::new();
-        for (read, database) in
-            used.filter(|used| *used != self.shared.settings.endpoint.database).enumerate()
+        for (read, database) in used.filter(|used| *used != self.root.settings.endpoint.database).enumerate()
         {
-            let mut settings = self.shared.settings.clone();
+            let mut settings = self.root.settings.clone();
             settings.endpoint.database = database;
             let is_clean = read < DATABASES_READ
                 && Self::new(settings)

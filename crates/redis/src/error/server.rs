@@ -46,7 +46,7 @@ fn kind_of_code(code: &str) -> Option<VoterErrorKind> {
         "MASTERDOWN" => VoterErrorKind::Replica,
         "OOM" => VoterErrorKind::OutOfMemory,
         "WRONGTYPE" => VoterErrorKind::Malformed,
-        "CLUSTERDOWN" | "MOVED" | "ASK" | "CROSSSLOT" => VoterErrorKind::Cluster,
+        "CLUSTERDOWN" | "MOVED" | "ASK" | "TRYAGAIN" | "CROSSSLOT" => VoterErrorKind::Cluster,
         _ => return None,
     })
 }

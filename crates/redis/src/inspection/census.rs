@@ -31,7 +31,7 @@ impl Voter {
     pub async fn servers_behind(&self, patience: Duration) -> BTreeMap<String, ServerBehind> {
         let mut servers = BTreeMap::<String, ServerBehind>::new();
         let counting = async {
-            let routes = routes(&self.shared.settings).await;
+            let routes = routes(&self.root.settings).await;
             let count = routes.len().max(AT_ONCE * ROUNDS);
             let routes: Vec<_> = routes.iter().cycle().take(count).collect();
             for round in routes.chunks(AT_ONCE) {
@@ -61,7 +61,7 @@ async fn routes(settings: &VoterSettings) -> Vec<(Option<IpAddr>, VoterSettings)
             let found = tokio::net::lookup_host((host.as_str(), *port)).await;
             found.into_iter().flatten().map(|address| address.ip()).collect()
         }
-        Address::Unix { .. } => BTreeSet::new(),
+        Address::Unix { .. } | Address::Group(_) => BTreeSet::new(),
     };
     if addresses.len() < 2 {
         return vec![(None, settings.clone())];
@@ -75,7 +75,7 @@ fn at(mut settings: VoterSettings, address: IpAddr) -> VoterSettings {
         Address::Tls { host, tls, .. } => {
             tls.server_name.get_or_insert(std::mem::replace(host, address.to_string()));
         }
-        Address::Unix { .. } => {}
+        Address::Unix { .. } | Address::Group(_) => {}
     }
     settings
 }

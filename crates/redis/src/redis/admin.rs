@@ -63,7 +63,11 @@ impl VoterConnection {
         arguments: &[impl ToRedisArgs],
     ) -> Result<Vec<Value>, VoterError> {
         let mut command = cmd("EVALSHA");
-        command.arg(&self.text_of(script).hash).arg(keys.len()).arg(keys).arg(arguments);
+        command.arg(&self.text_of(script).hash).arg(keys.len());
+        for key in keys {
+            command.arg(&*self.naming.key(key));
+        }
+        command.arg(arguments);
         match self.evaluate(script, &command).await? {
             Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
             Value::Array(values) => Ok(values),
@@ -74,7 +78,7 @@ impl VoterConnection {
     /// A page of a hash, its fields and values in turn, and the cursor of the next page, `0` after the last one. Needs
     /// the right to `HSCAN`.
     pub(crate) async fn fields(&self, hash: &str, cursor: &str) -> Result<(String, Vec<String>), VoterError> {
-        paged(self.call(cmd("HSCAN").arg(hash).arg(cursor).arg("COUNT").arg(PAGE)).await?)
+        paged(self.call(cmd("HSCAN").arg(&*self.naming.key(hash)).arg(cursor).arg("COUNT").arg(PAGE)).await?)
     }
 
     /// A page of the server's keys that match, and a cursor as with [`Self::fields`]. Needs the right to `SCAN`.
@@ -88,10 +92,7 @@ impl VoterConnection {
 
     /// The given sections of the server's `INFO`, or the default ones.
     pub(crate) async fn info(&self, sections: &[&str]) -> Result<String, VoterError> {
-        match self.call(cmd("INFO").arg(sections)).await? {
-            Value::VerbatimString { text, .. } => Ok(text),
-            value => lossy(value),
-        }
+        lossy(self.call(cmd("INFO").arg(sections)).await?)
     }
 
     /// A line for each connection that is subscribed to a channel. Needs the right `client|list`.
@@ -135,8 +136,9 @@ fn paged(response: Value) -> Result<(String, Vec<String>), VoterError> {
     }
 }
 
-fn lossy(value: Value) -> Result<String, VoterError> {
+pub(super) fn lossy(value: Value) -> Result<String, VoterError> {
     match value {
+        Value::VerbatimString { text, .. } => Ok(text),
         Value::BulkString(bytes) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
         _ => Err(VoterError::new(VoterErrorKind::Malformed)),
     }

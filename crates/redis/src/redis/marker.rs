@@ -37,7 +37,8 @@ impl VoterConnection {
     ) -> Result<bool, VoterError> {
         match operation {
             Operation::Observe { options, .. } if options.asks_if_unused => {
-                options.asks_if_unused = may_be_unused && !self.knows_quorate().await?;
+                options.asks_if_unused =
+                    may_be_unused && !self.naming.may_have_moved() && !self.knows_quorate().await?;
                 return Ok(!options.asks_if_unused);
             }
             Operation::Join { instance, floor: Some(_), .. }

@@ -1,0 +1,77 @@
+//! Which server is a voter's primary, by what its witnesses say: Sentinels, or nodes of a cluster (protocol.md §8).
+//!
+//! A request counts only if a majority names its server in answer to a question that was sent no earlier than the
+//! request. Two majorities share a witness, and a witness only moves forward. So every lease at an old primary counts from
+//! before the first use of the new one.
+
+use super::planted::{Bug, Mutation};
+
+/// A server as the primary.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Primary<Id> {
+    /// The server.
+    pub server: Id,
+    /// The number of the failover that made it the primary.
+    pub epoch: u64,
+}
+
+/// The answer of one witness.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Testimony<Id> {
+    /// The identifier that the witness gives itself. Two addresses may lead to one witness.
+    pub witness: Id,
+    /// Whom it names.
+    pub primary: Primary<Id>,
+}
+
+/// What a process remembers of the witnesses of one voter.
+#[derive(Clone, Debug)]
+pub struct Witnesses {
+    count: usize,
+    highest_epoch: u64,
+    planted: Mutation,
+}
+
+impl Witnesses {
+    /// `count` is the number of those that are configured.
+    #[must_use]
+    pub const fn new(count: usize, planted: Mutation) -> Self {
+        Self { count, highest_epoch: 0, planted }
+    }
+
+    /// How many must name the same primary.
+    #[must_use]
+    pub fn needed(&self) -> usize {
+        if self.planted.has(Bug::OneWitnessIsEnough) { 1 } else { self.count / 2 + 1 }
+    }
+
+    /// The highest epoch that a witness has named.
+    #[must_use]
+    pub const fn highest_epoch(&self) -> u64 {
+        self.highest_epoch
+    }
+
+    /// The primary, by the answers to one question so far. To be called after each answer, also after a verdict.
+    ///
+    /// A witness that has lost its state names an old primary, so an epoch below the highest does not count. If all
+    /// witnesses name it, they have all begun anew.
+    pub fn verdict<'a, Id: Eq>(&mut self, answers: &'a [Testimony<Id>]) -> Option<&'a Primary<Id>> {
+        let newest = &answers.iter().max_by_key(|answer| answer.primary.epoch)?.primary;
+        if support(answers, newest) == self.count || self.planted.has(Bug::ForgetsWitnessEpoch) {
+            self.highest_epoch = newest.epoch;
+        }
+        self.highest_epoch = self.highest_epoch.max(newest.epoch);
+        let named = answers.iter().map(|answer| &answer.primary);
+        named
+            .filter(|primary| primary.epoch == self.highest_epoch)
+            .find(|primary| support(answers, primary) >= self.needed())
+    }
+}
+
+/// How many different witnesses name this primary.
+fn support<Id: Eq>(answers: &[Testimony<Id>], primary: &Primary<Id>) -> usize {
+    let is_first = |&(index, answer): &(usize, &Testimony<Id>)| {
+        answers[..index].iter().all(|earlier| earlier.witness != answer.witness)
+    };
+    answers.iter().enumerate().filter(is_first).filter(|(_, answer)| answer.primary == *primary).count()
+}

@@ -1,0 +1,35 @@
+//! Which server the witnesses of a voter name.
+
+use quorate_proto::{Bug, Primary, Testimony, Witnesses};
+
+use super::{only_with, planted};
+
+/// Each answer is a witness, a server and an epoch.
+fn named(witnesses: &mut Witnesses, answers: &[(char, char, u64)]) -> Option<char> {
+    let testimony = |&(witness, server, epoch)| Testimony { witness, primary: Primary { server, epoch } };
+    let answers: Vec<_> = answers.iter().map(testimony).collect();
+    witnesses.verdict(&answers).map(|primary| primary.server)
+}
+
+#[test]
+fn only_a_majority_of_different_witnesses_names_the_primary() {
+    for answers in [&[('1', 'a', 0)][..], &[('1', 'a', 0), ('1', 'a', 0)], &[('1', 'a', 0), ('2', 'b', 0)]] {
+        only_with(Bug::OneWitnessIsEnough, |bug| {
+            named(&mut Witnesses::new(3, planted(bug)), answers).is_some()
+        });
+    }
+    let mut witnesses = Witnesses::new(3, quorate_proto::Mutation::none());
+    assert_eq!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'b', 0), ('3', 'b', 0)]), Some('b'));
+}
+
+#[test]
+fn an_old_epoch_counts_again_only_if_all_witnesses_have_begun_anew() {
+    only_with(Bug::ForgetsWitnessEpoch, |bug| {
+        let mut witnesses = Witnesses::new(3, planted(bug));
+        assert_ne!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0), ('3', 'b', 1)]), Some('a'));
+        let too_early = named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0)]);
+        assert_eq!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0), ('3', 'a', 0)]), Some('a'));
+        assert_eq!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0)]), Some('a'));
+        too_early.is_some()
+    });
+}

@@ -1,0 +1,98 @@
+//! Asks one Sentinel or one node of a cluster where the primary is.
+
+use std::time::Duration;
+
+use quorate_proto::{Primary, Testimony};
+
+use super::cluster_nodes::Node;
+use crate::Voter;
+use crate::error::{VoterError, VoterErrorKind};
+use crate::redis::VoterConnection;
+use crate::settings::{Address, Group};
+
+/// What a Sentinel or a node says.
+#[derive(Clone, Debug)]
+pub struct MemberAnswer {
+    /// Its own identifier, and that of the primary: a Sentinel's `HOST:PORT`, or the id of a node.
+    pub testimony: Testimony<String>,
+    /// Where the primary is.
+    pub address: Address,
+    /// How many other Sentinels or nodes it knows.
+    pub others: usize,
+    /// The other nodes that are up.
+    pub(super) nodes: Vec<Address>,
+}
+
+/// Asks for the group's primary, or for the owner of `slot`.
+pub(super) async fn ask(
+    member: &Voter,
+    group: &Group,
+    slot: u16,
+    timeout: Duration,
+) -> Result<MemberAnswer, VoterError> {
+    let Some(name) = &group.primary_name else {
+        let nodes =
+            member.with_connection(timeout, async |connection| connection.cluster_nodes().await).await?;
+        return of_node(&nodes, member.address(), group, slot);
+    };
+    let answer =
+        member.with_connection(timeout, async |connection| of_sentinel(connection, name, group).await);
+    answer.await.map_err(|error| match error.kind {
+        VoterErrorKind::NoAuth | VoterErrorKind::WrongPass => error.with_remedy(
+            "Sentinels have credentials of their own: give auth.sentinelPasswordFile (--sentinel-password-file), or \
+             ?sentinel_password= in the URL",
+        ),
+        _ => error,
+    })
+}
+
+async fn of_sentinel(
+    connection: &VoterConnection,
+    name: &str,
+    group: &Group,
+) -> Result<MemberAnswer, VoterError> {
+    let Some(said) = connection.sentinel(name).await? else {
+        return Err(VoterError::with(VoterErrorKind::Witnesses, format!("it watches no primary {name:?}"))
+            .with_remedy("write a name that `SENTINEL MASTERS` lists after the hosts in the voter's url"));
+    };
+    let address = server(group, &said.host, said.port)?;
+    let primary = Primary { server: address.server(), epoch: said.epoch };
+    Ok(MemberAnswer {
+        testimony: Testimony { witness: said.id, primary },
+        address,
+        others: said.others,
+        nodes: Vec::new(),
+    })
+}
+
+fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<MemberAnswer, VoterError> {
+    let nodes: Vec<Node<'_>> = text.lines().filter_map(Node::parse).collect();
+    let itself = nodes.iter().find(|node| node.has_flag("myself"));
+    let itself = itself.ok_or_else(|| VoterError::with(VoterErrorKind::Garbage, "CLUSTER NODES"))?;
+    let Some(owner) = nodes.iter().find(|node| node.owns(slot)) else {
+        return Err(VoterError::with(VoterErrorKind::Cluster, format!("no node has slot {slot}"))
+            .with_remedy("assign all slots, as `redis-cli --cluster create` or `--cluster fix` does"));
+    };
+    let address = if owner.host.is_empty() && owner == itself {
+        asked.clone()
+    } else {
+        server(group, owner.host, owner.port)?
+    };
+    let others = nodes.iter().filter(|node| *node != itself && node.is_up());
+    let primary = Primary { server: owner.id.to_owned(), epoch: owner.epoch };
+    Ok(MemberAnswer {
+        testimony: Testimony { witness: itself.id.to_owned(), primary },
+        address,
+        others: nodes.len() - 1,
+        nodes: others.filter_map(|node| server(group, node.host, node.port).ok()).collect(),
+    })
+}
+
+/// The host goes into messages, so it must be one.
+fn server(group: &Group, host: &str, port: u16) -> Result<Address, VoterError> {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ':');
+    if (1..=253).contains(&host.len()) && host.chars().all(is_plain) && port != 0 {
+        return Ok(group.server(host, port));
+    }
+    Err(VoterError::with(VoterErrorKind::Witnesses, "it knows no address of the primary"))
+}

@@ -1,0 +1,143 @@
+//! What a connection leads to, and how it gets there: a standalone server, a primary that a group names, or a member of
+//! such a group.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::Primary;
+
+use super::ConnectedVoter;
+use super::error::{VoterError, VoterErrorKind};
+use super::group::Members;
+use super::redis::VoterConnection;
+use super::settings::Group;
+
+pub(super) enum Kind {
+    Standalone,
+    /// The server that the members name.
+    Named(Arc<Members>),
+    /// Only asked where the primary is.
+    Sentinel,
+    /// The same, in a cluster.
+    Node,
+}
+
+impl Kind {
+    /// The `mode` in the server's `HELLO`.
+    fn mode(&self) -> &'static str {
+        match self {
+            Self::Sentinel => "sentinel",
+            Self::Node => "cluster",
+            Self::Named(members) if members.key_prefix.is_some() => "cluster",
+            Self::Named(_) | Self::Standalone => "standalone",
+        }
+    }
+
+    pub(super) fn members(&self) -> Option<&Arc<Members>> {
+        if let Self::Named(members) = self { Some(members) } else { None }
+    }
+}
+
+/// What the members of a group said of a connection's server before it was opened.
+#[derive(Default)]
+pub(super) struct Naming {
+    /// `None` for a standalone server.
+    pub(super) primary: Option<Primary<String>>,
+    /// The epoch that a majority of witnesses has named; else 0.
+    pub(super) epoch: u64,
+    /// In a cluster.
+    key_prefix: Option<Arc<str>>,
+}
+
+impl Naming {
+    /// A key as this server has it. In a cluster the key prefix is the hash tag, so that all its keys share a slot.
+    pub(super) fn key<'a>(&self, key: &'a str) -> Cow<'a, str> {
+        let parts = self.key_prefix.as_deref().and_then(|prefix| Some((prefix, key.strip_prefix(prefix)?)));
+        parts.map_or(key.into(), |(prefix, rest)| format!("{{{prefix}}}{rest}").into())
+    }
+
+    /// Whether the voter may have been at another server before, of which this one knows nothing.
+    pub(super) fn may_have_moved(&self) -> bool {
+        self.epoch > 0 || self.key_prefix.is_some()
+    }
+}
+
+impl ConnectedVoter {
+    /// A connection that is ready for what this kind is asked. Members have `timeout` to answer.
+    pub(super) async fn connect(
+        self: &Arc<Self>,
+        timeout: Duration,
+        patience: Duration,
+    ) -> Result<Arc<VoterConnection>, VoterError> {
+        let Some(members) = self.kind.members() else {
+            return self.open(&self.settings.endpoint.address, Naming::default(), patience).await;
+        };
+        let named = members.find(timeout).await?;
+        let primary = named.testimony.primary.clone();
+        let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
+        let naming = Naming { primary: Some(primary), epoch, key_prefix: members.key_prefix.clone() };
+        let opened = self.open(&named.address, naming, patience).await;
+        opened.map_err(|error| error.and(&format!("at the primary, {}", named.address.server())))
+    }
+
+    async fn open(
+        self: &Arc<Self>,
+        address: &super::Address,
+        naming: Naming,
+        patience: Duration,
+    ) -> Result<Arc<VoterConnection>, VoterError> {
+        let (mut connection, password) = self.log_in(address, patience).await?;
+        let mode = connection.greet().await?;
+        if mode != self.kind.mode() {
+            if matches!(self.kind, Kind::Standalone)
+                && let Some(group) = Group::of_node(address).filter(|_| mode == "cluster")
+            {
+                self.cluster.get_or_init(|| group);
+            }
+            return Err(self.other_mode(&mode));
+        }
+        if matches!(self.kind, Kind::Standalone | Kind::Named(_)) {
+            connection.get_ready(self.settings.endpoint.database, naming).await?;
+        }
+        let connection = Arc::new(connection);
+        self.keep_logged_in(&connection, password, patience);
+        Ok(connection)
+    }
+
+    fn other_mode(&self, mode: &str) -> VoterError {
+        let (what, remedy) = match mode {
+            "sentinel" => (
+                "it is a Sentinel",
+                "name all Sentinels and the primary: redis+sentinel://s1:26379,s2:26379,s3:26379/NAME",
+            ),
+            "cluster" => {
+                ("it is a node of a cluster", "name three nodes: redis+cluster://n1:6379,n2:6379,n3:6379")
+            }
+            _ if matches!(self.kind, Kind::Sentinel) => (
+                "it is no Sentinel",
+                "name the Sentinels, whose usual port is 26379, or write redis:// for this server alone",
+            ),
+            "standalone" => ("it is no node of a cluster", "write redis:// for this server alone"),
+            _ => ("HELLO names no known mode", "connect to Redis or Valkey itself"),
+        };
+        VoterError::with(VoterErrorKind::Cluster, what).with_remedy(remedy)
+    }
+
+    /// Ends with an error unless the witnesses, if there are any, still name the connection's server.
+    pub(super) async fn witnessed(
+        &self,
+        connection: &VoterConnection,
+        timeout: Duration,
+    ) -> Result<(), VoterError> {
+        let (Some(members), Some(primary)) = (self.kind.members(), &connection.naming.primary) else {
+            return Ok(());
+        };
+        if members.confirms(primary, timeout).await? {
+            return Ok(());
+        }
+        connection.set_broken();
+        Err(VoterError::with(VoterErrorKind::Replica, "its witnesses name another primary")
+            .with_remedy("the next request goes there"))
+    }
+}

@@ -1,0 +1,85 @@
+//! Opens a connection with the right password, and sends the password again when its file changes.
+
+use std::path::PathBuf;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use super::error::{VoterError, VoterErrorKind};
+use super::redis::{Login, VoterConnection};
+use super::secret::Secret;
+use super::settings::{Address, PasswordSource, Passwords, secret_in};
+use super::{ConnectedVoter, lock, transport};
+
+/// Between two readings of a password file.
+const READ_EVERY: Duration = Duration::from_secs(1);
+/// After a password that the server has not accepted: the file may change before the server does.
+const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(10);
+
+impl ConnectedVoter {
+    /// A connection that has logged in, and the password that it used.
+    pub(super) async fn log_in(
+        self: &Arc<Self>,
+        address: &Address,
+        patience: Duration,
+    ) -> Result<(VoterConnection, Option<Secret>), VoterError> {
+        let credentials = &self.settings.credentials;
+        let last = lock(&self.password).clone();
+        let Passwords { current, previous, unreadable } = credentials.passwords(last).await?;
+        lock(&self.password).clone_from(&current);
+        *lock(&self.unreadable) = unreadable;
+        let mut passwords = current.into_iter().chain(previous);
+        let mut password = passwords.next();
+        loop {
+            let stream = transport::dial(address, &self.route).await?;
+            let login = Login { username: credentials.username.as_deref(), password: password.as_ref() };
+            match VoterConnection::open(stream, login, patience, self.push_handler()).await {
+                Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
+                    Some(previous) => password = Some(previous),
+                    None if password.as_ref().is_some_and(Secret::has_blank_at_an_end) => {
+                        return Err(
+                            error.and("the password that was sent begins or ends with a blank or line end")
+                        );
+                    }
+                    None => return Err(error),
+                },
+                other => return other.map(|connection| (connection, password)),
+            }
+        }
+    }
+
+    /// Managed services end a connection when the token expires with which it has logged in last.
+    pub(super) fn keep_logged_in(
+        &self,
+        connection: &Arc<VoterConnection>,
+        sent: Option<Secret>,
+        patience: Duration,
+    ) {
+        if let (Some(PasswordSource::File(file)), Some(sent)) = (&self.settings.credentials.password, sent) {
+            let user = self.settings.username().to_owned();
+            tokio::spawn(follow(Arc::downgrade(connection), user, file.clone(), sent, patience));
+        }
+    }
+}
+
+/// Ends with the connection. A refused `AUTH` leaves the connection logged in as it was.
+async fn follow(
+    connection: Weak<VoterConnection>,
+    user: String,
+    file: PathBuf,
+    mut sent: Secret,
+    patience: Duration,
+) {
+    let mut pause = READ_EVERY;
+    while connection.strong_count() > 0 {
+        tokio::time::sleep(pause).await;
+        pause = READ_EVERY;
+        let Some(password) = secret_in(&file).await.ok().filter(|password| *password != sent) else {
+            continue;
+        };
+        let Some(connection) = connection.upgrade() else { return };
+        match tokio::time::timeout(patience, connection.log_in_again(&user, &password)).await {
+            Ok(Ok(())) => sent = password,
+            _ => pause = PAUSE_AFTER_REFUSAL,
+        }
+    }
+}

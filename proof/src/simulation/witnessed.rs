@@ -1,0 +1,162 @@
+//! The first voter is a pair of servers under three witnesses. It fails over again and again, the old primary stays a
+//! primary for everybody, and each witness learns of a failover in its own time, or is out of a host's reach.
+
+use quorate_proto::{Operation, Primary, Testimony, Witnesses};
+
+use super::{RequestInTransit, Scenario, Simulation, SimulationEvent, Trace};
+use crate::rng::Rng;
+use crate::server::VoterServer;
+
+const WITNESSES: usize = 3;
+
+/// Which rules a process keeps next to those of [`Witnesses`]. The connection keeps them in the product.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WitnessRules {
+    /// All.
+    All,
+    /// Witnesses are asked when a connection is opened, and not with each request.
+    AskedOnlyToConnect,
+    /// A memory counts although it is from before the witnesses named its server for the last time.
+    NoEpochInMemory,
+    /// A server counts as unused after a failover.
+    UnusedAfterFailover,
+}
+
+/// What the witnesses have said of a request.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Naming {
+    /// That of the connection. Even epochs are of one server, odd ones of the other.
+    epoch: usize,
+    /// When a majority had confirmed it, if ever.
+    pub(super) confirmed_ns: Option<u64>,
+}
+
+pub(super) struct Pair {
+    rules: WitnessRules,
+    rng: Rng,
+    /// The old primary. The simulation's first server is the newest.
+    old: VoterServer,
+    /// By epoch, when each witness has learnt of it.
+    learnt_ns: Vec<[u64; WITNESSES]>,
+    /// The epoch in the memory of each of the two.
+    stored: [usize; 2],
+    processes: Vec<Process>,
+}
+
+struct Process {
+    life: u32,
+    witnesses: Witnesses,
+    /// The epoch of its connection, and when that was opened.
+    connection: Option<(usize, u64)>,
+    /// Until when each witness is out of reach.
+    cuts: [u64; WITNESSES],
+}
+
+impl Pair {
+    pub(super) fn drawn(setting: &Scenario, first: &VoterServer, hosts: usize) -> Option<Self> {
+        let rules = setting.witnesses?;
+        let mut rng = Rng::of_seed(setting.seed.wrapping_mul(0xa076_1d64_78bd_642f) ^ setting.voters as u64);
+        let old = VoterServer::drawn(&mut rng, first.memory.clone(), first.name.clone());
+        let witnesses = Witnesses::new(WITNESSES, setting.planted);
+        let process =
+            |_| Process { life: 0, witnesses: witnesses.clone(), connection: None, cuts: [0; WITNESSES] };
+        let processes = (0..hosts).map(process).collect();
+        Some(Self { rules, rng, old, learnt_ns: vec![[0; WITNESSES]], stored: [0; 2], processes })
+    }
+
+    fn is_newest(&self, epoch: usize) -> bool {
+        epoch % 2 == (self.learnt_ns.len() - 1) % 2
+    }
+}
+
+impl Simulation {
+    /// Promotes the other server, or cuts a host off from a witness.
+    pub(super) fn on_pair_fault(&mut self) {
+        let (Some(pair), None) = (&mut self.pair, self.healed_ns) else { return };
+        let (rng, ttl_ns, now_ns) = (&mut pair.rng, self.base_ttl_ns, self.now_ns);
+        self.event_queue.add(now_ns + rng.magnitude(ttl_ns / 10, 10 * ttl_ns), SimulationEvent::PairFault);
+        if rng.happens(500) {
+            let (host, witness) = (rng.index(self.hosts.len()), rng.index(WITNESSES));
+            pair.processes[host].cuts[witness] = now_ns + rng.magnitude(ttl_ns, 10 * ttl_ns);
+            return;
+        }
+        let newest = &mut self.servers[0];
+        pair.old.stale.clone_from(if rng.happens(500) { &newest.memory } else { &newest.stale });
+        pair.old.promote(rng);
+        if rng.happens(200) {
+            pair.old.flush();
+            pair.old.restart(rng, now_ns);
+        }
+        // A voter that is down or dead stays so.
+        std::mem::swap(&mut pair.old, newest);
+        std::mem::swap(&mut pair.old.down_until_ns, &mut newest.down_until_ns);
+        newest.met_foreigner |= pair.old.met_foreigner;
+        let lag_ns = rng.magnitude(ttl_ns / 100, 20 * ttl_ns);
+        pair.learnt_ns.push([(); WITNESSES].map(|()| (now_ns + rng.below(lag_ns)).min(self.faults_end_ns)));
+        let epoch = pair.learnt_ns.len() - 1;
+        self.note(Trace::Changes, || format!("FAULT v0 fails over, epoch {epoch}"));
+    }
+
+    /// Asks the witnesses for a request. Returns when it leaves; `None` if no connection can be opened.
+    pub(super) fn ask_witnesses(&mut self, asked: &mut RequestInTransit) -> Option<u64> {
+        let (Some(pair), 0) = (&mut self.pair, asked.voter) else { return Some(self.now_ns) };
+        let (rules, process) = (pair.rules, &mut pair.processes[asked.host]);
+        if process.life != asked.life {
+            let witnesses = Witnesses::new(WITNESSES, self.scenario.planted);
+            *process = Process { life: asked.life, witnesses, connection: None, cuts: process.cuts };
+        }
+        let known = process.connection;
+        let (epoch, opened_ns) = known.or_else(|| self.verdict(asked.host, self.now_ns))?;
+        let sent_ns = opened_ns.max(self.now_ns);
+        let is_trusted = matches!(asked.request.operation, Operation::Release { .. })
+            || rules == WitnessRules::AskedOnlyToConnect && self.healed_ns.is_none();
+        let verdict = if is_trusted { Some((epoch, sent_ns)) } else { self.verdict(asked.host, sent_ns) };
+        self.pair.as_mut()?.processes[asked.host].connection =
+            verdict.is_none_or(|(named, _)| named == epoch).then_some((epoch, opened_ns));
+        let confirmed_ns = verdict.filter(|&(named, _)| named == epoch).map(|(_, at_ns)| at_ns);
+        asked.naming = Some(Naming { epoch, confirmed_ns });
+        Some(sent_ns)
+    }
+
+    /// The epoch that a majority names in answer to a question, and when the host knows that.
+    fn verdict(&mut self, host: usize, sent_ns: u64) -> Option<(usize, u64)> {
+        let delays = [(); WITNESSES].map(|()| [self.delay_ns(), self.delay_ns()]);
+        let pair = self.pair.as_mut()?;
+        let process = &mut pair.processes[host];
+        let reached =
+            (0..WITNESSES).filter(|&witness| self.healed_ns.is_some() || process.cuts[witness] <= sent_ns);
+        let mut reached: Vec<_> = reached.collect();
+        reached.sort_by_key(|&witness| delays[witness][0] + delays[witness][1]);
+        let (mut answers, mut verdict) = (Vec::new(), None);
+        for witness in reached {
+            let [there_ns, back_ns] = delays[witness];
+            let epoch = pair.learnt_ns.iter().rposition(|learnt| learnt[witness] <= sent_ns + there_ns)?;
+            answers.push(Testimony { witness, primary: Primary { server: epoch, epoch: epoch as u64 } });
+            let named = process.witnesses.verdict(&answers).map(|primary| primary.server);
+            verdict = verdict.or(named.map(|epoch| (epoch, sent_ns + there_ns + back_ns)));
+        }
+        verdict
+    }
+
+    /// Hands a request to the server of its connection.
+    pub(super) fn on_request_arrives(&mut self, asked: &RequestInTransit) {
+        let (Some(pair), Some(Naming { epoch, .. })) = (&mut self.pair, asked.naming) else {
+            return self.on_asked(asked);
+        };
+        let is_old = !pair.is_newest(epoch);
+        if is_old {
+            std::mem::swap(&mut pair.old, &mut self.servers[0]);
+        }
+        let server = &mut self.servers[0];
+        if epoch > pair.stored[epoch % 2] && pair.rules != WitnessRules::NoEpochInMemory {
+            // The script takes the memory for lost, as after a promotion.
+            server.run.history[8..16].copy_from_slice(&pair.rng.bits().to_le_bytes());
+            pair.stored[epoch % 2] = epoch;
+        }
+        server.is_unused &= epoch == 0 || pair.rules == WitnessRules::UnusedAfterFailover;
+        self.on_asked(asked);
+        if let Some(pair) = self.pair.as_mut().filter(|_| is_old) {
+            std::mem::swap(&mut pair.old, &mut self.servers[0]);
+        }
+    }
+}

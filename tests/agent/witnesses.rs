@@ -1,0 +1,190 @@
+//! A voter under real Sentinels or in a real cluster fails over, planned and by a partition, while candidates run and
+//! locks are taken: never two at once, and terms grow.
+
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
+use std::sync::{Arc, Mutex};
+use std::thread::JoinHandle;
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, throughout};
+use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::{Cluster, Sentinels, Version};
+
+const TTL: Duration = Duration::from_secs(2);
+
+/// Programs that take one lock in turns, each with connections of its own.
+struct Lockers {
+    is_over: Arc<AtomicBool>,
+    taken: Arc<AtomicU64>,
+    /// Each term, with an instant before which and one after which it was certainly held.
+    held: Arc<Mutex<Vec<(u64, Duration, Duration)>>>,
+    threads: Vec<JoinHandle<()>>,
+}
+
+impl Lockers {
+    fn new() -> Self {
+        Self { is_over: Arc::default(), taken: Arc::default(), held: Arc::default(), threads: Vec::new() }
+    }
+
+    fn add(&mut self, url: &str) {
+        let voters = quorate::Voters::builder().voter("a", url).allow_single_voter().build().unwrap();
+        let (is_over, taken, held) = (self.is_over.clone(), self.taken.clone(), self.held.clone());
+        let locking = async move {
+            while !is_over.load(SeqCst) {
+                let Ok(lock) = voters.lock("job").ttl(TTL * 2).wait(TTL).take().await else { continue };
+                let from = boot();
+                tokio::time::sleep(Duration::from_millis(20)).await;
+                let to = boot();
+                if lock.holds() {
+                    held.lock().unwrap().push((lock.term(), from, to));
+                    taken.fetch_add(1, SeqCst);
+                }
+                lock.release().await;
+            }
+        };
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        self.threads.push(std::thread::spawn(move || runtime.block_on(locking)));
+    }
+
+    fn go_on(&self) {
+        let before = self.taken.load(SeqCst);
+        eventually("locks are taken", || self.taken.load(SeqCst) >= before + 10);
+    }
+
+    fn finish(mut self) {
+        self.is_over.store(true, SeqCst);
+        self.threads.drain(..).for_each(|thread| thread.join().unwrap());
+        let mut held = self.held.lock().unwrap().clone();
+        held.sort_unstable();
+        for pair in held.windows(2) {
+            let [(term, _, to), (next_term, from, _)] = *pair else { continue };
+            assert!(term < next_term && to < from, "two holders, or terms out of order: {pair:?}");
+        }
+    }
+}
+
+impl Drop for Lockers {
+    fn drop(&mut self) {
+        self.is_over.store(true, SeqCst);
+    }
+}
+
+/// Candidates and lockers at one voter.
+struct Load {
+    url: String,
+    agents: Vec<Agent>,
+    onlookers: Onlookers,
+    lockers: Lockers,
+    term: u64,
+}
+
+impl Load {
+    fn on(url: String) -> Self {
+        let agents: Vec<_> = ["one", "two"].map(|identity| Self::candidate(&url, identity)).into();
+        let onlookers = Onlookers::watch(&agents.iter().collect::<Vec<_>>());
+        let mut load = Self { url, agents, onlookers, lockers: Lockers::new(), term: 0 };
+        (0..2).for_each(|_| load.lockers.add(&load.url));
+        load.recovers();
+        load
+    }
+
+    fn candidate(url: &str, identity: &str) -> Agent {
+        Launch::new(identity, [("a", url)], TTL).environment("QUORATE_ALLOW_SINGLE_VOTER", "true").start()
+    }
+
+    fn recovers(&mut self) {
+        let former = self.term;
+        eventually("a leader of a later term", || {
+            self.term = self.agents.iter().filter_map(Agent::term).max().unwrap_or(0);
+            self.term > former
+        });
+        self.lockers.go_on();
+    }
+
+    /// Those who start now find the new primary at once, while the others still reach the old one.
+    fn finish_with_newcomers(mut self) {
+        self.agents.push(Self::candidate(&self.url, "newcomer"));
+        let all = Onlookers::watch(&self.agents.iter().collect::<Vec<_>>());
+        self.lockers.add(&self.url);
+        self.recovers();
+        throughout(TTL / 2, || {});
+        all.finish();
+        self.onlookers.finish();
+        self.lockers.finish();
+    }
+}
+
+fn is_primary(server: &quorate_local::LocalServer) -> bool {
+    server.command(&["ROLE"]).unwrap().starts_with("master")
+}
+
+fn sentinels_fail_over(version: Version, fail_over: fn(&Sentinels)) {
+    let group = Sentinels::new(version);
+    let load = Load::on(group.url());
+    fail_over(&group);
+    load.finish_with_newcomers();
+    assert!(is_primary(&group.servers[1]));
+}
+
+fn a_cluster_fails_over(version: Version) {
+    let cluster = Cluster::new(version);
+    let load = Load::on(cluster.url());
+    cluster.partition();
+    load.finish_with_newcomers();
+    assert!(is_primary(&cluster.nodes[0]) && is_primary(&cluster.nodes[3]), "there are two primaries");
+}
+
+fn a_cluster_is_maintained(version: Version) {
+    let cluster = Cluster::new(version);
+    // The address of one node, as a managed service gives it.
+    let mut load = Load::on(cluster.nodes[2].url());
+    cluster.migrate(0, 1, || throughout(TTL / 2, || {}));
+    load.recovers();
+    cluster.migrate(1, 0, || {});
+    load.recovers();
+    cluster.fail_over();
+    load.finish_with_newcomers();
+}
+
+macro_rules! on_redis_and_valkey {
+    ($($name:ident: $body:expr,)*) => {$(
+        mod $name {
+            use super::*;
+            #[test]
+            fn redis() {
+                $body(Version::Redis70);
+            }
+            #[test]
+            fn valkey() {
+                $body(Version::Valkey81);
+            }
+        }
+    )*};
+}
+
+on_redis_and_valkey! {
+    a_planned_failover_of_sentinel_makes_no_second_leader: |version| sentinels_fail_over(version, Sentinels::fail_over),
+    a_split_brain_under_sentinel_makes_no_second_leader: |version| sentinels_fail_over(version, Sentinels::partition),
+    a_forced_failover_of_a_cluster_in_a_partition_makes_no_second_leader: a_cluster_fails_over,
+    slot_migration_and_a_planned_failover_make_no_second_leader: a_cluster_is_maintained,
+}
+
+#[test]
+fn the_leader_keeps_its_term_if_one_of_three_voters_fails_over() {
+    let (group, cluster, plain) =
+        (Sentinels::new(Version::Valkey81), Cluster::new(Version::Redis70), Voters::new(1));
+    let list = format!("a={},b={},c={}", group.url(), cluster.url(), plain.servers[0].url());
+    let none: [(&str, &str); 0] = [];
+    let leader = Launch::new("leader", none, 3 * TTL).environment("QUORATE_VOTERS", &list).start();
+    eventually("it holds all voters", || leader.holds(3));
+    let term = leader.term();
+    let holds = |server: &quorate_local::LocalServer, key: &str| {
+        let run = server.command(&["HGET", key, ":run"]).unwrap_or_default();
+        run.len() > 40 && server.command(&["INFO", "server"]).unwrap().contains(&run[..40]) && leader.holds(3)
+    };
+    group.fail_over();
+    eventually("it holds the Sentinels' new primary", || holds(&group.servers[1], "quorate:memory"));
+    cluster.fail_over();
+    eventually("it holds the cluster's new primary", || holds(&cluster.nodes[3], "{quorate}:memory"));
+    assert_eq!(leader.term(), term);
+}

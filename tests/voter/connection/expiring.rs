@@ -1,0 +1,39 @@
+//! A password file that changes while a connection is open, as it does for the tokens of managed services.
+
+use quorate_redis::{Credentials, PasswordSource, Voter, VoterSettings};
+use quorate_testkit::{PATIENT, on_every_server, settings};
+
+use super::{answered, look, repeat_until};
+
+on_every_server! {
+    async fn a_new_password_is_sent_on_the_open_connection_and_a_wrong_one_does_no_harm(version) {
+        let (server, directory) = (version.start(), tempfile::tempdir().unwrap());
+        let tokens = ["a".repeat(1600), "b".repeat(1600)];
+        server.command(&["ACL", "SETUSER", "app", "on", "~*", "+@all", &format!(">{}", tokens[0]), &format!(">{}", tokens[1])]).unwrap();
+        let file = directory.path().join("token");
+        let write = |token: &str| {
+            std::fs::write(directory.path().join("new"), token).unwrap();
+            std::fs::rename(directory.path().join("new"), &file).unwrap();
+        };
+        write(&tokens[0]);
+        let password = Some(PasswordSource::File(file.clone()));
+        let credentials = Credentials { username: Some("app".to_owned()), password, ..Credentials::default() };
+        let voter = Voter::new(VoterSettings { credentials, ..settings(&server.url()) });
+        assert!(answered(&look(&voter, PATIENT).await));
+        let connection = || {
+            let clients = server.command(&["CLIENT", "LIST"]).unwrap();
+            clients.lines().find(|line| line.contains("user=app")).unwrap().split(' ').next().unwrap().to_owned()
+        };
+        let (first, stats) = (connection(), || server.command(&["INFO", "commandstats"]).unwrap());
+        assert!(!stats().contains("cmdstat_auth"));
+
+        // Also while nothing is asked.
+        write(&tokens[1]);
+        repeat_until("AUTH", async || stats().contains("cmdstat_auth:calls=1,")).await;
+        assert_eq!(server.command(&["ACL", "LOG"]).unwrap(), "");
+        write("not yet known to the server");
+        repeat_until("a refusal", async || server.command(&["ACL", "LOG"]).unwrap().contains("auth")).await;
+        assert!(answered(&look(&voter, PATIENT).await));
+        assert_eq!(connection(), first);
+    }
+}

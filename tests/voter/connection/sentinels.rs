@@ -1,0 +1,121 @@
+//! A primary under Sentinel: it answers only while a majority of the Sentinels names it.
+
+use quorate_local::RestartData;
+use quorate_proto::{Operation, PollOptions, ServerUse, VoterRequest, VoterResponse};
+use quorate_redis::{Voter, VoterErrorKind};
+use quorate_testkit::{PATIENT, Sentinels, Version, WHO, on_every_server, scope, settings};
+
+use super::{answered, error, kind, look, repeat_until};
+
+/// Lets one Sentinel name a server under an epoch, as another one's announcement does.
+fn announce(group: &Sentinels, sentinel: usize, server: usize, epoch: u64) {
+    let (id, port) = ("a".repeat(40), group.servers[server].port());
+    // The other one is the server's own address, so that nothing outside the test is asked.
+    let hello = format!("127.0.0.1,{port},{id},{epoch},main,127.0.0.1,{port},{epoch}");
+    group.sentinels[sentinel].command(&["PUBLISH", "__sentinel__:hello", &hello]).unwrap();
+}
+
+async fn instance(voter: &Voter) -> quorate_proto::Instance {
+    loop {
+        if let VoterResponse::Observed(shown) = look(voter, PATIENT).await.response {
+            return shown.seen.instance;
+        }
+        repeat_until("an answer", async || answered(&look(voter, PATIENT).await)).await;
+    }
+}
+
+on_every_server! {
+    async fn the_primary_answers_only_while_a_majority_of_the_sentinels_names_it(version) {
+        let mut group = Sentinels::new(version);
+        let voter = Voter::new(settings(&format!("{}/2", group.url())));
+        assert!(answered(&look(&voter, PATIENT).await));
+        assert_eq!(group.servers[0].commands(&[&["SELECT", "2"], &["EXISTS", "quorate:memory"]]).unwrap(), "1");
+        group.sentinels[0].suspend().unwrap();
+        assert!(answered(&look(&voter, PATIENT).await), "a Sentinel that hangs delays nothing");
+        group.sentinels[0].kill();
+        group.sentinels[1].kill();
+        let silence = error(&voter).await;
+        assert_eq!(silence.kind, VoterErrorKind::Witnesses);
+        let named = format!("{} names 127.0.0.1:{}", group.sentinels[2].port(), group.servers[0].port());
+        assert!(silence.to_string().contains(&named), "{silence}");
+        group.sentinels[1].restart(RestartData::Saved).unwrap();
+        repeat_until("it answers again", async || answered(&look(&voter, PATIENT).await)).await;
+
+        let before = instance(&voter).await;
+        group.sentinels[0].restart(RestartData::Saved).unwrap();
+        group.fail_over();
+        let after = instance(&voter).await;
+        assert_ne!(after, before);
+    }
+}
+
+#[tokio::test]
+async fn a_memory_from_before_the_sentinels_named_its_server_again_is_lost() {
+    let group = Sentinels::new(Version::Redis70);
+    let voter = Voter::new(settings(&group.url()));
+    let before = instance(&voter).await;
+    // They may have named another server in epoch 1, while this one stayed a primary.
+    (0..3).for_each(|sentinel| announce(&group, sentinel, 0, 2));
+    let after = instance(&voter).await;
+    assert_ne!(after, before);
+    let by_address = Voter::new(settings(&group.servers[0].url()));
+    assert_eq!(instance(&by_address).await, after, "programs without witnesses share the memory");
+    assert_eq!(instance(&voter).await, after);
+}
+
+#[tokio::test]
+async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unused() {
+    let mut group = Sentinels::new(Version::Redis70);
+    let is_unused = async |url: String| {
+        let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+        let request = VoterRequest::from(Operation::Observe { proposal: Some(1), options });
+        let response = Voter::new(settings(&url)).ask(&scope(), &request, WHO, PATIENT).await.response;
+        let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
+        shown.server_use != Some(ServerUse::Used)
+    };
+    group.servers[0].kill();
+    group.servers[1].restart(RestartData::Empty).unwrap();
+    assert!(is_unused(group.servers[1].url()).await);
+    (0..3).for_each(|sentinel| announce(&group, sentinel, 1, 1));
+    assert!(!is_unused(group.url()).await);
+}
+
+#[tokio::test]
+async fn one_sentinel_under_two_names_is_one_witness() {
+    let mut group = Sentinels::new(Version::Redis70);
+    let twin = quorate_testkit::forwarder::Forwarder::to(group.sentinels[0].port());
+    let [first, second] = [0, 1].map(|index| group.sentinels[index].port());
+    let url = format!("redis+sentinel://127.0.0.1:{first},127.0.0.1:{},127.0.0.1:{second}/main", twin.port());
+    let voter = Voter::new(settings(&url));
+    assert!(answered(&look(&voter, PATIENT).await));
+    group.sentinels[1].kill();
+    assert_eq!(kind(&voter).await, VoterErrorKind::Witnesses);
+}
+
+on_every_server! {
+    async fn sentinels_have_their_own_password_and_mistakes_are_named(version) {
+        let group = Sentinels::new(version);
+        let told = async |url: String| error(&Voter::new(settings(&url))).await.to_string();
+        for (url, remedy) in [
+            (group.url().replace("/main", "/other"), "watches no primary \"other\""),
+            (group.sentinels[0].url(), "redis+sentinel://"),
+            (format!("redis+sentinel://127.0.0.1:{}/main", group.servers[0].port()), "it is no Sentinel"),
+            (format!("redis+cluster://127.0.0.1:{}", group.servers[0].port()), "no node of a cluster"),
+        ] {
+            let told = told(url).await;
+            assert!(told.contains(remedy), "{told}");
+        }
+        let rights = ["+hello", "+ping", "+sentinel|myid", "+sentinel|master", "+sentinel|get-master-addr-by-name"];
+        for sentinel in &group.sentinels {
+            sentinel.command(&[&["ACL", "SETUSER", "watcher", "on", ">theirs"][..], &rights].concat()).unwrap();
+            sentinel.command(&["ACL", "SETUSER", "default", ">ours"]).unwrap();
+        }
+        group.servers[0].command(&["CONFIG", "SET", "requirepass", "ours"]).unwrap();
+        let url = group.url().replace("://", "://:ours@");
+        let refused = told(url.clone()).await;
+        assert!(refused.contains("sentinel_password="), "they never get the servers' password: {refused}");
+        let voter = Voter::new(settings(&format!("{url}?sentinel_username=watcher&sentinel_password=theirs")));
+        let reply = look(&voter, PATIENT).await;
+        assert!(answered(&reply), "{:?}", reply.error);
+    }
+}
