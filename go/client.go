@@ -1,0 +1,124 @@
+package quorate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+)
+
+const (
+	// The agent closes a connection that has been idle for 10 s; a request must not meet that.
+	idleTimeout = 5 * time.Second
+	// One connection for each lease that is taken at the same time.
+	idleConnections = 64
+	// The largest response, a refusal with 64 holders, has some 50 KiB.
+	responseLimit = 1 << 20
+)
+
+// Config says where the agent is. The zero value means the socket that $QUORATE_SOCKET names.
+type Config struct {
+	// Socket is the path of the agent's Unix socket.
+	Socket string
+	// Address is the agent's HOST:PORT, instead of a socket.
+	Address string
+	// Token is the content of the agent's http.resignTokenFile. An agent on another host demands it.
+	Token string
+	// Logger gets a line when a campaign has to wait for the agent, or a release fails. Default: slog.Default().
+	Logger *slog.Logger
+}
+
+// Client asks one agent for leases. It may be used by many goroutines.
+type Client struct {
+	transport *http.Transport
+	host      string
+	token     string
+	logger    *slog.Logger
+	now       func() instant
+}
+
+// New returns a client. It does not connect yet, so the agent may start later.
+func New(config Config) (*Client, error) {
+	network, address, host := "unix", cmp.Or(config.Socket, os.Getenv("QUORATE_SOCKET")), "localhost"
+	switch {
+	case config.Socket != "" && config.Address != "":
+		return nil, errors.New("quorate: Config has both Socket and Address: give one of them")
+	case config.Address != "":
+		parsed, err := url.Parse("http://" + config.Address)
+		if err != nil || parsed.Host != config.Address || parsed.Port() == "" {
+			return nil, errors.New("quorate: Config.Address must be HOST:PORT, such as localhost:9797")
+		}
+		network, address, host = "tcp", config.Address, config.Address
+	case address == "":
+		return nil, errors.New("quorate: no agent is named: set QUORATE_SOCKET to the path of `quorate agent --socket`")
+	}
+	transport := &http.Transport{
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, address)
+		},
+		IdleConnTimeout:     idleTimeout,
+		MaxIdleConnsPerHost: idleConnections,
+	}
+	logger := cmp.Or(config.Logger, slog.Default())
+	return &Client{transport: transport, host: host, token: strings.TrimSpace(config.Token), logger: logger, now: now}, nil
+}
+
+// call sends one request, and decodes a successful response into reply, unless that is nil.
+//
+// It does without http.Client, which would follow redirects, and put the lease's secret id into its errors.
+func (c *Client) call(ctx context.Context, method, path string, body, reply any) error {
+	var sent []byte
+	if body != nil {
+		var err error
+		if sent, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.host+path, bytes.NewReader(sent))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	response, err := c.transport.RoundTrip(request)
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	defer response.Body.Close()
+	received, err := io.ReadAll(io.LimitReader(response.Body, responseLimit))
+	if err != nil {
+		return fmt.Errorf("%w: %w", ErrUnreachable, err)
+	}
+	if response.StatusCode/100 == 2 && (reply == nil || json.Unmarshal(received, reply) == nil) {
+		return nil
+	}
+	refusal := &Error{Status: response.StatusCode}
+	if json.Unmarshal(received, refusal) != nil || refusal.Message == "" {
+		refusal.Message = "this is no response of `quorate agent`; `quorate run` and `quorate exec` hold no leases"
+	}
+	return refusal
+}
+
+// sleep reports false if the context ended first.
+func sleep(ctx context.Context, duration time.Duration) bool {
+	timer := time.NewTimer(duration)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return false
+	case <-timer.C:
+		return true
+	}
+}

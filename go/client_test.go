@@ -1,0 +1,283 @@
+//go:build linux
+
+package quorate_test
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	quorate "quorate.dev/go"
+	"quorate.dev/go/internal/testbed"
+)
+
+func TestLocksExcludeEachOtherAndTermsGrow(t *testing.T) {
+	ctx, name := begin(t)
+	var holders, last atomic.Uint64
+	var group sync.WaitGroup
+	overTCP := connect(t, quorate.Config{Address: voters.StartAgent(t, "other").Address})
+	for _, client := range []*quorate.Client{clientOf(t, shared), clientOf(t, shared), overTCP, overTCP} {
+		group.Add(1)
+		go func() {
+			defer group.Done()
+			for range 5 {
+				lease, err := client.Lock(ctx, name)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				if holders.Add(1) != 1 || last.Swap(lease.Term()) >= lease.Term() {
+					t.Errorf("%v has company, or no larger term", lease)
+				}
+				time.Sleep(30 * time.Millisecond)
+				holders.Store(0)
+				if err := errors.Join(lease.Release(), lease.Release()); err != nil {
+					t.Error(err)
+				}
+				if _, err := quorate.Term(lease.Context()); err != quorate.ErrReleased || !isClosed(lease.Ended()) {
+					t.Errorf("after the release: %v", err)
+				}
+			}
+		}()
+	}
+	group.Wait()
+}
+
+func TestARefusalSaysWhoHoldsTheName(t *testing.T) {
+	ctx, name := begin(t)
+	lease := held(t)(clientOf(t, shared).Lock(ctx, name))
+	other := clientOf(t, voters.StartAgent(t, "other"))
+	_, err := other.TryLock(ctx, name)
+	var refusal *quorate.Error
+	if !errors.Is(err, quorate.ErrLocked) || !errors.As(err, &refusal) || refusal.Holder == nil ||
+		*refusal.Holder != (quorate.Holder{Identity: "shared", Term: lease.Term()}) {
+		t.Fatalf("%#v", err)
+	}
+	// On a busy machine the deadline may come before the refusal.
+	testbed.Eventually(t, "a refusal before the deadline", func() bool {
+		short, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		if _, err = other.Lock(short, name); !errors.Is(err, context.DeadlineExceeded) {
+			t.Fatal(err)
+		}
+		return errors.Is(err, quorate.ErrLocked)
+	})
+}
+
+func TestALimitGivesSlots(t *testing.T) {
+	ctx, name := begin(t)
+	client := clientOf(t, shared)
+	one := held(t)(client.Lock(ctx, name, quorate.Limit(2)))
+	two := held(t)(client.Lock(ctx, name, quorate.Limit(2)))
+	if _, err := client.TryLock(ctx, name, quorate.Limit(2)); !errors.Is(err, quorate.ErrLocked) || one.Slot()+two.Slot() != 1 {
+		t.Fatal(one, two, err)
+	}
+}
+
+func TestALeaseOutlivesItsTTLAndTheContextOfItsWait(t *testing.T) {
+	ctx, name := begin(t)
+	type key struct{}
+	waiting, cancel := context.WithCancel(context.WithValue(ctx, key{}, "kept"))
+	lease := held(t)(clientOf(t, shared).Lock(waiting, name))
+	cancel()
+	time.Sleep(11 * time.Second)
+	if term, err := quorate.Term(lease.Context()); err != nil || term != lease.Term() || lease.Context().Value(key{}) != "kept" {
+		t.Fatal(term, err)
+	}
+}
+
+func TestWhatCannotWorkFailsAtOnceAndSaysWhy(t *testing.T) {
+	ctx, name := begin(t)
+	client := clientOf(t, shared)
+	missing := connect(t, quorate.Config{Socket: filepath.Join(testbed.Folder(t), "missing.sock")})
+	fails := func(_ any, err error) error { return err }
+	for words, err := range map[string]error{
+		"HOST:PORT":    fails(quorate.New(quorate.Config{Address: "http://localhost:9797"})),
+		"one of them":  fails(quorate.New(quorate.Config{Address: "localhost:9797", Socket: "agent.sock"})),
+		"missing.sock": fails(missing.Lock(ctx, name)),
+		"ttlMs":        fails(client.Campaign(ctx, name, quorate.TTL(time.Millisecond))),
+		"HTTP 400":     fails(client.Campaign(ctx, "")),
+		"UTF-8":        fails(client.Lock(ctx, "caf\xe9")),
+		"one leader":   fails(client.Campaign(ctx, name, quorate.Limit(2))),
+		"has no lease": fails(quorate.Term(ctx)),
+	} {
+		if err == nil || !strings.Contains(err.Error(), words) {
+			t.Errorf("no %q in: %v", words, err)
+		}
+	}
+}
+
+func TestTheTokenIsSent(t *testing.T) {
+	ctx, name := begin(t)
+	file := filepath.Join(testbed.Folder(t), "token")
+	testbed.Check(t, os.WriteFile(file, []byte("a-token-for-this-test\n"), 0o600))
+	agent := voters.StartAgent(t, "guarded", "QUORATE_HTTP_RESIGN_TOKEN_FILE="+file)
+	var refusal *quorate.Error
+	for _, token := range []string{"", "a-token-for-this-test\n"} {
+		client := connect(t, quorate.Config{Address: agent.Address, Token: token})
+		client.SetHost("agent.example")
+		_, err := client.Lock(ctx, name)
+		if isRefused := errors.As(err, &refusal) && refusal.Code == "forbidden"; isRefused != (token == "") || !isRefused && err != nil {
+			t.Errorf("with %q: %v", token, err)
+		}
+	}
+}
+
+// Whatever happens to the first holder's agent, its lease has ended before the next holder begins.
+func TestALeaseEndsByItsOwnClock(t *testing.T) {
+	t.Parallel()
+	for fault, cause := range map[string]func(*testing.T, *testbed.Agent, *testbed.Network){
+		"agent hangs":      func(_ *testing.T, a *testbed.Agent, _ *testbed.Network) { a.Signal(syscall.SIGSTOP) },
+		"agent is killed":  func(_ *testing.T, a *testbed.Agent, _ *testbed.Network) { a.Signal(syscall.SIGKILL) },
+		"agent is cut off": func(_ *testing.T, a *testbed.Agent, _ *testbed.Network) { a.Network.Cut() },
+		"agent restarts": func(t *testing.T, a *testbed.Agent, _ *testbed.Network) {
+			a.Signal(syscall.SIGKILL)
+			a.Wait(t)
+			a.Restart(t)
+		},
+		"responses are late, then agent is killed": func(_ *testing.T, a *testbed.Agent, toAgent *testbed.Network) {
+			toAgent.Delay(1500 * time.Millisecond)
+			time.AfterFunc(4*time.Second, func() { a.Signal(syscall.SIGKILL) })
+		},
+	} {
+		t.Run(fault, func(t *testing.T) {
+			ctx, name := begin(t)
+			agent, toAgent := voters.StartAgent(t, "first"), new(testbed.Network)
+			first := held(t)(connect(t, quorate.Config{Address: toAgent.Relay(t, agent.Socket)}).Campaign(ctx, name))
+			// Unlike the lease's own, it does not read the clock when it is asked.
+			work, cancel := context.WithCancel(first.Context())
+			defer cancel()
+			cause(t, agent, toAgent)
+			next := held(t)(clientOf(t, shared).Campaign(ctx, name))
+			if !isClosed(first.Ended()) || !errors.Is(context.Cause(work), quorate.ErrStopped) || next.Term() <= first.Term() {
+				t.Fatalf("%v begins; %v: ended %v, %v", next, first, isClosed(first.Ended()), context.Cause(work))
+			}
+		})
+	}
+}
+
+func TestSuspendCounts(t *testing.T) {
+	ctx, name := begin(t)
+	agent := voters.StartAgent(t, "suspended")
+	client := clientOf(t, agent)
+	suspend := client.Suspendable()
+	asked, waiting := held(t)(client.Lock(ctx, name)), held(t)(client.Lock(ctx, name+"-too"))
+	suspend(time.Hour)
+	if asked.Context().Err() == nil {
+		t.Error("the context has not read the clock")
+	}
+	closes(t, "the end", waiting.Ended())
+}
+
+// In a namespace of time, CLOCK_BOOTTIME alone is ahead, as after a suspend.
+func TestTheClockIncludesSuspend(t *testing.T) {
+	t.Parallel()
+	before := quorate.Now()
+	shown := testbed.Start(t, []string{"SHOW_CLOCK=yes"},
+		"unshare", "--user", "--map-root-user", "--time", "--boottime=36000", "--fork", "--kill-child", os.Args[0]).Succeeds(t)
+	if inside, err := time.ParseDuration(shown); err != nil || inside-before < 10*time.Hour {
+		t.Fatal(before, shown, err)
+	}
+}
+
+func TestAfterALongWaitWorkBeginsWithAFreshPromise(t *testing.T) {
+	ctx, name := begin(t)
+	first := held(t)(clientOf(t, shared).Campaign(ctx, name))
+	agent := voters.StartAgent(t, "waiting")
+	client := clientOf(t, agent)
+	suspend := client.Suspendable()
+	go func() {
+		agent.AwaitsCampaign(t)
+		suspend(time.Hour)
+		first.Release()
+	}()
+	next := held(t)(client.Campaign(ctx, name))
+	// Without the keep, it would give this lease back as too old, and win another.
+	if count := agent.Metric(t, `quorate_lease_wait_seconds_count{kind="campaign"}`); next.Err() != nil || count != "1" {
+		t.Fatal(next.Err(), count)
+	}
+}
+
+func TestLeadHoldsTheLeaseUntilTheWorkHasReturnedAndCampaignsAgain(t *testing.T) {
+	ctx, name := begin(t)
+	agent := voters.StartAgent(t, "leading")
+	// It is not there yet.
+	agent.Signal(syscall.SIGKILL)
+	agent.Wait(t)
+	begun, drained, result := make(chan context.Context), make(chan struct{}), make(chan error)
+	leading, cancel := context.WithCancel(ctx)
+	go func() {
+		result <- clientOf(t, agent).Lead(leading, name, func(ctx context.Context) error {
+			begun <- ctx
+			<-ctx.Done()
+			<-drained
+			return ctx.Err()
+		})
+	}()
+	agent.Restart(t)
+	work := <-begun
+	voters.Quorate(t, "resign", "--address", agent.Address, "--for", "1s")
+	closes(t, "the stop", work.Done())
+	// Longer than all that was promised before the stop.
+	short, stop := context.WithTimeout(ctx, 11*time.Second)
+	defer stop()
+	if next, err := clientOf(t, shared).Lock(short, name); err == nil || isClosed(quorate.FromContext(work).Ended()) {
+		t.Fatal("the lease has ended while its work drains: ", next)
+	}
+	close(drained)
+	if again := <-begun; quorate.FromContext(again).Term() <= quorate.FromContext(work).Term() {
+		t.Error("no larger term")
+	}
+	cancel()
+	if err := <-result; err != context.Canceled {
+		t.Fatal(err)
+	}
+}
+
+func TestExitAtEnd(t *testing.T) {
+	t.Parallel()
+	holder := func(t *testing.T, agent *testbed.Agent, variables ...string) *testbed.Process {
+		process := testbed.Start(t, append(variables, "QUORATE_SOCKET="+agent.Socket), os.Args[0])
+		process.Prints(t, "elected")
+		return process
+	}
+	t.Run("ends work that ignores its context", func(t *testing.T) {
+		ctx, name := begin(t)
+		agent := voters.StartAgent(t, "first")
+		process := holder(t, agent, "HOLD="+name)
+		agent.Signal(syscall.SIGSTOP)
+		held(t)(clientOf(t, shared).Campaign(ctx, name))
+		if _, hasExited := process.Exited(); !hasExited {
+			t.Fatal("it still runs")
+		}
+		// On a busy machine the kernel is first.
+		if end := process.Wait(t); end != "exit status 75" && end != "signal: killed" {
+			t.Fatal(end)
+		}
+	})
+	t.Run("kills a frozen process", func(t *testing.T) {
+		_, name := begin(t)
+		process := holder(t, shared, "HOLD="+name)
+		process.Signal(syscall.SIGSTOP)
+		if end := process.Wait(t); end != "signal: killed" {
+			t.Fatal(end)
+		}
+	})
+	t.Run("spares a process that renews, and one that has released", func(t *testing.T) {
+		_, name := begin(t)
+		processes := []*testbed.Process{holder(t, shared, "HOLD="+name, "RELEASE=yes"), holder(t, shared, "HOLD="+name)}
+		time.Sleep(11 * time.Second)
+		for _, process := range processes {
+			if _, hasExited := process.Exited(); hasExited {
+				t.Error(process.Wait(t))
+			}
+		}
+	})
+}

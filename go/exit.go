@@ -1,0 +1,51 @@
+package quorate
+
+import (
+	"fmt"
+	"os"
+	"time"
+)
+
+const (
+	// As `quorate exec` when it is not elected: EX_TEMPFAIL.
+	exitCode = 75
+	// The process exits this long before the kernel would kill it, so that it can say why.
+	exitEarly = 20 * time.Millisecond
+)
+
+// exit ends the process at the end of a lease. A nil one does nothing.
+type exit struct {
+	lease string
+	timer killTimer
+}
+
+func newExit(lease string, end instant) (*exit, error) {
+	timer, err := newKillTimer()
+	if err != nil {
+		return nil, fmt.Errorf("quorate: the kernel gives no timer for ExitAtEnd: %w", err)
+	}
+	timer.set(end)
+	return &exit{lease: lease, timer: timer}, nil
+}
+
+func (e *exit) check(now, end instant) {
+	if e == nil || end.sub(now) > exitEarly {
+		return
+	}
+	// Writing may block.
+	time.AfterFunc(exitEarly/4, func() { os.Exit(exitCode) })
+	fmt.Fprintf(os.Stderr, "quorate: the lease of %s ends, and its work has not stopped: exiting\n", e.lease)
+	os.Exit(exitCode)
+}
+
+func (e *exit) move(end instant) {
+	if e != nil {
+		e.timer.set(end)
+	}
+}
+
+func (e *exit) disarm() {
+	if e != nil {
+		e.timer.delete()
+	}
+}

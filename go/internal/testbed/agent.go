@@ -1,0 +1,106 @@
+//go:build linux
+
+package testbed
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Voters are three Redis servers.
+type Voters struct {
+	program string
+	sockets []string
+}
+
+// StartVoters starts $QUORATE_TEST_REDIS_70 or redis-server, for $QUORATE or the checkout's target/debug/quorate.
+func StartVoters(t T) *Voters {
+	v := &Voters{program: cmp.Or(os.Getenv("QUORATE"), filepath.Join(Checkout(t), "target/debug/quorate"))}
+	for range 3 {
+		folder := Folder(t)
+		socket := filepath.Join(folder, "redis.sock")
+		Start(t, nil, cmp.Or(os.Getenv("QUORATE_TEST_REDIS_70"), "redis-server"),
+			"--port", "0", "--unixsocket", socket, "--dir", folder, "--save", "", "--repl-backlog-ttl", "0")
+		Eventually(t, "a Redis server", func() bool {
+			connection, err := net.Dial("unix", socket)
+			return err == nil && connection.Close() == nil
+		})
+		v.sockets = append(v.sockets, socket)
+	}
+	return v
+}
+
+// command is one of quorate that reaches the voters through this network, and reads no file of this machine.
+func (v *Voters) command(t T, network *Network, arguments []string) []string {
+	config := "voters:\n"
+	for i, socket := range v.sockets {
+		config += fmt.Sprintf("  - {name: voter-%d, url: \"redis://%s\"}\n", i, network.Relay(t, socket))
+	}
+	file := filepath.Join(Folder(t), "quorate.yaml")
+	Check(t, os.WriteFile(file, []byte(config), 0o600))
+	return slices.Concat([]string{v.program}, arguments, []string{"--config", file})
+}
+
+// Quorate starts a command such as pause.
+func (v *Voters) Quorate(t T, arguments ...string) *Process {
+	t.Helper()
+	return Start(t, nil, v.command(t, new(Network), arguments)...)
+}
+
+// Agent is a `quorate agent`.
+type Agent struct {
+	*Process
+	// Its way to the voters.
+	Network  Network
+	Identity string
+	Socket   string
+	Address  string
+
+	variables, command []string
+}
+
+// StartAgent returns when the agent listens.
+func (v *Voters) StartAgent(t T, identity string, variables ...string) *Agent {
+	t.Helper()
+	a := &Agent{Identity: identity, Socket: filepath.Join(Folder(t), "agent.sock"), variables: variables}
+	a.command = v.command(t, &a.Network, []string{"agent", "--identity", identity, "--socket", a.Socket, "--listen", "127.0.0.1:0"})
+	a.Restart(t)
+	return a
+}
+
+var listening = regexp.MustCompile(`listening.*?(127\.0\.0\.1:\d+)\D`)
+
+// Restart starts another process on the same socket.
+func (a *Agent) Restart(t T) {
+	t.Helper()
+	a.Process = Start(t, a.variables, a.command...)
+	a.Prints(t, "listening")
+	Eventually(t, "the agent's address", func() bool { return listening.MatchString(a.Output()) })
+	a.Address = listening.FindStringSubmatch(a.Output())[1]
+}
+
+// Metric is the value of a series, or empty.
+func (a *Agent) Metric(t T, series string) string {
+	response, err := http.Get("http://" + a.Address + "/metrics")
+	Check(t, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	Check(t, err)
+	_, rest, _ := strings.Cut(string(text), "\n"+series+" ")
+	value, _, _ := strings.Cut(rest, "\n")
+	return value
+}
+
+// AwaitsCampaign returns when a client campaigns at this agent.
+func (a *Agent) AwaitsCampaign(t T) {
+	t.Helper()
+	Eventually(t, "a campaign at "+a.Identity, func() bool { return a.Metric(t, `quorate_leases_waiting{kind="campaign"}`) == "1" })
+}

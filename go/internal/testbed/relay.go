@@ -1,0 +1,60 @@
+//go:build linux
+
+package testbed
+
+import (
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// Network joins relays that fail together.
+type Network struct {
+	isCut atomic.Bool
+	delay atomic.Int64
+}
+
+// Cut drops everything from now on. The connections do not notice.
+func (n *Network) Cut() { n.isCut.Store(true) }
+
+// Delay holds each response back.
+func (n *Network) Delay(delay time.Duration) { n.delay.Store(int64(delay)) }
+
+// Relay returns an address of loopback that leads to the socket.
+func (n *Network) Relay(t T, socket string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	Check(t, err)
+	t.Cleanup(func() { listener.Close() })
+	go func() {
+		for {
+			near, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			far, err := net.Dial("unix", socket)
+			if err != nil {
+				near.Close()
+				continue
+			}
+			go n.pass(near, far, new(atomic.Int64))
+			go n.pass(far, near, &n.delay)
+		}
+	}()
+	return listener.Addr().String()
+}
+
+func (n *Network) pass(from, to net.Conn, delay *atomic.Int64) {
+	defer to.Close()
+	buffer := make([]byte, 16<<10)
+	for {
+		count, err := from.Read(buffer)
+		if err != nil {
+			return
+		}
+		time.Sleep(time.Duration(delay.Load()))
+		if !n.isCut.Load() {
+			// The other direction notices a broken connection.
+			_, _ = to.Write(buffer[:count])
+		}
+	}
+}
