@@ -1,0 +1,84 @@
+//go:build linux
+
+package trials
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+func TestReconcilesNeverOverlapAndTermsGrow(t *testing.T) {
+	t.Parallel()
+	for _, fault := range faults {
+		t.Run(fault.name, func(test *testing.T) {
+			t := newTrial(test)
+			leader, standby := t.pair("quorate", "quorate")
+			leader.beginsJob(t)
+			fault.cause(t, leader, standby)
+			t.handsOver(leader, standby)
+			if end := leader.Wait(t); fault.exit != "" && end != fault.exit {
+				t.Errorf("the leader has ended with %s", end)
+			}
+			if fault.name == "SIGTERM" && !strings.Contains(leader.Output(), `"msg":"released"`) {
+				t.Error("the leader has left its lease to expire")
+			}
+		})
+	}
+}
+
+func TestTheLeaseIsHeldUntilASlowReconcileHasEnded(test *testing.T) {
+	t := newTrial(test)
+	leader, standby := t.pair("quorate", "quorate", "--job", "12s")
+	// It takes longer than the ttl.
+	leader.beginsJob(t)
+	leader.Signal(syscall.SIGTERM)
+	t.handsOver(leader, standby)
+	leader.Succeeds(t)
+}
+
+func TestAReconcileThatDoesNotEndTakesTheProcessWithIt(test *testing.T) {
+	t := newTrial(test)
+	leader, standby := t.pair("quorate", "quorate", "--job", "1h")
+	cutOff(t, leader, standby)
+	t.handsOver(leader, standby)
+}
+
+func TestAStandbyStopsAtOnceAndNeedsNoLease(test *testing.T) {
+	t := newTrial(test)
+	_, standby := t.pair("quorate", "quorate")
+	standby.Signal(syscall.SIGTERM)
+	standby.Succeeds(t)
+	leases, err := cluster.CoordinationV1().Leases(t.name).List(t.Context(), metav1.ListOptions{})
+	if err != nil || len(leases.Items) > 0 {
+		t.Fatal(leases, err)
+	}
+}
+
+func TestTheMoveFromALease(t *testing.T) {
+	t.Parallel()
+	for _, step := range [][2]string{{"lease", "both"}, {"both", "lease"}, {"both", "quorate"}} {
+		t.Run(step[0]+" to "+step[1], func(test *testing.T) {
+			t := newTrial(test)
+			leader, standby := t.pair(step[0], step[1])
+			if step[0] == "lease" {
+				// It has one of the two, and must wait for the other.
+				standby.Prints(t, `"msg":"elected"`)
+				for range 4 {
+					leader.beginsJob(t)
+				}
+			}
+			leader.Signal(syscall.SIGTERM)
+			t.handsOver(leader, standby)
+			leader.Succeeds(t)
+		})
+	}
+	t.Run("the loss of the Lease stops a holder of both", func(test *testing.T) {
+		t := newTrial(test)
+		leader, standby := t.pair("both", "lease")
+		leader.isLeaseCut.Store(true)
+		t.handsOver(leader, standby)
+	})
+}

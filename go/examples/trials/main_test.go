@@ -1,0 +1,132 @@
+//go:build linux
+
+// Package trials runs replicas of ../counter against a real API server, real agents and real Redis servers.
+package trials
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
+
+	"quorate.dev/go/internal/testbed"
+)
+
+var (
+	voters  *testbed.Voters
+	config  *rest.Config
+	cluster *kubernetes.Clientset
+	// The program.
+	counter string
+)
+
+func TestMain(m *testing.M) {
+	testbed.Main(m, func(t testbed.T) {
+		voters = testbed.StartVoters(t)
+		counter = buildOutside(t)
+		config = startAPIServer(t)
+	})
+}
+
+// buildOutside builds the operator as a user would: in a module of another name, outside of the checkout, by replace.
+// It has the flags of this test, such as -race, if they are in $GOFLAGS.
+func buildOutside(t testbed.T) string {
+	modules, folder := filepath.Join(testbed.Checkout(t), "go"), testbed.Folder(t)
+	testbed.Check(t, os.CopyFS(folder, os.DirFS(filepath.Join(modules, "examples"))))
+	for _, arguments := range [][]string{
+		{"mod", "edit", "-module", "example.com/counter",
+			"-replace", "quorate.dev/go=" + modules, "-replace", "quorate.dev/go/operator=" + modules + "/operator"},
+		{"build", "-o", "program", "./counter"},
+	} {
+		command := exec.Command("go", arguments...)
+		command.Dir = folder
+		if output, err := command.CombinedOutput(); err != nil {
+			t.Fatalf("go %v: %v\n%s", arguments, err, output)
+		}
+	}
+	return filepath.Join(folder, "program")
+}
+
+// startAPIServer needs no root, unlike scripts/cluster.sh, whose kube-apiserver it starts.
+func startAPIServer(t testbed.T) *rest.Config {
+	folder, token := testbed.Folder(t), rand.Text()
+	file := func(name string, content []byte) string {
+		testbed.Check(t, os.WriteFile(filepath.Join(folder, name), content, 0o600))
+		return filepath.Join(folder, name)
+	}
+	private, err := rsa.GenerateKey(rand.Reader, 2048)
+	testbed.Check(t, err)
+	key := file("key", pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(private)}))
+	etcd := "http://127.0.0.1:" + freePort(t)
+	testbed.Start(t, nil, "etcd", "--data-dir", filepath.Join(folder, "etcd"),
+		"--listen-client-urls", etcd, "--advertise-client-urls", etcd, "--listen-peer-urls", "http://127.0.0.1:0")
+	port := freePort(t)
+	server := testbed.Start(t, nil, filepath.Join(testbed.Checkout(t), ".tools/cluster/bin/kube-apiserver"),
+		"--etcd-servers", etcd, "--bind-address", "127.0.0.1", "--secure-port", port, "--cert-dir", folder,
+		"--advertise-address", "127.0.0.1", "--endpoint-reconciler-type", "none", "--service-cluster-ip-range", "10.0.0.0/24",
+		"--token-auth-file", file("tokens", []byte(token+",admin,admin,system:masters\n")), "--authorization-mode", "RBAC",
+		"--service-account-issuer", "https://kubernetes.default.svc",
+		"--service-account-key-file", key, "--service-account-signing-key-file", key)
+	server.Prints(t, "Serving securely")
+	config := &rest.Config{Host: "https://127.0.0.1:" + port, BearerToken: token, QPS: -1}
+	config.CAFile = filepath.Join(folder, "apiserver.crt")
+	cluster, err = kubernetes.NewForConfig(config)
+	testbed.Check(t, err)
+	testbed.Eventually(t, "a ready API server", func() bool {
+		return cluster.RESTClient().Get().AbsPath("/readyz").Do(context.Background()).Error() == nil
+	})
+	return config
+}
+
+func freePort(t testbed.T) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	testbed.Check(t, err)
+	defer listener.Close()
+	return fmt.Sprint(listener.Addr().(*net.TCPAddr).Port)
+}
+
+// proxy returns a kubeconfig that leads to the API server. While isCut is set, requests for Leases get no response.
+func proxy(t *testing.T, isCut *atomic.Bool) string {
+	target, err := url.Parse(config.Host)
+	testbed.Check(t, err)
+	forward := httputil.NewSingleHostReverseProxy(target)
+	forward.Transport, err = rest.TransportFor(config)
+	testbed.Check(t, err)
+	forward.ErrorLog = log.New(io.Discard, "", 0)
+	ended := t.Context()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isCut.Load() && strings.Contains(r.URL.Path, "/leases") {
+			<-ended.Done()
+			return
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	file := filepath.Join(testbed.Folder(t), "kubeconfig")
+	testbed.Check(t, os.WriteFile(file, fmt.Appendf(nil, kubeconfig, server.URL), 0o600))
+	return file
+}
+
+const kubeconfig = `
+current-context: test
+contexts: [{name: test, context: {cluster: test}}]
+clusters: [{name: test, cluster: {server: %q}}]
+`

@@ -1,0 +1,260 @@
+// Package operator lets Quorate elect the leader of a controller-runtime manager. In main, replace one call:
+//
+//	mgr, err := operator.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{LeaderElectionID: "ledger"})
+//
+// Reconcile gets the fencing token from [quorate.Term]. When the lease must stop, the manager stops and its Start
+// returns an error. The lease is released only after all runnables have returned. If they have not by the end of the
+// lease, the process is ended ([quorate.ExitAtEnd]). See docs/controllers.md.
+package operator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-logr/logr"
+	"k8s.io/client-go/rest"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/log"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+
+	quorate "quorate.dev/go"
+	"quorate.dev/go/internal/key"
+)
+
+const (
+	// controller-runtime's default of GracefulShutdownTimeout.
+	defaultGrace = 30 * time.Second
+	// Longer than a process runs, and an int32 in seconds.
+	never = 20 * 365 * 24 * time.Hour
+)
+
+// An Option changes how the manager is elected.
+type Option func(*settings)
+
+type settings struct {
+	agent         quorate.Config
+	alsoHoldLease bool
+}
+
+// Agent says where the agent is. Default: at $QUORATE_SOCKET.
+func Agent(config quorate.Config) Option {
+	return func(s *settings) { s.agent = config }
+}
+
+// AlsoHoldLease makes the leader hold the Kubernetes Lease that the manager's options describe, too. It is for the one
+// release in which replicas that know only that Lease may run next to those that use Quorate.
+func AlsoHoldLease() Option {
+	return func(s *settings) { s.alsoHoldLease = true }
+}
+
+// NewManager is ctrl.NewManager with an election by Quorate, whose name is options.LeaderElectionID.
+//
+// There is always an election, whatever options.LeaderElection says. Controller.EnableWarmup defaults to true, so that
+// a standby has its caches filled. The other options of leader election count only with [AlsoHoldLease].
+//
+// As with any elected manager, the process must exit when Start has returned.
+func NewManager(config *rest.Config, options manager.Options, more ...Option) (manager.Manager, error) {
+	var s settings
+	for _, option := range more {
+		option(&s)
+	}
+	if options.LeaderElectionID == "" {
+		return nil, errors.New("quorate: set LeaderElectionID in the manager's options: it names the election")
+	}
+	if options.LeaderElectionResourceLockInterface != nil && !s.alsoHoldLease {
+		return nil, errors.New("quorate: remove LeaderElectionResourceLockInterface, or hold that lock too, with AlsoHoldLease")
+	}
+	if options.Logger.GetSink() == nil {
+		options.Logger = log.Log
+	}
+	m := &elected{
+		name:   options.LeaderElectionID,
+		logger: options.Logger.WithName("quorate").WithValues("election", options.LeaderElectionID),
+		grace:  ptr.Deref(options.GracefulShutdownTimeout, defaultGrace),
+	}
+	s.agent.Logger = cmp.Or(s.agent.Logger, slog.New(logr.ToSlogHandler(options.Logger.WithName("quorate"))))
+	var err error
+	if m.client, err = quorate.New(s.agent); err != nil {
+		return nil, err
+	}
+	m.running, m.stop = context.WithCancelCause(context.Background())
+	m.base, m.cancelRunnables = context.WithCancel(context.Background())
+	if m.Manager, err = manager.New(config, m.adapt(options)); err != nil {
+		return nil, err
+	}
+	if err := m.Add(onStop(func() { m.stop(errAsked) })); err != nil {
+		return nil, err
+	}
+	if s.alsoHoldLease {
+		if m.old, err = newOldLease(config, m.Manager, options); err != nil {
+			return nil, fmt.Errorf("quorate: AlsoHoldLease: %w", err)
+		}
+	}
+	return m, nil
+}
+
+// elected is a manager whose Start holds the lease around that of controller-runtime's.
+type elected struct {
+	manager.Manager
+	name   string
+	logger logr.Logger
+	grace  time.Duration
+	client *quorate.Client
+	// Nil without AlsoHoldLease.
+	old *oldLease
+
+	// Ends, with the cause, when the manager is to stop.
+	running context.Context
+	stop    context.CancelCauseFunc
+	// The contexts of all runnables end with it.
+	base            context.Context
+	cancelRunnables context.CancelFunc
+
+	isStarted atomic.Bool
+	lease     atomic.Pointer[quorate.Lease]
+}
+
+// adapt takes every decision about time away from the manager and from client-go.
+func (m *elected) adapt(options manager.Options) manager.Options {
+	options.LeaderElection = true
+	options.LeaderElectionResourceLockInterface = &gate{name: m.name, open: m.campaign}
+	options.LeaderElectionReleaseOnCancel = false
+	// A manager whose client-go gives up returns without waiting for its runnables.
+	options.LeaseDuration, options.RenewDeadline, options.RetryPeriod = ptr.To(2*never), ptr.To(never), ptr.To(time.Hour)
+	// So that its return means that they have ended.
+	options.GracefulShutdownTimeout = ptr.To(time.Duration(-1))
+	options.Controller.EnableWarmup = cmp.Or(options.Controller.EnableWarmup, ptr.To(true))
+	theirs := options.BaseContext
+	if theirs == nil {
+		theirs = context.Background
+	}
+	options.BaseContext = func() context.Context {
+		ctx, cancel := context.WithCancel(theirs())
+		context.AfterFunc(m.base, cancel)
+		return withLease{ctx, &m.lease}
+	}
+	return options
+}
+
+// onStop is called when the manager begins to stop, which it also does by itself if a runnable fails.
+type onStop func()
+
+func (onStop) NeedLeaderElection() bool { return false }
+
+func (f onStop) Start(ctx context.Context) error {
+	<-ctx.Done()
+	f()
+	return nil
+}
+
+// withLease is made before the election, and has the lease from then on.
+type withLease struct {
+	context.Context
+	lease *atomic.Pointer[quorate.Lease]
+}
+
+func (c withLease) Value(k any) any {
+	if k == (key.Lease{}) {
+		return c.lease.Load()
+	}
+	return c.Context.Value(k)
+}
+
+// campaign reports whether the work may begin. If not, the manager is stopping.
+func (m *elected) campaign() bool {
+	lease, err := m.client.Campaign(m.running, m.name, quorate.ExitAtEnd())
+	if err != nil {
+		m.stop(err)
+		return false
+	}
+	m.lease.Store(lease)
+	m.logger.Info("elected", "term", lease.Term())
+	context.AfterFunc(lease.Context(), func() { m.abort(context.Cause(lease.Context())) })
+	if m.old != nil && !m.old.acquire(m.running, m.abort) {
+		return false
+	}
+	return lease.Err() == nil && m.running.Err() == nil
+}
+
+// abort stops the manager, and cancels all runnables at once. By itself, the manager would cancel the controllers only
+// after the runnables that need no election have ended.
+func (m *elected) abort(cause error) {
+	if m.running.Err() == nil {
+		m.logger.Info("stopping the manager", "cause", cause.Error())
+	}
+	m.stop(cause)
+	m.cancelRunnables()
+}
+
+// errAsked is the cause of a stop that the caller of Start or the manager itself has asked for.
+var errAsked = errors.New("asked to stop")
+
+// Start returns nil after ctx has ended and the runnables have stopped, and an error that matches
+// [quorate.ErrStopped] if the leadership ended first.
+func (m *elected) Start(ctx context.Context) error {
+	if m.isStarted.Swap(true) {
+		return errors.New("manager already started")
+	}
+	defer context.AfterFunc(ctx, func() { m.stop(errAsked) })()
+	inner, cancel := context.WithCancel(ctx)
+	defer cancel()
+	returned := make(chan error, 1)
+	// Its deferred part waits for the runnables, and for campaign.
+	go func() { returned <- m.Manager.Start(inner) }()
+
+	var err error
+	select {
+	case err = <-returned:
+		m.stop(errAsked)
+	case <-m.running.Done():
+		cancel()
+		select {
+		case err = <-returned:
+		case <-after(m.grace):
+			return fmt.Errorf("quorate: runnables have not ended within %s; the lease is held until the process exits", m.grace)
+		case <-m.old.expires():
+			return errOldLeaseLost
+		}
+	}
+	m.release()
+	// Runnables that were aborted may have returned the error of their context.
+	cause := context.Cause(m.running)
+	if cause == errAsked || err != nil && !errors.Is(err, context.Canceled) {
+		return err
+	}
+	// In a pod, the agent may get its SIGTERM just before this process.
+	if ctx.Err() != nil {
+		return nil
+	}
+	return cause
+}
+
+// after never fires for a negative duration, which is "no limit" in the manager's options.
+func after(duration time.Duration) <-chan time.Time {
+	if duration < 0 {
+		return nil
+	}
+	return time.After(duration)
+}
+
+// release is for when no runnable runs any more.
+func (m *elected) release() {
+	lease := m.lease.Load()
+	if lease == nil {
+		return
+	}
+	// First, so that the next leader finds it free.
+	if err := m.old.release(); err != nil {
+		m.logger.Error(err, "cannot release the Kubernetes Lease; it will expire")
+	}
+	if err := lease.Release(); err != nil {
+		m.logger.Error(err, "cannot release the lease; it will expire")
+		return
+	}
+	m.logger.Info("released", "term", lease.Term())
+}

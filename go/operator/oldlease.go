@@ -1,0 +1,121 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+	election "k8s.io/client-go/tools/leaderelection"
+	"k8s.io/client-go/tools/leaderelection/resourcelock"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/leaderelection"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+
+	quorate "quorate.dev/go"
+)
+
+// Quorate's lease waits for the release of the Lease, and must not end meanwhile.
+const oldReleaseTimeout = time.Second
+
+var errOldLeaseLost = fmt.Errorf("%w: the Kubernetes Lease was not renewed in time", quorate.ErrStopped)
+
+// oldLease is the Kubernetes Lease of AlsoHoldLease. It is taken after Quorate's lease, so that no two replicas can
+// each hold one of them and wait for the other. A nil one does nothing.
+type oldLease struct {
+	lock    resourcelock.Interface
+	elector *election.LeaderElector
+	// From client-go's giving up until another replica may take the Lease.
+	margin time.Duration
+
+	renewing     context.Context
+	stopRenewing context.CancelFunc
+	// Closed when the Lease is held; when client-go has returned; and when the work must have ended after a loss.
+	held, stopped, expired chan struct{}
+	isStarted              bool
+}
+
+func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Options) (*oldLease, error) {
+	// controller-runtime's defaults.
+	duration := ptr.Deref(options.LeaseDuration, 15*time.Second)
+	deadline := ptr.Deref(options.RenewDeadline, 10*time.Second)
+	retry := ptr.Deref(options.RetryPeriod, 2*time.Second)
+	o := &oldLease{
+		lock:   options.LeaderElectionResourceLockInterface,
+		margin: duration - deadline - retry,
+		held:   make(chan struct{}), stopped: make(chan struct{}), expired: make(chan struct{}),
+	}
+	o.renewing, o.stopRenewing = context.WithCancel(context.Background())
+	if options.LeaderElectionConfig != nil {
+		config = options.LeaderElectionConfig
+	}
+	var err error
+	if o.lock == nil {
+		o.lock, err = leaderelection.NewResourceLock(rest.CopyConfig(config), mgr, leaderelection.Options{
+			LeaderElection:             true,
+			LeaderElectionResourceLock: options.LeaderElectionResourceLock,
+			LeaderElectionID:           options.LeaderElectionID,
+			LeaderElectionNamespace:    options.LeaderElectionNamespace,
+			RenewDeadline:              deadline,
+			LeaderLabels:               options.LeaderElectionLabels,
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	// Without ReleaseOnCancel, which also releases after a failed renewal, while the work runs.
+	o.elector, err = election.NewLeaderElector(election.LeaderElectionConfig{
+		Lock: o.lock, LeaseDuration: duration, RenewDeadline: deadline, RetryPeriod: retry, Name: o.lock.Describe(),
+		Callbacks: election.LeaderCallbacks{
+			OnStartedLeading: func(context.Context) { close(o.held) },
+			OnStoppedLeading: func() {},
+		},
+	})
+	return o, err
+}
+
+// acquire reports false if ctx ends first. It calls abort if the Lease is lost later.
+func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
+	o.isStarted = true
+	go func() {
+		defer close(o.stopped)
+		o.elector.Run(o.renewing)
+		if o.renewing.Err() == nil {
+			abort(errOldLeaseLost)
+			// The other half is for the process to exit.
+			time.AfterFunc(o.margin/2, func() { close(o.expired) })
+		}
+	}()
+	select {
+	case <-o.held:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (o *oldLease) expires() <-chan struct{} {
+	if o == nil {
+		return nil
+	}
+	return o.expired
+}
+
+func (o *oldLease) release() error {
+	if o == nil || !o.isStarted {
+		return nil
+	}
+	o.stopRenewing()
+	<-o.stopped
+	ctx, cancel := context.WithTimeout(context.Background(), oldReleaseTimeout)
+	defer cancel()
+	record, _, err := o.lock.Get(ctx)
+	if err != nil || record.HolderIdentity != o.lock.Identity() {
+		return err
+	}
+	now := metav1.Now()
+	return o.lock.Update(ctx, resourcelock.LeaderElectionRecord{
+		LeaderTransitions: record.LeaderTransitions, LeaseDurationSeconds: 1, AcquireTime: now, RenewTime: now,
+	})
+}
