@@ -132,6 +132,12 @@ test-python-busy: QUICK = yes
 test-python-busy: AROUND = $(BUSY)
 test-python-busy: test-python ## the Python tests next to four busy processes (RUNS=10, TESTS=part_of_a_name)
 
+.PHONY: test-go
+test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
+	@scripts/tools.sh rust servers apiserver
+	cargo build --locked
+	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)'
+
 .PHONY: test-gates
 test-gates: ## what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
 	@scripts/tools.sh rust servers cluster
@@ -231,7 +237,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, and what
 
 .PHONY: bench
 bench: ## measure Quorate and its alternatives side by side, on this machine
-	@scripts/tools.sh rust server etcd golang wrappers
+	@scripts/tools.sh rust server etcd golang wrappers apiserver
 	bench/run.sh
 
 .PHONY: bench-python

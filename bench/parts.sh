@@ -8,11 +8,12 @@ set -euo pipefail
 [ $# -gt 0 ] || set -- rivals:bare quorate:election quorate:hand-over rivals:redlock rivals:etcd \
     quorate:locks rivals:redlock-locks rivals:redsync quorate:server-time \
     quorate:exec-start quorate:exec-next quorate:crash quorate:quorum-loss quorate:idle quorate:exec-loss quorate:many quorate:names \
-    rivals:wrappers
+    rivals:wrappers go:controllers
 for part in "$@"; do
     printf 'measuring: %s (load average %s)\n' "${part/:/ }" "$(cut -d ' ' -f 1 /proc/loadavg)" >&2
     case $part in
     rivals:redsync) bench/rivals/target/redsync ;;
+    go:controllers) scripts/go.sh bench ;;
     rivals:*) bench/rivals/target/release/rivals "${part#*:}" ;;
     quorate:*) target/release/bench-quorate "${part#*:}" ;;
     *) printf 'no such part: %s\n' "$part" >&2 && exit 2 ;;

@@ -19,7 +19,7 @@ refuse 'a path of one machine: make it relative, or find it out' \
 refuse 'the host of a package registry: clients know theirs' \
     '(registry\.npmjs|proxy\.golang|sum\.golang|pythonhoste[d]|pypi\.org/simple|deb\.debian|repo1?\.maven|(static|index)\.crates)\b' . ':!*.lock'
 refuse 'left for later: do it, or file it' \
-    '\b(tod[o]!|unimplemente[d]!|db[g]!)|\b(TO[D]O|FIXM[E]|XX[X])\b|#\[ignor[e]\]' '*.rs' '*.sh' '*.toml' '*.md' Makefile .ci
+    '\b(tod[o]!|unimplemente[d]!|db[g]!)|\b(TO[D]O|FIXM[E]|XX[X])\b|#\[ignor[e]\]' '*.rs' '*.go' '*.sh' '*.toml' '*.md' Makefile .ci
 refuse 'a check that cannot fail' '\|\| *true\b' '*.sh' Makefile .ci
 
 exit "$failed"

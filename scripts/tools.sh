@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what a make target needs, and nothing that is there already.
 #
-# usage: scripts/tools.sh [rust] [server] [servers] [newer] [neighbours] [resources] [lint] [etcd] [recording] [picture] [chart] [deny] [sbom] [network] [browser] [images] [cluster] [python] [oldest] [wrappers] [spin]
+# usage: scripts/tools.sh [rust] [server] [servers] [newer] [neighbours] [resources] [lint] [etcd] [recording] [picture] [chart] [deny] [sbom] [network] [browser] [images] [cluster] [apiserver] [python] [oldest] [wrappers] [spin]
 #   rust        rustup's toolchain of rust-toolchain.toml and a C compiler      (what building needs)
 #   server      one redis-server or valkey-server                               (what the demo needs)
 #   servers     Redis 6.2, Redis 7.0 and Valkey 8.1                             (what the tests need)
@@ -19,6 +19,7 @@
 #   browser     Chromium                                                        (what the test of the page needs)
 #   images      skopeo, Podman, containerd and Docker                           (what the test of a release needs)
 #   cluster     containerd, etcd, and a Kubernetes that is built here           (what the test cluster needs)
+#   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
 #   golang      a Go, where there is none                                       (what building a Kubernetes needs)
 #   python      maturin, mypy, ruff, pytest, and other people's packages        (what the Python package needs)
 #   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
@@ -266,6 +267,12 @@ cluster() {
     scripts/cluster/build.sh
 }
 
+apiserver() {
+    etcd
+    have cc || debian gcc libc6-dev
+    scripts/cluster/build.sh
+}
+
 # Python packages with pinned hashes, in a folder beside the Python that they are for, so that nobody has to find it again.
 pinned() { # list, what for
     local wanted=scripts/$1.txt packages=$tools/$1 python
@@ -436,7 +443,7 @@ chart() {
 [ $# -gt 0 ] || set -- rust servers
 for what in "$@"; do
     case $what in
-    rust | server | servers | newer | neighbours | resources | lint | etcd | recording | picture | chart | deny | sbom | network | browser | images | cluster | golang | python | oldest | wrappers | spin) "$what" ;;
+    rust | server | servers | newer | neighbours | resources | lint | etcd | recording | picture | chart | deny | sbom | network | browser | images | cluster | apiserver | golang | python | oldest | wrappers | spin) "$what" ;;
     *) die "no such thing to install: $what" ;;
     esac
 done

@@ -127,6 +127,7 @@ fn every_page_that_the_sources_name_exists() {
         "scripts",
         "bench",
         "examples",
+        "go",
     ]);
     let mut named = 0;
     let mut missing = Vec::new();
