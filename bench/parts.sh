@@ -6,7 +6,7 @@
 set -euo pipefail
 
 [ $# -gt 0 ] || set -- rivals:bare quorate:election quorate:hand-over rivals:redlock rivals:etcd \
-    quorate:locks rivals:redlock-locks rivals:redsync quorate:server-time \
+    quorate:locks quorate:leases rivals:redlock-locks rivals:redsync quorate:server-time \
     quorate:exec-start quorate:exec-next quorate:crash quorate:quorum-loss quorate:idle quorate:exec-loss quorate:many quorate:names \
     rivals:wrappers go:controllers
 for part in "$@"; do

@@ -1,8 +1,9 @@
-//! One `quorate run` or `quorate exec` process: started, polled over HTTP, signalled, and killed when dropped.
+//! One process of `quorate run`, `exec` or `agent`: started, polled over HTTP, signalled, and killed when dropped.
 
 use std::env;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::thread;
@@ -61,7 +62,19 @@ impl Agent {
     }
 
     pub fn start_program(program: &str, spec: &Spec) -> Result<Self> {
-        let mut child = command(program, spec, "127.0.0.1:0")
+        Self::spawn(command(program, spec, "127.0.0.1:0"), spec.work.is_some())
+    }
+
+    /// `quorate agent` on this socket.
+    pub fn start_for_leases(urls: &[String], socket: &Path) -> Result<Self> {
+        let mut command = Command::new(program());
+        command.args(["agent", "--socket"]).arg(socket);
+        add_common_options(&mut command, urls, "127.0.0.1:0");
+        Self::spawn(command, false)
+    }
+
+    fn spawn(mut command: Command, has_work: bool) -> Result<Self> {
+        let mut child = command
             .stderr(Stdio::piped())
             .spawn()
             .context("quorate does not start: `make bench` builds it")?;
@@ -78,7 +91,7 @@ impl Agent {
             }
         }
         // Read to the end, so that the process never waits for a full pipe. Printed if `BENCH_LOG` is set.
-        let (is_loud, has_work) = (log_level().is_some(), spec.work.is_some());
+        let is_loud = log_level().is_some();
         thread::spawn(move || {
             for line in lines.map_while(Result::ok) {
                 if is_loud {
@@ -200,19 +213,23 @@ pub fn command(program: &str, spec: &Spec, listen: &str) -> Command {
     let mut command = Command::new(program);
     let how = if spec.work.is_some() { "exec" } else { "run" };
     command.args([how, "--election", spec.election, "--identity", &spec.identity]);
-    command.args(["--listen", listen, "--log-format", "json"]);
-    command.args(["--log-level", log_level().as_deref().unwrap_or("info")]);
+    add_common_options(&mut command, spec.urls, listen);
     if let Some(ttl) = spec.ttl {
         command.args(["--ttl", ttl]);
-    }
-    for (name, url) in NAMES.iter().zip(spec.urls) {
-        command.arg("--voter").arg(format!("{name}={url}"));
     }
     if let Some(work) = spec.work {
         command.args(&work.options).arg("--").args(&work.command);
     }
-    command.stdin(Stdio::null()).stdout(Stdio::null());
     command
+}
+
+fn add_common_options(command: &mut Command, urls: &[String], listen: &str) {
+    command.args(["--listen", listen, "--log-format", "json"]);
+    command.args(["--log-level", log_level().as_deref().unwrap_or("info")]);
+    for (name, url) in NAMES.iter().zip(urls) {
+        command.arg("--voter").arg(format!("{name}={url}"));
+    }
+    command.stdin(Stdio::null()).stdout(Stdio::null());
 }
 
 /// A connection that is kept open.
@@ -265,6 +282,6 @@ impl Answer {
     }
 }
 
-fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
+pub fn header<'a>(head: &'a str, name: &str) -> Option<&'a str> {
     head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
 }

@@ -15,6 +15,7 @@ mod exec_start;
 mod figure;
 mod hand_over;
 mod idle;
+mod leases;
 #[path = "../../rivals/src/locking.rs"]
 mod locking;
 mod locks;
@@ -54,11 +55,12 @@ fn main() -> Result<()> {
         ["member", arguments @ ..] => return member::play(arguments),
         ["idle"] => idle::measure(&urls()?),
         ["locks"] => locks::measure(&urls()?),
+        ["leases"] => leases::measure(&urls()?),
         ["names"] => names::measure(&urls()?),
         ["server-time"] => server_time::measure(&urls()?),
         _ => bail!(
             "usage: bench-quorate election | hand-over | crash | quorum-loss | exec-start | exec-next | exec-loss | idle \
-             | locks | names | server-time | many"
+             | locks | leases | names | server-time | many"
         ),
     }?;
     let load = fs::read_to_string("/proc/loadavg")?;
