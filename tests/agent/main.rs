@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
 mod chaos;
+mod example_client;
 mod fencing;
 mod forms;
 mod gates;
@@ -11,6 +12,7 @@ mod http;
 mod leases;
 mod names;
 mod one_voter;
+mod openapi;
 mod operations;
 mod redlock_compat;
 mod redlock_failures;

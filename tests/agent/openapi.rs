@@ -1,0 +1,144 @@
+//! docs/openapi.yaml against the real responses of `run`, `exec` and `agent`. `openapi/validate.py` compares them.
+
+mod leases;
+mod recorder;
+
+use std::fs;
+use std::io::Write;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::thread;
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Agent, Launch, NOWHERE, Voters, eventually};
+use quorate_testkit::process::{self, outcome, said};
+use serde_json::json;
+
+use recorder::Recorder;
+
+const TTL: Duration = Duration::from_secs(10);
+/// The documented responses that are not provoked: two take a minute, and two need a bug.
+const UNPROVOKED: [&str; 4] =
+    ["POST /resign 202", "POST /switchover 202", "GET /metrics 500", "POST /leases 500"];
+const BROWSER: &str = "origin: http://localhost\r\n";
+
+fn package() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}
+
+/// The paths that the sources below this folder give to a router.
+fn routes(folder: &Path) -> Vec<String> {
+    let of_entry = |path: &Path| {
+        if path.is_dir() {
+            return routes(path);
+        }
+        let text = fs::read_to_string(path).unwrap();
+        text.split(".route(").skip(1).map(|rest| rest.split('"').nth(1).unwrap().to_owned()).collect()
+    };
+    fs::read_dir(folder).unwrap().flat_map(|entry| of_entry(&entry.unwrap().path())).collect()
+}
+
+#[test]
+fn the_document_describes_every_route_and_response_and_no_other() {
+    let routes = ["crates/agent/src", "src"].map(|folder| routes(&package().join(folder))).concat();
+    let recorder = Recorder::default();
+    let voters = Voters::experienced(3, TTL);
+    thread::scope(|scope| {
+        scope.spawn(|| one_election(&recorder, &voters));
+        scope.spawn(|| several_elections(&recorder, &voters));
+        scope.spawn(|| without_voters(&recorder));
+        scope.spawn(|| stuck(&recorder, &voters));
+        scope.spawn(|| leases::taken_and_refused(&recorder, &voters, &routes));
+        scope.spawn(|| leases::at_the_limit_and_ending(&recorder, &voters));
+    });
+    let tools = package().join(".tools/chart");
+    assert!(tools.exists(), "jsonschema is missing: run scripts/tools.sh chart");
+    let mut validate = Command::new(tools.join("bin/python"));
+    validate.env("PYTHONPATH", tools.join("python")).current_dir(package());
+    validate.args(["tests/agent/openapi/validate.py", "docs/openapi.yaml"]);
+    let mut child = validate.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let input = json!({"routes": routes, "exchanges": recorder.exchanges(), "unprovoked": UNPROVOKED});
+    child.stdin.take().unwrap().write_all(input.to_string().as_bytes()).unwrap();
+    let disagreements = outcome(child.wait_with_output().unwrap()).unwrap();
+    assert!(disagreements.is_empty(), "{disagreements}");
+}
+
+/// What every process answers, whatever its state.
+fn read_all(recorder: &Recorder, agent: &Agent) {
+    for path in ["/", "/status", "/leaderz", "/verify?term=1", "/readyz", "/livez", "/healthz", "/metrics"] {
+        recorder.ask(agent, &format!("GET {path}"));
+    }
+    recorder.send(agent, "GET /", "accept: text/html\r\n", "").finish();
+}
+
+/// `exec` leads, hands over to `run` and is paused.
+fn one_election(recorder: &Recorder, voters: &Voters) {
+    let one = Launch::exec("one", voters.urls(), TTL, &[], &["sleep", "600"]);
+    let one = one.environment("POD_NAMESPACE", "shop").environment("NODE_NAME", "node-1").start();
+    let watch = recorder.send(&one, "GET /watch", "", "");
+    eventually("it leads", || one.leads());
+    let two = Launch::new("two", voters.urls(), TTL).start();
+    eventually("it may follow", || recorder.ask(&one, "POST /switchover?to=two&dryRun=true").0 == 200);
+    let verify = |term| recorder.ask(&one, &format!("GET /verify?term={term}")).0;
+    eventually("verified", || verify(one.term().unwrap()) == 200 && verify(1) == 409);
+    read_all(recorder, &one);
+    read_all(recorder, &two);
+    for request in
+        ["GET /page.css", "GET /page.js", "GET /?role=boss", "GET /readyz?role=boss", "GET /verify"]
+    {
+        recorder.ask(&two, request);
+    }
+    for request in ["POST /resign", "POST /switchover"] {
+        recorder.ask(&two, &format!("{request}?force=true"));
+        recorder.send(&two, request, BROWSER, "").finish();
+    }
+    recorder.ask(&two, "POST /switchover?to=nobody");
+    recorder.ask(&one, "POST /resign?forMs=1000");
+    eventually("the other leads", || two.leads());
+    said(&mut process::quorate(&["pause", "--election=orders", "--for=1m"], voters.urls()));
+    eventually("it knows", || one.status()["pause"].is_object());
+    read_all(recorder, &one);
+    one.end();
+    watch.finish();
+}
+
+fn several_elections(recorder: &Recorder, voters: &Voters) {
+    let agent = Launch::new("one", voters.urls(), TTL).election("shard-{0..1}").start();
+    let watch = recorder.send(&agent, "GET /watch", "", "");
+    eventually("it leads", || agent.code("/leaderz?election=shard-0") == 200);
+    read_all(recorder, &agent);
+    for path in ["/", "/status", "/watch", "/leaderz", "/verify", "/readyz"] {
+        recorder.ask(&agent, &format!("GET {path}?election=other"));
+    }
+    for path in ["/status", "/watch"] {
+        recorder.ask(&agent, &format!("GET {path}?election=shard-0&election=shard-1"));
+    }
+    for request in
+        ["POST /resign?election=other", "POST /switchover?election=other", "POST /resign?election=shard-0"]
+    {
+        recorder.ask(&agent, request);
+    }
+    agent.end();
+    watch.finish();
+}
+
+fn without_voters(recorder: &Recorder) {
+    let agent = Launch::new("one", NOWHERE, TTL).start();
+    eventually("an error", || agent.status()["voter"][0]["error"].is_string());
+    read_all(recorder, &agent);
+    let _watchers: Vec<_> = (0..128).map(|_| recorder.send(&agent, "GET /watch", "", "").started()).collect();
+    recorder.ask(&agent, "GET /watch");
+}
+
+/// A leader that cannot write its status file.
+fn stuck(recorder: &Recorder, voters: &Voters) {
+    let parent = tempfile::tempdir().unwrap();
+    let folder = parent.path().join("run");
+    fs::create_dir(&folder).unwrap();
+    let launch = Launch::new("one", voters.urls(), TTL / 2).election("stuck");
+    let agent = launch.flag("--status-file", folder.join("status").to_str().unwrap()).start();
+    eventually("it leads", || agent.leads());
+    fs::rename(&folder, parent.path().join("gone")).unwrap();
+    eventually("it is stuck", || agent.code("/livez") == 503);
+    read_all(recorder, &agent);
+}

@@ -1,0 +1,77 @@
+//! The responses of `quorate agent`.
+
+use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
+use serde_json::{Value, json};
+
+use super::recorder::Recorder;
+use super::{BROWSER, TTL, read_all};
+
+const JSON: &str = "content-type: application/json\r\n";
+const UNKNOWN_ID: &str = "00000000000000000000000000000000";
+
+fn post(recorder: &Recorder, agent: &Agent, path: &str, body: &Value) -> (u16, Value) {
+    recorder.send(agent, &format!("POST {path}"), JSON, &body.to_string()).finish()
+}
+
+/// The path of the lease.
+fn take(recorder: &Recorder, agent: &Agent, asked: &Value) -> String {
+    let (code, lease) = post(recorder, agent, "/leases", asked);
+    assert_eq!(code, 200, "{lease}");
+    format!("/leases/{}", lease["id"].as_str().unwrap())
+}
+
+pub fn taken_and_refused(recorder: &Recorder, voters: &Voters, routes: &[String]) {
+    let agent = Launch::agent("one", voters.urls(), TTL).start();
+    let posts = ["POST /leases".to_owned(), format!("POST /leases/{UNKNOWN_ID}/keep")];
+    let headers = format!("{JSON}content-length: 2\r\n");
+    let unfinished = posts.each_ref().map(|request| recorder.send(&agent, request, &headers, ""));
+    for request in &posts {
+        recorder.send(&agent, request, JSON, r#"{"unknown": 1}"#).finish();
+        recorder.send(&agent, request, JSON, &" ".repeat(4097)).finish();
+        recorder.send(&agent, request, "content-type: text/plain\r\n", "{}").finish();
+        recorder.send(&agent, request, BROWSER, "").finish();
+    }
+    recorder.send(&agent, &format!("DELETE /leases/{UNKNOWN_ID}"), BROWSER, "").finish();
+    read_all(recorder, &agent);
+
+    let lease = take(recorder, &agent, &json!({"name": "campaign"}));
+    recorder.ask(&agent, &format!("POST {lease}/keep"));
+    post(recorder, &agent, &format!("{lease}/keep"), &json!({"waitMs": 1}));
+    read_all(recorder, &agent);
+    recorder.ask(&agent, "GET /status?election=campaign");
+    post(recorder, &agent, "/leases", &json!({"name": "campaign", "onlyIfFree": true}));
+    recorder.ask(&agent, &format!("DELETE {lease}"));
+
+    let slot = |wait_ms| json!({"name": "exports", "limit": 2, "ttlMs": 10_000, "waitMs": wait_ms, "onlyIfFree": null});
+    take(recorder, &agent, &slot(20_000));
+    take(recorder, &agent, &slot(20_000));
+    post(recorder, &agent, "/leases", &slot(0));
+
+    for path in routes.iter().map(|path| path.replace("{id}", UNKNOWN_ID)).chain(["/other".to_owned()]) {
+        let methods = ["GET", "HEAD", "OPTIONS", "POST", "PUT", "PATCH", "DELETE"];
+        // That stream would never end.
+        for request in
+            methods.map(|method| format!("{method} {path}")).iter().filter(|one| *one != "GET /watch")
+        {
+            recorder.ask(&agent, request);
+        }
+    }
+    for request in unfinished {
+        request.finish();
+    }
+}
+
+pub fn at_the_limit_and_ending(recorder: &Recorder, voters: &Voters) {
+    let agent = Launch::agent("two", voters.urls(), TTL).flag("--max-leases", "2").start();
+    let lease = take(recorder, &agent, &json!({"name": "first", "waitMs": 20_000}));
+    let second = take(recorder, &agent, &json!({"name": "second", "waitMs": 20_000}));
+    let another = || post(recorder, &agent, "/leases", &json!({"name": "third"})).0;
+    another();
+    recorder.ask(&agent, &format!("DELETE {second}"));
+    agent.signal(Signal::SIGTERM);
+    eventually("it says stop", || {
+        recorder.ask(&agent, &format!("POST {lease}/keep")).1["reason"].is_string()
+    });
+    another();
+}
