@@ -82,9 +82,13 @@ impl HttpServer {
         let has_moved = !config.http.is_listen_given && address.port() != DEFAULT_PORT;
         let shown = has_moved.then(|| agent_discovery::show(address)).flatten();
         // Logged only now, because a reader of this line may send a signal at once.
-        let path =
-            config.http.socket.as_ref().filter(|_| socket.is_some()).map(|socket| socket.path.display());
-        tracing::info!(%address, socket = path.map(tracing::field::display), "listening");
+        let path = config
+            .http
+            .socket
+            .as_ref()
+            .filter(|_| socket.is_some())
+            .map(|socket| socket.path.display().to_string());
+        tracing::info!(%address, socket = path, "listening");
         let closing = CancellationToken::new();
         let all = directory.clone();
         let scrape: http::Scrape = Arc::new(move || {

@@ -108,7 +108,7 @@ fn allow_all_descriptors() {
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }
 
-/// Polls the voters for readiness, metrics and the log, and so keeps the connections ready for the first lease. Such a
+/// Polls the voters for liveness, readiness, metrics and the log, and so keeps the connections ready for the first lease. Such a
 /// poll writes nothing, and does not count as a use of a new server.
 async fn watch_voters(node: Node, seen: ElectionHandle, timing: Timing) {
     let voters = node.scoped(&seen.candidate_info().election).enumerate();
@@ -126,6 +126,7 @@ async fn watch_voters(node: Node, seen: ElectionHandle, timing: Timing) {
                 (None, false) => tracing::info!(voter = voter.name(), "a voter can grant leases again"),
                 _ => {}
             }
+            seen.stepped(clock::now().at);
             let view = VoterView { reachable, ..VoterView::default() };
             seen.set_voter(index, VoterState { view, error, ..VoterState::default() });
             tokio::time::sleep(if reachable { timing.ttl / 2 } else { timing.observe_interval }).await;

@@ -98,7 +98,12 @@ async fn livez(State(endpoints): State<Endpoints>) -> Response {
     if entries.iter().any(|entry| entry.handle.is_stuck()) {
         let sentence = "stuck: a leadership has not ended in time; the log has the cause";
         text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
-    } else if entries.iter().all(|entry| entry.handle.is_alive(now)) {
+    } else if entries
+        .iter()
+        .map(|entry| &entry.handle)
+        .chain(endpoints.voters_seen())
+        .all(|handle| handle.is_alive(now))
+    {
         text_response(StatusCode::OK, "alive")
     } else {
         let sentence = "the election has not run for a ttl, or still leads when it must have stopped";
@@ -125,8 +130,7 @@ pub(super) fn ready(
     let handles = || entries.iter().map(|entry| &entry.handle);
     let now = clock::now().at;
     // Clients of an agent come and go, and it is ready without them.
-    let voters_seen = endpoints.leases.as_ref().map(|leases| &leases.voters_seen);
-    let is_able = handles().chain(voters_seen).any(ElectionHandle::is_able);
+    let is_able = handles().chain(endpoints.voters_seen()).any(ElectionHandle::is_able);
     let is_untried = || {
         waits_for_work
             && is_able

@@ -30,6 +30,13 @@ pub(crate) struct LeaseRoutes {
     pub(crate) voters_seen: ElectionHandle,
 }
 
+impl Endpoints {
+    /// Only in `quorate agent`.
+    pub(super) fn voters_seen(&self) -> Option<&ElectionHandle> {
+        self.leases.as_ref().map(|leases| &leases.voters_seen)
+    }
+}
+
 /// The routes of leases, for those who may ask.
 pub(super) fn guarded(endpoints: &Endpoints) -> Option<Router> {
     let routes = endpoints.leases.as_ref()?.routes.clone();

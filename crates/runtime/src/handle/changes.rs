@@ -22,7 +22,8 @@ pub(crate) enum LeaderChange {
 }
 
 impl ElectionHandle {
-    pub(crate) fn stepped(&self, now: Moment) {
+    /// Notes that the task of this handle runs, for [`is_alive`](Self::is_alive).
+    pub fn stepped(&self, now: Moment) {
         self.shared.stepped_boot_ns.store(now.boot_ns(), Ordering::Relaxed);
     }
 
