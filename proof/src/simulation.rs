@@ -7,7 +7,7 @@
 //! effects of a candidate's actions (`acting`), groups that share elections (`balance`), the faults (`faults`) and their
 //! end (`healing`), hosts that share clocks (`machines`), locks that make short tries (`tries`), locks that are not
 //! followed (`other_names`), the simulations beyond the protocol's limits (`limits`), wishes about who leads (`wishes`, `orders`),
-//! what voters' responses show of the coverage (`counting`), and the parameters (`setting`).
+//! what voters' responses show of the coverage (`counting`), a voter with witnesses (`witnessed`), and the parameters (`setting`).
 
 mod acting;
 mod balance;
@@ -22,6 +22,7 @@ mod other_names;
 mod setting;
 mod tries;
 mod wishes;
+mod witnessed;
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -46,6 +47,8 @@ use crate::server::VoterServer;
 use self::balance::Group;
 pub use self::limits::Limit;
 pub use self::setting::{Fault, Scenario, Trace};
+pub use self::witnessed::WitnessRules;
+use self::witnessed::{Naming, Pair};
 
 const MS: u64 = 1_000_000;
 /// ρ, within which the protocol promises exclusion.
@@ -131,6 +134,7 @@ enum SimulationEvent {
     Heals,
     Wishes,
     Orders,
+    PairFault,
     Turn {
         host: usize,
         has_waited: bool,
@@ -148,6 +152,7 @@ struct RequestInTransit {
     request: VoterRequest,
     /// The list of voters of the process that sent it.
     electorate: usize,
+    naming: Option<Naming>,
 }
 
 /// A response under way.
@@ -201,6 +206,8 @@ pub struct Simulation {
     wishes: Option<Rng>,
     /// The same for the order of waiters.
     orders: Option<Rng>,
+    /// If the first voter has witnesses.
+    pair: Option<Pair>,
     healed_ns: Option<u64>,
     violations: Vec<Violation>,
     trace: String,
@@ -257,6 +264,7 @@ impl Simulation {
             event_queue: EventQueue::new(),
             addresses: shape.addresses(setting.voters),
             cuts: vec![vec![[0; 2]; setting.voters]; hosts.len()],
+            pair: Pair::drawn(&setting, &servers[0], hosts.len()),
             rng,
             fault_rates,
             hosts,
@@ -327,6 +335,9 @@ impl Simulation {
         self.event_queue.add(self.faults_end_ns, SimulationEvent::Heals);
         if self.orders.is_some() {
             self.event_queue.add(0, SimulationEvent::Orders);
+        }
+        if self.pair.is_some() {
+            self.event_queue.add(3 * self.base_ttl_ns, SimulationEvent::PairFault);
         }
         if self.wishes.is_some() {
             self.event_queue.add(0, SimulationEvent::Wishes);
@@ -423,7 +434,7 @@ impl Simulation {
 
     fn process_event(&mut self, happening: &SimulationEvent) {
         match *happening {
-            SimulationEvent::RequestArrives(ref asked) => self.on_asked(asked),
+            SimulationEvent::RequestArrives(ref asked) => self.on_request_arrives(asked),
             SimulationEvent::ResponseArrives(ref answered) => self.on_answered(answered),
             SimulationEvent::NotificationArrives { host, life, server, voter, released } => {
                 if self.addresses[host][voter] == server && self.is_awake(host, life, happening) {
@@ -472,6 +483,7 @@ impl Simulation {
             }
             SimulationEvent::Wishes => self.on_wishes(),
             SimulationEvent::Orders => self.on_orders(),
+            SimulationEvent::PairFault => self.on_pair_fault(),
             SimulationEvent::Turn { host, has_waited } => self.give_turn(host, has_waited),
         }
     }

@@ -4,9 +4,11 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use quorate_proof::coverage::{Coverage, Reached};
+use quorate_proof::invariants::Invariant;
 use quorate_proof::runner::for_each_seed;
-use quorate_proof::simulation::{Outcome, Scenario, Simulation, Trace};
+use quorate_proof::simulation::{Outcome, Scenario, Simulation, Trace, WitnessRules};
 use quorate_proof::simulations::{SIZES, Simulations};
+use quorate_proto::{Bug, Mutation};
 
 /// How long simulations go on; `make simulate` and `make simulate-long` take more.
 const LIMIT: Duration = Duration::from_mins(1);
@@ -86,6 +88,34 @@ fn no_promise_breaks_whatever_a_group_believes_of_its_members() {
 fn no_promise_breaks_whatever_the_order_of_waiters() {
     let met = without_violations(|scenario| Scenario { has_orders: true, ..scenario });
     assert!(met.count(Reached::Queued).min(met.count(Reached::TurnGiven)) > 10 * VARIANT_SEEDS);
+}
+
+#[test]
+fn no_promise_breaks_if_a_voter_with_witnesses_fails_over_and_its_old_primary_goes_on() {
+    without_violations(|scenario| Scenario { witnesses: Some(WitnessRules::All), ..scenario });
+}
+
+#[test]
+fn each_rule_for_witnesses_is_needed() {
+    // With the first seed that showed it, to save time. Another one does as well.
+    for (rules, planted, first) in [
+        (WitnessRules::All, Mutation::bug(Bug::OneWitnessIsEnough), 25),
+        (WitnessRules::AskedOnlyToConnect, Mutation::none(), 2),
+        (WitnessRules::NoEpochInMemory, Mutation::none(), 1984),
+        (WitnessRules::UnusedAfterFailover, Mutation::none(), 46),
+    ] {
+        let has_two_leaders = |&seed: &u64| {
+            let setting = Scenario { witnesses: Some(rules), planted, ..Scenario::mixed(1, seed) };
+            Simulation::new(setting)
+                .run()
+                .violations
+                .iter()
+                .any(|broken| broken.invariant == Invariant::Exclusion)
+        };
+        let seed = (first..20_000).find(has_two_leaders);
+        println!("{rules:?}, {planted:?}: two leaders with seed {seed:?}");
+        assert!(seed.is_some(), "{rules:?}, {planted:?}");
+    }
 }
 
 #[test]

@@ -22,10 +22,15 @@ impl Simulation {
         let (life, sent_ns) = (sender.life, self.now_ns);
         let (electorate, sent) = (sender.electorate, request.sent.filter(|_| !sender.sends_no_clocks));
         let request = VoterRequest { sent, ..*request };
-        let asked = RequestInTransit { host, life, voter, id, sent_ns, request, electorate };
+        let mut asked =
+            RequestInTransit { host, life, voter, id, sent_ns, request, electorate, naming: None };
+        let Some(leaves_ns) = self.ask_witnesses(&mut asked) else { return self.time_out(&asked) };
         for _ in 0..self.copies() {
             match self.arrival(host, voter, THERE) {
-                Some(at_ns) => self.event_queue.add(at_ns, SimulationEvent::RequestArrives(asked)),
+                Some(at_ns) => {
+                    self.event_queue
+                        .add(at_ns + (leaves_ns - sent_ns), SimulationEvent::RequestArrives(asked));
+                }
                 None => self.time_out(&asked),
             }
         }
@@ -129,7 +134,12 @@ impl Simulation {
     fn reply(&mut self, asked: &RequestInTransit, response: &VoterResponse) {
         for _ in 0..self.copies() {
             let deadline_ns = self.deadline_ns(asked);
-            match self.arrival(asked.host, asked.voter, BACK) {
+            let confirmed_ns = asked.naming.map_or(Some(0), |naming| naming.confirmed_ns);
+            match self
+                .arrival(asked.host, asked.voter, BACK)
+                .zip(confirmed_ns)
+                .map(|(one, other)| one.max(other))
+            {
                 Some(at_ns) if at_ns <= deadline_ns => self.event_queue.add(at_ns, answered(asked, response)),
                 _ => self.time_out(asked),
             }

@@ -2,7 +2,7 @@
 
 use quorate_proto::Mutation;
 
-use super::Limit;
+use super::{Limit, WitnessRules};
 use crate::client::Protocol;
 use crate::fault_rates::{FaultKind, PerMille};
 
@@ -54,6 +54,8 @@ pub struct Scenario {
     pub is_balanced: bool,
     /// Candidates are queued and given turns at random.
     pub has_orders: bool,
+    /// The first voter has witnesses, and fails over while its old primary goes on.
+    pub witnesses: Option<WitnessRules>,
     /// Whether it ends with the first promise that is broken.
     pub ends_when_broken: bool,
     /// How much the trace shows.
@@ -72,6 +74,7 @@ impl Scenario {
             fault: Fault::Mixed,
             is_balanced: false,
             has_orders: false,
+            witnesses: None,
             ends_when_broken: true,
             trace: Trace::Nothing,
         }

@@ -1,7 +1,7 @@
 //! The first voter is a pair of servers under three witnesses. It fails over again and again, the old primary stays a
 //! primary for everybody, and each witness learns of a failover in its own time, or is out of a host's reach.
 
-use quorate_proto::{Operation, Primary, Testimony, Witnesses};
+use quorate_proto::{Operation, Primary, Randomness, Testimony, Witnesses};
 
 use super::{RequestInTransit, Scenario, Simulation, SimulationEvent, Trace};
 use crate::rng::Rng;
