@@ -30,9 +30,13 @@ pub(super) fn start_node(options: &ServerOptions) -> LocalServer {
 
 impl Cluster {
     pub fn new(version: Version) -> Self {
+        Self::of(version.options())
+    }
+
+    /// All nodes have these options.
+    pub fn of(options: ServerOptions) -> Self {
         // Nodes ping each other at half of this.
-        let options =
-            version.options().line("cluster-node-timeout 1000").line("cluster-replica-no-failover yes");
+        let options = options.line("cluster-node-timeout 1000").line("cluster-replica-no-failover yes");
         let nodes: Vec<_> = (0..4).map(|_| start_node(&options)).collect();
         let buses = nodes.iter().map(|node| Forwarder::to(node.port() + BUS)).collect();
         let cluster = Self { nodes, buses };

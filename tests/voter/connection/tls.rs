@@ -1,8 +1,8 @@
 //! The certificates of the server and of the client.
 
-use quorate_local::LocalServer;
+use quorate_local::{LocalServer, ServerOptions};
 use quorate_redis::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
-use quorate_testkit::{PATIENT, Version, settings, start};
+use quorate_testkit::{Cluster, PATIENT, Sentinels, Version, settings, start};
 
 use super::{SHORT, answered, error, kind, look};
 
@@ -42,6 +42,10 @@ impl Certificates {
 
     /// The 6.2 and 8.1 that the tests can install are built without TLS.
     fn server(&self, asks_for_ours: &str) -> LocalServer {
+        start(self.options(asks_for_ours))
+    }
+
+    fn options(&self, asks_for_ours: &str) -> ServerOptions {
         let mut options = Version::Redis70
             .options()
             .line(format!("tls-cert-file {}", self.path("server.crt").display()))
@@ -49,7 +53,7 @@ impl Certificates {
             .line(format!("tls-ca-cert-file {}", self.path("ca.crt").display()))
             .line(format!("tls-auth-clients {asks_for_ours}"));
         options.is_tls = true;
-        start(options)
+        options
     }
 
     fn trusting(&self, ca: &str, server_name: Option<&str>) -> TlsSettings {
@@ -158,4 +162,21 @@ async fn a_trusted_certificate_that_has_expired_is_refused() {
     let server = certificates.server("no");
     let expired = error(&voter_of(&server, certificates.trusting("server.crt", Some("redis.test")))).await;
     assert!(expired.kind == VoterErrorKind::Tls && expired.to_string().contains("renew"), "{expired}");
+}
+
+#[tokio::test]
+async fn sentinels_and_nodes_and_the_servers_that_they_name_speak_tls() {
+    let certificates = Certificates::new();
+    let options = certificates.options("no").line("tls-replication yes");
+    let (sentinels, cluster) = (Sentinels::of(&options), Cluster::of(options.line("tls-cluster yes")));
+    for url in [sentinels.url(), cluster.url(), cluster.nodes[1].url()] {
+        let voter = |authority| {
+            let mut settings = settings(&url.replace("redis+", "rediss+"));
+            settings.endpoint.add_tls(&certificates.trusting(authority, Some("redis.test"))).unwrap();
+            Voter::new(settings)
+        };
+        let reply = look(&voter("ca.crt"), PATIENT).await;
+        assert!(answered(&reply), "{url}: {:?}", reply.error);
+        assert_eq!(kind(&voter("other.crt")).await, VoterErrorKind::Tls, "{url}");
+    }
 }
