@@ -88,7 +88,7 @@ pub use library::{
     Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Event, EventKind,
     Events, Leadership, Lock, LockBuilder, Locks, LocksBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };
-pub use quorate_proto::{EndReason, ResetPolicy, Term};
+pub use quorate_proto::{EndReason, ResetPolicy, Term, TrustServers};
 pub use quorate_runtime::{
     ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterStatus,
 };

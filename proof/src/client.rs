@@ -158,10 +158,12 @@ impl VoterStore {
         }
     }
 
-    /// Deletes the lease keys, which a client that is not Quorate may have taken.
-    pub fn drop_foreign(&mut self) {
-        if let Self::Quorate(voter) = self {
-            voter.drop_keys();
+    /// Deletes the lease keys that a client that is not Quorate has taken, and perhaps all others.
+    pub fn drop_foreign(&mut self, with_others: bool) {
+        match self {
+            Self::Quorate(voter) if with_others => voter.drop_keys(),
+            Self::Quorate(voter) => voter.drop_foreign_keys(),
+            Self::Redlock(_) => {}
         }
     }
 

@@ -9,13 +9,22 @@ use std::path::Path;
 ///
 /// There is no such file or table.
 #[must_use]
-#[expect(clippy::panic, reason = "called by tests")]
 pub fn rows(name: &str) -> Vec<Vec<String>> {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/verification.md");
+    rows_in("verification.md", name)
+}
+
+/// The same for another page.
+///
+/// # Panics
+///
+/// There is no such file or table.
+#[must_use]
+#[expect(clippy::panic, reason = "called by tests")]
+pub fn rows_in(page: &str, name: &str) -> Vec<Vec<String>> {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(page);
     let text = fs::read_to_string(file).unwrap_or_default();
     let comment = format!("<!-- {name} -->");
-    let (_, after) =
-        text.split_once(&comment).unwrap_or_else(|| panic!("docs/verification.md has no {comment}"));
+    let (_, after) = text.split_once(&comment).unwrap_or_else(|| panic!("docs/{page} has no {comment}"));
     let lines =
         after.lines().skip_while(|line| !line.starts_with('|')).take_while(|line| line.starts_with('|'));
     lines

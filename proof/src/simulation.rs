@@ -21,6 +21,7 @@ mod orders;
 mod other_names;
 mod setting;
 mod tries;
+mod trust;
 mod wishes;
 mod witnessed;
 
@@ -242,19 +243,21 @@ impl Simulation {
         let servers: Vec<_> = (0..shape.servers)
             .map(|index| {
                 let memory = match setting.protocol {
-                    Protocol::Quorate => VoterStore::Quorate(VoterModel::new(setting.planted)),
+                    Protocol::Quorate => {
+                        VoterStore::Quorate(VoterModel::new(setting.planted).trusting(setting.trust))
+                    }
                     Protocol::Redlock => VoterStore::Redlock(RedlockStore::default()),
                 };
                 VoterServer::drawn(&mut rng, memory, format!("v{}", index % setting.voters))
             })
             .collect();
         let fault_rates = match setting.fault {
-            Fault::Mixed => FaultRates::drawn(&mut rng, base_ttl_ns, setting.voters),
+            Fault::Mixed => FaultRates::drawn(&mut rng, base_ttl_ns, setting.voters).borne_by(setting.trust),
             Fault::Only(fault) => FaultRates::only(fault, base_ttl_ns),
             Fault::Network { dropped, duplicated, slow } => {
                 FaultRates { dropped, duplicated, slow, slowest_ns: 3 * base_ttl_ns, ..FaultRates::calm() }
             }
-            Fault::Beyond(_) => FaultRates::calm(),
+            Fault::Beyond(_) | Fault::AtAllVoters(_) => FaultRates::calm(),
         };
         let voters: Vec<_> = servers[..setting.voters].iter().map(|server| server.name.as_str()).collect();
         let electorates = vec![format!("1 {}", voters.join(",")), format!("1 {},other", voters.join(","))];
@@ -324,7 +327,7 @@ impl Simulation {
             self.event_queue.add(death, SimulationEvent::Dies { server });
         }
         match self.scenario.fault {
-            Fault::Beyond(_) => {
+            Fault::Beyond(_) | Fault::AtAllVoters(_) => {
                 self.event_queue.add(6 * self.base_ttl_ns, SimulationEvent::Scripted { step: 0 });
             }
             _ => self.event_queue.add(self.fault_rates.between_ns, SimulationEvent::Fault),
@@ -550,6 +553,7 @@ impl Simulation {
             voters: self.scenario.voters,
             on_epoch_reset: ResetPolicy::Continue,
             is_lock: tries.is_some(),
+            trust_servers: self.scenario.trust,
             planted: self.scenario.planted,
         };
         let rng = self.rng.fork();

@@ -83,7 +83,7 @@ async fn lead(candidate: &Candidate, present: &Present, service: &'static Servic
                 sleep(STILL_HELD).await;
                 continue;
             }
-            Err(Error::OtherVoters { .. } | Error::OtherFormat { .. }) => {
+            Err(Error::OtherVoters { .. } | Error::OtherFormat { .. } | Error::OtherTrustServers { .. }) => {
                 sleep(INERT).await;
                 continue;
             }

@@ -13,7 +13,7 @@ pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
     match error {
         Error::Setting { .. } => exception(py, "SettingError", (error.to_string(),)),
         Error::StillHeld { term } => exception(py, "StillHeldError", (term,)),
-        Error::OtherVoters { .. } | Error::OtherFormat { .. } => {
+        Error::OtherVoters { .. } | Error::OtherFormat { .. } | Error::OtherTrustServers { .. } => {
             exception(py, "OtherVotersError", (error.to_string(),))
         }
         Error::Locked { lock, holder } => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
-use quorate::{Error, Leader, VotersBuilder};
+use quorate::{Error, Leader, TrustServers, VotersBuilder};
 
 use crate::election::Election;
 use crate::elections::Elections;
@@ -46,6 +46,7 @@ impl Voters {
         ca_file: Option<PathBuf>,
         client_certificate: Option<(PathBuf, PathBuf)>,
         server_name: Option<String>,
+        trust_servers: Option<String>,
     ) -> PyResult<Self> {
         let mut builder = quorate::Voters::builder().allow_single_voter();
         for (name, url) in servers {
@@ -60,6 +61,9 @@ impl Voters {
             builder.client_certificate(chain, key)
         });
         builder = set_if_given(builder, server_name, VotersBuilder::server_name);
+        // The package has checked the word.
+        let trust = TrustServers::ALL.iter().find(|trust| Some(trust.word()) == trust_servers.as_deref());
+        builder = set_if_given(builder, trust.copied(), VotersBuilder::trust_servers);
         let voters = Self { builder, connected: PerProcess::new() };
         // Reports wrong settings now.
         voters.connected(py)?;

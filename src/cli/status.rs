@@ -9,6 +9,7 @@ pub(super) mod report;
 pub(super) mod table;
 #[cfg(test)]
 mod tests;
+pub(super) mod trust;
 
 use std::io::IsTerminal;
 use std::time::Duration;

@@ -207,6 +207,7 @@ fn poll_result(voter: &Voter, sent: Now, reply: Reply) -> PollResult {
         _ => None,
     };
     PollResult {
+        trust: voter.trust(),
         name: voter.name().to_owned(),
         response,
         details,

@@ -7,8 +7,8 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use quorate_proto::{
-    DEFAULT_TTL, LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
-    required_ttl,
+    DEFAULT_TTL, LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, TrustServers, default_fence_margin,
+    default_stop_grace, required_ttl,
 };
 use quorate_redis::{DEFAULT_KEY_PREFIX, check_election, check_key_prefix, check_text_for_people, slot_name};
 use quorate_runtime::{
@@ -281,6 +281,10 @@ impl ElectionBuilder {
                 "give the preferred candidates 100",
             );
             return Err(error.with_value(&self.preference.priority.to_string()));
+        }
+        if self.on_epoch_reset == ResetPolicy::Halt && voters.trust() == TrustServers::All {
+            let rule = "would never halt: TrustServers::All takes voters that lost their data for new ones";
+            return Err(Error::setting("on_epoch_reset", rule, "leave it out, or trust the servers less"));
         }
         check_key_prefix(&self.key_prefix)
             .map_err(|unfit| Error::unfit("key_prefix", &self.key_prefix, unfit))?;

@@ -271,6 +271,7 @@ impl SharedElection {
                 let theirs = theirs.split_once(' ').map_or(theirs.as_str(), |(_, names)| names);
                 Error::OtherVoters { theirs: theirs.to_owned(), ours: ours.join(",") }
             }
+            &ForeignRecord::Trust { theirs, ours } => Error::OtherTrustServers { theirs, ours },
             ForeignRecord::Format(theirs) => Error::OtherFormat { theirs: theirs.clone() },
         }
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use quorate_proto::{TRUST_REMEDY, TrustServers};
 use quorate_redis::InvalidText;
 use quorate_runtime::{ElectionError, Leader, seconds};
 
@@ -57,6 +58,16 @@ pub enum Error {
     OtherFormat {
         /// The format of the record that was read.
         theirs: String,
+    },
+    /// The voters store data of clients with another [`VotersBuilder::trust_servers`](crate::VotersBuilder::trust_servers).
+    #[error(
+        "the voters' data was written with trustServers: {theirs}, and this program has {ours}: {TRUST_REMEDY}"
+    )]
+    OtherTrustServers {
+        /// The mode of the data that was read.
+        theirs: TrustServers,
+        /// This program's mode.
+        ours: TrustServers,
     },
     /// Somebody else has the lock, or leads the election.
     #[error("{lock} is locked{}", holder.as_deref().map_or_else(String::new, by))]

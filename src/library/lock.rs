@@ -126,7 +126,7 @@ impl LockBuilder {
     /// Once the limit of [`wait`](Self::wait) has passed: [`Error::Locked`], [`Error::AllLocked`],
     /// [`Error::VotersMissing`], [`Error::VotersStarted`] or [`Error::Undecided`].
     /// At once: [`Error::Setting`], [`Error::NoRuntime`],
-    /// [`Error::OtherVoters`], [`Error::OtherFormat`].
+    /// [`Error::OtherVoters`], [`Error::OtherFormat`], [`Error::OtherTrustServers`].
     pub async fn take(self) -> Result<Lock, Error> {
         self.take_explained().await.map_err(|refused| refused.error)
     }

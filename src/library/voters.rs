@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use quorate_host::files::{self, FileError};
-use quorate_proto::MOST_VOTERS;
+use quorate_proto::{MOST_VOTERS, TrustServers};
 use quorate_redis::{
     Credentials, Endpoint, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterSettings,
     check_voter,
@@ -78,6 +78,10 @@ impl Voters {
         self.all.iter().map(Voter::name)
     }
 
+    pub(super) fn trust(&self) -> TrustServers {
+        self.all.first().map(Voter::trust).unwrap_or_default()
+    }
+
     pub(super) fn shared_names(&self) -> Arc<[Arc<str>]> {
         Arc::clone(&self.names)
     }
@@ -106,6 +110,7 @@ pub struct VotersBuilder {
     credentials: Credentials,
     tls: TlsSettings,
     is_single_allowed: bool,
+    trust: TrustServers,
 }
 
 /// A URL, which may contain a password.
@@ -189,6 +194,14 @@ impl VotersBuilder {
     /// fails over or is flushed nobody leads for about one ttl.
     pub fn allow_single_voter(mut self) -> Self {
         self.is_single_allowed = true;
+        self
+    }
+
+    /// What is assumed of the servers: nothing by default. [`TrustServers::Data`] is for services that hide `INFO` from
+    /// scripts, [`TrustServers::All`] for tests and for locks that only save work. Both are less safe, and all clients of
+    /// a key prefix need the same mode.
+    pub fn trust_servers(mut self, trust: TrustServers) -> Self {
+        self.trust = trust;
         self
     }
 
@@ -287,7 +300,7 @@ impl VotersBuilder {
                 "give password_file or password; in a URL it follows a colon: redis://:PASSWORD@HOST",
             ));
         }
-        Ok(VoterSettings { name: name.to_owned(), endpoint, credentials })
+        Ok(VoterSettings { name: name.to_owned(), endpoint, credentials, trust: self.trust })
     }
 }
 

@@ -5,4 +5,5 @@ mod harness;
 mod side_by_side;
 mod steering;
 mod stored;
+mod trust;
 mod unused;

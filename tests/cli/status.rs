@@ -143,7 +143,7 @@ async fn the_json_has_the_shape_of_slash_status() {
     let expected = json!({
         "election": "orders", "identity": null, "role": null, "phase": null, "state": "leading", "term": 101,
         "since": "2026-01-02T03:04:05.678Z", "validityRemainingMs": 0, "ttlMs": 10000, "quorum": 2, "voters": 3,
-        "votersAnswering": 3, "votersHeld": 3, "margin": {"mayFail": 1, "spare": 1},
+        "trustServers": "none", "votersAnswering": 3, "votersHeld": 3, "margin": {"mayFail": 1, "spare": 1},
         "leader": {"identity": "orders-1", "cluster": "eu", "address": "10.1.2.3:9797",
             "since": "2026-01-02T03:04:05.678Z", "term": 101},
         "lastHolder": null, "voter": [voter("a"), voter("b"), voter("c")], "notes": [], "lastTransitions": null,

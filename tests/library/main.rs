@@ -15,6 +15,7 @@ mod settings;
 mod short_tries;
 mod spread;
 mod stream;
+mod trust;
 mod turns;
 
 use std::future::Future;

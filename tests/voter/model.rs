@@ -14,10 +14,10 @@ use quorate_local::{RestartData, ServerOptions};
 use quorate_model::{Caller, Server, VoterModel};
 use quorate_proto::{
     Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, Memory as Remembered, Mutation,
-    Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, VoterRequest,
-    VoterResponse, group_of,
+    Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, TrustServers,
+    VoterRequest, VoterResponse, group_of,
 };
-use quorate_redis::Scope;
+use quorate_redis::{Scope, Voter, VoterSettings};
 use quorate_testkit::wall_clock::WallClock;
 use quorate_testkit::{PATIENT, Rig, Version, WHO};
 
@@ -28,6 +28,8 @@ const SLACK: Duration = Duration::from_secs(30);
 /// By how much a wall clock steps, in seconds: so that no sum of some of them is a ttl.
 const WALL_STEPS: [i64; 4] = [45, -45, 365, -365];
 const CASES: u32 = 192;
+/// The other modes differ in a few rules only.
+const TRUSTING_CASES: u32 = 64;
 const STEPS: usize = 60;
 
 /// One step, as raw choices, so that a failing sequence shrinks well.
@@ -57,6 +59,7 @@ struct Pair {
     scopes: [Scope; 2],
     others: Scope,
     model: VoterModel,
+    trust: TrustServers,
     /// Another one only after a restart, and where it becomes a primary or a replica.
     run: ServerLife,
     primary: bool,
@@ -70,9 +73,10 @@ struct Pair {
 }
 
 impl Pair {
-    fn new(version: Version) -> Self {
+    fn new(version: Version, trust: TrustServers) -> Self {
         let wall_clock = WallClock::new();
-        let rig = Rig::with(ServerOptions::new(wall_clock.program(&version.binary())));
+        let mut rig = Rig::with(ServerOptions::new(wall_clock.program(&version.binary())));
+        rig.voter = Voter::new(VoterSettings { trust, ..quorate_testkit::settings(&rig.server.url()) });
         let run = run_of(&rig);
         let neighbour =
             (0..100_000).map(|tail| format!("n{tail}")).find(|name| group_of(name) == group_of("orders"));
@@ -83,6 +87,7 @@ impl Pair {
             scopes: [scope("orders"), scope(&neighbour.unwrap())],
             others: Scope::new("quorate", "orders", ["a", "x", "y"], "a"),
             model: VoterModel::new(Mutation::none()),
+            trust,
             run,
             primary: true,
             time_us: 0,
@@ -97,7 +102,7 @@ impl Pair {
             self.rig.redis(&["REPLICAOF", "NO", "ONE"]);
         }
         self.rig.redis(&["FLUSHALL"]);
-        self.model = VoterModel::new(Mutation::none());
+        self.model = VoterModel::new(Mutation::none()).trusting(self.trust);
         (self.primary, self.seen, self.run) = (true, [None; 2], run_of(&self.rig));
     }
 
@@ -155,6 +160,12 @@ impl Pair {
                 let seen = self.seen[info];
                 let (operation, high_water) = (operation(step, seen), high_water(step, seen));
                 let sent = self.reading(step);
+                // With `data` a record is marked only after its lease key has gone.
+                let is_poll = matches!(operation, Operation::Observe { .. });
+                if self.trust == TrustServers::Data && self.primary && is_poll && step.choice & 4 == 0 {
+                    self.rig.redis(&["DEL", scope.lease_key()]);
+                    self.model.drop_key(scope.election());
+                }
                 self.ask(&scope, VoterRequest { operation, high_water, sent }, false).await;
             }
         }
@@ -403,10 +414,11 @@ fn run_of(rig: &Rig) -> ServerLife {
     format!("{} {}", field("server", "run_id"), field("replication", "master_replid")).parse().unwrap()
 }
 
-fn the_model_answers_as_the_script_does(version: Version) {
+fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let pair = std::cell::RefCell::new(Pair::new(version));
-    let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };
+    let pair = std::cell::RefCell::new(Pair::new(version, trust));
+    let cases = if trust == TrustServers::None { CASES } else { TRUSTING_CASES };
+    let config = Config { cases, failure_persistence: None, ..Config::default() };
     // The same sequences each time, so that what they reach does not depend on chance.
     let random = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let outcome = TestRunner::new_with_rng(config, random).run(&steps(), |steps| {
@@ -420,7 +432,11 @@ fn the_model_answers_as_the_script_does(version: Version) {
     // Its own text shows the shortest sequence.
     assert!(outcome.is_ok(), "{}", outcome.unwrap_err());
     let reached = &pair.borrow().reached;
-    let missing: Vec<_> = REACHABLE.iter().filter(|kind| !reached.contains(**kind)).collect();
+    // With `all` no memory is young, and no mark proves anything.
+    let is_of_waiting = |kind: &str| kind.contains("Joining") || kind.contains("a mark");
+    let is_expected = |kind: &&&str| trust != TrustServers::All || !is_of_waiting(kind);
+    let missing: Vec<_> =
+        REACHABLE.iter().filter(is_expected).filter(|kind| !reached.contains(**kind)).collect();
     assert!(
         missing.is_empty(),
         "a comparison that reaches too little proves nothing: {missing:?} of {reached:?}"
@@ -429,15 +445,27 @@ fn the_model_answers_as_the_script_does(version: Version) {
 
 #[test]
 fn the_model_answers_as_the_script_does_on_redis_6_2() {
-    the_model_answers_as_the_script_does(Version::Redis62);
+    the_model_answers_as_the_script_does(Version::Redis62, TrustServers::None);
 }
 
 #[test]
 fn the_model_answers_as_the_script_does_on_redis_7_0() {
-    the_model_answers_as_the_script_does(Version::Redis70);
+    the_model_answers_as_the_script_does(Version::Redis70, TrustServers::None);
 }
 
 #[test]
 fn the_model_answers_as_the_script_does_on_valkey_8_1() {
-    the_model_answers_as_the_script_does(Version::Valkey81);
+    the_model_answers_as_the_script_does(Version::Valkey81, TrustServers::None);
+}
+
+#[test]
+fn the_model_answers_as_the_script_does_if_data_is_trusted() {
+    the_model_answers_as_the_script_does(Version::Redis62, TrustServers::Data);
+    the_model_answers_as_the_script_does(Version::Valkey81, TrustServers::Data);
+}
+
+#[test]
+fn the_model_answers_as_the_script_does_if_all_is_trusted() {
+    the_model_answers_as_the_script_does(Version::Redis62, TrustServers::All);
+    the_model_answers_as_the_script_does(Version::Redis70, TrustServers::All);
 }

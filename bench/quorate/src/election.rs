@@ -103,7 +103,15 @@ impl Bench {
             let (endpoint, credentials) = Endpoint::parse(&format!("redis://127.0.0.1:{port}"))?;
             let name = (*name).to_owned();
             let scope = Scope::new("quorate", "bench-election", NAMES, &name);
-            voters.push((Voter::new(VoterSettings { name, endpoint, credentials }), scope));
+            voters.push((
+                Voter::new(VoterSettings {
+                    name,
+                    endpoint,
+                    credentials,
+                    trust: quorate_proto::TrustServers::None,
+                }),
+                scope,
+            ));
             connections.push(Client::open(("127.0.0.1", *port))?.get_multiplexed_async_connection().await?);
         }
         let script = Script::new("return redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])");

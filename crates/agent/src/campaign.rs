@@ -65,7 +65,18 @@ pub fn begin(loaded: Loaded) -> anyhow::Result<(Config, impl Drop)> {
     let (identity, cluster) = (&config.identity, config.cluster.as_deref());
     let elections = config.election_set.as_ref().map(|set| set.names.len());
     let election = config.named_election().filter(|_| elections.is_none());
-    tracing::info!(file, election, elections, identity, cluster, namespace, node, "configuration loaded");
+    let trust_servers = config.trust_servers.word();
+    tracing::info!(
+        file,
+        election,
+        elections,
+        identity,
+        cluster,
+        namespace,
+        node,
+        trust_servers,
+        "configuration loaded"
+    );
     Ok((config, written_at_the_end))
 }
 

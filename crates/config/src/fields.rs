@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use quorate_host::files;
+use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{
     DEFAULT_KEY_PREFIX, InvalidText, check_election, check_key_prefix, check_text_for_people,
 };
@@ -109,4 +110,14 @@ pub(super) fn status_file(judge: &mut Judge<'_>) -> Result<Option<PathBuf>, Prob
     }
     judge.refuse("statusFile", "must be the path of a file", "give one such as /run/quorate/status.json");
     Err(ProblemNoted)
+}
+
+pub(super) fn trust_servers(judge: &mut Judge<'_>, on_reset: Option<ResetPolicy>) -> Option<TrustServers> {
+    let trust = judge.choice("trustServers", TrustServers::None, TrustServers::ALL, TrustServers::word)?;
+    if trust == TrustServers::All && on_reset == Some(ResetPolicy::Halt) {
+        let rule = "takes voters that lost their data for new ones, so `onEpochReset: halt` would never halt";
+        judge.refuse("trustServers", rule, "choose none or data, or remove onEpochReset");
+        return None;
+    }
+    Some(trust)
 }

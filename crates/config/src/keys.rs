@@ -85,6 +85,8 @@ pub const KEYS: &[Key] = &[
         "The servers that vote. Repeat the flag for each; it replaces the whole list").flag("--voter", "NAME=URL"),
     key("allowSingleVoter", "`false`", "`true`, `false`", |c| Some(PrintedValue::Switch(c.allow_single_voter)),
         "Allow one voter, whose every restart loses the memory of the election ([what that costs](voters.md#one-voter))").flag("--allow-single-voter", "BOOL"),
+    key("trustServers", "`none`", "`none`, `data`, `all`", |c| Some(text(c.trust_servers.word())),
+        "What is assumed of the voters' servers, the same at all clients of a key prefix. `data` needs no `INFO`; `all` also has no waits. Both are less safe ([what each promises](safety.md#trusting-the-servers))").flag("--trust-servers", "MODE"),
     key("keyPrefix", "`quorate`", "1 to 64 of `A-Z a-z 0-9 . _ - : /`", |c| Some(text(&c.key_prefix)),
         "What every key on the voters begins with. Election names must be unique per prefix on the same voters, and all elections of a prefix have the same voters").flag("--key-prefix", "PREFIX"),
     key("identity", "`$POD_NAME`, else the host name", "at most 253 bytes, no control characters", |c| Some(text(&c.identity)),

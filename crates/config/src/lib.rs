@@ -33,7 +33,7 @@ use judge::Judge;
 use keys::CONFIG_ENVIRONMENT;
 use problem::Problems;
 use quorate_host::files;
-use quorate_proto::ResetPolicy;
+use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{PasswordSource, VoterSettings};
 pub use values::LIST;
 use values::Values;
@@ -75,6 +75,8 @@ pub struct Config {
     pub voters: Vec<VoterSettings>,
     /// Whether a single voter is allowed.
     pub allow_single_voter: bool,
+    /// What is assumed of the voters' servers. Each of [`Self::voters`] has it, too.
+    pub trust_servers: TrustServers,
     /// Durations that leave room for one missed renewal.
     pub timing: ElectionTiming,
     /// When `/readyz` answers 200, unless the request names a role.
@@ -323,6 +325,7 @@ fn judge(
     let timing = timing::judge(&mut judge);
     let readiness = judge.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
     let on_epoch_reset = judge.choice("onEpochReset", ResetPolicy::default(), RESET_POLICIES, reset_policy);
+    let trust = fields::trust_servers(&mut judge, on_epoch_reset);
     let watchdog = fields::watchdog(&mut judge);
     let status_file = fields::status_file(&mut judge);
     let http = fields::http(&mut judge);
@@ -346,6 +349,7 @@ fn judge(
     }
     let voters = voters::judge(values, environment, allow_single.unwrap_or(true), problems, warnings);
     let (watchdog_name, watchdog) = watchdog.ok()?;
+    let trust = trust?;
     Some(Config {
         election: election?,
         election_set: several?,
@@ -355,7 +359,8 @@ fn judge(
         identity: identity.ok()?.or_else(|| default_identity.map(str::to_owned))?,
         cluster: cluster.ok()?,
         advertise: advertise.ok()?.map_or_else(|| default_advertise(environment), Advertise::Given),
-        voters: voters?,
+        voters: voters?.into_iter().map(|voter| VoterSettings { trust, ..voter }).collect(),
+        trust_servers: trust,
         allow_single_voter: allow_single?,
         timing: timing?,
         readiness: readiness?,

@@ -89,7 +89,7 @@ fn source(password: Option<&PasswordSource>) -> (Option<&Path>, Option<&String>,
 }
 
 fn voter(voter: &VoterSettings) -> Mapping {
-    let VoterSettings { name, endpoint, credentials } = voter;
+    let VoterSettings { name, endpoint, credentials, trust: _ } = voter;
     let Credentials { username, password, previous_password_file, sentinel_username, sentinel_password } =
         credentials;
     let (password_file, password_env, masked) = source(password.as_ref());

@@ -115,7 +115,7 @@ fn one(
     problems.note(endpoint.add_tls(&tls_or(own_tls, &common.tls)).map_err(
         |InvalidText { rule, remedy }| Problem::new(format!("{label}url"), rule, remedy).at(&written.origin),
     ))?;
-    Some(VoterSettings { name, endpoint, credentials })
+    Some(VoterSettings { name, endpoint, credentials, trust: quorate_proto::TrustServers::None })
 }
 
 fn name(written: &WrittenVoter, label: &str) -> Result<String, Problem> {

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::Bug;
+use quorate_proto::{Bug, TrustServers};
 use quorate_proto::{LONGEST_TTL, SHORTEST_TTL, observer_wait};
 
 use super::{Record, RequestContext};
@@ -27,12 +27,16 @@ impl RequestContext<'_> {
                 continue;
             }
             if !record.released && self.is_abandoned(&election, record) {
-                // Names no holder: the former one may still lead elsewhere, and take this voter back.
-                let cleared = Record { released: true, version: record.version + 1, holder: None, ..record };
-                self.memory.store(&election, cleared, self.planted);
+                self.take_from_holder(&election, record);
             }
             self.memory.remove_released(&election, self.planted);
         }
+    }
+
+    /// Releases a record so that it names no holder: the former one may still lead elsewhere, and take this voter back.
+    pub(super) fn take_from_holder(&mut self, election: &str, record: Record) {
+        let cleared = Record { released: true, version: record.version + 1, holder: None, ..record };
+        self.memory.store(election, cleared, self.planted);
     }
 
     /// Whether it was renewed or pinned within its ttl. That spares a living holder's record a note, and a pin until its
@@ -51,7 +55,14 @@ impl RequestContext<'_> {
         let (planted, waited, ttl) = (self.planted, self.memory.waited, record.ttl.unwrap_or(LONGEST_TTL));
         let marks = self.memory.marks_of(election, record.version);
         let wait = if planted.has(Bug::ClearedUpTooSoon) { Duration::ZERO } else { 2 * observer_wait(ttl) };
-        if marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, planted)) >= Some(wait) {
+        if marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.trust, planted))
+            >= Some(wait)
+        {
+            return true;
+        }
+        let renewed_us = marks.and_then(|marks| marks.holder).map(|mark| mark.at.time_us);
+        let ago = renewed_us.and_then(|us| self.server.time_us.checked_sub(us)).map(Duration::from_micros);
+        if self.trust == TrustServers::All && ago >= Some(wait) {
             return true;
         }
         let note = match marks.and_then(|marks| marks.note).filter(|&note| note != Note::OverPin) {

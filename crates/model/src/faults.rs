@@ -21,6 +21,11 @@ impl VoterModel {
         self.keys.clear();
     }
 
+    /// The lease keys of other clients are gone.
+    pub fn drop_foreign_keys(&mut self) {
+        self.keys.retain(|_, key| key.holder.is_some());
+    }
+
     /// The memory is gone and nothing else, as after a stray `DEL` or an eviction.
     pub fn drop_memory(&mut self) {
         self.memory = None;

@@ -5,6 +5,7 @@
 //!
 //! This file has the stored data. The submodules: `operations` has the five operations, `records` writes, pins and
 //! removes records, `clearing` clears up, `marks` keeps marks, `lease_key` keeps the lease key, and `faults` loses data.
+//! `trust` has what differs if the server is trusted.
 //! The conversion of records of format 1 is left to the script.
 
 mod clearing;
@@ -13,6 +14,7 @@ mod lease_key;
 mod marks;
 mod operations;
 mod records;
+mod trust;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,7 +25,7 @@ use quorate_proto::{
     Ballot, HighWater, Instance, Operation, RecordLocation, ServerLife, Term, VoterRequest, VoterResponse,
     group_of,
 };
-use quorate_proto::{Bug, Mutation};
+use quorate_proto::{Bug, Mutation, TrustServers};
 use quorate_proto::{LONGEST_TTL, observer_wait};
 
 use self::lease_key::StoredKey;
@@ -158,6 +160,7 @@ pub struct VoterModel {
     /// The lease key of each election that has one.
     keys: BTreeMap<Box<str>, StoredKey>,
     planted: Mutation,
+    trust: TrustServers,
 }
 
 impl VoterModel {
@@ -207,7 +210,9 @@ impl VoterModel {
         let Some(memory) = &mut self.memory else { return quietly(VoterResponse::Amnesia) };
         let (planted, high_water) = (self.planted, request.high_water);
         let sent = request.sent.filter(|_| !planted.has(Bug::NoMarks));
-        let mut voter = RequestContext { memory, key: before, server, caller, planted, high_water, sent };
+        let trust = self.trust;
+        let mut voter =
+            RequestContext { memory, key: before, server, caller, planted, trust, high_water, sent };
         let reply = voter.response(request.operation);
         match voter.key {
             after if after == before => {}
@@ -224,7 +229,9 @@ impl VoterModel {
     /// Whether there is no memory of this life of the server, or the caller has seen it further.
     fn has_forgotten(&self, server: &Server, caller: &Caller<'_>, high_water: Option<HighWater>) -> bool {
         let Some(memory) = &self.memory else { return true };
-        let is_alive = if self.planted.has(Bug::RunWithoutReplid) {
+        let is_alive = if self.trust != TrustServers::None {
+            true
+        } else if self.planted.has(Bug::RunWithoutReplid) {
             memory.run.process == server.run.process
         } else {
             memory.run.history == server.run.history
@@ -235,7 +242,7 @@ impl VoterModel {
     }
 
     fn begin_memory(&mut self, server: &Server, proposal: u128) {
-        let run = server.run;
+        let run = self.life_shown(server, proposal);
         let instance = if self.planted.has(Bug::InstanceRepeated) {
             Instance { proposal: 0, time_us: 0, run: ServerLife { process: [0; 20], history: [0; 20] } }
         } else {
@@ -261,6 +268,7 @@ impl VoterModel {
             record_marks: BTreeMap::new(),
             removed: BTreeMap::new(),
         });
+        self.skip_joining(server);
     }
 }
 
@@ -280,6 +288,7 @@ struct RequestContext<'a> {
     server: &'a Server,
     caller: &'a Caller<'a>,
     planted: Mutation,
+    trust: TrustServers,
     high_water: Option<HighWater>,
     sent: Option<HostReading>,
 }

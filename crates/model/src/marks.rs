@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::HostReading;
 use quorate_proto::whole_ms;
-use quorate_proto::{Bug, Mutation};
+use quorate_proto::{Bug, Mutation, TrustServers};
 use quorate_proto::{LONGEST_TTL, observer_wait};
 
 use super::clearing::Note;
@@ -87,9 +87,13 @@ pub(super) struct RecordMarks {
 }
 
 impl RecordMarks {
-    /// For how long the version has stayed unchanged, as far as the host of `now` can know.
-    pub(super) fn prove(&self, now: Clocks, planted: Mutation) -> Option<Duration> {
-        self.holder.and_then(|mark| mark.proves(now, planted)).max(self.observers.prove(now, planted))
+    /// For how long the version has stayed unchanged, as far as the host of `now` can know. A trusted server may have
+    /// lost later renewals unnoticed, so there the holder's mark proves nothing.
+    pub(super) fn prove(&self, now: Clocks, trust: TrustServers, planted: Mutation) -> Option<Duration> {
+        self.holder
+            .filter(|_| trust == TrustServers::None)
+            .and_then(|mark| mark.proves(now, planted))
+            .max(self.observers.prove(now, planted))
     }
 }
 

@@ -6,6 +6,7 @@ use quorate_proto::Bug;
 use quorate_proto::LONGEST_TTL;
 use quorate_proto::PollOptions;
 use quorate_proto::ReleasedRecord;
+use quorate_proto::TrustServers;
 use quorate_proto::{
     Ballot, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
     ServerUse, Term, VoterResponse,
@@ -16,7 +17,7 @@ use super::{ModelReply, Record, RequestContext, quietly};
 
 /// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
 /// lost its data grants nothing. Clocks that agree so well give equal terms at all voters.
-const MOST_AHEAD_MS: Term = 500;
+pub(super) const MOST_AHEAD_MS: Term = 500;
 /// One in so many grants of a name without a record clears up.
 const GRANTS_PER_CLEARING: u128 = 32;
 /// A server counts its uptime in whole seconds, of which it may show one too many; and one more for safety.
@@ -24,8 +25,9 @@ const UPTIME_MARGIN: Duration = Duration::from_secs(2);
 
 impl RequestContext<'_> {
     pub(super) fn response(&mut self, operation: Operation) -> ModelReply {
+        self.drop_stale_key(self.memory.recall(self.caller.election).1.holder);
+        self.release_if_expired();
         let (place, record) = self.memory.recall(self.caller.election);
-        self.drop_stale_key(record.holder);
         quietly(match operation {
             Operation::Observe { proposal, options } => {
                 self.observe(place, record, proposal.map(|_| options))
@@ -68,7 +70,7 @@ impl RequestContext<'_> {
             if !was_old && self.memory.is_older_than(LONGEST_TTL, self.planted) {
                 self.forget_assumed_ttl();
             }
-            if let Some(watched) = options.unchanged.filter(|_| !record.released) {
+            if let Some(watched) = options.unchanged.filter(|_| !record.released && self.may_mark_record()) {
                 self.mark_record(record.version, watched);
             }
         }
@@ -97,15 +99,18 @@ impl RequestContext<'_> {
             ttl,
             key: self.lease_key(),
             time_us: self.server.time_us,
-            run: self.server.run,
-            unchanged: marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.planted)),
+            run: if self.trust == TrustServers::None { self.server.run } else { stored.run },
+            unchanged: marks
+                .zip(self.clocks())
+                .and_then(|(marks, now)| marks.prove(now, self.trust, self.planted)),
             renewed_us: marks.and_then(|marks| Some(marks.holder?.at.time_us)),
             server_use: asks_if_unused.then(|| self.server_use()),
         })
     }
 
     fn server_use(&self) -> ServerUse {
-        if !self.server.is_unused && !self.planted.has(Bug::UsedServerTrusted) {
+        let is_unused = self.server.is_unused && self.trust == TrustServers::None;
+        if !is_unused && !self.planted.has(Bug::UsedServerTrusted) {
             return ServerUse::Used;
         }
         let age =

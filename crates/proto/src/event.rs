@@ -7,6 +7,7 @@ use super::record::{Observation, Term, VoterRequest, VoterResponse};
 use super::released::ReleasedRecord;
 use super::time::Moment;
 use super::timing::Timing;
+use super::trust::TrustServers;
 
 /// Which voter, counted in the order of the configuration.
 pub type VoterIndex = usize;
@@ -48,6 +49,8 @@ pub struct CandidateSettings {
     /// It is a lock: its process may end at any moment. So it waits less for silent voters before a reset, leaves marks
     /// when it gives up, and counts the uptime of unused servers.
     pub is_lock: bool,
+    /// What is assumed of the voters' servers.
+    pub trust_servers: TrustServers,
     /// Which rule a test leaves out.
     pub planted: Mutation,
 }

@@ -16,6 +16,7 @@ mod record;
 mod released;
 mod time;
 mod timing;
+mod trust;
 mod voter_set;
 mod witnesses;
 mod words;
@@ -38,5 +39,6 @@ pub use timing::{
     DEFAULT_TTL, LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
     leader_validity, observer_wait, required_ttl,
 };
+pub use trust::{TRUST_REMEDY, TrustServers, trust_of_format};
 pub use voter_set::{MOST_VOTERS, quorum_of};
 pub use witnesses::{Primary, Testimony, Witnesses};

@@ -3,14 +3,36 @@
 -- KEYS: the memory; then, for each election, its record of format 1 and its lease key.
 -- ARGV[1]: '1' if the caller may not list everything: then each write to the server counts as a change.
 local MEMORY = KEYS[1]
+-- The caller's mode, as in prelude.lua.
+local TRUST = 'none'
 
--- 6.2 takes one section a call.
-local replication = redis.call('INFO', 'replication')
-if string.match(replication, '\nrole:(%a+)') ~= 'master' then
-  return {'replica'}
+local run
+if TRUST == 'none' then
+  -- 6.2 takes one section a call.
+  local replication = redis.pcall('INFO', 'replication')
+  if type(replication) == 'table' then
+    return {err = 'ERR INFO in a script: ' .. replication.err}
+  elseif string.match(replication, '\nrole:(%a+)') ~= 'master' then
+    return {'replica'}
+  end
+  run = string.match(redis.call('INFO', 'server'), '\nrun_id:(%w+)') .. ' ' .. string.match(replication, '\nmaster_replid:(%w+)')
+else
+  -- A write that changes nothing. A replica refuses it.
+  local persisted = redis.pcall('PERSIST', MEMORY)
+  if type(persisted) == 'table' and string.find(persisted.err, 'READONLY', 1, true) then
+    return {'replica'}
+  end
 end
-local run = string.match(redis.call('INFO', 'server'), '\nrun_id:(%w+)') .. ' '
-  .. string.match(replication, '\nmaster_replid:(%w+)')
+
+-- A text that changes with each write to the server; without INFO, with each write to the first 20,000 fields of the memory.
+local function writes()
+  if TRUST == 'none' then
+    return string.match(redis.call('INFO', 'persistence'), '\nrdb_changes_since_last_save:(%d+)')
+  end
+  local page = redis.call('HSCAN', MEMORY, '0', 'COUNT', 20000)[2]
+  table.sort(page)
+  return table.concat(page, '\n')
+end
 
 -- One text for several fields, '' if there is none of them. Absent ones become empty.
 local function stamp_of(fields)
@@ -26,9 +48,12 @@ end
 local memory = redis.call('HMGET', MEMORY, ':format', ':voters', ':voter', ':floor', ':highest', ':told', ':waited',
   ':instance', ':run')
 local memory_stamp = stamp_of(memory)
-local writes = ARGV[1] == '1'
-  and string.match(redis.call('INFO', 'persistence'), '\nrdb_changes_since_last_save:(%d+)') or ''
-local stamp = redis.sha1hex(run .. memory_stamp .. writes)
+local stamp = redis.sha1hex((run or '') .. memory_stamp .. (ARGV[1] == '1' and writes() or ''))
+if not run then
+  -- Two names of one server show the same instance. Servers without one must differ: by their time, and an address in them.
+  local life = redis.sha1hex(memory[8] ~= '' and memory[8] or table.concat(redis.call('TIME')) .. tostring(memory))
+  run = life .. ' ' .. life
+end
 
 -- A record of format 1 with its stamp, and whose the lease key is.
 local function election(index)

@@ -24,6 +24,9 @@ local function is_abandoned(other, record, marks, sent)
   if (unchanged_for(marks, sent) or 0) * 100 >= wait then
     return true
   end
+  if TRUST == 'all' and renewed_at(marks) and (time_us() - renewed_at(marks)) / 10 >= wait then
+    return true
+  end
   local is_before, noted = string.match(marks.note, '^(%??)(%d+)$')
   if not noted then
     marks.note = '?' .. whole(waited)
@@ -53,9 +56,7 @@ local function clear_up_one(election, sent)
     if not is_abandoned(other, record, marks, sent) then
       return
     end
-    -- Without the ballot: its holder may still lead at other voters, and must be able to adopt this one again.
-    record.released, record.version, record.holder = true, record.version + 1, ''
-    store(other, record)
+    take_from_holder(other, record)
   end
   other.group = group_of(election)
   fetch(other.group)

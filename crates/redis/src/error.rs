@@ -4,6 +4,7 @@
 //! refuse, so only the part of their message before the echo is kept.
 
 mod commands;
+mod hidden_info;
 mod server;
 
 use quorate_proto::words;

@@ -3,6 +3,8 @@
 -- A record of format 1 is looked for only if the memory has no holder: the two never count at the same time.
 local is_ours = not is_lost and memory[':format'] == FORMAT and memory[':voters'] == OUR_VOTERS
   and memory[':voter'] == OUR_VOTER
+-- Whether a held record without its lease key is released, which the rules do.
+local needs_key = TRUST == 'all'
 
 -- Whether the request leaves no mark on the memory: it is old, or the caller has not seen it, or its host has one.
 local function needs_no_mark(at)
@@ -46,7 +48,7 @@ local function poll(number)
   end
   local lease = redis.call('GET', lease_key)
   local left = lease and redis.call('PTTL', lease_key) or -2
-  if lease and (lease ~= 'quorate2' .. holder or left < 0 or left > tonumber(ttl)) then
+  if lease and (lease ~= 'quorate2' .. holder or left < 0 or left > tonumber(ttl)) or needs_key and not lease then
     return
   end
   return 'observed\t' .. shown_memory(memory) .. '\tmemory\tquorate' .. holder .. '\t' .. version .. '\t0\t' .. term .. '\t' .. ttl
@@ -72,7 +74,7 @@ local function renew(number)
   version = tonumber(version)
   local lease_value = 'quorate2' .. string.sub(ballot, 8)
   local lease = redis.call('GET', lease_key)
-  if lease and lease ~= lease_value or ARGV[at + 3] == memory[':instance'] and version < tonumber(ARGV[at + 4])
+  if (lease or needs_key) and lease ~= lease_value or ARGV[at + 3] == memory[':instance'] and version < tonumber(ARGV[at + 4])
     or (tonumber(memory[':highest']) or 0) < tonumber(term) or (tonumber(memory[':told']) or 0) < tonumber(ttl) then
     return
   end
@@ -135,7 +137,7 @@ local function take_or_release(number)
       return
     end
     local lease = redis.call('GET', lease_key)
-    if lease and lease ~= lease_value then
+    if (lease or needs_key) and lease ~= lease_value then
       return
     end
     if lease then
@@ -170,7 +172,7 @@ local function refuse_to_count(number)
   else
     version = string.match(memory[ARGV[at + 2]] or '0 ', '^(%d+) ')
   end
-  local is_explained = not lease or holder and lease == 'quorate2' .. holder
+  local is_explained = not lease and not (needs_key and text) or holder and lease == 'quorate2' .. holder
   local is_rolled_back = ARGV[at + 3] == memory[':instance'] and version and tonumber(version) < tonumber(ARGV[at + 4])
   if version and is_explained and not is_rolled_back and redis.call('PTTL', KEYS[2 * number]) == -2 then
     return 'refused\tchanged'

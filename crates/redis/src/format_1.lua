@@ -10,7 +10,8 @@ local function read_format_1(request)
   local format, voters, voter, run, standing, instance, holder, version, released, term, ttl, who = unpack(redis.call('HMGET',
     request.old_key, 'format', 'electorate', 'voter', 'run', 'standing', 'instance', 'holder', 'version', 'released', 'term',
     'ttl', 'who'))
-  local differs = mismatch(request, format, '1', voters, voter)
+  -- Only INFO can tell whether it counts, so the other modes convert nothing.
+  local differs = mismatch(request, format, TRUST == 'none' and '1' or FORMAT, voters, voter)
   if differs then
     return nil, differs
   end

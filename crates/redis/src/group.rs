@@ -79,7 +79,12 @@ impl Members {
     fn member(&self, address: Address) -> Voter {
         let kind = if self.key_prefix.is_some() { Kind::Node } else { Kind::Sentinel };
         let (name, credentials) = (address.server(), self.credentials.clone());
-        Voter::of_kind(VoterSettings { name, endpoint: Endpoint { address, database: 0 }, credentials }, kind)
+        // A witness runs no script.
+        let trust = quorate_proto::TrustServers::None;
+        Voter::of_kind(
+            VoterSettings { name, endpoint: Endpoint { address, database: 0 }, credentials, trust },
+            kind,
+        )
     }
 
     /// Returns when the host names of all members are resolved.

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use futures_util::future;
 use quorate_host::clock;
-use quorate_proto::{Moment, Now};
+use quorate_proto::{Moment, Now, TrustServers};
 
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::{PROBE, VoterConnection};
@@ -131,6 +131,8 @@ async fn facts(
 ) -> Result<BTreeMap<String, String>, VoterError> {
     let text = match connection.info(&[]).await {
         Ok(text) => text,
+        // Nothing needs `INFO` then. If the connection has failed, the next command reports that.
+        Err(_) if connection.trust != TrustServers::None => String::new(),
         Err(error) if error.kind == VoterErrorKind::NoPerm => {
             lacking.push("+info".to_owned());
             String::new()

@@ -228,6 +228,12 @@ impl Voter {
         &self.root.settings.endpoint.address
     }
 
+    /// What is assumed of the server.
+    #[must_use]
+    pub fn trust(&self) -> quorate_proto::TrustServers {
+        self.root.settings.trust
+    }
+
     /// The user that logs in at the server.
     #[must_use]
     pub fn username(&self) -> &str {

@@ -31,7 +31,11 @@ impl ConnectedVoter {
         let mut password = passwords.next();
         loop {
             let stream = transport::dial(address, &self.route).await?;
-            let login = Login { username: credentials.username.as_deref(), password: password.as_ref() };
+            let login = Login {
+                username: credentials.username.as_deref(),
+                password: password.as_ref(),
+                trust: self.settings.trust,
+            };
             match VoterConnection::open(stream, login, patience, self.push_handler()).await {
                 Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
                     Some(previous) => password = Some(previous),

@@ -75,8 +75,9 @@ local function put_marks(request, marks)
   end
 end
 
+-- A trusted server may have lost later renewals unnoticed, so there the holder's mark proves nothing.
 local function unchanged_for(marks, sent)
-  return proven(' ' .. marks.holder .. marks.observers, sent)
+  return proven((TRUST == 'none' and ' ' .. marks.holder or '') .. marks.observers, sent)
 end
 
 -- The server's time at the holder's last renewal.

@@ -1,7 +1,7 @@
 
 -- The five operations.
--- How far a suggested term may be ahead of the server's clock, and how much of an unused server's uptime does not count, in ms.
-local MOST_AHEAD, UPTIME_MARGIN = 500, 2000
+-- How much of an unused server's uptime does not count, in ms.
+local UPTIME_MARGIN = 2000
 
 -- The only function of the rules that extends a lease. A foreign key is left alone.
 local function renew(request, record, key, ballot, ttl)
@@ -69,7 +69,7 @@ function operations.observe(request, record, key, proposal, options)
   local eviction_policy, server_use, unchanged, renewed = '', ''
   if proposal == '' then
     -- Only for read-only polls such as `status`: the call is expensive.
-    eviction_policy = string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
+    eviction_policy = TRUST == 'none' and string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
   else
     local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(.*)$')
     local was_old = is_older_than(LONGEST_TTL)
@@ -80,13 +80,14 @@ function operations.observe(request, record, key, proposal, options)
     end
     if not record.released and asks_marks .. watched ~= '' then
       local marks = marks_of(request, record.version)
-      if watched ~= '' then
+      -- A trusted server that goes back to older data would bring back a mark on a live holder's record.
+      if watched ~= '' and (TRUST == 'none' or key ~= 'holder') then
         mark_record(request, marks, watched)
       end
       unchanged, renewed = unchanged_for(marks, request.sent), renewed_at(marks)
     end
     if asks_if_unused ~= '' and request.seen_instance == memory[':instance'] then
-      server_use = has_lost_nothing() and whole(uptime_before_memory()) or 'used'
+      server_use = TRUST == 'none' and has_lost_nothing() and whole(uptime_before_memory()) or 'used'
     end
   end
   return table.concat({'observed', shown_memory(request.is_lost and record.memory or memory),
@@ -263,7 +264,14 @@ local function answer(number)
     convert(request, old)
   end
   record = record or effective_record(request)
-  return operations[kind](request, record, classify_lease_key(request, record), unpack(ARGV, at + 6, at + 5 + ARGUMENTS[kind]))
+  local key = classify_lease_key(request, record)
+  if TRUST == 'all' and not record.released and key ~= 'holder' then
+    -- The lease key has expired.
+    take_from_holder(request, record)
+    remove_released(request)
+    record = effective_record(request)
+  end
+  return operations[kind](request, record, key, unpack(ARGV, at + 6, at + 5 + ARGUMENTS[kind]))
 end
 
 return answer

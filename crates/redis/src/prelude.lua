@@ -9,18 +9,33 @@
 -- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
 -- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
 local MEMORY, OUR_VOTERS, OUR_VOTER, EPOCH = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
-local FORMAT = '2'
+-- The mode (docs/protocol.md, section 10). A client with another one sends the script with its own word in this line.
+local TRUST = 'none'
+local FORMAT = TRUST == 'none' and '2' or '2-' .. TRUST
 -- How many arguments of its own each kind has.
 local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 6}
 
 -- Not a primary: write nothing.
-local REPLICATION = redis.call('INFO', 'replication')
-if not string.find(REPLICATION, '\nrole:master\r', 1, true) then
-  return 'replica'
+local REPLICATION, HISTORY
+if TRUST == 'none' then
+  REPLICATION = redis.pcall('INFO', 'replication')
+  if type(REPLICATION) == 'table' then
+    return {err = 'ERR INFO in a script: ' .. REPLICATION.err}
+  elseif not string.find(REPLICATION, '\nrole:master\r', 1, true) then
+    return 'replica'
+  end
+  -- The replication id changes at every start of a primary and at every promotion, so this one call to INFO is enough.
+  local _, before_history = string.find(REPLICATION, '\nmaster_replid:', 1, true)
+  HISTORY = string.sub(REPLICATION, before_history + 1, before_history + 40)
+else
+  -- A write that changes nothing. A replica refuses it.
+  local persisted = redis.pcall('PERSIST', MEMORY)
+  if type(persisted) == 'table' and string.find(persisted.err, 'READONLY', 1, true) then
+    return 'replica'
+  end
+  -- Each mode has its own, so that it takes a memory that another one has just begun for lost.
+  HISTORY = string.rep(string.sub(TRUST, 1, 1), 40)
 end
--- The replication id changes at every start of a primary and at every promotion, so this one call to INFO is enough.
-local _, before_history = string.find(REPLICATION, '\nmaster_replid:', 1, true)
-local HISTORY = string.sub(REPLICATION, before_history + 1, before_history + 40)
 
 local places, wanted = {}, {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
 local next_place, only_renews = 4, true
@@ -61,7 +76,9 @@ local changed, removed, groups = {}, {}, {}
 -- The memory is from before a restart or a promotion of the server, or does not exist.
 local is_lost = string.sub(memory[':run'] or '', -40) ~= HISTORY or not memory[':instance'] or not memory[':waited']
 -- Or it is from before the witnesses named this server for the last time: meanwhile they may have named another.
-is_lost = is_lost or EPOCH ~= '0' and tonumber(EPOCH) > (tonumber(redis.call('HMGET', MEMORY, ':epoch')[1]) or 0)
+-- With `all` a new memory would free every name at once, so the replicated one is safer.
+is_lost = is_lost or EPOCH ~= '0' and TRUST ~= 'all'
+  and tonumber(EPOCH) > (tonumber(redis.call('HMGET', MEMORY, ':epoch')[1]) or 0)
 
 -- The server's time as a text: one instant for the whole script.
 local now

@@ -3,6 +3,8 @@
 -- KEYS: the memory, record of format 1, lease key. ARGV: the channel of the release notification. Answers three fields for
 -- each command that was refused: the command, 'ours' or 'beside', the error.
 local MEMORY, RECORD, LEASE, BESIDE = KEYS[1], KEYS[2], KEYS[3], KEYS[3] .. ':check'
+-- The caller's mode, as in prelude.lua.
+local TRUST = 'none'
 local refused = {}
 
 local function try(expected, where, command, ...)
@@ -16,7 +18,9 @@ local function try(expected, where, command, ...)
 end
 
 try(nil, 'ours', 'TIME')
-try(nil, 'ours', 'INFO', 'replication')
+if TRUST == 'none' then
+  try(nil, 'ours', 'INFO', 'replication')
+end
 try(nil, 'ours', 'HMGET', MEMORY, ':format')
 try(nil, 'ours', 'HMGET', RECORD, 'format')
 try('wrong number of arguments', 'ours', 'HSET', MEMORY, ':format', '2', 'odd')

@@ -37,6 +37,7 @@ pub(super) fn by_memory(info: &str) -> Option<VoterError> {
 pub(super) fn trouble_of_script(code: &str, message: &str) -> VoterError {
     if message.contains(NOT_IN_SCRIPTS) {
         unsuitable("refuses INFO in scripts, as Redis Enterprise, Redis Cloud and Azure Managed Redis do")
+            .for_hidden_info()
     } else {
         VoterError::of_server(code, message)
     }

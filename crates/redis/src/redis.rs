@@ -7,6 +7,7 @@
 mod admin;
 mod marker;
 mod members;
+mod trusting;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock};
@@ -14,7 +15,7 @@ use std::time::Duration;
 
 use futures_util::future;
 use quorate_host::clock;
-use quorate_proto::{Instance, Moment};
+use quorate_proto::{Instance, Moment, TrustServers};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, ErrorKind, ProtocolVersion, PushInfo, PushKind, RedisConnectionInfo,
@@ -22,6 +23,7 @@ use redis::{
 };
 use tokio::task::AbortHandle;
 
+use self::trusting::{ScriptText, ScriptTexts};
 use super::batches::Batches;
 use super::error::{VoterError, VoterErrorKind};
 use super::kind::Naming;
@@ -38,20 +40,8 @@ const FIRST_WITH_FLAGS: u32 = 7;
 
 /// A script, for servers that know flags and for the others.
 pub(super) struct Script {
-    with_flags: ScriptText,
-    plain: ScriptText,
-}
-
-/// The text of a script, and the hash by which it is called.
-struct ScriptText {
-    text: &'static str,
-    hash: String,
-}
-
-impl ScriptText {
-    fn new(text: &'static str) -> Self {
-        Self { text, hash: redis::Script::new(text).get_hash().to_owned() }
-    }
+    with_flags: ScriptTexts,
+    plain: ScriptTexts,
 }
 
 /// A script from these files. Without the flag, a server of version 7 with full memory would not run it; 6.2 has no
@@ -59,8 +49,8 @@ impl ScriptText {
 macro_rules! script {
     ($($file:literal),+) => {
         LazyLock::new(|| Script {
-            with_flags: ScriptText::new(concat!("#!lua flags=allow-oom\n", $(include_str!($file)),+)),
-            plain: ScriptText::new(concat!($(include_str!($file)),+)),
+            with_flags: ScriptTexts::new(concat!("#!lua flags=allow-oom\n", $(include_str!($file)),+)),
+            plain: ScriptTexts::new(concat!($(include_str!($file)),+)),
         })
     };
 }
@@ -85,6 +75,8 @@ static QUEUE: LazyLock<Script> = script!("queue.lua");
 pub(super) struct Login<'a> {
     pub(super) username: Option<&'a str>,
     pub(super) password: Option<&'a Secret>,
+    /// Decides which scripts are loaded.
+    pub(super) trust: TrustServers,
 }
 
 /// A connection that is ready for requests. When it is dropped, it closes, and the requests under way end.
@@ -93,6 +85,9 @@ pub(super) struct VoterConnection {
     driver: AbortHandle,
     /// Whether the server supports `#!lua` headers.
     has_flags: bool,
+    pub(super) trust: TrustServers,
+    /// As `HELLO` has said.
+    is_replica: bool,
     version: String,
     /// Also set by the connection's own task, as soon as the server closes the connection.
     is_broken: Arc<AtomicBool>,
@@ -141,6 +136,8 @@ impl VoterConnection {
             connection,
             driver,
             has_flags: false,
+            trust: login.trust,
+            is_replica: false,
             version: String::new(),
             is_broken,
             liveness: Arc::default(),
@@ -168,6 +165,7 @@ impl VoterConnection {
         if let Some(error) = products::by_hello(|name| self::fact(&hello, name)) {
             return Err(error);
         }
+        self.is_replica = fact("mode") == "standalone" && fact("role") == "replica";
         fact("version").clone_into(&mut self.version);
         let major = self.version.split('.').next().and_then(|digits| digits.parse::<u32>().ok());
         self.has_flags = major.is_some_and(|major| major >= FIRST_WITH_FLAGS);
@@ -176,6 +174,10 @@ impl VoterConnection {
 
     /// Selects the database, and loads the script of the operations.
     pub(super) async fn get_ready(&mut self, database: u32, naming: Naming) -> Result<(), VoterError> {
+        // Without `INFO` the scripts cannot recognize a replica that takes writes.
+        if self.is_replica && self.trust != TrustServers::None {
+            return Err(VoterError::new(VoterErrorKind::Replica));
+        }
         self.naming = naming;
         if database != 0 {
             self.call(cmd("SELECT").arg(database)).await?;
@@ -210,7 +212,7 @@ impl VoterConnection {
     }
 
     fn text_of<'a>(&self, script: &'a Script) -> &'a ScriptText {
-        if self.has_flags { &script.with_flags } else { &script.plain }
+        if self.has_flags { &script.with_flags } else { &script.plain }.of(self.trust)
     }
 
     /// Sends an `EVALSHA`. If the server has lost the script, loads it and sends the command once more.
@@ -274,7 +276,7 @@ impl VoterConnection {
     async fn load(&self, script: &Script) -> Result<(), VoterError> {
         let script = self.text_of(script);
         // Without the crate's function for this, which panics in a debug build if the server returns another hash.
-        let hash = text(self.call(cmd("SCRIPT").arg("LOAD").arg(script.text)).await?);
+        let hash = text(self.call(cmd("SCRIPT").arg("LOAD").arg(&script.text)).await?);
         if hash.as_deref() == Some(&script.hash) {
             return Ok(());
         }

@@ -5,6 +5,8 @@ local function rules()
 
 local SHORTEST_TTL, LONGEST_TTL = 1000, 600000
 local NUMBER_LIMIT = 9007199254740992
+-- How far a suggested term may be ahead of the server's clock, in ms.
+local MOST_AHEAD = 500
 
 -- Lua would write 1.7e+15.
 local function whole(number)
@@ -70,7 +72,9 @@ end
 
 -- Begins a new incarnation of the memory. It keeps the list of voters, and the highest term and longest ttl as hints.
 local function begin_memory(proposal)
-  local run = identity(redis.call('INFO', 'server'), 'run_id') .. ' ' .. HISTORY
+  -- Without INFO the proposal stands for the process: two names of one server still show the same.
+  local process = TRUST == 'none' and identity(redis.call('INFO', 'server'), 'run_id') or proposal .. '00000000'
+  local run = process .. ' ' .. HISTORY
   local before = memory
   -- No needless DEL: on Redis 6.2 a DEL in the statistics makes the server count as used.
   if redis.call('PTTL', MEMORY) ~= -2 then
@@ -90,6 +94,13 @@ local function begin_memory(proposal)
   -- The time keeps a late duplicate of an old proposal from bringing an old instance back.
   put(':instance', proposal .. ' ' .. time_us() .. ' ' .. run)
   put(':waited', '0')
+  if TRUST == 'all' then
+    -- Old at once. The floor is the largest term that a grant could have been given.
+    local floor = whole(math.max(tonumber(memory[':highest']) or 0, math.floor(time_us() / 1000) + MOST_AHEAD))
+    put(':floor', floor)
+    put(':highest', floor)
+    put(':waited', whole(OLD))
+  end
 end
 
 -- The election's record and true; or the summary of its group's removed records and false.
@@ -133,6 +144,12 @@ local function store(request, record)
   if record.released and memory['~' .. request.election] then
     remove('~' .. request.election, '')
   end
+end
+
+-- Releases a record without its ballot: the holder may still lead at other voters, and must be able to adopt this one again.
+local function take_from_holder(request, record)
+  record.released, record.version, record.holder = true, record.version + 1, ''
+  store(request, record)
 end
 
 -- The election's record; without one, the summary of its group with at least the floor as its term.

@@ -5,6 +5,7 @@
 use std::path::{Path, PathBuf};
 
 use quorate_host::files;
+use quorate_proto::TrustServers;
 
 use super::error::{VoterError, VoterErrorKind};
 use super::naming::InvalidText;
@@ -20,6 +21,8 @@ pub struct VoterSettings {
     pub endpoint: Endpoint,
     /// The user and password.
     pub credentials: Credentials,
+    /// What is assumed of the server; the same for all voters of an election.
+    pub trust: TrustServers,
 }
 
 impl VoterSettings {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_proto::{
     GrantTerm, LONGEST_TTL, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
-    SHORTEST_TTL, ServerUse, TERM_LIMIT, VoterRequest, VoterResponse,
+    SHORTEST_TTL, ServerUse, TERM_LIMIT, TRUST_REMEDY, VoterRequest, VoterResponse, trust_of_format,
 };
 
 use super::error::{VoterError, VoterErrorKind};
@@ -265,7 +265,10 @@ fn mismatch(
     let differs = |theirs: &str, ours: &str| !theirs.is_empty() && theirs != ours;
     let is_foreign = differs(format, ours);
     // In another format, these fields may mean something else.
-    let told = if is_foreign {
+    let modes = trust_of_format(format).zip(trust_of_format(ours)).filter(|_| is_foreign);
+    let told = if let Some((theirs, ours)) = modes {
+        format!("trustServers there: {theirs}, here: {ours}")
+    } else if is_foreign {
         format!("format there: {}, here: {ours}", shown(format))
     } else if electorate == scope.keys.electorate {
         let (theirs, ours) = (shown(voter), &scope.voter);
@@ -284,13 +287,14 @@ fn mismatch(
     let theirs = Some(shown(electorate)).filter(|electorate| !electorate.is_empty());
     let foreign_format = is_foreign.then(|| shown(format));
     let details = Details { electorate: theirs, foreign_format, ..Details::default() };
+    let error = VoterError::with(VoterErrorKind::Mismatch, told);
     ParsedResponse {
         response: VoterResponse::Mismatch {
             electorate_differs: is_foreign || differs(electorate, &scope.keys.electorate),
             has_holder,
         },
         details: Some(details),
-        error: Some(VoterError::with(VoterErrorKind::Mismatch, told)),
+        error: Some(if modes.is_some() { error.with_remedy(TRUST_REMEDY) } else { error }),
     }
 }
 

@@ -48,6 +48,13 @@ pub enum ForeignRecord {
     Voters(String),
     /// Its format.
     Format(String),
+    /// Its mode of `trustServers`.
+    Trust {
+        /// The mode that wrote it.
+        theirs: quorate_proto::TrustServers,
+        /// This candidate's.
+        ours: quorate_proto::TrustServers,
+    },
 }
 
 /// The owner's side.

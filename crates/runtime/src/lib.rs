@@ -223,6 +223,7 @@ impl ElectionTask {
                 voters: self.settings.candidate_info.voters.len(),
                 on_epoch_reset: self.settings.on_epoch_reset,
                 is_lock: self.settings.is_lock,
+                trust_servers: dependencies.voters.first().map(|voter| voter.trust()).unwrap_or_default(),
                 planted: quorate_proto::Mutation::default(),
             },
             Box::new(randomness::SystemRandomness::new()?),

@@ -168,7 +168,12 @@ mod tests {
         let voter = |name: &str| {
             let (endpoint, _) =
                 Endpoint::parse(&format!("unix://{}/{name}", directory.path().display())).unwrap();
-            Voter::new(VoterSettings { name: name.to_owned(), endpoint, credentials: Credentials::default() })
+            Voter::new(VoterSettings {
+                name: name.to_owned(),
+                endpoint,
+                credentials: Credentials::default(),
+                trust: quorate_proto::TrustServers::None,
+            })
         };
         let node = Node::new(["a", "b", "c"].map(voter).as_slice(), "quorate");
         let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));

@@ -5,7 +5,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{ClockReading, EndReason, Instance, KnownVoter, Term, VoterRequest};
+use quorate_proto::{ClockReading, EndReason, Instance, KnownVoter, Term, TrustServers, VoterRequest};
 use quorate_redis::{Reply, Scope, SharedLog, Voter, Warnings};
 
 /// A boxed future, which object-safe traits can return.
@@ -16,6 +16,11 @@ pub trait VoterPort: Send + Sync + 'static {
     /// Sends one request. `timeout` includes connecting. `who` is written to the record if the operation takes the
     /// voter. Dropping the future abandons the request.
     fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply>;
+
+    /// What is assumed of its server.
+    fn trust(&self) -> TrustServers {
+        TrustServers::None
+    }
 
     /// Warnings about a voter that responds.
     fn warnings(&self) -> Warnings {
@@ -70,6 +75,10 @@ impl VoterPort for ScopedVoter {
     fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let Self { voter, scope } = self.clone();
         Box::pin(async move { voter.ask(&scope, &request, &who, timeout).await })
+    }
+
+    fn trust(&self) -> TrustServers {
+        self.voter.trust()
     }
 
     fn warnings(&self) -> Warnings {

@@ -98,7 +98,7 @@ impl InertReason {
     pub fn sentence(self) -> &'static str {
         match self {
             Self::Electorate => "a voter's record belongs to another list of voters",
-            Self::Format => "a voter's record has the format of another version",
+            Self::Format => "a voter's record has the format of another version, or of another trustServers",
             Self::Ttl => "timing.ttl differs from the leader's ttl by more than a factor of two",
             Self::Halted => "a majority of voters lost their data, and onEpochReset is halt",
             Self::Stuck => "it is stuck, because a leadership has not ended in time; its log has the cause",

@@ -137,7 +137,7 @@ macro_rules! on_every_server {
 
 pub fn settings(url: &str) -> VoterSettings {
     let (endpoint, credentials) = Endpoint::parse(url).unwrap();
-    VoterSettings { name: "a".to_owned(), endpoint, credentials }
+    VoterSettings { name: "a".to_owned(), endpoint, credentials, trust: quorate_proto::TrustServers::None }
 }
 
 pub fn scope() -> Scope {

@@ -195,7 +195,7 @@ impl Simulation {
             }
             FaultKind::VoterDown => {
                 server.down_until_ns = server.down_until_ns.max(now_ns + while_ns);
-                if rng.happens(500) {
+                if rng.happens(500) && FaultKind::VoterRestartEmpty.is_borne_by(self.scenario.trust) {
                     server.memory.flush();
                 }
                 server.restart(rng, now_ns);

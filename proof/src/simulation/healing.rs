@@ -3,7 +3,7 @@
 use quorate_proto::{Event, Operation, VoterResponse};
 
 use super::{Simulation, Trace};
-use crate::fault_rates::FaultRates;
+use crate::fault_rates::{FaultKind, FaultRates};
 
 impl Simulation {
     /// Ends all faults, except that some voters stay dead, and that one may keep another list of voters.
@@ -38,7 +38,7 @@ impl Simulation {
                 server.promote(&mut self.rng);
             }
             if server.met_foreigner {
-                server.memory.drop_foreign();
+                server.memory.drop_foreign(FaultKind::KeyLost.is_borne_by(self.scenario.trust));
             }
             server.granted = Default::default();
             let stays_dead = index < dead || server.down_until_ns == u64::MAX;

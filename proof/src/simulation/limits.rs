@@ -113,7 +113,7 @@ impl Fault {
             Self::Beyond(Limit::MovedVoter | Limit::SplitFailover) => {
                 Topology { servers: voters + 1, ..usual }
             }
-            Self::Only(_) | Self::Network { .. } | Self::Beyond(_) => usual,
+            Self::Only(_) | Self::Network { .. } | Self::Beyond(_) | Self::AtAllVoters(_) => usual,
         }
     }
 }
@@ -153,7 +153,7 @@ impl Simulation {
     }
 
     pub(super) fn on_scripted(&mut self, step: u32) {
-        let Fault::Beyond(limit) = self.scenario.fault else { return };
+        let Fault::Beyond(limit) = self.scenario.fault else { return self.strike_all_voters(step) };
         if self.healed_ns.is_some() {
             return;
         }
@@ -180,7 +180,7 @@ impl Simulation {
         self.event_queue.add(next_ns, SimulationEvent::Scripted { step: step + 1 });
     }
 
-    fn isolate(&mut self, host: usize, voters: impl Iterator<Item = usize>) {
+    pub(super) fn isolate(&mut self, host: usize, voters: impl Iterator<Item = usize>) {
         let until_ns = self.now_ns + 4 * self.base_ttl_ns;
         voters.for_each(|voter| self.cuts[host][voter] = [until_ns; 2]);
     }
@@ -210,7 +210,7 @@ impl Simulation {
     }
 
     /// Lets another candidate lead, and keeps copies of the voters' memories from when they were released.
-    fn hand_over(&mut self, leader: usize) {
+    pub(super) fn hand_over(&mut self, leader: usize) {
         self.keeps_released = true;
         let cooldown = quorate_proto::Cooldown::For(self.longest_ttl());
         self.tell(leader, quorate_proto::Event::Resign { cooldown });

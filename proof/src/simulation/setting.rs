@@ -1,6 +1,6 @@
 //! The parameters of a simulation.
 
-use quorate_proto::Mutation;
+use quorate_proto::{Mutation, TrustServers};
 
 use super::{Limit, WitnessRules};
 use crate::client::Protocol;
@@ -24,6 +24,8 @@ pub enum Fault {
     },
     /// Something beyond the protocol's limits.
     Beyond(Limit),
+    /// The leader is cut off, this happens at every voter, and the other candidates start anew.
+    AtAllVoters(FaultKind),
 }
 
 /// How much of a simulation the trace shows.
@@ -48,6 +50,8 @@ pub struct Scenario {
     pub protocol: Protocol,
     /// Which rule is left out.
     pub planted: Mutation,
+    /// What is assumed of the servers. A mixture of faults has only those that the mode bears.
+    pub trust: TrustServers,
     /// What goes wrong.
     pub fault: Fault,
     /// Whether a balance decides which candidates campaign, although much of what it knows is wrong.
@@ -71,6 +75,7 @@ impl Scenario {
             voters,
             protocol: Protocol::Quorate,
             planted: Mutation::none(),
+            trust: TrustServers::None,
             fault: Fault::Mixed,
             is_balanced: false,
             has_orders: false,

@@ -51,15 +51,22 @@ class Voters:
         ca_file: Path | None = None,
         client_certificate: tuple[Path, Path] | None = None,
         server_name: str | None = None,
+        trust_servers: Literal["none", "data", "all"] = "none",
     ) -> None:
         """`password_file` is read at each connection, and `previous_password_file` tried if the first password is
         refused.
 
         For `rediss://`: `ca_file` has the only authorities to trust, `client_certificate` is the chain and its key, all
         PEM, and `server_name` is the name in the servers' certificates, if it is not that of the URL.
+
+        `trust_servers` gives up some safety, and must be the same in all programs of a key prefix. `"data"` is for
+        services that hide `INFO` from scripts: two may hold a lock after a failover to a lagging replica. `"all"` never
+        waits for new servers, and is for tests and locks that only save work: two may hold after any loss of data.
         """
         self._servers = urls_by_name(servers)
         optional_texts(username=username, password=password, server_name=server_name)
+        if trust_servers not in ("none", "data", "all"):
+            raise SettingError(f'trust_servers = {trust_servers!r} must be "none", "data" or "all"')
         if password is not None and password_file is not None:
             raise SettingError("password and password_file are both given: remove one of them")
         if client_certificate is not None and not (
@@ -78,6 +85,7 @@ class Voters:
             "ca_file": ca_file,
             "client_certificate": client_certificate,
             "server_name": server_name,
+            "trust_servers": trust_servers,
         }
         self._native = _native.Voters(list(self._servers.items()), **self._settings)
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use quorate_proto::{FORMAT, FORMAT_1, LONGEST_TTL, Term, observer_wait, quorum_of};
+use quorate_proto::{FORMAT, FORMAT_1, LONGEST_TTL, Term, observer_wait, quorum_of, trust_of_format};
 use quorate_redis::{Scope, Survey, VoterError};
 use quorate_runtime::printable;
 
@@ -106,7 +106,9 @@ fn refuse_other_formats(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     for (name, survey) in read {
         for (owner, elections) in &survey.owners {
             let ours = if elections.is_empty() { FORMAT } else { FORMAT_1 };
-            if !owner.format.is_empty() && owner.format != ours.to_string() {
+            // A reset is how `trustServers` is changed, so it removes the memory of any mode.
+            let is_of_a_mode = elections.is_empty() && trust_of_format(&owner.format).is_some();
+            if !owner.format.is_empty() && owner.format != ours.to_string() && !is_of_a_mode {
                 return Err(ResetRefusal::Unsafe(format!(
                     "what {name} stores has format {}, and this version of Quorate knows format {ours}; reset with the \
                      version that wrote it",

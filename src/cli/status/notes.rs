@@ -1,6 +1,6 @@
 //! Sentences about voters that need attention, and what to do.
 
-use quorate_proto::{LeaseKey, whole_ms};
+use quorate_proto::{LeaseKey, TrustServers, whole_ms};
 
 use super::report::{Condition, PollResult, same_server};
 
@@ -21,7 +21,11 @@ pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<Strin
 fn single_voter_warning(polls: &[PollResult]) -> Option<String> {
     let warning = "is the only voter: nobody leads while it is down, and for about one ttl after it restarts, is \
                 flushed or fails over. Terms still grow if the clocks are right";
-    (polls.len() == 1).then(|| warning.to_owned())
+    match polls {
+        [only] if only.trust == TrustServers::None => Some(warning.to_owned()),
+        [_] => Some("is the only voter: nobody leads while it is down".to_owned()),
+        _ => None,
+    }
 }
 
 fn standing(poll: &PollResult, condition: Condition, polls: &[PollResult]) -> Option<String> {

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use quorate_config::Config;
 use quorate_host::clock;
+use quorate_proto::TrustServers;
 use quorate_runtime::steering::OperatorRequests;
 use quorate_runtime::{Leader, Pause};
 use serde::Serialize;
@@ -34,6 +35,8 @@ pub(in crate::cli) enum StatusReport {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(in crate::cli) struct SetReport {
+    #[serde(serialize_with = "super::trust::serialize")]
+    trust_servers: TrustServers,
     leaders: Vec<Share>,
     pub(in crate::cli) without_leader: Vec<String>,
     pub(in crate::cli) elections: Vec<Report>,
@@ -85,6 +88,7 @@ impl<'a> ElectionPoller<'a> {
             all,
             candidates.into_iter().map(CandidateReport::from).collect(),
             has_quorum,
+            config.trust_servers,
         ))
     }
 }
@@ -111,6 +115,7 @@ impl StatusReport {
                 set.elections.iter().map(Report::at_rest).collect(),
                 set.candidates.clone(),
                 set.has_quorum,
+                set.trust_servers,
             )),
         }
     }
@@ -133,7 +138,12 @@ impl StatusReport {
 }
 
 impl SetReport {
-    fn new(elections: Vec<Report>, candidates: Vec<CandidateReport>, has_quorum: bool) -> Self {
+    fn new(
+        elections: Vec<Report>,
+        candidates: Vec<CandidateReport>,
+        has_quorum: bool,
+        trust_servers: TrustServers,
+    ) -> Self {
         let mut shares: BTreeMap<String, Share> = BTreeMap::new();
         for (leader, election) in
             elections.iter().filter_map(|report| Some((report.leader.as_ref()?, &report.election)))
@@ -145,7 +155,14 @@ impl SetReport {
         }
         let without = elections.iter().filter(|report| report.leader.is_none());
         let without_leader = without.map(|report| report.election.clone()).collect();
-        Self { leaders: shares.into_values().collect(), without_leader, elections, candidates, has_quorum }
+        Self {
+            trust_servers,
+            leaders: shares.into_values().collect(),
+            without_leader,
+            elections,
+            candidates,
+            has_quorum,
+        }
     }
 
     fn table(&self, paint: Paint) -> String {
@@ -169,6 +186,7 @@ impl SetReport {
             let named: Vec<_> = self.candidates.iter().map(CandidateReport::named).collect();
             fact("processes", &named.join(", "), Mark::None);
         }
+        super::trust::line(self.trust_servers, &mut fact);
         let rows = self.leaders.iter().map(|share| {
             let names: Vec<_> = share.elections.iter().map(String::as_str).collect();
             (Mark::None, [share.named.clone(), names.len().to_string(), some_of(&names)])

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, VoterResponse, observer_wait, quorum_of,
-    whole_ms,
+    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, TrustServers, VoterResponse,
+    observer_wait, quorum_of, whole_ms,
 };
 use quorate_redis::Details;
 use quorate_runtime::steering::CandidateStatus;
@@ -22,6 +22,8 @@ use crate::cli::voters::twins;
 #[derive(Clone, Debug)]
 pub(in crate::cli) struct PollResult {
     pub(in crate::cli) name: String,
+    /// The mode in which it was asked.
+    pub(in crate::cli) trust: TrustServers,
     pub(in crate::cli) response: VoterResponse,
     pub(in crate::cli) details: Option<Details>,
     /// Why it did not respond as a voter, as a sentence.
@@ -207,6 +209,8 @@ pub(in crate::cli) struct Report {
     pub(in crate::cli) ttl_ms: Option<u64>,
     pub(in crate::cli) quorum: usize,
     pub(in crate::cli) voters: usize,
+    #[serde(serialize_with = "super::trust::serialize")]
+    pub(in crate::cli) trust_servers: TrustServers,
     pub(in crate::cli) voters_answering: usize,
     pub(in crate::cli) voters_held: usize,
     pub(in crate::cli) margin: Margin,
@@ -255,6 +259,7 @@ impl Report {
             ttl_ms: holding.as_ref().and_then(|holding| holding.ttl).map(whole_ms),
             quorum,
             voters: polls.len(),
+            trust_servers: polls.first().map(|poll| poll.trust).unwrap_or_default(),
             voters_answering: answering,
             voters_held: held,
             margin: Margin {

@@ -38,6 +38,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
         let held = report.voters_held;
         fact("margin", &format!("{held} hold the leader, {spare} more than needed"), Mark::None);
     }
+    super::trust::line(report.trust_servers, &mut fact);
     text.push('\n');
     text.push_str(&paint.table(HEADINGS, report.voter.iter().map(|voter| (mark(voter), row(voter)))));
     if !report.notes.is_empty() {

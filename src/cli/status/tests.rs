@@ -59,6 +59,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
     };
     let is_silent = response == VoterResponse::Silent;
     PollResult {
+        trust: quorate_proto::TrustServers::None,
         name: name.to_owned(),
         response,
         details: matches!(response, VoterResponse::Observed(_)).then_some(details),

@@ -30,7 +30,12 @@ impl ElectionWorker {
             let leadership = match won {
                 Ok(leadership) => leadership,
                 Err(error) => {
-                    let may_pass = matches!(error, Error::OtherVoters { .. } | Error::OtherFormat { .. });
+                    let may_pass = matches!(
+                        error,
+                        Error::OtherVoters { .. }
+                            | Error::OtherFormat { .. }
+                            | Error::OtherTrustServers { .. }
+                    );
                     // The program may have dropped the receiver.
                     let _ = self.assignments.send(Err(error));
                     // Keeps the election until its name is removed, because others may read its status.

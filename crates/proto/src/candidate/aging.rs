@@ -9,6 +9,7 @@ use crate::event::VoterIndex;
 use crate::planted::Bug;
 use crate::record::{Memory, Observation, ServerUse, Standing};
 use crate::time::{Moment, whole_ms};
+use crate::trust::TrustServers;
 
 /// How often per ttl a candidate adds to the age of a young memory, for hosts that have no mark there.
 const COUNTS_PER_TTL: u32 = 10;
@@ -45,10 +46,11 @@ impl Candidate {
         }
     }
 
-    /// Whether this is a lock that has yet to ask if the voter's server is unused.
+    /// Whether this is a lock that has yet to ask if the voter's server is unused. Only `INFO` can tell.
     pub(super) fn wonders_if_unused(&self, voter: VoterIndex) -> bool {
         let tracked = &self.voters[voter];
         self.settings.is_lock
+            && self.settings.trust_servers == TrustServers::None
             && tracked.lacks_floor()
             && tracked.incarnation.is_some_and(|incarnation| incarnation.server_use.is_none())
     }

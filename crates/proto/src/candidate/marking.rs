@@ -8,6 +8,7 @@ use super::{Candidate, State};
 use crate::event::VoterIndex;
 use crate::mark::PollOptions;
 use crate::time::Moment;
+use crate::trust::TrustServers;
 
 /// The poll with which a lock that gives up leaves its marks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,7 +36,9 @@ impl Candidate {
             tracked.last_mark = LastMark::Sent(now);
         }
         let tracked = &self.voters[voter];
-        let unchanged = tracked.unmarked_record().and_then(|watch| {
+        // With `data` the time that was watched before an error does not count.
+        let counts = tracked.reachable || self.settings.trust_servers != TrustServers::Data;
+        let unchanged = tracked.unmarked_record().filter(|_| counts).and_then(|watch| {
             let unchanged = now.observer_elapsed(watch.unchanged_since);
             // Leaders renew more than twice in a ttl.
             (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)

@@ -12,12 +12,15 @@ use crate::record::{
     HighWater, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, Standing, VoterResponse,
 };
 use crate::time::{Moment, Now};
+use crate::trust::TrustServers;
 use crate::voter_set::VoterSet;
 
 /// The most polls of one voter under way: the regular one, and one for a notification that came in the meantime.
 const MOST_POLLS_IN_FLIGHT: usize = 2;
 /// The round trip that is assumed until one has been measured.
 const ASSUMED_ROUND_TRIP: Duration = Duration::from_millis(1);
+/// A key lasts up to this much longer than a server says, because it counts whole milliseconds.
+const KEY_ROUNDING: Duration = Duration::from_millis(2);
 
 impl Candidate {
     /// Rule 1: observe every voter about every L/20.
@@ -92,6 +95,9 @@ impl Candidate {
             return !is_known;
         }
         tracked.answered = Some(sent);
+        if !tracked.reachable && self.settings.trust_servers == TrustServers::Data {
+            tracked.watch_anew(received);
+        }
         (tracked.reachable, tracked.odd) = (true, None);
         if tracked.round_trip().is_none() {
             // The first poll included connecting. Another one measures the round trip, once an election would be over:
@@ -149,7 +155,8 @@ impl Candidate {
         let unchanged_since = unchanged.map_or(by_mark, |watch| watch.unchanged_since.earliest(by_mark));
         let is_marked = observation.unchanged.is_some() || unchanged.is_some_and(|watch| watch.is_marked);
         let wait = self.wait_for(self.ttl_of(observation));
-        let waited = [unchanged_since.plus(wait), unchanged_since.plus(2 * wait)];
+        let expires = self.trusted_expiry(received, observation);
+        let waited = [expires.unwrap_or(unchanged_since.plus(wait)), unchanged_since.plus(2 * wait)];
         let renewed_us = observation.renewed_us.or(unchanged.and_then(|watch| watch.observation.renewed_us));
         let is_same_server = before.is_some_and(|watch| watch.observation.run == observation.run);
         let observation = Observation { renewed_us, ..*observation };
@@ -158,6 +165,15 @@ impl Candidate {
         if !is_same_server {
             self.note_same_servers();
         }
+    }
+
+    /// When the holder's lease key expires, if the voter then releases the record (protocol.md §10).
+    fn trusted_expiry(&self, received: Moment, observation: &Observation) -> Option<Moment> {
+        let LeaseKey::Holders { left } = observation.key else { return None };
+        // No sooner than a tenth of the interval: the key does not expire if the server's clock is stopped.
+        let soonest = self.settings.timing.observe_interval / 10;
+        let left = left.min(self.ttl_of(observation)).max(soonest) + KEY_ROUNDING;
+        (self.settings.trust_servers == TrustServers::All).then(|| received.plus(left))
     }
 
     /// Finds voters that show the same server process: together they count as none.

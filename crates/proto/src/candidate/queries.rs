@@ -4,6 +4,7 @@ use super::{Candidate, State};
 use crate::event::{VoterIndex, VoterView};
 use crate::record::{Ballot, Standing, Term};
 use crate::time::Moment;
+use crate::trust::TrustServers;
 
 impl Candidate {
     /// The end of the validity, while leading: this candidate leads if and only if `now` is certainly before it. Only
@@ -33,6 +34,12 @@ impl Candidate {
             same_server: tracked.same_server,
             round_trip: tracked.round_trip(),
         }
+    }
+
+    /// What it assumes of the voters' servers.
+    #[must_use]
+    pub fn trust_servers(&self) -> TrustServers {
+        self.settings.trust_servers
     }
 
     /// Whether an operator has to act before this candidate takes part again. Only `handle` changes this.

@@ -23,7 +23,8 @@ pub(super) struct WatchedRecord {
     pub(super) unchanged_since: Moment,
     /// The voter has a mark of this host for this version.
     pub(super) is_marked: bool,
-    /// When it will have stayed unchanged for O of the ttl in the record, and for 2·O.
+    /// When it will have stayed unchanged for O of the ttl in the record, and for 2·O. If the servers' clocks are trusted,
+    /// the first is when the lease key expires.
     pub(super) waited: [Moment; 2],
 }
 
@@ -200,6 +201,14 @@ impl VoterTracker {
     pub(super) fn note_failure(&mut self) {
         (self.reachable, self.has_failed) = (false, true);
         self.time_excess = None;
+    }
+
+    /// Discards the time for which the record was watched. Since the last response, the server may have lost renewals
+    /// and gone back to the same version.
+    pub(super) fn watch_anew(&mut self, received: Moment) {
+        if let Some(watch) = &mut self.record {
+            (watch.unchanged_since, watch.is_marked) = (received, false);
+        }
     }
 
     /// Whether no poll has ended yet.

@@ -64,6 +64,7 @@ impl Lab {
             voters,
             on_epoch_reset: ResetPolicy::Continue,
             is_lock: false,
+            trust_servers: quorate_proto::TrustServers::None,
             planted,
         };
         let mut lab = Self {
@@ -101,6 +102,13 @@ impl Lab {
             });
         });
         lab
+    }
+
+    /// The same, before anybody has started, with this mode.
+    pub fn trusting(mut self, trust: quorate_proto::TrustServers) -> Self {
+        self.settings.trust_servers = trust;
+        self.voters = self.voters.into_iter().map(|voter| voter.trusting(trust)).collect();
+        self
     }
 
     pub fn fresh_run(&mut self) -> ServerLife {

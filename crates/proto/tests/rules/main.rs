@@ -45,6 +45,7 @@ mod resetting;
 mod short_tries;
 mod starting;
 mod terms;
+mod trust;
 mod unused;
 mod voter;
 mod waiting_together;

@@ -1,5 +1,6 @@
 //! Turns a server's error reply into a kind of error and a remedy.
 
+use super::hidden_info::REFUSED_INFO;
 use super::{VoterError, VoterErrorKind};
 
 /// How much of a server's message is kept, in characters.
@@ -8,6 +9,11 @@ const MESSAGE_LIMIT: usize = 160;
 impl VoterError {
     /// From an error reply: its first word, and the rest.
     pub(crate) fn of_server(code: &str, message: &str) -> Self {
+        let error = Self::of_reply(code, message);
+        if message.starts_with(REFUSED_INFO) { error.for_hidden_info() } else { error }
+    }
+
+    fn of_reply(code: &str, message: &str) -> Self {
         // An error of Quorate's scripts has no code: its first word is "quorate:".
         let whole = format!("{code} {message}");
         let detail = harmless(&whole);

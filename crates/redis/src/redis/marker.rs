@@ -7,14 +7,14 @@ use futures_util::future::join_all;
 use quorate_proto::{GrantTerm, Operation, RecordVersion};
 use redis::{ServerErrorKind, Value, cmd};
 
-use super::{Script, ScriptText, VoterConnection};
+use super::{Script, ScriptTexts, VoterConnection};
 use crate::error::VoterError;
 
 /// Never change this text: later versions look for it.
 const MARKER_TEXT: &str = "return 'Quorate has used this server'";
 static MARKER: LazyLock<Script> = LazyLock::new(|| Script {
-    with_flags: ScriptText::new(MARKER_TEXT),
-    plain: ScriptText::new(MARKER_TEXT),
+    with_flags: ScriptTexts::new(MARKER_TEXT),
+    plain: ScriptTexts::new(MARKER_TEXT),
 });
 
 /// The scripts with which the programs of commits 1723ee8 and 8712a15 poll, with and without flags. They load no marker.
@@ -56,7 +56,7 @@ impl VoterConnection {
 
     /// By `EVALSHA`, because users may lack the right to `SCRIPT EXISTS`.
     async fn knows_quorate(&self) -> Result<bool, VoterError> {
-        let hashes = RELEASED_SCRIPTS.into_iter().chain([MARKER.plain.hash.as_str()]);
+        let hashes = RELEASED_SCRIPTS.into_iter().chain([MARKER.plain.of(self.trust).hash.as_str()]);
         let replies =
             join_all(hashes.map(|hash| async move { self.send(cmd("EVALSHA").arg(hash).arg(0)).await }))
                 .await;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use quorate_proto::{
     Action, Ballot, Cooldown, EndReason, Event, FORMAT, Mismatch, Moment, Now, Operation, RecordLocation,
-    RecordVersion, RequestId, ResetKind, Term, VoterIndex, VoterRequest, VoterResponse, whole_ms,
+    RecordVersion, RequestId, ResetKind, TRUST_REMEDY, Term, VoterIndex, VoterRequest, VoterResponse,
+    trust_of_format, whole_ms,
 };
 
 use crate::control::ForeignRecord;
@@ -273,7 +274,16 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     fn log_foreign_record(&self, now: Now, voter: VoterIndex) {
         let election = &self.handle.candidate_info().election;
         let name = self.voter_health.name(voter);
-        if let Some(theirs) = self.voter_health.foreign_format(voter) {
+        let (format, ours) = (self.voter_health.foreign_format(voter), self.core.trust_servers());
+        if let Some(theirs) = format.and_then(trust_of_format).filter(|&theirs| theirs != ours) {
+            self.found(Some(ForeignRecord::Trust { theirs, ours }));
+            self.log_rarely(("lock", "format"), now.at, || {
+                tracing::error!(%election, voter = name,
+                    "inert: this voter's data was written with trustServers: {theirs}, and this candidate has {ours}; {TRUST_REMEDY}");
+            });
+            return;
+        }
+        if let Some(theirs) = format {
             self.found(Some(ForeignRecord::Format(theirs.to_owned())));
             self.log_rarely(("lock", "format"), now.at, || {
                 tracing::error!(%election, voter = name, theirs, ours = FORMAT,

@@ -1,0 +1,92 @@
+//! Each cell of the table of `trustServers` in docs/safety.md is what the simulation shows.
+
+use quorate_proof::cells::SimulationBatch;
+use quorate_proof::coverage::Reached;
+use quorate_proof::documented;
+use quorate_proof::fault_rates::FaultKind;
+use quorate_proof::invariants::Invariant;
+use quorate_proof::simulation::{Fault, Scenario, Simulation};
+use quorate_proto::TrustServers;
+
+/// The words by which each row about faults is found, and its faults.
+const ROWS: [(&str, &[FaultKind]); 5] = [
+    ("restart with all their data", &[FaultKind::VoterRestart]),
+    ("lose all their data", &[FaultKind::VoterRestartEmpty, FaultKind::Flush, FaultKind::RecordLost]),
+    ("lose a lease key", &[FaultKind::KeyLost]),
+    ("step their clocks", &[FaultKind::VoterWallStep]),
+    ("go back to older data", &[FaultKind::VoterRestartOldData, FaultKind::FailOver]),
+];
+
+fn seeds(usual: u64) -> u64 {
+    std::env::var("QUORATE_TRUST_SEEDS").map_or(usual, |seeds| seeds.parse().unwrap())
+}
+
+fn cell(row: &str, trust: TrustServers) -> String {
+    let rows = documented::rows_in("safety.md", "trust");
+    assert_eq!(rows.len(), ROWS.len() + 3, "INFO, the wait, other faults, and those of servers");
+    rows.into_iter().find(|cells| cells[0].contains(row)).unwrap().remove(1 + trust as usize)
+}
+
+#[test]
+fn faults_of_the_servers_make_two_leaders_exactly_where_the_table_says_so() {
+    for &trust in TrustServers::ALL {
+        for (row, faults) in ROWS {
+            for (&fault, voters) in faults.iter().flat_map(|fault| [(fault, 1), (fault, 3)]) {
+                let scenario =
+                    Scenario { trust, fault: Fault::AtAllVoters(fault), ..Scenario::mixed(voters, 0) };
+                let batch = SimulationBatch::of(scenario, 8);
+                let broken: Vec<_> = batch.all_broken().collect();
+                let what = format!("{trust}, {fault:?}, {voters} voters: {broken:?}");
+                assert!(batch.coverage.count(Reached::Elected) > 2 * batch.simulations, "{what}");
+                if fault.is_borne_by(trust) {
+                    assert_eq!(cell(row, trust), "one leader", "{what}");
+                    assert!(broken.is_empty(), "{what}");
+                } else {
+                    assert_eq!(cell(row, trust), "**two may lead**", "{what}");
+                    assert!(batch.broken(Invariant::Exclusion) > 0, "{what}");
+                    assert_eq!(batch.broken(Invariant::Resource), 0, "{what}");
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn only_all_elects_on_new_voters_without_a_wait() {
+    for &trust in TrustServers::ALL {
+        for seed in 0..10 {
+            let calm = Fault::Network { dropped: 0, duplicated: 0, slow: 0 };
+            let simulation = Simulation::new(Scenario { trust, fault: calm, ..Scenario::mixed(3, seed) });
+            let wait = if simulation.waits_for_first_leader() { "one ttl" } else { "none" };
+            assert_eq!(cell("wait", trust), wait, "{trust}, seed {seed}");
+        }
+    }
+}
+
+fn keeps_every_promise_under_a_mixture_of_the_faults_that_it_bears(trust: TrustServers) {
+    assert_eq!(cell("candidates crash", trust), "one leader");
+    for voters in [1, 3, 5] {
+        let batch = SimulationBatch::of(Scenario { trust, ..Scenario::mixed(voters, 0) }, seeds(60));
+        if batch.all_broken().next().is_some() {
+            let broken = |seed| {
+                let outcome = Simulation::new(Scenario { trust, ..Scenario::mixed(voters, seed) }).run();
+                Some(format!("seed {seed}: {}", outcome.violations.first()?))
+            };
+            let first: Vec<_> = (0..batch.simulations).filter_map(broken).take(5).collect();
+            panic!("{trust}, {voters} voters: {first:#?}");
+        }
+        for reached in [Reached::Lapsed, Reached::Resigned, Reached::TrySucceeded] {
+            assert!(batch.coverage.count(reached) > 0, "{trust}, {voters} voters: never {reached:?}");
+        }
+    }
+}
+
+#[test]
+fn data_keeps_every_promise_unless_a_server_goes_back_to_older_data() {
+    keeps_every_promise_under_a_mixture_of_the_faults_that_it_bears(TrustServers::Data);
+}
+
+#[test]
+fn all_keeps_every_promise_while_servers_keep_their_data_and_time() {
+    keeps_every_promise_under_a_mixture_of_the_faults_that_it_bears(TrustServers::All);
+}

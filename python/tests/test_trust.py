@@ -1,0 +1,45 @@
+"""`trust_servers`, on a real server without `INFO`."""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+import quorate
+from conftest import PATIENCE, Server
+
+
+@pytest.fixture
+def server(tmp_path: Path) -> Iterator[Server]:
+    started = Server(tmp_path, "--rename-command", "INFO", "")
+    yield started
+    started.end()
+
+
+def test_all_locks_at_once_on_a_new_or_flushed_server_also_after_pickling(server: Server) -> None:
+    voters = pickle.loads(pickle.dumps(quorate.Voters(server.url, trust_servers="all")))
+    terms = []
+    for _ in range(2):
+        with voters.lock("invoice", ttl=600, wait=PATIENCE) as lease:
+            terms.append(lease.term)
+        server.client.flushall()
+    assert terms[0] < terms[1]
+
+
+def test_the_refusal_names_data_which_works_and_keeps_other_modes_out(server: Server) -> None:
+    with pytest.raises(quorate.QuorateError, match="trustServers: data"), quorate.Voters(server.url).lock("a", wait=1):
+        pass
+    with quorate.Voters(server.url, trust_servers="data").lock("a", ttl=3, wait=PATIENCE):
+        assert server.client.hget("quorate:memory", ":format") == b"2-data"
+    other = quorate.Voters(server.url, trust_servers="all").lock("a", wait=PATIENCE)
+    with pytest.raises(quorate.OtherVotersError, match="trustServers: data, and this program has all"), other:
+        pass
+
+
+@pytest.mark.parametrize("mode", ["Data", "", None, True])
+def test_an_unknown_mode_is_refused(mode: Any) -> None:
+    with pytest.raises(quorate.SettingError, match='must be "none", "data" or "all"'):
+        quorate.Voters("unix:///dev/null", trust_servers=mode)

@@ -1,0 +1,62 @@
+//! `trust_servers`: locks, elections and sets on a server without `INFO`.
+
+use std::time::Duration;
+
+use quorate::{Election, Elections, Error, ResetPolicy, TrustServers, Voters};
+use quorate_local::LocalServer;
+use quorate_testkit::{Version, start};
+
+use super::{block_on, candidate, elected, soon};
+
+/// Nothing may wait for this ttl.
+const LONG_TTL: Duration = Duration::from_mins(10);
+
+fn without_info(version: Version) -> LocalServer {
+    start(version.options().line("rename-command INFO \"\""))
+}
+
+fn connect(server: &LocalServer, trust: TrustServers) -> Voters {
+    Voters::builder().allow_single_voter().voter("a", server.url()).trust_servers(trust).build().unwrap()
+}
+
+#[test]
+fn all_gives_a_lock_at_once_and_again_when_its_lease_key_or_all_data_is_gone() {
+    for version in [Version::Redis62, Version::Redis70, Version::Valkey81] {
+        let server = without_info(version);
+        block_on(async {
+            let take = async || {
+                let lock = connect(&server, TrustServers::All).lock("orders").ttl(LONG_TTL);
+                soon(lock.try_take()).await
+            };
+            let mut held = vec![take().await.unwrap()];
+            for loss in [&["DEL", "quorate:{orders}:lease"][..], &["FLUSHALL"]] {
+                assert!(matches!(take().await, Err(Error::Locked { .. })), "{version:?}");
+                server.command(loss).unwrap();
+                let next = take().await.unwrap();
+                assert!(held.iter().all(|earlier| earlier.term() < next.term()), "{version:?}");
+                held.push(next);
+            }
+        });
+    }
+}
+
+#[test]
+fn data_elects_without_info_and_other_modes_get_an_error_that_names_both() {
+    let server = without_info(Version::Valkey81);
+    block_on(async {
+        let voters = connect(&server, TrustServers::Data);
+        let mut election = candidate("leader").start(&voters).unwrap();
+        let _leadership = elected(&mut election).await;
+        let mut set = Elections::builder(["shard"]).each(|each| each.ttl(super::TTL)).start(&voters).unwrap();
+        soon(set.next()).await.unwrap();
+        let other = connect(&server, TrustServers::All).lock("other");
+        let error = soon(other.take()).await.unwrap_err();
+        assert_eq!(error, Error::OtherTrustServers { theirs: TrustServers::Data, ours: TrustServers::All });
+        let said = error.to_string();
+        assert!(
+            said.contains("trustServers: data, and this program has all") && said.contains("quorate reset")
+        );
+        let halting = Election::builder("orders").on_epoch_reset(ResetPolicy::Halt);
+        assert!(matches!(halting.start(&connect(&server, TrustServers::All)), Err(Error::Setting { .. })));
+    });
+}
