@@ -12,6 +12,7 @@ mod format_1;
 mod report;
 mod server;
 mod table;
+mod trust;
 
 use clap::Args;
 use quorate_config::Loaded;

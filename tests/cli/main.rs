@@ -8,4 +8,5 @@ mod demo;
 mod inject;
 mod reset;
 mod status;
+mod trust;
 mod usage;

@@ -27,6 +27,7 @@ pub(super) fn judge(
     findings: &mut Findings<'_>,
 ) {
     match report.state {
+        _ if super::trust::judge(voter, report.state, findings) => {}
         // Replicas, duplicates and errors of the connection have findings of their own.
         Condition::Member | Condition::Duplicate | Condition::Replica => {}
         Condition::Silent if access::explains_silence(voter) => {}
@@ -51,6 +52,12 @@ pub(super) fn judge(
             "has not joined yet: it is new, or lost its data".to_owned(),
             why_joining(&voter.poll.response, ttl),
             "run a candidate and wait for about one ttl; do not restart other voters meanwhile",
+        ),
+        Condition::Amnesia if is_first && voter.poll.trust == quorate_proto::TrustServers::Data => findings.note(
+            Topic::Standing,
+            "no data for this key prefix",
+            "it may vote about one ttl after the first request of a candidate",
+            "nothing, before the first start; else find out why the data was lost",
         ),
         Condition::Amnesia if is_first => findings.note(
             Topic::Standing,

@@ -49,6 +49,7 @@ pub(super) struct CheckReport {
     pub(super) election: Option<String>,
     pub(super) quorum: usize,
     pub(super) voters: usize,
+    pub(super) trust_servers: &'static str,
     pub(super) voters_answering: usize,
     /// As in `quorate status`.
     pub(super) state: State,
@@ -99,6 +100,7 @@ impl CheckReport {
             election: config.named_election().map(str::to_owned),
             quorum: report.quorum,
             voters: report.voters,
+            trust_servers: config.trust_servers.word(),
             voters_answering: report.voters_answering,
             state: report.state,
             leader: report.leader.clone(),

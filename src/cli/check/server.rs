@@ -35,7 +35,10 @@ pub(super) fn judge(voter: &Examined, timing: &Timing, findings: &mut Findings<'
     address::judge(voter, findings);
     access::rights(voter, inspection, findings);
     role(voter, findings);
-    backups(voter, inspection, findings);
+    // The other modes do not read the replication id.
+    if voter.poll.trust == quorate_proto::TrustServers::None {
+        backups(voter, inspection, findings);
+    }
     version(voter, findings);
     eviction(voter, findings);
     resources(voter, findings);

@@ -1,0 +1,35 @@
+//! Findings that depend on `trustServers`.
+
+use quorate_proto::{TRUST_REMEDY, TrustServers, trust_of_format};
+
+use super::examine::Examined;
+use super::finding::{Findings, Topic};
+use crate::cli::status::report::Condition;
+
+/// Returns `true` if the findings explain the voter's state, which then needs no other.
+pub(super) fn judge(voter: &Examined, state: Condition, findings: &mut Findings<'_>) -> bool {
+    let (poll, trust) = (&voter.poll, voter.poll.trust);
+    if trust != TrustServers::None && voter.inspection.as_ref().is_ok_and(|found| found.facts.is_empty()) {
+        findings.note(
+            Topic::Eviction,
+            "INFO is not available",
+            "so eviction, persistence, replicas and the clock cannot be checked",
+            "make sure in the service's settings that maxmemory-policy is noeviction",
+        );
+    }
+    let format = poll.details.as_ref().and_then(|details| details.foreign_format.as_deref());
+    match (state, &poll.advice) {
+        (Condition::Mismatch, Some((what, _))) if format.and_then(trust_of_format).is_some() => {
+            let why = "it does not vote for clients with another mode";
+            findings.failure(Topic::Configuration, what, why, TRUST_REMEDY);
+            true
+        }
+        (Condition::Silent, Some((_, Some(remedy)))) if remedy.contains("trustServers: data") => {
+            let why = "`trustServers: none` needs INFO to notice a restart or a failover";
+            findings.note(Topic::Configuration, "scripts may not call INFO", why, remedy);
+            false
+        }
+        (Condition::Amnesia, _) => trust == TrustServers::All,
+        _ => false,
+    }
+}

@@ -1,0 +1,180 @@
+//! `trustServers` through the real binary, over real servers that hide `INFO`.
+
+use std::time::Duration;
+
+use quorate_local::RestartData;
+use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, field, is_held};
+use quorate_testkit::process::quorate;
+use quorate_testkit::{RIGHTS, Version, start};
+use serde_json::Value;
+
+const TTL: Duration = Duration::from_secs(2);
+/// Nothing may wait for this ttl.
+const LONG_TTL: Duration = Duration::from_mins(10);
+
+type Urls = Vec<(&'static str, String)>;
+
+/// One server of each version, all with the documented user. One has no `INFO`, and two deny it.
+fn without_info() -> (Voters, Urls) {
+    let user = |rights: &str| format!("user quorate on >secret {rights}");
+    let denied = user(&RIGHTS.replace(" +info", ""));
+    let servers = vec![
+        start(Version::Redis62.options().line(&denied)),
+        start(Version::Redis70.options().line(&denied).line("rename-command INFO \"\"")),
+        start(Version::Valkey81.options().line(&denied)),
+    ];
+    let voters = Voters { servers };
+    let log_in = |(name, url): (_, String)| (name, url.replace("://", "://quorate:secret@"));
+    let urls = voters.urls().into_iter().map(log_in).collect();
+    (voters, urls)
+}
+
+/// The exit code, and everything said.
+fn ask(urls: &Urls, trust: &str, line: &[&str]) -> (Option<i32>, String) {
+    let common = [line[0], "--election=orders", "--ttl=2s", "--allow-single-voter", "--trust-servers", trust];
+    let mut command = quorate(&common, urls.iter().map(|(name, url)| (name, url)));
+    let output = command.args(&line[1..]).env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms").output().unwrap();
+    (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+fn candidate(identity: &str, urls: &Urls, trust: &str, ttl: Duration) -> Agent {
+    let launch = Launch::new(identity, urls.clone(), ttl).flag("--allow-single-voter", "true");
+    launch.environment("QUORATE_TRUST_SERVERS", trust).start()
+}
+
+fn term_of(agent: &Agent, voters: usize) -> u64 {
+    let mut term = None;
+    eventually("it holds all voters", || {
+        term = agent.term().filter(|_| agent.holds(voters));
+        term.is_some()
+    });
+    term.unwrap()
+}
+
+#[test]
+fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() {
+    let (voters, urls) = without_info();
+    let (code, said) = ask(&urls, "none", &["status"]);
+    assert_eq!((code, said.matches("`trustServers: data`").count()), (Some(69), 3), "{said}");
+    for line in [&["check"][..], &["reset", "--yes"]] {
+        let (code, said) = ask(&urls, "none", line);
+        assert!(code != Some(0) && said.contains("trustServers: data"), "{line:?}: {said}");
+    }
+    let refused = candidate("refused", &urls, "none", TTL);
+    eventually("the log names the mode", || refused.log().contains("`trustServers: data`"));
+    assert!(voters.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
+}
+
+#[test]
+fn every_command_works_with_data_on_servers_without_info() {
+    let (voters, urls) = without_info();
+    let succeeds = |line: &[&str]| {
+        let (code, said) = ask(&urls, "data", line);
+        assert_eq!(code, Some(0), "{line:?}: {said}");
+        said
+    };
+    succeeds(&["check"]);
+    let leader = candidate("leader", &urls, "data", TTL);
+    term_of(&leader, 3);
+    assert!(leader.log().contains(r#""trust_servers":"data""#), "{}", leader.log());
+    assert!(voters.servers.iter().all(|server| field(server, ":format") == "2-data"));
+    for command in ["status", "check"] {
+        assert!(succeeds(&[command]).contains("data (trustServers): two may lead if"), "{command}");
+        let said = succeeds(&[command, "-o", "json"]);
+        let report = serde_json::Deserializer::from_str(&said).into_iter::<Value>().next().unwrap().unwrap();
+        assert_eq!(report["trustServers"], "data", "{command}");
+    }
+    eventually("the history names it", || succeeds(&["history"]).contains("leader"));
+    assert_eq!(ask(&urls, "data", &["reset", "--yes"]).0, Some(1), "a candidate runs");
+    succeeds(&["pause"]);
+    eventually("nobody leads", || !leader.leads());
+    succeeds(&["resume"]);
+    assert_eq!(leader.end().0, Some(0));
+    succeeds(&["exec", "--listen=127.0.0.1:0", "--", "true"]);
+    succeeds(&["reset", "--yes"]);
+    assert!(voters.servers.iter().all(|server| field(server, ":instance").is_empty()));
+}
+
+#[test]
+fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_server_has_saved() {
+    let (mut voters, urls) = without_info();
+    let first = candidate("first", &urls, "data", TTL);
+    let mut before = term_of(&first, 3);
+    first.crash();
+    let instances =
+        |voters: &Voters| voters.servers.iter().map(|one| field(one, ":instance")).collect::<Vec<_>>();
+    for restart in [Some(RestartData::Saved), Some(RestartData::Empty), None] {
+        let earlier = instances(&voters);
+        for server in &mut voters.servers {
+            match restart {
+                Some(data) => server.restart(data).unwrap(),
+                None => drop(server.command(&["FLUSHALL"]).unwrap()),
+            }
+        }
+        assert_eq!(voters.servers.iter().all(is_held), restart == Some(RestartData::Saved));
+        let started = boot();
+        let next = candidate("next", &urls, "data", TTL);
+        eventually("it leads", || next.leads());
+        // Also with the data: the holder's mark from this host proves nothing, because renewals may have been lost.
+        assert!(boot() > started + TTL, "{restart:?}");
+        let term = term_of(&next, 3);
+        assert!(term > std::mem::replace(&mut before, term), "{restart:?}");
+        assert_eq!(instances(&voters) == earlier, restart == Some(RestartData::Saved));
+        next.crash();
+    }
+}
+
+#[test]
+fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
+    let (mut voters, urls) = without_info();
+    let mut before = 0;
+    for round in 0..3 {
+        let leader = candidate("leader", &urls, "all", LONG_TTL);
+        eventually("it leads", || leader.leads());
+        let term = leader.term().unwrap();
+        assert!(term > std::mem::replace(&mut before, term), "round {round}");
+        let (code, said) = ask(&urls, "all", &["status"]);
+        assert!(code == Some(0) && said.contains("all (trustServers): two may lead if"), "{said}");
+        leader.crash();
+        for server in &mut voters.servers {
+            match round {
+                0 => drop(server.command(&["FLUSHALL"]).unwrap()),
+                _ => server.restart(RestartData::Empty).unwrap(),
+            }
+        }
+    }
+}
+
+#[test]
+fn a_client_with_another_mode_stays_out_until_a_reset_changes_the_mode() {
+    let voters = Voters { servers: vec![Version::Valkey81.start()] };
+    let urls = voters.urls();
+    for (theirs, ours) in [("all", "none"), ("none", "data"), ("data", "all")] {
+        let leader = candidate("leader", &urls, theirs, TTL);
+        term_of(&leader, 1);
+        let instance = field(&voters.servers[0], ":instance");
+        let other = candidate("other", &urls, ours, TTL);
+        let both = format!("written with trustServers: {theirs}, and this candidate has {ours}");
+        eventually("it is inert", || other.log().contains(&both));
+        assert!(other.log().contains("`quorate reset`") && !other.leads());
+        for command in ["status", "check"] {
+            let (code, said) = ask(&urls, ours, &[command]);
+            let both = format!("trustServers there: {theirs}, here: {ours}");
+            assert!(code != Some(0) && said.contains(&both) && said.contains("`quorate reset`"), "{said}");
+        }
+        assert_eq!(field(&voters.servers[0], ":instance"), instance);
+        other.crash();
+        assert_eq!(leader.end().0, Some(0));
+        let (code, said) = ask(&urls, ours, &["reset", "--yes"]);
+        assert_eq!(code, Some(0), "{said}");
+    }
+}
+
+#[test]
+fn an_unknown_mode_is_refused_and_so_is_all_with_a_halt_that_would_never_come() {
+    let launch =
+        |trust| Launch::new("a", quorate_testkit::candidate::NOWHERE, TTL).flag("--trust-servers", trust);
+    assert!(launch("Data").refused(64).contains("must be one of none, data, all"));
+    let said = launch("all").environment("QUORATE_ON_EPOCH_RESET", "halt").refused(64);
+    assert!(said.contains("would never halt"), "{said}");
+}
