@@ -1,4 +1,5 @@
 //! Each cell of the table of `trustServers` in docs/safety.md is what the simulation shows.
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
 use quorate_proof::cells::SimulationBatch;
 use quorate_proof::coverage::Reached;

@@ -62,7 +62,7 @@ fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() 
     }
     let refused = candidate("refused", &urls, "none", TTL);
     eventually("the log names the mode", || refused.log().contains("`trustServers: data`"));
-    assert!(voters.servers.iter().all(|server| server.command(&["DBSIZE"]).unwrap() == "0"));
+    assert!(voters.servers.iter().all(|server| field(server, ":instance").is_empty()));
 }
 
 #[test]
@@ -86,11 +86,11 @@ fn every_command_works_with_data_on_servers_without_info() {
     }
     eventually("the history names it", || succeeds(&["history"]).contains("leader"));
     assert_eq!(ask(&urls, "data", &["reset", "--yes"]).0, Some(1), "a candidate runs");
-    succeeds(&["pause"]);
+    succeeds(&["pause", "--for=1h"]);
     eventually("nobody leads", || !leader.leads());
     succeeds(&["resume"]);
     assert_eq!(leader.end().0, Some(0));
-    succeeds(&["exec", "--listen=127.0.0.1:0", "--", "true"]);
+    succeeds(&["exec", "--on-exit=exit", "--listen=127.0.0.1:0", "--", "true"]);
     succeeds(&["reset", "--yes"]);
     assert!(voters.servers.iter().all(|server| field(server, ":instance").is_empty()));
 }

@@ -160,18 +160,31 @@ impl Pair {
                 let seen = self.seen[info];
                 let (operation, high_water) = (operation(step, seen), high_water(step, seen));
                 let sent = self.reading(step);
-                // With `data` a record is marked only after its lease key has gone.
-                let is_poll = matches!(operation, Operation::Observe { .. });
-                if self.trust == TrustServers::Data && self.primary && is_poll && step.choice & 4 == 0 {
-                    self.rig.redis(&["DEL", scope.lease_key()]);
-                    self.model.drop_key(scope.election());
-                }
                 self.ask(&scope, VoterRequest { operation, high_water, sent }, false).await;
             }
         }
         for scope in self.scopes.clone() {
             self.ask(&scope, Operation::observe(None).into(), false).await;
         }
+        if self.trust == TrustServers::Data && self.primary && step.term.is_multiple_of(3) {
+            self.mark_held_record(info, step).await;
+        }
+    }
+
+    /// With `data` a record is marked only after its lease key has gone, which random steps seldom reach.
+    async fn mark_held_record(&mut self, info: usize, step: Step) {
+        let Some(seen) = self.seen[info].map(|shown| shown.seen).filter(|seen| !seen.released) else {
+            return;
+        };
+        let scope = self.scopes[info].clone();
+        if step.choice & 4 == 0 {
+            self.rig.redis(&["DEL", scope.lease_key()]);
+            self.model.drop_key(scope.election());
+        }
+        let options = PollOptions { unchanged: Some(TTLS[0]), ..PollOptions::default() };
+        let operation = Operation::Observe { proposal: Some(1), options };
+        let high_water = Some(HighWater { instance: seen.instance, version: seen.version });
+        self.ask(&scope, VoterRequest { operation, high_water, sent: self.reading(step) }, false).await;
     }
 
     /// Some requests have no clocks, and some were overtaken.
@@ -434,7 +447,12 @@ fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
     let reached = &pair.borrow().reached;
     // With `all` no memory is young, and no mark proves anything.
     let is_of_waiting = |kind: &str| kind.contains("Joining") || kind.contains("a mark");
-    let is_expected = |kind: &&&str| trust != TrustServers::All || !is_of_waiting(kind);
+    let is_expected = |kind: &&&str| match trust {
+        TrustServers::None => true,
+        // The rule is that of `none`, and too rare for these few cases.
+        TrustServers::Data => !kind.contains("a mark of the memory"),
+        TrustServers::All => !is_of_waiting(kind),
+    };
     let missing: Vec<_> =
         REACHABLE.iter().filter(is_expected).filter(|kind| !reached.contains(**kind)).collect();
     assert!(

@@ -99,6 +99,7 @@ impl World {
             voters: VOTERS,
             on_epoch_reset: ResetPolicy::Continue,
             is_lock: self.rng.happens(300),
+            trust_servers: quorate_proto::TrustServers::None,
             planted: self.planted,
         };
         started.host.client = Some(Client::new(Protocol::Quorate, settings, self.rng.fork()));

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use quorate_proto::{FORMAT, FORMAT_1, LONGEST_TTL, Term, observer_wait, quorum_of, trust_of_format};
+use quorate_proto::{
+    FORMAT, FORMAT_1, LONGEST_TTL, Term, TrustServers, observer_wait, quorum_of, trust_of_format,
+};
 use quorate_redis::{Scope, Survey, VoterError};
 use quorate_runtime::printable;
 
@@ -197,12 +199,18 @@ fn refuse_hidden_leader(
     Err(ResetRefusal::Unsafe(text::hidden_leader(electorate, at, &hidden, read)))
 }
 
+/// How far the floor of a new memory is ahead of the clock with `trustServers: all`.
+const AHEAD_WITH_ALL_MS: u64 = 500;
+
 /// The terms of the next epoch begin at the voters' clocks, and must be larger than all earlier ones.
 fn refuse_terms_ahead_of_clocks(largest: Term, read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     let mut times: Vec<u64> = read.iter().map(|(_, survey)| survey.time_us / 1000).collect();
     times.sort_unstable();
     let median = times.get(times.len() / 2).copied().unwrap_or_default();
-    if largest < median {
+    // The clocks catch up with that while the reset looks for candidates that begin anew.
+    let mut owners = read.iter().flat_map(|(_, survey)| survey.owners.keys());
+    let is_ahead = owners.any(|owner| trust_of_format(&owner.format) == Some(TrustServers::All));
+    if largest < median + if is_ahead { AHEAD_WITH_ALL_MS } else { 0 } {
         return Ok(());
     }
     let is_there = |(_, survey): &&(&str, &Survey)| largest_term(survey) == largest;
