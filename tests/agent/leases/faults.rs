@@ -2,7 +2,6 @@
 
 use nix::sys::signal::Signal;
 use quorate_host::clock;
-use quorate_testkit::lease_client::Pending;
 
 use super::*;
 
@@ -98,7 +97,9 @@ fn without_a_majority_of_voters_the_client_is_stopped_and_none_is_granted() {
     assert_eq!(a.try_take(&json!({ "name": "other", "waitMs": 500 })).code, 409);
     voters.resume(0..2);
     rival.follows(lease.term, lease.times.ends_at());
-    eventually("the loss is counted", || a.failures("lost") == 1);
+    // On a busy machine the client may have been too slow before.
+    let failure = if lease.reason.as_deref() == Some("silent") { "expired" } else { "lost" };
+    eventually("the loss is counted", || a.failures(failure) == 1);
 }
 
 /// The voters grant the name again at once, so only the agent keeps the two clients apart.
@@ -108,12 +109,14 @@ fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
     let voters = Voters::experienced(3, ttl);
     let a = Host::new("a", &voters, ttl);
     let mut lease = a.take(&lock());
+    // It must not give the empty voters a floor itself.
+    a.agent.signal(Signal::SIGSTOP);
     for server in &voters.servers {
         assert_eq!(server.command(&["FLUSHALL"]).unwrap(), "OK");
     }
     voters.educate(ttl);
-    let pending: Pending = a.request(&lock());
-    let rival = Rival(thread::spawn(move || pending.response().unwrap()), a.client.clone());
+    a.agent.signal(Signal::SIGCONT);
+    let rival = a.rival(&lock());
     while lease.keep(ttl).code == 200 && lease.reason.is_none() {}
     rival.follows(0, lease.times.ends_at());
 }

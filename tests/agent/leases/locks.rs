@@ -84,7 +84,7 @@ fn a_client_that_leaves_while_it_waits_leaves_nothing_behind() {
     let candidates = || a.ask("GET", "/status?election=orders", &[], b"").body["candidates"].to_string();
     let requests = [lock(), campaign()].map(|wanted| b.request(&wanted));
     eventually("both wait", || b.waiting() == 2 && b.agent.code("/status?election=orders") == 200);
-    assert!(candidates().contains(r#""identity":"a""#));
+    eventually("the status has its candidates", || candidates().contains(r#""identity":"a""#));
     drop(requests);
     eventually("both are gone", || {
         b.failures("abandoned") == 2 && b.agent.status()["elections"] == json!([])
