@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import os
 import socket
 import subprocess
@@ -9,6 +10,7 @@ import sys
 import time
 import uuid
 from collections.abc import Callable, Iterator
+from contextlib import closing
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -54,17 +56,35 @@ def free_port() -> int:
         return port
 
 
-class Server:
-    """One Redis server."""
+class Certificate:
+    """For 127.0.0.1: that of servers and of their clients, and its own authority."""
 
-    def __init__(self, folder: Path, *options: str) -> None:
+    def __init__(self, folder: Path) -> None:
+        self.key, self.file = str(folder / "key.pem"), str(folder / "the certificate.pem")
+        make = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test"
+        names = ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.file]
+        subprocess.run([*make.split(), *names], check=True, capture_output=True)
+
+    def options(self, port: int) -> list[str]:
+        """Those of a server that has TLS at this port."""
+        files = ["--tls-cert-file", self.file, "--tls-key-file", self.key, "--tls-ca-cert-file", self.file]
+        return ["--tls-port", str(port), *files]
+
+
+class Server:
+    """One Redis server, or a Sentinel if it gets the lines of its file."""
+
+    def __init__(self, folder: Path, *options: str, password: str | None = None, sentinel: str = "") -> None:
         binary = os.environ.get("QUORATE_TEST_REDIS_70", "redis-server")
         self.port = free_port()
         self.url = f"redis://127.0.0.1:{self.port}"
-        command = [binary, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(folder)]
-        settings = ["--save", "", "--repl-backlog-ttl", "0"]
+        if sentinel:
+            (folder / "sentinel.conf").write_text(sentinel)
+        role = [str(folder / "sentinel.conf"), "--sentinel"] if sentinel else []
+        command = [binary, *role, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(folder)]
+        settings = ["--save", "", "--repl-backlog-ttl", "0", *(["--requirepass", password] if password else [])]
         self.process = subprocess.Popen([*command, *settings, *options], stdout=subprocess.DEVNULL)
-        self.client = redis.Redis(port=self.port)
+        self.client = redis.Redis(port=self.port, password=password)
         eventually("the server answers", self.answers)
 
     def answers(self) -> bool:
@@ -135,6 +155,15 @@ def one(new_servers: Callable[..., Servers]) -> Servers:
 def three(new_servers: Callable[..., Servers]) -> Servers:
     """Three of them."""
     return new_servers(3)
+
+
+@pytest.fixture
+def event_loop_of_the_thread() -> Iterator[None]:
+    """Python 3.9 needs one to make an asyncio client, and has none after an earlier test's `asyncio.run`."""
+    with closing(asyncio.new_event_loop()) as loop:
+        asyncio.set_event_loop(loop)
+        yield
+        asyncio.set_event_loop(None)
 
 
 @pytest.fixture(params=["one", "three"])

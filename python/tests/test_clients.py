@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 import inspect
 import pickle
 import ssl
-import subprocess
 import traceback
 import uuid
 from collections.abc import Callable, Iterator
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 
@@ -22,7 +19,7 @@ import redis.asyncio
 import redis.sentinel
 import valkey
 import valkey.asyncio
-from conftest import PATIENCE, Server, Servers, eventually, free_port
+from conftest import PATIENCE, Certificate, Server, Servers, eventually, free_port
 from django.conf import settings  # type: ignore[import-untyped]
 from django.core.cache import cache, caches  # type: ignore[import-untyped]
 from django.test import override_settings  # type: ignore[import-untyped]
@@ -33,6 +30,8 @@ PASSWORD, ENCODED = "s3cret /?#@:&+%ä", "s3cret%20%2F%3F%23%40%3A%26%2B%25%C3%A
 LOGIN: dict[str, Any] = {"username": "shop", "password": PASSWORD, "db": 3}
 BUILT_IN, DJANGO_REDIS = "django.core.cache.backends.redis.RedisCache", "django_redis.cache.RedisCache"
 
+pytestmark = pytest.mark.usefixtures("event_loop_of_the_thread")
+
 if not settings.configured:
     settings.configure()
 
@@ -42,13 +41,9 @@ class Guarded(Server):
 
     def __init__(self, folder: Path) -> None:
         self.socket, self.tls_port = str(folder / "a socket"), free_port()
-        self.key, self.certificate = str(folder / "key.pem"), str(folder / "the certificate.pem")
-        make = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=test"
-        names = ["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", self.key, "-out", self.certificate]
-        subprocess.run([*make.split(), *names], check=True, capture_output=True)
-        files = ["--tls-cert-file", self.certificate, "--tls-key-file", self.key]
-        tls = ["--tls-port", str(self.tls_port), "--tls-ca-cert-file", self.certificate, *files]
-        super().__init__(folder, "--unixsocket", self.socket, *tls)
+        certificate = Certificate(folder)
+        self.key, self.certificate = certificate.key, certificate.file
+        super().__init__(folder, "--unixsocket", self.socket, *certificate.options(self.tls_port))
         self.address: dict[str, Any] = {"host": "127.0.0.1", "port": self.port}
 
     def guard(self) -> None:
@@ -77,15 +72,6 @@ def guarded(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Guarded]:
         yield server
     finally:
         server.end()
-
-
-@pytest.fixture(autouse=True)
-def event_loop_of_the_thread() -> Iterator[None]:
-    """Python 3.9 needs one to make an asyncio client, and has none after an earlier test's `asyncio.run`."""
-    with closing(asyncio.new_event_loop()) as loop:
-        asyncio.set_event_loop(loop)
-        yield
-        asyncio.set_event_loop(None)
 
 
 def test_urls_lead_where_they_lead_redis_py(guarded: Guarded) -> None:
@@ -174,8 +160,15 @@ def of_django(backend: str, location: object, **options: object) -> dict[str, ob
 
 
 URL = f"redis://:{ENCODED}@redis-a"
-SENTINEL: Any = redis.sentinel.Sentinel
-SENTINELS = {"SENTINELS": [("redis-a", 26379)], "CONNECTION_FACTORY": "django_redis.pool.SentinelConnectionFactory"}
+
+
+def watched(**options: Any) -> Any:
+    library: Any = redis.sentinel
+    return library.Sentinel([("redis-a", 26379)], password=PASSWORD, **options)
+
+
+def of_cluster(**options: Any) -> object:
+    return redis.asyncio.RedisCluster("redis-a", 6379, password=PASSWORD, **options)
 
 
 # None of these takes a lock, so nothing is connected.
@@ -197,10 +190,20 @@ SENTINELS = {"SENTINELS": [("redis-a", 26379)], "CONNECTION_FACTORY": "django_re
         (lambda: redis.Redis("redis-a", password="s3cret\ud800"), "must be UTF-8"),
         (lambda: redis.Redis("redis-a/3"), "names a host with other characters"),
         (lambda: redis.ConnectionPool(connection_class=Tunnel), "Tunnel names no host"),
-        (lambda: SENTINEL([("redis-a", 26379)]), "Sentinel cannot be taken over"),
-        (lambda: SENTINEL([("redis-a", 26379)]).master_for("shop"), "Sentinel cannot be taken over"),
-        (lambda: redis.asyncio.RedisCluster("redis-a", 6379), "Redis Cluster cannot be taken over"),
-        (lambda: of_django(DJANGO_REDIS, "redis://shop/0", **SENTINELS), "Sentinel cannot be taken over"),
+        (lambda: f"redis+cluster://:{ENCODED}@redis-a,redis+cluster://redis-b", "a URL lists several servers"),
+        (watched, "name one, as in sentinel.master_for"),
+        (lambda: watched(force_master_ip="10.0.0.1").master_for("shop"), "force_master_ip cannot be taken over"),
+        (lambda: watched().master_for("shop", credential_provider=redis.CredentialProvider()), "password_file"),
+        (
+            lambda: watched(sentinel_kwargs={"ssl": True, "ssl_ca_certs": "a"}).master_for(
+                "shop", ssl=True, ssl_ca_certs="b"
+            ),
+            "another ssl_ca_certs for the Sentinels",
+        ),
+        (lambda: watched(sentinel_kwargs={"ssl": True, "ssl_cert_reqs": None}).master_for("shop"), "ssl_cert_reqs"),
+        (lambda: of_cluster(address_remap=print), "address_remap cannot be taken over"),
+        (lambda: of_cluster(credential_provider=redis.CredentialProvider()), "credential_provider, but"),
+        (lambda: valkey.asyncio.ValkeyCluster("redis-a", 6379), "does not keep the nodes.*redis.cluster://"),
         (lambda: of_django(DJANGO_REDIS, [URL], CLIENT_CLASS="django_redis.client.ShardClient"), "sharded cache"),
         (lambda: of_django(BUILT_IN, "redis://:s3cret/@redis-a"), "cannot read the LOCATION"),
         (lambda: of_django("django.core.cache.backends.locmem.LocMemCache", ""), "uses Redis, not LocMemCache"),

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-import os
-import subprocess
 import time
 from collections.abc import Callable
 from pathlib import Path
 from types import ModuleType
+from typing import Any
 
 import pytest
 import quorate
@@ -15,7 +14,7 @@ import quorate.compat
 import redis
 import redis.sentinel
 import redlock
-from conftest import PATIENCE, Program, Servers, connections, eventually, free_port, shows
+from conftest import PATIENCE, Program, Server, Servers, connections, eventually, shows
 
 
 @shows("ttl", "names")
@@ -42,26 +41,18 @@ def test_an_even_number_of_servers_is_refused(three: Servers) -> None:
         quorate.compat.Redlock(connections(two))
 
 
-@shows("a client of Sentinel, or another one without a fixed address")
-def test_a_client_of_sentinel_is_refused(one: Servers, tmp_path: Path) -> None:
-    settings, port = tmp_path / "sentinel.conf", free_port()
-    settings.write_text(
-        f"port {port}\nbind 127.0.0.1\ndir {tmp_path}\nsentinel monitor shop 127.0.0.1 {one[0].port} 1\n"
-    )
-    binary = os.environ.get("QUORATE_TEST_REDIS_70", "redis-server")
-    with subprocess.Popen([binary, str(settings), "--sentinel"], stdout=subprocess.PIPE, text=True) as process:
-        try:
-            assert process.stdout is not None and any("+monitor" in line for line in process.stdout)
-            sentinel = redis.sentinel.Sentinel([("127.0.0.1", port)])  # type: ignore[no-untyped-call]
-            client = sentinel.master_for("shop")  # type: ignore[no-untyped-call]
-            assert redlock.Redlock([client]).lock("sentinel", 60_000)
-            for connection in (client, {"connection_pool": client.connection_pool}):
-                with pytest.raises(quorate.SettingError, match="Sentinel cannot be taken over: give an address that"):
-                    quorate.compat.Redlock([connection])
-            with pytest.raises(quorate.SettingError, match="Sentinel cannot be taken over"):
-                quorate.compat.Redlock([sentinel])
-        finally:
-            process.kill()
+@shows("a client of Sentinel")
+def test_a_client_of_sentinel_leads_to_its_primary(one: Servers, tmp_path: Path) -> None:
+    sentinel = Server(tmp_path, sentinel=f"sentinel monitor shop 127.0.0.1 {one[0].port} 1\n")
+    try:
+        library: Any = redis.sentinel
+        client = library.Sentinel([("127.0.0.1", sentinel.port)]).master_for("shop")
+        assert redlock.Redlock([client]).lock("sentinel", 60_000)
+        for number, connection in enumerate((client, {"connection_pool": client.connection_pool})):
+            assert quorate.compat.Redlock([connection]).lock(f"sentinel {number}", 60_000)
+            assert one.voters().lock(f"sentinel {number}").locked()
+    finally:
+        sentinel.end()
 
 
 @shows("a dictionary with a key that redis-py does not know")

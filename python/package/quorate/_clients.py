@@ -1,7 +1,8 @@
 """Makes a voter's URL of what a program has for Redis: a client or a pool of redis-py or valkey-py, a cache of Django.
 
-Only settings are read: nothing is connected, and no client is kept. The options go into the URL, whose parser uses or
-refuses them (crates/redis/src/url/query.rs). No message shows a value, because it may be a password.
+A client of Sentinel or of Redis Cluster is one voter. Only settings are read: nothing is connected, and no client is
+kept. The options go into the URL, whose parser uses or refuses them (crates/redis/src/url/query.rs). No message shows
+a value, because it may be a password.
 """
 
 from __future__ import annotations
@@ -9,7 +10,7 @@ from __future__ import annotations
 import inspect
 import os
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from enum import Enum
 from importlib import import_module
 from typing import Any
@@ -33,13 +34,12 @@ _ARGUMENTS = frozenset(
 #: With those that begin with `ssl_`, the options that decide whom a client trusts and how it logs in.
 _LOGINS = ("credential_provider", "redis_connect_func", "valkey_connect_func")
 #: Where Django splits a LOCATION.
-_NEXT_URL = re.compile(r"[,;]\s*(rediss?|valkeys?|unix)://")
+_NEXT_URL = re.compile(r"[,;]\s*(rediss?|valkeys?|unix)([+-]\w+)?://")
 _BY_NAME = 'a dictionary such as {"a": "redis://redis-a:6379", "b": …, "c": …}'
 _PRIMARY = "If these are a primary and its replicas, as in Django's LOCATION, give only the first one"
+_ANNOUNCED = "Quorate connects to the addresses that the servers announce, so let them announce reachable ones"
 #: Clients that have no one server, by a part of the name of a class: what they are for, and the remedy.
 _WITHOUT_SERVER = {
-    "Sentinel": ("Sentinel", "give an address that always leads to the primary, such as that of a proxy"),
-    "Cluster": ("Redis Cluster", "give the URL of a server that is in no cluster"),
     "ShardClient": ("a sharded cache", "give the URL of one of its servers"),
     "Fake": ("fakeredis", "give the URL of a real server, or use quorate.testing.Voters in tests"),
 }
@@ -76,18 +76,18 @@ def url_of(server: object) -> str:
             raise SettingError(f"a URL lists several servers: give voters as {_BY_NAME}. {_PRIMARY}")
         return server
     if not isinstance(server, Mapping):
-        return _url(_settings_of_client(server))
+        return _url_of_client(server)
     if "BACKEND" in server:
-        return _url(_settings_of_client(_cache(server)))
+        return _url_of_client(_cache(server))
     unknown = [key for key in server if key not in _ARGUMENTS and not str(key).startswith("ssl_")]
     if unknown:
         names = ", ".join(repr(key) if str(key).isidentifier() else "'…'" for key in unknown)
         remedy = 'correct the dictionary, such as {"host": "redis-a", "port": 6379}, or give a URL in its place'
         raise SettingError(f"redis-py has no argument {names}: {remedy}")
-    # As in redis-py: a pool overrides the other arguments, and those for TLS count only with `ssl`.
+    # As in redis-py: a pool overrides the other arguments.
     if server.get("connection_pool") is not None:
-        return _url(_settings_of_client(server["connection_pool"]))
-    return _url({key: value for key, value in server.items() if server.get("ssl") or not key.startswith("ssl_")})
+        return _url_of_client(server["connection_pool"])
+    return _url(dict(server))
 
 
 def _cache(entry: Mapping[str, Any]) -> object:
@@ -101,9 +101,7 @@ def _cache(entry: Mapping[str, Any]) -> object:
 
 
 def _class_names(*things: object) -> list[str]:
-    """Without those for commands: every client has `SentinelCommands` and `ClusterCommands`."""
-    kinds = [kind for thing in things for kind in (thing if isinstance(thing, type) else type(thing)).__mro__]
-    return [kind.__name__ for kind in kinds if not kind.__name__.endswith("Commands")]
+    return [kind.__name__ for thing in things for kind in (thing if isinstance(thing, type) else type(thing)).__mro__]
 
 
 def _refuse_without_server(*things: object) -> None:
@@ -115,6 +113,8 @@ def _refuse_without_server(*things: object) -> None:
 def _pool(server: Any) -> Any:
     """The pool of a client, or the one that a cache writes to, which is that of its primary. Else the object itself."""
     _refuse_without_server(server)
+    if hasattr(server, "nodes_manager"):
+        return server
     if hasattr(server, "connection_pool"):
         return server.connection_pool
     try:
@@ -122,9 +122,7 @@ def _pool(server: Any) -> Any:
         for inner in (getattr(server, "client", None), getattr(server, "_cache", None), server):
             if inner is not None and hasattr(inner, "get_client"):
                 _refuse_without_server(inner)
-                client = inner.get_client(write=True)
-                _refuse_without_server(client)
-                return getattr(client, "connection_pool", None)
+                return _pool(inner.get_client(write=True))
     except SettingError:
         raise
     except ValueError:
@@ -134,20 +132,75 @@ def _pool(server: Any) -> Any:
     return server
 
 
-def _settings_of_client(server: object) -> dict[str, Any]:
-    """The arguments of redis-py. Refuses all for which its default, localhost:6379, may not be what is meant."""
+def _url_of_client(server: object) -> str:
     pool = _pool(server)
+    if hasattr(pool, "nodes_manager"):
+        return _url_of_cluster(pool)
+    if hasattr(pool, "sentinel_manager"):
+        return _url_of_sentinels(pool)
+    if hasattr(pool, "master_for"):
+        raise SettingError('a Sentinel may watch several primaries: name one, as in sentinel.master_for("NAME")')
+    return _url(_settings_of_server(pool))
+
+
+def _settings_of_server(pool: Any) -> dict[str, Any]:
+    """The arguments of redis-py. Refuses all for which its default, localhost:6379, may not be what is meant."""
     if not (isinstance(getattr(pool, "connection_kwargs", None), Mapping) and hasattr(pool, "connection_class")):
         kinds = "a URL, a client or a pool of redis-py or valkey-py, or a cache of Django that uses Redis"
-        raise SettingError(f"a server must be {kinds}, not {type(server).__name__}")
+        raise SettingError(f"a server must be {kinds}, not {type(pool).__name__}")
     _refuse_without_server(pool, pool.connection_class)
-    settings, names = dict(pool.connection_kwargs), _class_names(pool.connection_class)
-    if names[0] not in ("Connection", "SSLConnection") and not (settings.get("host") or settings.get("path")):
-        raise SettingError(f"a client with {names[0]} names no host: give the URL of its server in its place")
-    if not _checks_hostname_by_default(pool.connection_class):
+    settings, name = _settings(pool.connection_kwargs, pool.connection_class), _class_names(pool.connection_class)[0]
+    if name not in ("Connection", "SSLConnection") and not (settings.get("host") or settings.get("path")):
+        raise SettingError(f"a client with {name} names no host: give the URL of its server in its place")
+    return settings
+
+
+def _settings(arguments: Mapping[str, Any], connection: object) -> dict[str, Any]:
+    """Of connections of a class, which decides on TLS."""
+    settings = {**arguments, "ssl": any("SSL" in name for name in _class_names(connection))}
+    if not _checks_hostname_by_default(connection):
         # Then False is not the program's choice. Quorate checks the name, and says so if it is another one.
         settings.pop("ssl_check_hostname", None)
-    return {**settings, "ssl": any("SSL" in name for name in names)}
+    return settings
+
+
+def _url_of_sentinels(pool: Any) -> str:
+    """Of a pool of `master_for`. One of `slave_for` leads to the primary, too."""
+    manager, service = pool.sentinel_manager, pool.service_name
+    if getattr(manager, "_force_master_ip", None):
+        raise SettingError(f"a client with force_master_ip cannot be taken over: {_ANNOUNCED} (replica-announce-ip)")
+    sentinels = [_settings_of_server(_pool(client)) for client in list(manager.sentinels)]
+    if not sentinels:
+        raise SettingError("the client names no Sentinel: give the addresses of all of them")
+    settings, own = _settings(pool.connection_kwargs, pool.connection_class), sentinels[0]
+    if len({(_login(one), one["ssl"], *sorted(_options(one).items())) for one in sentinels}) > 1:
+        raise SettingError("the Sentinels of the client differ in their logins or in TLS: give all the same")
+    options = _options(settings)
+    for name, value in _options(own).items():
+        if options.setdefault(name, value) != value:
+            remedy = "give both the same. One file in ssl_ca_certs may have several authorities"
+            raise SettingError(f"the client has another {name} for the Sentinels than for the servers: {remedy}")
+    options.update((f"sentinel_{name}", text) for name, text in zip(("username", "password"), _login(own)) if text)
+    if own["ssl"] != settings["ssl"]:
+        options["sentinel_tls"] = "true" if own["ssl"] else "false"
+    places = _places((one.get("host"), one.get("port")) for one in sentinels)
+    return _joined("+sentinel", settings, f"{places}/{_encoded(service)}/{_database(settings)}", options)
+
+
+def _url_of_cluster(client: Any) -> str:
+    """The nodes that the program gave are the witnesses. Those that the client discovers differ between processes."""
+    manager = client.nodes_manager
+    if getattr(manager, "address_remap", None):
+        raise SettingError(f"a client with address_remap cannot be taken over: {_ANNOUNCED} (cluster-announce-ip)")
+    nodes = getattr(client, "startup_nodes", None)
+    if not nodes:
+        remedy = 'give them as "redis+cluster://n1:6379,n2:6379,n3:6379", or use redis-py 7 or later'
+        raise SettingError(f"this client of Redis Cluster does not keep the nodes that it was given: {remedy}")
+    # The client has put a function of its own in the place of the program's.
+    arguments = {name: value for name, value in manager.connection_kwargs.items() if not name.endswith("_connect_func")}
+    arguments["redis_connect_func"] = getattr(client, "user_on_connect_func", None)
+    settings = _settings(arguments, arguments["connection_class"]) if "connection_class" in arguments else arguments
+    return _joined("+cluster", settings, _places((node.host, node.port) for node in nodes), _options(settings))
 
 
 def _checks_hostname_by_default(connection: object) -> bool:
@@ -159,31 +212,73 @@ def _checks_hostname_by_default(connection: object) -> bool:
 
 
 def _url(settings: dict[str, Any]) -> str:
-    user, password = settings.get("username"), settings.get("password")
-    provider: Any = settings.get("credential_provider")
-    if type(provider).__name__ == "UsernamePasswordCredentialProvider":
-        user, password, settings = provider.username, provider.password, {**settings, "credential_provider": None}
-    if settings.get("ssl") and not settings.get("ssl_cert_reqs", "required"):
-        # Also None turns the check off.
-        settings = {**settings, "ssl_cert_reqs": "none"}
-    options = [
-        f"{quote(name)}={_encoded(value)}"
-        for name, value in settings.items()
-        if (name.startswith("ssl_") or name in _LOGINS) and (value or (name, value) == ("ssl_check_hostname", False))
-    ]
-    credentials = f"{_encoded(user or '')}:{_encoded(password or '')}@" if user or password else ""
-    database = _encoded(settings.get("db") or 0)
+    """Of a single server."""
+    options, database = _options(settings), _database(settings)
     if path := settings.get("unix_socket_path") or settings.get("path"):
-        return f"unix://{credentials}{_encoded(os.path.abspath(path), '/')}?{'&'.join([f'db={database}', *options])}"
-    host, port = settings.get("host", "localhost"), settings.get("port", 6379)
+        query = _query({"db": database, **options})
+        return f"unix://{_credentials(settings)}{_encoded(os.path.abspath(path), '/')}{query}"
+    place = _place(settings.get("host", "localhost"), settings.get("port", 6379))
+    return _joined("", settings, f"{place}/{database}", options)
+
+
+def _joined(kind: str, settings: dict[str, Any], address: str, options: dict[str, str]) -> str:
+    return f"redis{'s' if settings.get('ssl') else ''}{kind}://{_credentials(settings)}{address}{_query(options)}"
+
+
+def _query(options: dict[str, str]) -> str:
+    return f"?{'&'.join(f'{name}={value}' for name, value in options.items())}" if options else ""
+
+
+def _database(settings: dict[str, Any]) -> str:
+    return _encoded(settings.get("db") or 0)
+
+
+def _fixed_provider(settings: dict[str, Any]) -> Any:
+    """The `credential_provider`, if it only holds a user and a password."""
+    provider = settings.get("credential_provider")
+    return provider if type(provider).__name__ == "UsernamePasswordCredentialProvider" else None
+
+
+def _login(settings: dict[str, Any]) -> tuple[str, str]:
+    """User and password, encoded."""
+    login = vars(provider) if (provider := _fixed_provider(settings)) else settings
+    return _encoded(login.get("username") or ""), _encoded(login.get("password") or "")
+
+
+def _credentials(settings: dict[str, Any]) -> str:
+    user, password = _login(settings)
+    return f"{user}:{password}@" if user or password else ""
+
+
+def _options(settings: dict[str, Any]) -> dict[str, str]:
+    """Those that decide whom a client trusts and how it logs in, encoded. As in redis-py, TLS needs `ssl`."""
+    is_tls = settings.get("ssl")
+    options = {name: value for name, value in settings.items() if name in _LOGINS or (is_tls and name[:4] == "ssl_")}
+    if _fixed_provider(settings):
+        del options["credential_provider"]
+    # Also None turns the check off. The default has several spellings, which must not count as differences.
+    asked = options.pop("ssl_cert_reqs", "required") or "none"
+    if _encoded(asked) not in ("required", "2"):
+        options["ssl_cert_reqs"] = asked
+    return {
+        quote(name): _encoded(value)
+        for name, value in options.items()
+        if value or (name, value) == ("ssl_check_hostname", False)
+    }
+
+
+def _places(addresses: Iterable[tuple[object, object]]) -> str:
+    """Sorted, because a client moves the node that has answered to the front."""
+    return ",".join(sorted({_place(host, port) for host, port in addresses}))
+
+
+def _place(host: object, port: object) -> str:
     if not (host and port):
         # As from an environment variable that is not set.
         raise SettingError(f"the {'port' if host else 'host'} of a server is empty: give it a value")
-    host = _encoded(host, ":")
+    name = _encoded(host, ":")
     # An IPv6 address needs brackets in a URL.
-    place = f"[{host}]:{_encoded(port)}" if ":" in host else f"{host}:{_encoded(port)}"
-    url = f"redis{'s' if settings.get('ssl') else ''}://{credentials}{place}/{database}"
-    return f"{url}?{'&'.join(options)}" if options else url
+    return f"[{name}]:{_encoded(port)}" if ":" in name else f"{name}:{_encoded(port)}"
 
 
 def _encoded(value: object, safe: str = "") -> str:
