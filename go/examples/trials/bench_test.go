@@ -25,26 +25,39 @@ var (
 func TestBench(t *testing.T) {
 	var mutex sync.Mutex
 	gaps := map[string][]time.Duration{}
-	t.Run("trials", func(t *testing.T) {
+	try := func(t *testing.T, fault fault, electBy string) {
+		t.Run(fault.name+" "+electBy, func(test *testing.T) {
+			t := newTrial(test)
+			leader, standby := t.pair(electBy, electBy)
+			// At any point between two renewals, and between two polls of the standby.
+			time.Sleep(time.Second + rand.N(4*time.Second))
+			fault.cause(t, leader, standby)
+			gap := t.gap(leader, standby)
+			if gap <= 0 && electBy == "quorate" {
+				t.Errorf("both have worked for %v", -gap)
+			}
+			mutex.Lock()
+			defer mutex.Unlock()
+			gaps[fault.name+electBy] = append(gaps[fault.name+electBy], gap)
+		})
+	}
+	t.Run("together", func(t *testing.T) {
 		for range *rounds {
 			eachCase(func(fault fault, electBy string) {
-				t.Run(fault.name+" "+electBy, func(test *testing.T) {
-					t := newTrial(test)
-					leader, standby := t.pair(electBy, electBy)
-					// At any point between two renewals, and between two polls of the standby.
-					time.Sleep(time.Second + rand.N(4*time.Second))
-					fault.cause(t, leader, standby)
-					gap := t.gap(leader, standby)
-					if gap <= 0 && electBy == "quorate" {
-						t.Errorf("both have worked for %v", -gap)
-					}
-					mutex.Lock()
-					defer mutex.Unlock()
-					gaps[fault.name+electBy] = append(gaps[fault.name+electBy], gap)
-				})
+				if fault.name != "SIGTERM" {
+					try(t, fault, electBy)
+				}
 			})
 		}
 	})
+	// Milliseconds count here, so no other process may be starting.
+	for range *rounds {
+		eachCase(func(fault fault, electBy string) {
+			if fault.name == "SIGTERM" {
+				t.Run("alone", func(t *testing.T) { try(t, fault, electBy) })
+			}
+		})
+	}
 	if !t.Failed() {
 		report(t, gaps)
 	}
@@ -72,7 +85,7 @@ func report(t *testing.T, gaps map[string][]time.Duration) {
 	eachCase(func(fault fault, electBy string) {
 		all := slices.Sorted(slices.Values(gaps[fault.name+electBy]))
 		overlaps, _ := slices.BinarySearch(all, 1)
-		write("note", fmt.Sprintf("controllers, %s, %s: both worked in %d of %d; nobody worked for %.0f ms (%d to %d)",
+		write("note", fmt.Sprintf("controllers, %s, %s: both worked in %d of %d; between the two leaders' work %.0f ms (%d to %d)",
 			electBy, fault.name, overlaps, len(all), median(all), all[0].Milliseconds(), all[len(all)-1].Milliseconds()))
 	})
 	write("verdict", map[string]any{
