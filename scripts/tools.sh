@@ -268,7 +268,7 @@ cluster() {
 }
 
 apiserver() {
-    etcd
+    have etcd || debian etcd-server
     have cc || debian gcc libc6-dev
     scripts/cluster/build.sh
 }
