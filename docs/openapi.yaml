@@ -422,9 +422,9 @@ components:
       properties:
         error: { type: string, description: A sentence for people. }
         code:
-          description: A campaign can get only the last two.
+          description: A campaign can get only the last three.
           type: string
-          enum: [locked, voters-missing, voters-started, undecided, other-voters, other-format]
+          enum: [locked, voters-missing, voters-started, undecided, other-voters, other-format, other-trust-servers]
         holder: { $ref: "#/components/schemas/Leader" }
         holders: { type: array, items: { $ref: "#/components/schemas/Leader" }, description: "With a `limit`: one for each slot." }
         retryInMs: { $ref: "#/components/schemas/Milliseconds", description: From when another try can succeed. }

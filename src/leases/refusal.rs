@@ -54,6 +54,7 @@ impl From<NotAcquired> for Refusal {
             Error::Undecided { .. } => (LeaseFailure::Undecided, None),
             Error::OtherVoters { .. } => (LeaseFailure::OtherVoters, None),
             Error::OtherFormat { .. } => (LeaseFailure::OtherFormat, None),
+            Error::OtherTrustServers { .. } => (LeaseFailure::OtherTrustServers, None),
             error @ Error::Setting { .. } => return Self::bad_request(error.to_string()),
             error => return Self::internal(error),
         };

@@ -71,6 +71,15 @@ fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
 }
 
 #[test]
+fn an_agent_that_does_not_fit_the_data_of_the_voters_says_so_instead_of_waiting() {
+    let voters = Voters::experienced(3, TTL);
+    let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--trust-servers", "data"));
+    for wanted in [lock(), campaign()] {
+        assert_eq!(a.try_take(&wanted).refusal(), (409, "other-trust-servers"));
+    }
+}
+
+#[test]
 fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
     let directory = TempDir::new().unwrap();
     let file = directory.path().join("token");

@@ -39,6 +39,8 @@ words! {
         OtherVoters = "other_voters",
         /// The voters have the data of another version.
         OtherFormat = "other_format",
+        /// The voters have the data of another `trustServers`.
+        OtherTrustServers = "other_trust_servers",
         /// The limit of leases.
         TooManyLeases = "too_many_leases",
         /// The limit of waiting requests.
