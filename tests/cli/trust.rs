@@ -127,6 +127,11 @@ fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_serve
 #[test]
 fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
     let (mut voters, urls) = without_info();
+    let (code, said) = ask(&urls, "all", &["status"]);
+    assert!(
+        code == Some(0) && said.contains("nobody holds this name") && !said.contains("too few"),
+        "{said}"
+    );
     let mut before = 0;
     for round in 0..3 {
         let leader = candidate("leader", &urls, "all", LONG_TTL);

@@ -75,7 +75,6 @@ static QUEUE: LazyLock<Script> = script!("queue.lua");
 pub(super) struct Login<'a> {
     pub(super) username: Option<&'a str>,
     pub(super) password: Option<&'a Secret>,
-    /// Decides which scripts are loaded.
     pub(super) trust: TrustServers,
 }
 
@@ -86,7 +85,6 @@ pub(super) struct VoterConnection {
     /// Whether the server supports `#!lua` headers.
     has_flags: bool,
     pub(super) trust: TrustServers,
-    /// As `HELLO` has said.
     is_replica: bool,
     version: String,
     /// Also set by the connection's own task, as soon as the server closes the connection.

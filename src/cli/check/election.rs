@@ -228,7 +228,12 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
         findings.note(
             Topic::Quorum,
             "there is one voter",
-            "nobody leads while it is down, and for about one ttl after each of its restarts",
+            match report.trust_servers {
+                quorate_proto::TrustServers::None => {
+                    "nobody leads while it is down, and for about one ttl after each of its restarts"
+                }
+                _ => "nobody leads while it is down",
+            },
             "use three or more if that is too much",
         );
     } else if answering == quorum {

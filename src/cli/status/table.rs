@@ -3,6 +3,8 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use quorate_proto::TrustServers;
+
 use super::report::{CandidateReport, Condition, LeaderReport, MemoryReport, Report, State, VoterReport};
 use crate::cli::style::{Mark, Paint};
 
@@ -85,7 +87,9 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
         }
         State::Released => format!("none: term {last_term} was released by {}", last()),
         State::Expired => format!("none: the lease of {}, term {last_term}, has expired", last()),
-        State::Vacant if report.margin.may_fail.is_some() => "none: nobody holds this name".to_owned(),
+        State::Vacant if report.margin.may_fail.is_some() || report.trust_servers == TrustServers::All => {
+            "none: nobody holds this name".to_owned()
+        }
         State::Vacant => {
             "none: too few voters can vote yet in an election. A running candidate lets them in within one or two ttls, or logs \
              why not. A lock may not have to wait"
@@ -127,6 +131,9 @@ pub(super) fn voters(report: &Report) -> String {
     let margin = match report.margin.may_fail {
         Some(0) => "no more may fail".to_owned(),
         Some(count) => format!("{count} more may fail"),
+        None if report.trust_servers == TrustServers::All && report.voters_answering >= *quorum => {
+            "new ones vote at the first request".to_owned()
+        }
         None => "too few to elect".to_owned(),
     };
     format!("{members} of {voters} can vote, quorum {quorum}: {margin}")
