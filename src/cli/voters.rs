@@ -42,10 +42,10 @@ pub(super) struct Response<T> {
 /// Each voter with the election's scope there, in the order of the configuration. Connects to none of them.
 pub(super) fn scoped(config: &Config) -> Vec<ScopedVoter> {
     let voters = config.voters.iter().cloned().map(Voter::new);
-    voters.map(|voter| scope(config, &config.election, voter)).collect()
+    voters.map(|voter| scope(config, &config.election, &voter)).collect()
 }
 
-fn scope(config: &Config, election: &str, voter: Voter) -> ScopedVoter {
+fn scope(config: &Config, election: &str, voter: &Voter) -> ScopedVoter {
     let names = config.voters.iter().map(|voter| voter.name.as_str());
     let scope = Scope::new(&config.key_prefix, election, names, voter.name());
     ScopedVoter { voter: voter.for_prefix(&config.key_prefix), scope }
@@ -74,7 +74,7 @@ impl VoterClients {
 
     /// The same voters, connections included, for another election.
     pub(super) fn of(&self, config: &Config, election: &str) -> Self {
-        let all = self.all.iter().map(|one| scope(config, election, one.voter.clone()));
+        let all = self.all.iter().map(|one| scope(config, election, &one.voter));
         Self { all: all.collect(), timeout: self.timeout, ttl: self.ttl, is_fresh: Cell::new(false) }
     }
 
@@ -139,8 +139,7 @@ impl VoterClients {
     /// A voter that is silent about a whole batch counts as silent about the rest. Otherwise a stopped server would cost
     /// a timeout for each batch.
     async fn poll_each(&self, config: &Config, voter: &Voter, elections: &[&str]) -> Vec<PollResult> {
-        let poll =
-            async |election: &&str| self.poll_one(&scope(config, election, voter.clone()), false).await;
+        let poll = async |election: &&str| self.poll_one(&scope(config, election, voter), false).await;
         let mut results = Vec::with_capacity(elections.len());
         for batch in elections.chunks(AT_ONCE) {
             let batch = join_all(batch.iter().map(poll)).await;

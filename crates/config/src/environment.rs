@@ -112,8 +112,8 @@ fn entries(list: &str) -> Vec<String> {
     let (mut entries, mut goes_on) = (Vec::<String>::new(), false);
     for piece in list.split(',') {
         match entries.last_mut() {
-            Some(last) if goes_on && !piece.trim().is_empty() && !piece.contains("://") => {
-                last.extend([",", piece.trim_start()]);
+            Some(entry) if goes_on && !piece.trim().is_empty() && !piece.contains("://") => {
+                entry.extend([",", piece.trim_start()]);
                 goes_on = !piece.contains(['/', '?']);
             }
             _ => {

@@ -35,7 +35,8 @@ pub fn masked_url(text: &str) -> String {
         masked.push_str(MASK);
         masked.push('@');
     }
-    match rest.split_once('?') {
+    // An `&` in place of the `?` is a common slip.
+    match rest.split_once(['?', '&']) {
         // A database alone is a number, and worth showing.
         Some((_, query)) if query.strip_prefix("db=").is_some_and(is_digits) => masked.push_str(rest),
         Some((path, _)) => masked.extend([path, "?", MASK]),
@@ -74,6 +75,7 @@ mod tests {
             "redis://hunter2:x",
             "a@b://:hunter2@host",
             "redis://host?password=hunter2",
+            "redis+sentinel://a:1,b:2/main&sentinel_password=hunter2",
             "redis://host?password=hun@ter2",
             "unix:///run/r.sock?db=1&pass=hunter2",
         ] {

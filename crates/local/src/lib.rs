@@ -187,7 +187,7 @@ impl LocalServer {
     pub fn restart(&mut self, memory: RestartData) -> Result<(), LocalError> {
         match memory {
             RestartData::Saved if self.process.is_some() && !self.options.is_sentinel => {
-                drop(self.command(&["SAVE"])?)
+                drop(self.command(&["SAVE"])?);
             }
             RestartData::Saved => {}
             RestartData::Empty => self.forget(),

@@ -4,7 +4,14 @@
 //! request. Two majorities share a witness, and a witness only moves forward. So every lease at an old primary counts from
 //! before the first use of the new one.
 
+use std::time::Duration;
+
 use super::planted::{Bug, Mutation};
+use super::time::Moment;
+
+/// How long an epoch is remembered that no witness names any more. A Sentinel that has lost its state learns the epoch
+/// from the others within seconds; if they have all lost it, waiting longer helps nobody.
+const EPOCH_REMEMBERED: Duration = Duration::from_mins(1);
 
 /// A server as the primary.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,14 +36,16 @@ pub struct Testimony<Id> {
 pub struct Witnesses {
     count: usize,
     highest_epoch: u64,
+    /// When a witness has named it last.
+    named: Moment,
     planted: Mutation,
 }
 
 impl Witnesses {
     /// `count` is the number of those that are configured.
     #[must_use]
-    pub const fn new(count: usize, planted: Mutation) -> Self {
-        Self { count, highest_epoch: 0, planted }
+    pub fn new(count: usize, planted: Mutation) -> Self {
+        Self { count, highest_epoch: 0, named: Moment::default(), planted }
     }
 
     /// How many must name the same primary.
@@ -54,13 +63,19 @@ impl Witnesses {
     /// The primary, by the answers to one question so far. To be called after each answer, also after a verdict.
     ///
     /// A witness that has lost its state names an old primary, so an epoch below the highest does not count. If all
-    /// witnesses name it, they have all begun anew.
-    pub fn verdict<'a, Id: Eq>(&mut self, answers: &'a [Testimony<Id>]) -> Option<&'a Primary<Id>> {
+    /// witnesses name it, or none has named the highest for a while, they have begun anew.
+    pub fn verdict<'a, Id: Eq>(
+        &mut self,
+        now: Moment,
+        answers: &'a [Testimony<Id>],
+    ) -> Option<&'a Primary<Id>> {
         let newest = &answers.iter().max_by_key(|answer| answer.primary.epoch)?.primary;
-        if support(answers, newest) == self.count || self.planted.has(Bug::ForgetsWitnessEpoch) {
-            self.highest_epoch = newest.epoch;
+        let have_begun_anew = support(answers, newest) == self.count
+            || now.observer_elapsed(self.named) >= EPOCH_REMEMBERED
+            || self.planted.has(Bug::ForgetsWitnessEpoch);
+        if have_begun_anew || newest.epoch >= self.highest_epoch {
+            (self.highest_epoch, self.named) = (newest.epoch, now);
         }
-        self.highest_epoch = self.highest_epoch.max(newest.epoch);
         let named = answers.iter().map(|answer| &answer.primary);
         named
             .filter(|primary| primary.epoch == self.highest_epoch)

@@ -10,13 +10,16 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
+use quorate_host::clock;
 use quorate_proto::{Mutation, Primary, Witnesses};
 use tokio::sync::watch;
 
 pub use self::member::MemberAnswer;
+pub(super) use self::member::own_id;
 use super::error::{VoterError, VoterErrorKind};
+use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
 use super::{Kind, Voter, lock};
 
@@ -48,13 +51,14 @@ pub(super) struct Members {
     pub(super) key_prefix: Option<Arc<str>>,
     slot: u16,
     credentials: Credentials,
-    members: Vec<Voter>,
+    configured: Vec<Voter>,
     witnesses: Mutex<Witnesses>,
     /// The question that is not sent yet, and the longest timeout of those who wait for it.
     next: Mutex<Option<(watch::Receiver<Option<Verdict>>, Duration)>>,
     /// Held from the sending of a question to its verdict.
     turn: tokio::sync::Mutex<()>,
-    other_nodes: Mutex<Vec<Address>>,
+    /// What a cluster without witnesses has said last, for its other nodes.
+    last: Mutex<Option<Arc<MemberAnswer>>>,
 }
 
 impl Members {
@@ -67,12 +71,12 @@ impl Members {
             group,
             key_prefix,
             credentials,
-            members: Vec::new(),
+            configured: Vec::new(),
             next: Mutex::default(),
             turn: tokio::sync::Mutex::default(),
-            other_nodes: Mutex::default(),
+            last: Mutex::default(),
         };
-        new.members = new.group.members().map(|address| new.member(address)).collect();
+        new.configured = new.group.members().map(|address| new.member(address)).collect();
         new
     }
 
@@ -89,7 +93,7 @@ impl Members {
 
     /// Returns when the host names of all members are resolved.
     pub(super) async fn look_up(&self) {
-        join_all(self.members.iter().map(|member| member.root.route.look_up(member.address()))).await;
+        join_all(self.configured.iter().map(|member| member.root.route.look_up(member.address()))).await;
     }
 
     /// Where the primary is.
@@ -130,7 +134,7 @@ impl Members {
         let mut turn = tokio::time::timeout(LONGEST_QUEUEING, self.turn.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
         // Ends before the requests do, so that their error names the witnesses.
-        let mut asking = self.asking(&self.members, timeout * 4 / 5);
+        let mut asking = self.asking(&self.configured, timeout * 4 / 5);
         let mut answers = Vec::new();
         while let Some(answer) = asking.next().await {
             answers.push(answer);
@@ -146,10 +150,13 @@ impl Members {
 
     /// The newest that any node of a cluster without witnesses knows. If it is wrong, the named node says `MOVED`.
     async fn ask_any(&self, timeout: Duration) -> Verdict {
-        let others = lock(&self.other_nodes).clone().into_iter().map(|address| self.member(address));
-        let nodes: Vec<Voter> = self.members.iter().cloned().chain(others).collect();
-        let (mut asking, mut answers) = (self.asking(&nodes, timeout * 4 / 5), Vec::new());
-        while newest(&answers).is_none()
+        let last = lock(&self.last).clone();
+        let others = last.iter().flat_map(|last| &last.nodes).take(MOST_OTHER_NODES);
+        let others: Vec<Voter> = others.map(|address| self.member(address.clone())).collect();
+        let (limit, mut answers) = (timeout * 4 / 5, Vec::new());
+        let mut asking = self.asking(&self.configured, limit);
+        asking.extend(others.iter().map(|other| self.ask(other, limit)));
+        while self.newest_of_cluster(&answers, last.as_deref()).is_none()
             && let Some(answer) = asking.next().await
         {
             answers.push(answer);
@@ -159,25 +166,45 @@ impl Members {
             std::future::ready(())
         });
         let _ = tokio::time::timeout(GRACE.min(timeout / 5), rest).await;
-        let named = newest(&answers).ok_or_else(|| self.failure(&answers))?;
-        *lock(&self.other_nodes) = named.nodes.iter().take(MOST_OTHER_NODES).cloned().collect();
-        Ok(Arc::new(named.clone()))
+        let is_standalone = |(address, answer): &Answer| {
+            self.is_configured(address) && answer.as_ref().is_err_and(|error| *error == no_node())
+        };
+        if answers.iter().filter(|answer| is_standalone(answer)).count() >= self.configured.len() {
+            return Err(no_node());
+        }
+        let named =
+            self.newest_of_cluster(&answers, last.as_deref()).ok_or_else(|| self.failure(&answers))?;
+        Ok(Arc::clone(lock(&self.last).insert(Arc::new(named.clone()))))
+    }
+
+    /// A remembered address may now be of another cluster. So such a node counts only if it has another node in common
+    /// with a configured one, or, if none of those answers, with the last answer.
+    fn newest_of_cluster<'a>(
+        &self,
+        answers: &'a [Answer],
+        last: Option<&MemberAnswer>,
+    ) -> Option<&'a MemberAnswer> {
+        let ours = newest(answers.iter().filter(|(address, _)| self.is_configured(address))).or(last)?;
+        let is_ours = |id: &String| *id == ours.testimony.witness || ours.ids.contains(id);
+        newest(answers.iter().filter(|(address, answer)| {
+            self.is_configured(address) || answer.as_ref().is_ok_and(|answer| answer.ids.iter().any(is_ours))
+        }))
+    }
+
+    fn is_configured(&self, address: &Address) -> bool {
+        self.configured.iter().any(|member| member.address() == address)
     }
 
     fn asking<'a>(
         &'a self,
         members: &'a [Voter],
         timeout: Duration,
-    ) -> FuturesUnordered<impl Future<Output = Answer> + Send + 'a> {
+    ) -> FuturesUnordered<BoxFuture<'a, Answer>> {
         members.iter().map(|member| self.ask(member, timeout)).collect()
     }
 
     /// Boxed, because connecting asks members, and asking them connects.
-    fn ask<'a>(
-        &'a self,
-        member: &'a Voter,
-        timeout: Duration,
-    ) -> futures_util::future::BoxFuture<'a, Answer> {
+    fn ask<'a>(&'a self, member: &'a Voter, timeout: Duration) -> BoxFuture<'a, Answer> {
         Box::pin(async move {
             (member.address().clone(), member::ask(member, &self.group, self.slot, timeout).await)
         })
@@ -185,8 +212,12 @@ impl Members {
 
     fn named<'a>(&self, answers: &'a [Answer]) -> Option<&'a MemberAnswer> {
         let given = || answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
-        let testimonies: Vec<_> = given().map(|answer| answer.testimony.clone()).collect();
-        let primary = lock(&self.witnesses).verdict(&testimonies)?;
+        // A node that no other witness knows may be of another cluster, whose epochs say nothing.
+        let counts = |answer: &&MemberAnswer| {
+            self.key_prefix.is_none() || given().any(|other| other.ids.contains(&answer.testimony.witness))
+        };
+        let testimonies: Vec<_> = given().filter(counts).map(|answer| answer.testimony.clone()).collect();
+        let primary = lock(&self.witnesses).verdict(clock::now().at, &testimonies)?;
         given().find(|answer| answer.testimony.primary == *primary)
     }
 
@@ -221,7 +252,7 @@ impl Members {
 
     /// Waits for the answer of each member.
     pub(super) async fn survey(&self, timeout: Duration) -> GroupSurvey {
-        let answers = join_all(self.members.iter().map(|member| self.ask(member, timeout))).await;
+        let answers = join_all(self.configured.iter().map(|member| self.ask(member, timeout))).await;
         let named = if self.group.has_witnesses() { self.named(&answers) } else { newest(&answers) };
         let verdict = named.cloned().ok_or_else(|| self.failure(&answers));
         GroupSurvey { group: self.group.clone(), answers, verdict }
@@ -230,9 +261,9 @@ impl Members {
 
 type Answer = (Address, Result<MemberAnswer, VoterError>);
 
-fn newest(answers: &[Answer]) -> Option<&MemberAnswer> {
+fn newest<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Option<&'a MemberAnswer> {
     answers
-        .iter()
+        .into_iter()
         .filter_map(|(_, answer)| answer.as_ref().ok())
         .max_by_key(|answer| answer.testimony.primary.epoch)
 }

@@ -3,15 +3,16 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use quorate_proto::Primary;
 
 use super::ConnectedVoter;
 use super::error::{VoterError, VoterErrorKind};
-use super::group::Members;
+use super::group::{Members, own_id};
 use super::redis::VoterConnection;
-use super::settings::Group;
+use super::settings::Address;
 
 pub(super) enum Kind {
     Standalone,
@@ -40,7 +41,7 @@ impl Kind {
 }
 
 /// What the members of a group said of a connection's server before it was opened.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Naming {
     /// `None` for a standalone server.
     pub(super) primary: Option<Primary<String>>,
@@ -63,6 +64,12 @@ impl Naming {
     }
 }
 
+/// A node of a cluster was expected, and a standalone server answers.
+pub(super) fn no_node() -> VoterError {
+    VoterError::with(VoterErrorKind::Cluster, "it is no node of a cluster")
+        .with_remedy("write redis:// for this server alone")
+}
+
 impl ConnectedVoter {
     /// A connection that is ready for what this kind is asked. Members have `timeout` to answer.
     pub(super) async fn connect(
@@ -73,29 +80,46 @@ impl ConnectedVoter {
         let Some(members) = self.kind.members() else {
             return self.open(&self.settings.endpoint.address, Naming::default(), patience).await;
         };
-        let named = members.find(timeout).await?;
+        let named = members.find(timeout).await.inspect_err(|error| {
+            if *error == no_node() && !matches!(self.settings.endpoint.address, Address::Group(_)) {
+                self.is_cluster.store(false, Ordering::Relaxed);
+            }
+        })?;
         let primary = named.testimony.primary.clone();
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let naming = Naming { primary: Some(primary), epoch, key_prefix: members.key_prefix.clone() };
-        let opened = self.open(&named.address, naming, patience).await;
+        let opened = match (self.open(&named.address, naming.clone(), patience).await, &named.by_ip) {
+            (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
+                self.open(address, naming, patience).await
+            }
+            (opened, _) => opened,
+        };
         opened.map_err(|error| error.and(&format!("at the primary, {}", named.address.server())))
     }
 
     async fn open(
         self: &Arc<Self>,
-        address: &super::Address,
+        address: &Address,
         naming: Naming,
         patience: Duration,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let (mut connection, password) = self.log_in(address, patience).await?;
         let mode = connection.greet().await?;
         if mode != self.kind.mode() {
-            if matches!(self.kind, Kind::Standalone)
-                && let Some(group) = Group::of_node(address).filter(|_| mode == "cluster")
-            {
-                self.cluster.get_or_init(|| group);
+            if matches!(self.kind, Kind::Standalone) && mode == "cluster" {
+                self.is_cluster.store(true, Ordering::Relaxed);
             }
             return Err(self.other_mode(&mode));
+        }
+        if let Some(primary) = naming.primary.as_ref().filter(|_| mode == "cluster")
+            && own_id(&connection.cluster_nodes().await?) != Some(&primary.server)
+        {
+            let remedy = "let each node announce an address that leads to it from this host";
+            return Err(VoterError::with(
+                VoterErrorKind::Cluster,
+                "another node than the one that was named",
+            )
+            .with_remedy(remedy));
         }
         if matches!(self.kind, Kind::Standalone | Kind::Named(_)) {
             connection.get_ready(self.settings.endpoint.database, naming).await?;
@@ -118,7 +142,7 @@ impl ConnectedVoter {
                 "it is no Sentinel",
                 "name the Sentinels, whose usual port is 26379, or write redis:// for this server alone",
             ),
-            "standalone" => ("it is no node of a cluster", "write redis:// for this server alone"),
+            "standalone" => return no_node(),
             _ => ("HELLO names no known mode", "connect to Redis or Valkey itself"),
         };
         VoterError::with(VoterErrorKind::Cluster, what).with_remedy(remedy)

@@ -33,7 +33,8 @@ mod warnings;
 mod wire;
 
 use std::collections::HashMap;
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join;
@@ -116,9 +117,9 @@ pub struct Voter {
 struct ConnectedVoter {
     settings: VoterSettings,
     kind: Kind,
-    /// Set once the voter is known to be a cluster. Then this one connects no more.
-    cluster: OnceLock<Group>,
-    /// Those that do, by key prefix: each has its own slot. They share this one's listeners and tickets.
+    /// While the voter is known to be a cluster, this one does not connect.
+    is_cluster: Arc<AtomicBool>,
+    /// Those that do, by key prefix: each has its own slot. They share this one's flag, listeners and tickets.
     in_cluster: Mutex<HashMap<Arc<str>, Arc<Self>>>,
     route: Route,
     /// Locked for a few instructions at a time, never across an `await`.
@@ -132,7 +133,7 @@ struct ConnectedVoter {
     /// Why the configured password could not be read for the last connection.
     unreadable: Mutex<Option<VoterError>>,
     /// The last password that could be read.
-    password: Mutex<Option<Secret>>,
+    password: Arc<Mutex<Option<Secret>>>,
     known: Mutex<VoterCache>,
     log: Arc<SharedLog>,
 }
@@ -142,7 +143,7 @@ impl ConnectedVoter {
         Self {
             settings,
             kind,
-            cluster: OnceLock::new(),
+            is_cluster: Arc::default(),
             in_cluster: Mutex::default(),
             route: Route::default(),
             state: Mutex::default(),
@@ -150,7 +151,7 @@ impl ConnectedVoter {
             tickets: Arc::default(),
             failed_subscriptions: Mutex::default(),
             unreadable: Mutex::default(),
-            password: Mutex::default(),
+            password: Arc::default(),
             known: Mutex::default(),
             log: Arc::default(),
         }
@@ -176,7 +177,7 @@ impl Voter {
             return Self::of_kind(settings, Kind::Named(Arc::new(members)));
         }
         let voter = Self::of_kind(settings, Kind::Standalone);
-        voter.root.cluster.get_or_init(|| group);
+        voter.root.is_cluster.store(true, Ordering::Relaxed);
         voter
     }
 
@@ -193,22 +194,31 @@ impl Voter {
     /// What has the connection for this key prefix.
     fn shared(&self) -> Arc<ConnectedVoter> {
         let (root, prefix) = (&self.root, &self.key_prefix);
-        let Some(group) = root.cluster.get() else { return Arc::clone(root) };
+        if !self.is_cluster() {
+            return Arc::clone(root);
+        }
+        let mut in_cluster = lock(&root.in_cluster);
+        if let Some(known) = in_cluster.get(prefix) {
+            return Arc::clone(known);
+        }
+        // A cluster cannot be found through a Unix socket.
+        let Some(group) = Group::of_cluster(self.address()) else { return Arc::clone(root) };
         let new = || {
-            let members = Members::new(group.clone(), &root.settings.credentials, Some(Arc::clone(prefix)));
+            let members = Members::new(group, &root.settings.credentials, Some(Arc::clone(prefix)));
             Arc::new(ConnectedVoter {
+                is_cluster: Arc::clone(&root.is_cluster),
                 listeners: Arc::clone(&root.listeners),
                 tickets: Arc::clone(&root.tickets),
                 ..ConnectedVoter::new(root.settings.clone(), Kind::Named(Arc::new(members)))
             })
         };
-        Arc::clone(lock(&root.in_cluster).entry(Arc::clone(prefix)).or_insert_with(new))
+        Arc::clone(in_cluster.entry(Arc::clone(prefix)).or_insert_with(new))
     }
 
     /// Whether the voter is a cluster. For an ordinary URL that is known after the first request.
     #[must_use]
     pub fn is_cluster(&self) -> bool {
-        self.root.cluster.get().is_some()
+        self.root.is_cluster.load(Ordering::Relaxed)
     }
 
     /// What each Sentinel or node says; `None` for a standalone server, as far as is [known](Self::is_cluster).

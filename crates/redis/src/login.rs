@@ -1,7 +1,7 @@
 //! Opens a connection with the right password, and sends the password again when its file changes.
 
 use std::path::PathBuf;
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use super::error::{VoterError, VoterErrorKind};
@@ -60,7 +60,8 @@ impl ConnectedVoter {
     ) {
         if let (Some(PasswordSource::File(file)), Some(sent)) = (&self.settings.credentials.password, sent) {
             let user = self.settings.username().to_owned();
-            tokio::spawn(follow(Arc::downgrade(connection), user, file.clone(), sent, patience));
+            let last_read = Arc::clone(&self.password);
+            tokio::spawn(follow(Arc::downgrade(connection), user, file.clone(), last_read, sent, patience));
         }
     }
 }
@@ -70,6 +71,7 @@ async fn follow(
     connection: Weak<VoterConnection>,
     user: String,
     file: PathBuf,
+    last_read: Arc<Mutex<Option<Secret>>>,
     mut sent: Secret,
     patience: Duration,
 ) {
@@ -80,6 +82,7 @@ async fn follow(
         let Some(password) = secret_in(&file).await.ok().filter(|password| *password != sent) else {
             continue;
         };
+        *lock(&last_read) = Some(password.clone());
         let Some(connection) = connection.upgrade() else { return };
         match tokio::time::timeout(patience, connection.log_in_again(&user, &password)).await {
             Ok(Ok(())) => sent = password,

@@ -7,10 +7,10 @@
 mod admin;
 mod marker;
 mod members;
-mod trusting;
+mod scripts;
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future;
@@ -23,7 +23,8 @@ use redis::{
 };
 use tokio::task::AbortHandle;
 
-use self::trusting::{ScriptText, ScriptTexts};
+use self::scripts::{NOTES, OPERATIONS, QUEUE, ScriptText, ScriptTexts};
+pub(super) use self::scripts::{PROBE, REMOVE, SURVEY, Script};
 use super::batches::Batches;
 use super::error::{VoterError, VoterErrorKind};
 use super::kind::Naming;
@@ -37,39 +38,6 @@ pub(super) const QUESTIONS_IN_FLIGHT: usize = 256;
 
 /// The first major version that supports `#!lua` headers.
 const FIRST_WITH_FLAGS: u32 = 7;
-
-/// A script, for servers that know flags and for the others.
-pub(super) struct Script {
-    with_flags: ScriptTexts,
-    plain: ScriptTexts,
-}
-
-/// A script from these files. Without the flag, a server of version 7 with full memory would not run it; 6.2 has no
-/// flags.
-macro_rules! script {
-    ($($file:literal),+) => {
-        LazyLock::new(|| Script {
-            with_flags: ScriptTexts::new(concat!("#!lua flags=allow-oom\n", $(include_str!($file)),+)),
-            plain: ScriptTexts::new(concat!($(include_str!($file)),+)),
-        })
-    };
-}
-
-static OPERATIONS: LazyLock<Script> = script!(
-    "prelude.lua",
-    "rules.lua",
-    "marks.lua",
-    "clearing.lua",
-    "format_1.lua",
-    "operations.lua",
-    "fast_path.lua",
-    "dispatch.lua"
-);
-pub(super) static SURVEY: LazyLock<Script> = script!("admin.lua", "survey.lua");
-pub(super) static REMOVE: LazyLock<Script> = script!("admin.lua", "remove.lua");
-pub(super) static PROBE: LazyLock<Script> = script!("probe.lua");
-static NOTES: LazyLock<Script> = script!("notes.lua");
-static QUEUE: LazyLock<Script> = script!("queue.lua");
 
 /// The credentials.
 pub(super) struct Login<'a> {

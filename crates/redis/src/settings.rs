@@ -121,8 +121,11 @@ impl Group {
         Address::network(host, port, self.servers_use_tls.then_some(&self.tls))
     }
 
-    /// The cluster to which the server at this address belongs.
-    pub(super) fn of_node(address: &Address) -> Option<Self> {
+    /// The cluster that this address names, or to which its server belongs.
+    pub(super) fn of_cluster(address: &Address) -> Option<Self> {
+        if let Address::Group(group) = address {
+            return Some(Self::clone(group));
+        }
         let (Address::Tcp { host, port } | Address::Tls { host, port, .. }) = address else { return None };
         let tls = address.tls();
         Some(Self {

@@ -122,9 +122,14 @@ impl Cluster {
         self.configure("cluster-node-timeout", "600000");
     }
 
+    /// No node hears of another any more.
+    pub fn cut(&self) {
+        self.buses.iter().for_each(Forwarder::cut);
+    }
+
     /// Cuts the first node off from the others, and forces a failover. Clients reach all, and the first stays a primary.
     pub fn partition(&self) {
-        self.buses.iter().for_each(Forwarder::cut);
+        self.cut();
         self.nodes[3].command(&["CLUSTER", "FAILOVER", "TAKEOVER"]).unwrap();
         // The others hear of it on connections of their own.
         until("the others know of the takeover", || {

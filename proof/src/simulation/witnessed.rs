@@ -121,7 +121,7 @@ impl Simulation {
     /// The epoch that a majority names in answer to a question, and when the host knows that.
     fn verdict(&mut self, host: usize, sent_ns: u64) -> Option<(usize, u64)> {
         let delays = [(); WITNESSES].map(|()| [self.delay_ns(), self.delay_ns()]);
-        let pair = self.pair.as_mut()?;
+        let (now, pair) = (self.hosts[host].moment(self.now_ns), self.pair.as_mut()?);
         let process = &mut pair.processes[host];
         let reached =
             (0..WITNESSES).filter(|&witness| self.healed_ns.is_some() || process.cuts[witness] <= sent_ns);
@@ -132,7 +132,7 @@ impl Simulation {
             let [there_ns, back_ns] = delays[witness];
             let epoch = pair.learnt_ns.iter().rposition(|learnt| learnt[witness] <= sent_ns + there_ns)?;
             answers.push(Testimony { witness, primary: Primary { server: epoch, epoch: epoch as u64 } });
-            let named = process.witnesses.verdict(&answers).map(|primary| primary.server);
+            let named = process.witnesses.verdict(now, &answers).map(|primary| primary.server);
             verdict = verdict.or(named.map(|epoch| (epoch, sent_ns + there_ns + back_ns)));
         }
         verdict

@@ -33,7 +33,7 @@ on_every_server! {
             assert!((0..3).any(|node| has(node, &format!("{{{prefix}}}:memory"))));
         }
 
-        let note = Note { name: "n".to_owned(), text: "t".to_owned(), left: Duration::from_secs(600) };
+        let note = Note { name: "n".to_owned(), text: "t".to_owned(), left: Duration::from_mins(10) };
         let kinds = [scope().notes(NotesAbout::Prefix, "wishes"), scope().notes(NotesAbout::Election, "history")];
         assert_eq!(voter.notes(&kinds, &[note], None, PATIENT).await.unwrap()[0].len(), 1);
         let survey = witnessed.survey_all(&scope(), PATIENT).await.unwrap();
@@ -60,4 +60,44 @@ async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
     let response = voter.ask(&scope(), &request, WHO, PATIENT).await.response;
     let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
     assert_eq!(shown.server_use, Some(ServerUse::Used));
+}
+
+#[tokio::test]
+async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_standalone_server() {
+    let version = quorate_testkit::Version::Valkey81;
+    let (cluster, standalone) = (Cluster::new(version), version.start());
+    let address = quorate_testkit::forwarder::Forwarder::to(cluster.nodes[0].port());
+    let (voter, witnessed) = (Voter::new(settings(&address.url())), Voter::new(settings(&cluster.url())));
+    repeat_until("an answer", async || answered(&look(&voter, PATIENT).await)).await;
+
+    // It keeps its id, and has all slots under a higher epoch.
+    let (stray, slots): (_, Vec<_>) = (&cluster.nodes[2], (0..16384).map(|slot| slot.to_string()).collect());
+    let id = stray.command(&["CLUSTER", "MYID"]).unwrap();
+    cluster.cut();
+    for node in [0, 1, 3] {
+        cluster.nodes[node].command(&["CONFIG", "SET", "cluster-require-full-coverage", "no"]).unwrap();
+        cluster.nodes[node].command(&["CLUSTER", "FORGET", &id]).unwrap();
+    }
+    stray.command(&["CLUSTER", "BUMPEPOCH"]).unwrap();
+    stray.command(&["CLUSTER", "RESET", "SOFT"]).unwrap();
+    stray
+        .command(
+            &["CLUSTER", "ADDSLOTS"].into_iter().chain(slots.iter().map(String::as_str)).collect::<Vec<_>>(),
+        )
+        .unwrap();
+    repeat_until("it is up", async || stray.command(&["CLUSTER", "INFO"]).unwrap().contains("state:ok"))
+        .await;
+    cluster.nodes[0].command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
+    for voter in [&voter, &witnessed, &witnessed] {
+        repeat_until("an answer", async || answered(&look(voter, PATIENT).await)).await;
+    }
+    assert_eq!(stray.command(&["DBSIZE"]).unwrap(), "0");
+
+    address.redirect(standalone.port());
+    repeat_until("the standalone server is used", async || {
+        cluster.nodes[0].command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
+        look(&voter, PATIENT).await;
+        standalone.command(&["EXISTS", "quorate:memory"]).unwrap() == "1"
+    })
+    .await;
 }

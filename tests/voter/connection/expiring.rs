@@ -31,6 +31,13 @@ on_every_server! {
         write(&tokens[1]);
         repeat_until("AUTH", async || stats().contains("cmdstat_auth:calls=1,")).await;
         assert_eq!(server.command(&["ACL", "LOG"]).unwrap(), "");
+        // The password that was read last stands in for a file that cannot be read.
+        server.command(&["ACL", "SETUSER", "app", &format!("<{}", tokens[0])]).unwrap();
+        assert_eq!(connection(), first);
+        std::fs::remove_file(&file).unwrap();
+        server.command(&["CLIENT", "KILL", "USER", "app"]).unwrap();
+        repeat_until("a new connection", async || answered(&look(&voter, PATIENT).await)).await;
+        let first = connection();
         write("not yet known to the server");
         repeat_until("a refusal", async || server.command(&["ACL", "LOG"]).unwrap().contains("auth")).await;
         assert!(answered(&look(&voter, PATIENT).await));

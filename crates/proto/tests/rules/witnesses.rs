@@ -1,14 +1,20 @@
 //! Which server the witnesses of a voter name.
 
-use quorate_proto::{Bug, Primary, Testimony, Witnesses};
+use quorate_proto::{Bug, Moment, Primary, Testimony, Witnesses};
 
 use super::{only_with, planted};
 
 /// Each answer is a witness, a server and an epoch.
 fn named(witnesses: &mut Witnesses, answers: &[(char, char, u64)]) -> Option<char> {
+    named_after(0, witnesses, answers)
+}
+
+fn named_after(seconds: u64, witnesses: &mut Witnesses, answers: &[(char, char, u64)]) -> Option<char> {
     let testimony = |&(witness, server, epoch)| Testimony { witness, primary: Primary { server, epoch } };
     let answers: Vec<_> = answers.iter().map(testimony).collect();
-    witnesses.verdict(&answers).map(|primary| primary.server)
+    witnesses
+        .verdict(Moment::default().plus(std::time::Duration::from_secs(seconds)), &answers)
+        .map(|primary| primary.server)
 }
 
 #[test]
@@ -32,4 +38,15 @@ fn an_old_epoch_counts_again_only_if_all_witnesses_have_begun_anew() {
         assert_eq!(named(&mut witnesses, &[('1', 'a', 0), ('2', 'a', 0)]), Some('a'));
         too_early.is_some()
     });
+}
+
+#[test]
+fn an_epoch_that_nobody_has_named_for_a_minute_is_forgotten() {
+    let (mut witnesses, two) =
+        (Witnesses::new(3, quorate_proto::Mutation::none()), [('1', 'a', 0), ('2', 'a', 0)]);
+    for seconds in [0, 50] {
+        assert_eq!(named_after(seconds, &mut witnesses, &[('3', 'b', 1)]), None);
+    }
+    assert_eq!(named_after(109, &mut witnesses, &two), None);
+    assert_eq!(named_after(110, &mut witnesses, &two), Some('a'));
 }

@@ -6,8 +6,10 @@ const SLOTS: u16 = 16384;
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Node<'a> {
     pub(super) id: &'a str,
-    /// Its host name if it announces one. Empty if the node does not know its own address yet.
+    /// Its host name if it announces one; else its IP address.
     pub(super) host: &'a str,
+    /// Empty if the node does not know its own address yet.
+    pub(super) ip: &'a str,
     pub(super) port: u16,
     flags: &'a str,
     pub(super) epoch: u64,
@@ -25,6 +27,7 @@ impl<'a> Node<'a> {
         Some(Self {
             id,
             host,
+            ip,
             port: port.parse().ok()?,
             flags,
             epoch: epoch.parse().ok()?,

@@ -21,6 +21,15 @@ pub struct MemberAnswer {
     pub others: usize,
     /// The other nodes that are up.
     pub(super) nodes: Vec<Address>,
+    /// The ids of all other nodes.
+    pub(super) ids: Vec<String>,
+    /// Where the primary is if its host name does not resolve.
+    pub(crate) by_ip: Option<Address>,
+}
+
+/// The id of the node that has written this `CLUSTER NODES`.
+pub(crate) fn own_id(nodes: &str) -> Option<&str> {
+    nodes.lines().filter_map(Node::parse).find(|node| node.has_flag("myself")).map(|node| node.id)
 }
 
 /// Asks for the group's primary, or for the owner of `slot`.
@@ -62,6 +71,8 @@ async fn of_sentinel(
         address,
         others: said.others,
         nodes: Vec::new(),
+        ids: Vec::new(),
+        by_ip: None,
     })
 }
 
@@ -84,6 +95,8 @@ fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<Memb
         testimony: Testimony { witness: itself.id.to_owned(), primary },
         address,
         others: nodes.len() - 1,
+        ids: nodes.iter().filter(|node| *node != itself).map(|node| node.id.to_owned()).collect(),
+        by_ip: server(group, owner.ip, owner.port).ok().filter(|_| owner.ip != owner.host),
         nodes: others.filter_map(|node| server(group, node.host, node.port).ok()).collect(),
     })
 }

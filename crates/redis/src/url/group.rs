@@ -57,6 +57,12 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
     let path = url.path().trim_matches('/');
     let (primary_name, in_path) = if are_sentinels {
         let (name, number) = path.split_once('/').unwrap_or((path, ""));
+        if path.contains("password=") {
+            return complaint(
+                "has a password in the name of the primary",
+                "write a `?` before the first option",
+            );
+        }
         let Some(name) = decoded(name)?.filter(|name| !name.contains(char::is_control)) else {
             return complaint(
                 "does not say which primary the Sentinels watch",
@@ -174,6 +180,7 @@ mod tests {
             ("redis+sentinel://a,b,c", "which primary"),
             ("redis+sentinel://a,,c/main", "not HOST or HOST:PORT"),
             ("redis+sentinel://a,A:26379/main", "names a host twice"),
+            ("redis+sentinel://a/main&sentinel_password=p", "write a `?`"),
             ("redis+sentinel://a/main/x", "number from 0"),
             ("redis+sentinel://a/main?ssl_ca_certs=/ca.pem", "does not begin with rediss://"),
             ("redis+sentinel://a/main?sentinel_password=***", "in place of its password"),
