@@ -262,6 +262,7 @@ cluster() {
     have redis-server || missing+=(redis-server)
     have redis-cli || missing+=(redis-tools)
     have wget || missing+=(wget)
+    have curl || missing+=(curl)
     have cc || missing+=(gcc libc6-dev)
     [ ${#missing[@]} -eq 0 ] || debian "${missing[@]}"
     scripts/cluster/build.sh

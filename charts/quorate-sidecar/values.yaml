@@ -6,6 +6,8 @@ global: {}
 enabled: true
 ## @param fullnameOverride Replaces the name of objects, `<release>-<alias>`; needed if two charts of a release have the sidecar under one alias
 fullnameOverride: ""
+## @param mode `sidecar`: a candidate of `election`, which the worker asks. `agent`: the worker asks for leases of any name on a socket, and `election` is the name of the metrics
+mode: sidecar
 ## @param election The name of the election, printable text of up to 200 bytes; empty: `<namespace>-<release>`. Names are global over everything that shares the voters
 election: ""
 ## @param elections [array] Several elections instead, as names or ranges: `["shard-{0..63}", reports]`. The Pods share them evenly, and `election` is the name of their metrics. A change of the names needs no restart
@@ -39,13 +41,15 @@ health:
 
 ## @section Voters
 
-## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls}`
+## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
-## override the common ones.
+## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
 voters: []
 ## @param allowSingleVoter Allow one single voter, whose every restart loses the memory of the election
 allowSingleVoter: false
-## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, the election or the prefix
+## @param trustServers `none`, or a weaker promise (`docs/safety.md`): `data` for services that hide `INFO` from scripts, `all` for no waits
+trustServers: none
+## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, `trustServers`, the election or the prefix
 votersChanged: ""
 ## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD): an immutable ConfigMap then guards the voters
 renderedOnly: false
@@ -87,6 +91,8 @@ timing:
   stopGrace: ""
   ## @param timing.fenceMargin Kept free before the lease ends; a twentieth of the ttl
   fenceMargin: ""
+  ## @param timing.drainTimeout With `mode: agent`: how long a client may keep its lease after it was told to stop; empty: 30s
+  drainTimeout: ""
 ## @param readiness Which Pods are Ready: `candidate`, or `leader` for the leader alone, which needs the template `quorate-sidecar.rollout`. Readiness gates traffic, and stops no work
 readiness: candidate
 ## @param strategy For `quorate-sidecar.rollout`. Over `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`, or `{type: Recreate}`. With `readiness: leader`, `maxUnavailable` is and must be 100%
@@ -151,7 +157,7 @@ readinessProbe: {}
 securityContext: {}
 ## @param extraEnv More environment of the sidecar
 extraEnv: []
-## @param extraArgs More options of `quorate run`
+## @param extraArgs More options of `quorate run` or `quorate agent`
 extraArgs: []
 ## @param extraVolumeMounts More mounts of the sidecar, of volumes that your Pod has
 extraVolumeMounts: []

@@ -79,13 +79,15 @@ extraArgs: []
 
 ## @section Voters
 
-## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls}`; required unless `bundledVoters.enabled`
+## @param voters The independent Redis servers: 3, 5, 7 or 9 of `{name, url, auth, tls, sentinelAuth}`. A `redis+sentinel://` or `redis+cluster://` URL is one voter; required unless `bundledVoters.enabled`
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
-## override the common ones.
+## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
 voters: []
 ## @param allowSingleVoter Allow one single voter, whose every restart loses the memory of the election
 allowSingleVoter: false
-## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, the election or the prefix
+## @param trustServers `none`, or a weaker promise (`docs/safety.md`): `data` for services that hide `INFO` from scripts, `all` for no waits
+trustServers: none
+## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, `trustServers`, the election or the prefix
 votersChanged: ""
 ## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD, `helm template`): passwords must then come from an existing Secret, and an immutable ConfigMap guards the voters
 renderedOnly: false
@@ -379,6 +381,8 @@ service:
 networkPolicy:
   ## @param networkPolicy.enabled Let candidates reach DNS, the ports of the voters and, with a gate, the API server only; in mode `exec` only where extraEgress says what else the work reaches
   enabled: true
+  ## @param networkPolicy.announcedPorts [array] The ports of the servers that Sentinels or a Redis Cluster lead to, which their URL does not name: 6379
+  announcedPorts: [6379]
   ## @param networkPolicy.apiServerPorts [array] The ports of the API server: 443 and 6443, as its Service and it have them
   apiServerPorts: [443, 6443]
   ## @param networkPolicy.extraEgress More rules for what candidates and their work may reach

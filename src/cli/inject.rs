@@ -34,10 +34,13 @@ pub(super) struct InjectArguments {
     /// Use your own voters instead of a release. Repeat the flag for each
     #[arg(long, group = "source", value_name = "NAME=URL")]
     voter: Vec<String>,
-    /// Mount this Secret of yours. USE is auth (default; key password) or tls (key ca.crt); with --release also
-    /// auth-N or tls-N for voter N. May be repeated
+    /// Mount this Secret of yours. USE is auth (default) or sentinel, with the key password, or tls, with ca.crt;
+    /// with --release also auth-N, sentinel-N or tls-N for voter N. May be repeated
     #[arg(long, value_name = "[USE=]NAME", value_parser = secret)]
     secret: Vec<(String, String)>,
+    /// What is trusted of your own voters; a release has the value trustServers [default: none]
+    #[arg(long, conflicts_with_all = ["release", "remove"], value_name = "WHAT", value_parser = ["none", "data", "all"])]
+    trust_servers: Option<String>,
     /// Undo the injection
     #[arg(long, group = "source")]
     remove: bool,
@@ -47,9 +50,13 @@ pub(super) struct InjectArguments {
     /// Quorate's image
     #[arg(long, default_value = concat!("quorate:", env!("CARGO_PKG_VERSION")), value_parser = image)]
     image: String,
-    /// exec: run the container's command only while leading; sidecar: add a candidate that the work must ask
+    /// exec: run the container's command only while leading; sidecar: add a candidate that the work must ask; agent:
+    /// add an agent, which holds leases of any name for the containers
     #[arg(long, value_enum, default_value = "exec")]
     mode: ModeFlag,
+    /// The same as --mode agent. The containers find its socket by `QUORATE_SOCKET`
+    #[arg(long, conflicts_with_all = ["mode", "remove"])]
+    agent: bool,
     /// Which pods are Ready. Readiness gates traffic and stops no work. leader also sets a strategy with which
     /// rollouts end
     #[arg(long, value_enum, value_name = "WHO", default_value = "candidate")]
@@ -57,7 +64,8 @@ pub(super) struct InjectArguments {
     /// The name of the election [default: NAMESPACE/KIND/NAME of each workload]
     #[arg(long, value_name = "NAME")]
     election: Option<String>,
-    /// The container of the work, in pods that have several. May be repeated for several workloads
+    /// The container of the work, in pods that have several. May be repeated for several workloads. With an agent:
+    /// the containers and init containers that get its socket [default: all containers]
     #[arg(long, value_name = "NAME")]
     container: Vec<String>,
     /// The command of the image, for a container that names none: words as for a shell, or JSON lists
@@ -75,7 +83,7 @@ pub(super) struct InjectArguments {
     /// Do not turn a probe of the work into a health check
     #[arg(long, group = "health")]
     no_health: bool,
-    /// More options of `quorate exec`, or of `quorate run` for a sidecar: '--stop-signal INT --ttl 5s'
+    /// More options of `quorate exec`, of `quorate run` for a sidecar, or of `quorate agent`: '--stop-signal INT --ttl 5s'
     #[arg(long, value_name = "LINE", allow_hyphen_values = true, value_parser = words)]
     options: Vec<Words>,
 }
@@ -84,6 +92,7 @@ pub(super) struct InjectArguments {
 enum ModeFlag {
     Exec,
     Sidecar,
+    Agent,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -108,6 +117,9 @@ Examples:
   kustomize build . | quorate inject --only deployment/billing \\
     --voter a=redis://redis-a --voter b=redis://redis-b \\
     --voter c=redis://redis-c --secret redis-password
+
+  # an operator that asks an agent in its pod for leases
+  quorate inject --release leader --agent operator.yaml
 
   # as it was before
   kubectl get deployment billing -o yaml | quorate inject --remove \\
@@ -172,8 +184,10 @@ impl InjectArguments {
                 None => Voters::Own(self.voter.clone()),
             },
             secrets: BTreeMap::from_iter(self.secret.clone()),
+            trust_servers: self.trust_servers.clone(),
             image: self.image.clone(),
-            mode: match self.mode {
+            mode: match if self.agent { ModeFlag::Agent } else { self.mode } {
+                ModeFlag::Agent => Mode::Agent,
                 ModeFlag::Exec => Mode::Exec,
                 ModeFlag::Sidecar => Mode::Sidecar,
             },
@@ -204,6 +218,9 @@ impl InjectArguments {
         if let Some((option, flag)) = own.iter().find(|(option, _)| settings.has_option(option)) {
             return Err(format!("--options must not have {option}: give {flag} to inject itself"));
         }
+        if settings.mode == Mode::Agent {
+            self.refuse_for_agent(settings)?;
+        }
         let is_sidecar = settings.mode == Mode::Sidecar;
         let refusal = if is_sidecar && settings.has_option("--health-cmd") {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
@@ -211,9 +228,11 @@ impl InjectArguments {
             "a sidecar does not run the command of the work: leave --command out"
         } else if self.voter.iter().any(|voter| voter.contains('@') || has_password_in_query(voter)) {
             "--voter has a login in its URL, which all could read in the manifests: give --secret NAME, and \
-             --options '--username USER'"
+             --options '--username USER'; for Sentinels --secret sentinel=NAME"
         } else if self.release.is_none() && settings.secrets.keys().any(|purpose| purpose.contains('-')) {
-            "--secret for a single voter needs --release: with --voter there are auth and tls"
+            "--secret for a single voter needs --release: with --voter there are auth, sentinel and tls"
+        } else if self.release.is_some() && settings.secrets.contains_key("sentinel") {
+            "--secret sentinel needs --voter: with --release write sentinel-N, for voter N of its list"
         } else if settings.secrets.len() < self.secret.len() {
             "--secret names two Secrets for one use: write auth=NAME for the password, tls=NAME for the authorities"
         } else {
@@ -222,21 +241,44 @@ impl InjectArguments {
         Err(refusal.into())
     }
 
+    fn refuse_for_agent(&self, settings: &Settings) -> Result<(), String> {
+        let of_candidates = [
+            ("--election", self.election.is_some()),
+            ("--command", self.command.is_some()),
+            ("--readiness leader", settings.readiness == Readiness::Leader),
+            ("--health-http", self.health_http.is_some()),
+            ("--health-cmd", self.health_cmd.is_some()),
+        ];
+        if let Some((flag, _)) = of_candidates.iter().find(|(_, is_given)| *is_given) {
+            return Err(format!(
+                "{flag} does not go with an agent: the application names its leases, and keeps them while it is \
+                 healthy. Leave the flag out"
+            ));
+        }
+        match ["--socket", "--socket-mode"].iter().find(|option| settings.has_option(option)) {
+            Some(option) => Err(format!("--options must not have {option}: inject sets up the socket")),
+            None => Ok(()),
+        }
+    }
+
     /// Refuses here what every pod would refuse at its start. Files, and what the release sets, are known only there.
     fn try_candidate(&self, settings: &Settings) -> Result<(), String> {
         let (name, end): (_, &[&str]) = match settings.mode {
             Mode::Exec => ("exec", &["--", "work"]),
             Mode::Sidecar => ("run", &[]),
+            Mode::Agent => ("agent", &[]),
         };
         // The health check that the options adjust may come from a probe.
         let is_given =
             ["--health-http", "--health-tcp", "--health-cmd"].iter().any(|flag| settings.has_option(flag));
-        let check = (settings.converts_probes && !is_given).then_some("--health-http=http://localhost");
+        let check = (settings.converts_probes && !is_given && settings.mode != Mode::Agent)
+            .then_some("--health-http=http://localhost");
         let election = self.election.as_ref().map(|name| format!("--election={name}"));
         let options = settings.options.iter().chain(&election).map(String::as_str);
         let line = ["quorate", name].into_iter().chain(options).chain(check).chain(end.iter().copied());
         let mut flags = match Arguments::try_parse_from(line).map(|arguments| arguments.command) {
             Ok(Command::Exec(exec)) => exec.config.0,
+            Ok(Command::Agent(agent)) => agent.config.0,
             Ok(Command::Run(run)) => run.config.0,
             Ok(_) => return Ok(()),
             Err(mut error) => {
@@ -280,8 +322,8 @@ fn image(text: &str) -> Result<String, String> {
 fn secret(text: &str) -> Result<(String, String), String> {
     let (purpose, secret) = text.split_once('=').unwrap_or(("auth", text));
     let (kind, voter) = purpose.split_once('-').unwrap_or((purpose, "0"));
-    if !["auth", "tls"].contains(&kind) || voter.len() != 1 || voter.parse::<u8>().is_err() {
-        return Err("before = stands auth, tls, auth-N or tls-N".into());
+    if !["auth", "sentinel", "tls"].contains(&kind) || voter.len() != 1 || voter.parse::<u8>().is_err() {
+        return Err("before = stands auth, sentinel or tls, or one of them with -N".into());
     }
     Ok((purpose.to_owned(), name(secret)?))
 }
@@ -304,5 +346,5 @@ fn words(line: &str) -> Result<Words, String> {
 }
 
 fn has_password_in_query(url: &str) -> bool {
-    url.split(['?', '&']).skip(1).any(|option| option.starts_with("pass"))
+    url.split(['?', '&']).skip(1).any(|option| option.trim_start_matches("sentinel_").starts_with("pass"))
 }

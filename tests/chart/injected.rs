@@ -38,14 +38,14 @@ fn release(name: &str, values: &str) -> Vec<Value> {
 }
 
 /// The work, injected by the command that the release names.
-fn injected(release: &[Value], more: &[&str]) -> String {
+pub fn injected(release: &[Value], more: &[&str]) -> String {
     let line = object(release, "ConfigMap", "-injected")["data"]["command"].as_str().unwrap();
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, WORK).unwrap();
     said(Command::new(QUORATE).args(line.split(' ').skip(1)).args(more).arg(file.path()))
 }
 
-fn template(manifests: &str) -> Value {
+pub fn template(manifests: &str) -> Value {
     object(&objects(manifests), "Deployment", "billing")["spec"]["template"].clone()
 }
 
@@ -101,7 +101,7 @@ fn secrets_of_your_own_are_mounted_where_the_configuration_looks_for_them() {
 }
 
 #[test]
-fn both_modes_are_valid_restricted_and_scraped() {
+fn all_modes_are_valid_restricted_and_scraped() {
     let by_pod = release("leader", "bundledVoters.enabled=true,podMonitor.enabled=true");
     let by_service = release("leader", "bundledVoters.enabled=true,serviceMonitor.enabled=true");
     let monitor = &object(&by_pod, "PodMonitor", "-injected")["spec"];
@@ -113,8 +113,8 @@ fn both_modes_are_valid_restricted_and_scraped() {
         assert_eq!(service["metadata"]["labels"][key], *value);
     }
     assert_eq!(of_service["endpoints"][0]["port"], service["spec"]["ports"][0]["name"]);
-    for mode in ["--mode=exec", "--mode=sidecar"] {
-        let manifests = injected(&by_pod, &[mode, "--readiness=leader"]);
+    for (mode, ready) in [("--mode=exec", "leader"), ("--mode=sidecar", "leader"), ("--agent", "candidate")] {
+        let manifests = injected(&by_pod, &[mode, "--readiness", ready]);
         validate(&manifests, &[]).unwrap();
         let pod = &template(&manifests)["spec"];
         assert_restricted(mode, pod, &[]);

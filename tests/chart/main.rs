@@ -3,6 +3,7 @@
 #![cfg(feature = "cli")]
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
+mod agent;
 mod alerts;
 mod alerts_churn;
 mod asking;
@@ -32,4 +33,5 @@ mod tuning;
 mod upgrades;
 mod urls;
 mod voters;
+mod witnesses;
 mod wrapped;

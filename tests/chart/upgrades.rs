@@ -82,6 +82,15 @@ fn other_voters_are_refused_unless_everything_was_stopped() {
 }
 
 #[test]
+fn other_trust_is_refused_unless_everything_was_stopped() {
+    let data = ["--set", "quorate.trustServers=data"];
+    assert!(refused(&[], &data).unwrap().contains("trustServers is none and would become data"));
+    assert!(refused(&data, &[]).unwrap().contains("trustServers is data and would become none"));
+    assert_eq!(refused(&data, &data), None);
+    assert_eq!(refused(&data, &["--set", "quorate.votersChanged=iStoppedEverything"]), None);
+}
+
+#[test]
 fn another_name_is_refused_unless_everything_was_stopped() {
     for more in ["quorate.election=other", "quorate.keyPrefix=other"] {
         let told = refused(&[], &["--set", more]).unwrap();

@@ -6,7 +6,7 @@ use serde_json::json;
 
 use super::harness::{HELMS, chart, template};
 
-const URLS: [&str; 26] = [
+const URLS: [&str; 44] = [
     "redis://a",
     "redis://a:6379/",
     "redis://a:08/3",
@@ -33,6 +33,24 @@ const URLS: [&str; 26] = [
     "unix:///run/a.sock?db=2",
     "unix:///run/a.sock?x=2",
     "unix://run/a.sock",
+    "redis+sentinel://a/shop",
+    "rediss+sentinel://a:26379,b,[::1]:1/my-shop_1.a/2",
+    "redis+sentinel://a,b,c/shop?db=1&sentinel_tls=true",
+    "valkeys+sentinel://a,b,c/shop/1?sentinel_tls=false",
+    "redis+sentinel://a,b,c",
+    "redis+sentinel://a,b,c/shop/x",
+    "redis+sentinel://a,b:0,c/shop",
+    "redis+sentinel://a,,c/shop",
+    "redis+sentinel://a,b,a:26379/shop",
+    "redis+sentinel://a,b,c/my%20shop",
+    "redis+cluster://a",
+    "rediss+cluster://a:1,b:2,[::1]:3/0",
+    "redis+cluster://a,b",
+    "redis+cluster://a,b,c,d,e,f,g,h,i,j,k,l,m,n,o,p",
+    "redis+cluster://a,b,c:65536",
+    "redis+cluster://a,b,a",
+    "redis+cluster://a,b,c?sentinel_tls=true",
+    "redis://a?sentinel_tls=true",
 ];
 
 #[test]

@@ -37,6 +37,32 @@ fn manifests_go_to_standard_output_and_the_report_to_standard_error() {
     }
 }
 
+#[test]
+fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
+    let urls = ["redis+sentinel://s1:1,s2:2,s3:3/shop/2", "redis+cluster://n1:1,n2:2,n3:3", "redis://c:1"];
+    let voters = [0, 1, 2].map(|number| format!("--voter=v{number}={}", urls[number]));
+    let flags =
+        ["--agent", "--trust-servers=data", "--secret=sentinel=theirs", &voters[0], &voters[1], &voters[2]];
+    let output = inject(WORKLOAD.as_bytes(), &flags);
+    assert!(output.status.success(), "{}", told(&output));
+    let object: Value = serde_json::from_slice(&output.stdout).unwrap();
+
+    let folder = tempfile::tempdir().unwrap();
+    let here = folder.path().to_str().unwrap();
+    fs::write(folder.path().join("password"), "sesame").unwrap();
+    let env = object["spec"]["template"]["spec"]["initContainers"][0]["env"].as_array().unwrap().iter();
+    let env = env.filter_map(|variable| {
+        let value = variable["value"].as_str()?.replace("/etc/quorate-secrets/sentinel", here);
+        Some((variable["name"].as_str()?, value.replace("/run/quorate", here)))
+    });
+    let mut agent = Command::new(env!("CARGO_BIN_EXE_quorate"));
+    let output = agent.env_clear().envs(env).args(["agent", "--print-config"]).output().unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    for wanted in urls.into_iter().chain(["trustServers: data", "sentinelPasswordFile", "0666"]) {
+        assert!(printed.contains(wanted), "{wanted}: {printed}{}", told(&output));
+    }
+}
+
 /// Half a stream would be applied.
 #[test]
 fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
@@ -47,6 +73,11 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         (&["--voter=a=redis://a", "--voter=b=redis://b"], 2, "voters"),
         (&["--voter=a=redis://:hunter2@a"], 2, "--secret"),
         (&["--voter=a=redis://a?db=1&password=hunter2"], 2, "--secret"),
+        (&["--voter=a=redis+sentinel://a,b,c/shop?sentinel_password=hunter2"], 2, "--secret sentinel=NAME"),
+        (&["--release=leader", "--trust-servers=data"], 2, "--trust-servers"),
+        (&["--release=leader", "--agent", "--readiness=leader"], 2, "does not go with an agent"),
+        (&["--release=leader", "--agent", "--options=--socket /a"], 2, "inject sets up the socket"),
+        (&["--release=leader", "--agent", "--options=--on-exit exit"], 2, "`quorate agent` would refuse"),
         (&["--release=leader", "--options=--on-exit never"], 2, "--on-exit"),
         (&["--release=leader", "--options=--ttl 0s"], 2, "ttl"),
         (&["--release=leader", "--options=--listen=[::]:1"], 2, "--port"),

@@ -137,8 +137,8 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     assert_eq!(restored, original);
 }
 
-const OWN_VOTERS: &str = "--voter a=redis://voter-0.voters --voter b=redis://voter-1.voters \
-                          --voter c=redis://voter-2.voters --options '--preset fast'";
+pub const OWN_VOTERS: &str = "--voter a=redis://voter-0.voters --voter b=redis://voter-1.voters \
+                              --voter c=redis://voter-2.voters --options '--preset fast'";
 
 /// Its pods sleep, or end at once if they are of a Job.
 fn workload(kind: &str, name: &str) -> Value {

@@ -4,6 +4,7 @@
 //! cluster they report that they did nothing.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
+mod agent;
 mod documented;
 mod faults;
 mod gates;

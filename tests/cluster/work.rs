@@ -19,7 +19,7 @@ const FREEZER_V1: &str = "/sys/fs/cgroup/freezer";
 /// One line of the sink.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Act {
-    term: u64,
+    pub term: u64,
     pub pod: String,
     what: String,
 }

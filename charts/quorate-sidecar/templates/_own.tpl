@@ -27,7 +27,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
 {{- define "quorate-sidecar.statusFile" -}}
-{{- if .Values.statusFile }}/run/{{ include "quorate-sidecar.alias" . }}/status{{ end -}}
+{{- if and .Values.statusFile (not (include "quorate-sidecar.isAgent" .)) }}/run/{{ include "quorate-sidecar.alias" . }}/status{{ end -}}
+{{- end -}}
+
+{{- define "quorate-sidecar.socket" -}}
+{{- if include "quorate-sidecar.isAgent" . }}/run/{{ include "quorate-sidecar.alias" . }}/agent.sock{{ end -}}
 {{- end -}}
 
 {{- define "quorate-sidecar.voters" -}}
@@ -49,6 +53,18 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- define "quorate-sidecar.guards" -}}
 {{- if not .Values.voters -}}
 {{- fail (printf "quorate: no voters: name 3, 5, 7 or 9 independent Redis servers in %s.voters" .Chart.Name) -}}
+{{- end -}}
+{{- if include "quorate-sidecar.isAgent" . -}}
+{{- $health := default dict .Values.health -}}
+{{- $ofCandidates := dict "elections" .Values.elections "health.http" $health.http "health.command" $health.command
+    "readiness" (eq (toString .Values.readiness) "leader") "watchdog" (has (include "quorate-sidecar.watchdog" .) (list "exit" "kill")) -}}
+{{- range $key, $isSet := $ofCandidates -}}
+{{- if $isSet -}}
+{{- fail (printf "quorate: %s.%s does not go with mode=agent, in which the application asks for its leases and keeps them while it is healthy: remove it" $.Chart.Name $key) -}}
+{{- end -}}
+{{- end -}}
+{{- else if .Values.timing.drainTimeout -}}
+{{- fail (printf "quorate: %s.timing.drainTimeout needs mode=agent, because a sidecar does not wait for its worker: remove it" .Chart.Name) -}}
 {{- end -}}
 {{- include "quorate-sidecar.guardTiming" . -}}
 {{- include "quorate-sidecar.guardVoters" . -}}

@@ -87,7 +87,10 @@ else. */}}
 {{- define "quorate-sidecar.configuration" -}}
 {{- $secrets := "/etc/quorate-secrets" -}}
 {{- $common := include "quorate-sidecar.commonAuth" . | fromYaml -}}
-{{- if .Values.elections -}}
+{{- $isAgent := include "quorate-sidecar.isAgent" . -}}
+{{- if $isAgent -}}
+metrics: {setName: {{ include "quorate-sidecar.election" . | quote }}}
+{{- else if .Values.elections -}}
 electionFile: /etc/quorate/elections
 metrics: {setName: {{ include "quorate-sidecar.election" . | quote }}}
 {{- else -}}
@@ -107,8 +110,17 @@ voters:
 {{- range $index, $voter := include "quorate-sidecar.voters" . | fromYamlArray }}
   - name: {{ $voter.name | quote }}
     url: {{ $voter.localUrl | default $voter.url | quote }}
+{{- if or $voter.auth $voter.sentinelAuth }}
+    auth:
+{{- end }}
 {{- with $voter.auth }}
-    auth: {{- include "quorate-sidecar.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+      {{- include "quorate-sidecar.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+{{- end }}
+{{- with $voter.sentinelAuth }}
+{{- with .username }}
+      sentinelUsername: {{ . | quote }}
+{{- end }}
+      sentinelPasswordFile: {{ $secrets }}/sentinel-{{ $index }}/{{ default "password" .passwordKey }}
 {{- end }}
 {{- with $voter.tls }}
     tls: {{- include "quorate-sidecar.tlsKeys" (list . (printf "%s/tls-%d" $secrets $index)) | trim | nindent 6 }}
@@ -116,6 +128,9 @@ voters:
 {{- end }}
 {{- if .Values.allowSingleVoter }}
 allowSingleVoter: true
+{{- end }}
+{{- with include "quorate-sidecar.trust" . }}
+trustServers: {{ . }}
 {{- end }}
 {{- if $common.existingSecret }}
 auth: {{- include "quorate-sidecar.authKeys" (list $common (printf "%s/auth" $secrets)) | trim | nindent 2 }}
@@ -142,8 +157,20 @@ onEpochReset: {{ .Values.onEpochReset }}
 {{- with include "quorate-sidecar.gates" . }}
 {{ . }}
 {{- end }}
-http: {listen: "[::]:{{ .Values.service.port }}"}
+http: {listen: "[::]:{{ .Values.service.port }}"
+{{- /* Any user may open the socket: only the containers that mount its volume can reach it. */}}
+{{- if $isAgent }}, socket: {{ include "quorate-sidecar.socket" . }}, socketMode: "0666"{{ end }}}
 log: {{- .Values.log | toYaml | nindent 2 }}
+{{- end -}}
+
+{{/* Not empty if the container runs `quorate agent`, which only the library chart offers. */}}
+{{- define "quorate-sidecar.isAgent" -}}
+{{- if eq (toString .Values.mode) "agent" }}true{{ end -}}
+{{- end -}}
+
+{{/* What is trusted of the voters; empty for the default. */}}
+{{- define "quorate-sidecar.trust" -}}
+{{- with .Values.trustServers }}{{ if ne . "none" }}{{ . }}{{ end }}{{ end -}}
 {{- end -}}
 
 {{/* What ends work that has not stopped in time, by its present or its former name. */}}
@@ -194,25 +221,57 @@ progressDeadlineSeconds: {{ int64 . }}
 {{- $set | sortAlpha | join " " -}}
 {{- end -}}
 
-{{/* The host and port of a URL, or the path: what makes two voters the same server. */}}
-{{- define "quorate-sidecar.address" -}}
-{{- if hasPrefix "unix://" . -}}
-{{- trimPrefix "unix://" . | splitList "?" | first -}}
-{{- else -}}
-{{- $host := regexReplaceAll "^[a-z]+://" . "" | splitList "?" | first | splitList "@" | last | splitList "/" | first | lower -}}
-{{- $host = regexReplaceAll `^(localhost|\[::1\])(:|$)` $host "127.0.0.1${2}" -}}
+{{/* `sentinel`, `cluster`, or empty for a single server. */}}
+{{- define "quorate-sidecar.kindOfUrl" -}}
+{{- regexFind `^[a-z]+\+[a-z]+` . | splitList "+" | last -}}
+{{- end -}}
+
+{{/* Each host of a URL with its port, between blanks. Empty for a socket. */}}
+{{- define "quorate-sidecar.hosts" -}}
+{{- if not (hasPrefix "unix://" .) -}}
+{{- $port := eq (include "quorate-sidecar.kindOfUrl" .) "sentinel" | ternary 26379 6379 -}}
+{{- $hosts := list -}}
+{{- range regexReplaceAll "^[a-z+]+://" . "" | splitList "?" | first | splitList "/" | first | lower | splitList "," -}}
+{{- $host := regexReplaceAll `^(localhost|\[::1\])(:|$)` . "127.0.0.1${2}" -}}
 {{- $host = regexReplaceAll `\.(:|$)` $host "${1}" -}}
-{{- regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:6379" (trimSuffix ":" $host)) -}}
+{{- $host = regexReplaceAll `:0+([0-9]+)$` $host ":${1}" -}}
+{{- $hosts = append $hosts (regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:%d" (trimSuffix ":" $host) $port)) -}}
+{{- end -}}
+{{- join " " $hosts -}}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if candidates take this URL, and it has no login and no option but db (crates/redis/src/url.rs). */}}
+{{/* Two voters are the same server if they share one of these, which stand between blanks. Sentinels may watch several primaries. */}}
+{{- define "quorate-sidecar.addresses" -}}
+{{- if hasPrefix "unix://" . -}}
+{{- trimPrefix "unix://" . | splitList "?" | first -}}
+{{- else if eq (include "quorate-sidecar.kindOfUrl" .) "sentinel" -}}
+{{- $name := printf "/%s" (index (splitList "?" . | first | splitList "/") 3) -}}
+{{- include "quorate-sidecar.hosts" . | replace " " (print $name " ") }}{{ $name -}}
+{{- else -}}
+{{- include "quorate-sidecar.hosts" . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if candidates take this URL, and it has no login and no options but db and sentinel_tls (crates/redis/src/url.rs). */}}
 {{- define "quorate-sidecar.isUrl" -}}
-{{- $port := regexReplaceAll "^0+" (include "quorate-sidecar.address" . | splitList ":" | last) "" | int64 -}}
+{{- $host := `([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?` -}}
+{{- $hosts := printf `%s(,%s){0,14}` $host $host -}}
+{{- $tls := `sentinel_tls=(true|false)` -}}
+{{- $forms := list
+    (printf `://%s(/[0-9]*|/?\?db=[0-9]+)?` $host)
+    (printf `\+cluster://%s(/0?)?` $hosts)
+    (printf `\+sentinel://%s/([A-Za-z0-9._:-]|%%[0-9A-Fa-f]{2})+((/[0-9]*)?(\?%s)?|/?\?db=[0-9]+(&%s)?|/?\?%s&db=[0-9]+)` $hosts $tls $tls $tls) -}}
 {{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}
 true
-{{- else if and (regexMatch `^(redis|valkey)s?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?(/[0-9]*|/?\?db=[0-9]+)?$` .) (ge $port 1) (le $port 65535) -}}
-true
+{{- else if regexMatch (printf `^(redis|valkey)s?(%s)$` (join "|" $forms)) . -}}
+{{- $all := include "quorate-sidecar.hosts" . | splitList " " -}}
+{{- $isRight := eq (len $all) (len (uniq $all)) -}}
+{{- range $all -}}
+{{- $port := splitList ":" . | last | int64 -}}
+{{- $isRight = and $isRight (ge $port 1) (le $port 65535) -}}
+{{- end -}}
+{{- if $isRight }}true{{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -255,6 +314,7 @@ serverName: {{ . | quote }}
 {{- with .Values.tls.existingSecret }}{{ $_ := set $secrets "tls" . }}{{ end -}}
 {{- range $index, $voter := include "quorate-sidecar.voters" . | fromYamlArray -}}
 {{- with ($voter.auth | default dict).existingSecret }}{{ $_ := set $secrets (printf "auth-%d" $index) . }}{{ end -}}
+{{- with ($voter.sentinelAuth | default dict).existingSecret }}{{ $_ := set $secrets (printf "sentinel-%d" $index) . }}{{ end -}}
 {{- with ($voter.tls | default dict).existingSecret }}{{ $_ := set $secrets (printf "tls-%d" $index) . }}{{ end -}}
 {{- end -}}
 {{- $secrets | toYaml -}}
@@ -323,28 +383,32 @@ to its values. */}}
 {{- $names := dict -}}
 {{- $addresses := dict -}}
 {{- range $voter := $voters -}}
-{{- if regexMatch "^[a-z]+://[^/@]*@|[?&](user(name)?|pass(word)?)=" .url -}}
-{{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret" .name) -}}
+{{- if regexMatch "^[a-z+]+://[^/@]*@|[?&](sentinel_)?(user(name)?|pass(word)?)=" .url -}}
+{{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
 {{- end -}}
 {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
 {{- if not (include "quorate-sidecar.isUrl" .url) -}}
-{{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, or unix:///PATH. Leave out all options but db: certificates go into tls, and timeouts into timing" .name) -}}
+{{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
+{{- end -}}
+{{- if and .sentinelAuth (ne (include "quorate-sidecar.kindOfUrl" .url) "sentinel") -}}
+{{- fail (printf "quorate: voter %s has sentinelAuth and no Sentinels: begin its URL with redis+sentinel://, or remove sentinelAuth" .name) -}}
 {{- end -}}
 {{- if hasKey $names .name -}}
 {{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}
 {{- end -}}
-{{- $address := include "quorate-sidecar.address" .url -}}
+{{- range $address := include "quorate-sidecar.addresses" .url | splitList " " -}}
 {{- with get $addresses $address -}}
 {{- fail (printf "quorate: the voters %s and %s are the same server, %s, which would vote twice: name independent servers" . $voter.name $address) -}}
 {{- end -}}
+{{- $_ := set $addresses $address $voter.name -}}
+{{- end -}}
 {{- $_ := set $names .name true -}}
-{{- $_ := set $addresses $address .name -}}
 {{- end -}}
 {{- end -}}
 
 {{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
 {{- define "quorate-sidecar.guardUpgrade" -}}
-{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
 {{- range .Values.extraArgs -}}
 {{- $flag := splitList "=" . | first -}}
 {{- with get $compared $flag -}}
@@ -376,7 +440,14 @@ to its values. */}}
 {{- end -}}
 {{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
 {{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value" . $set) -}}
+{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" . $set) -}}
+{{- end -}}
+{{- end -}}
+{{- if get $installed "quorate.dev/voters" -}}
+{{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
+{{- $trust := include "quorate-sidecar.trust" $root | default "none" -}}
+{{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
 {{- end -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/election" -}}
@@ -398,7 +469,11 @@ to its values. */}}
 
 {{/* What candidates lead, which may change only while none runs. The names of a set may change: candidates give up those that are gone. */}}
 {{- define "quorate-sidecar.led" -}}
+{{- if include "quorate-sidecar.isAgent" . -}}
+{{- printf "%s/ (any name)" .Values.keyPrefix -}}
+{{- else -}}
 {{- printf "%s/%s%s" .Values.keyPrefix (include "quorate-sidecar.election" .) (empty .Values.elections | ternary "" " (several)") -}}
+{{- end -}}
 {{- end -}}
 
 {{/* What may change only while no candidate runs, as an object of its own; nothing unless `renderedOnly`. Without a cluster to ask,
@@ -419,6 +494,9 @@ immutable: true
 data:
   election: {{ include "quorate-sidecar.led" . | quote }}
   voters: {{ include "quorate-sidecar.voterSet" . | quote }}
+  {{- with include "quorate-sidecar.trust" . }}
+  trustServers: {{ . }}
+  {{- end }}
 {{- end -}}
 {{- end -}}
 
@@ -577,8 +655,9 @@ ${1})[$$window:5s])
 {{- $matched := $election | replace "\\" "\\\\" | replace "\"" "\\\"" -}}
 {{/* Empty if the number is not known. */}}
 {{- $replicas := include "quorate-sidecar.replicas" . -}}
+{{- $isAgent := include "quorate-sidecar.isAgent" . -}}
 {{- $groups := list (dict "name" (printf "quorate.%s" $election) "scope" (printf `election="%s"` $matched) "labels" dict
-      "variant" (empty .Values.elections | ternary "" "several") "replicas" $replicas) -}}
+      "variant" (or .Values.elections $isAgent | empty | ternary "" "several") "replicas" $replicas) -}}
 {{- $injected := dig "injected" "auto" $values | toString -}}
 {{- if or (eq $injected "true") (and (eq $injected "auto") (eq $replicas "0")) -}}
 {{- $scope := printf `namespace="%s",quorate_dev_release="%s",election!="%s"` .Release.Namespace .Release.Name $matched -}}
@@ -595,7 +674,9 @@ ${1})[$$window:5s])
     {{- $rule = mergeOverwrite (deepCopy $rule) (get $rule $group.variant | default dict | deepCopy) (pick $own "threshold" "window" "for") }}
     {{- if $own.for }}{{ $_ := unset $rule "forTtls" }}{{ end }}
     {{- $least := get (dict "pods" 1 "standbys" 2) (default "" $rule.needs) | int }}
-    {{- if dig "enabled" (or (not $group.replicas) (ge (int $group.replicas) $least)) $own }}
+    {{- /* It compares the leaders with the number of names, and the agents of a release may have different names. */}}
+    {{- $isMisled := and $isAgent (eq $rule.alert "SplitBrain") }}
+    {{- if dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
     {{- include "quorate-sidecar.rule" (list $values $rule $group) | trim | nindent 4 }}
     {{- end }}
     {{- end }}

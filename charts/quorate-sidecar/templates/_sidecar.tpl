@@ -14,6 +14,9 @@ metadata:
     quorate.dev/election: {{ include "quorate-sidecar.led" . | quote }}
     quorate.dev/voters: {{ include "quorate-sidecar.voterSet" . | quote }}
     quorate.dev/ttl-ms: {{ include "quorate-sidecar.ttl" . | quote }}
+    {{- with include "quorate-sidecar.trust" . }}
+    quorate.dev/trust-servers: {{ . }}
+    {{- end }}
 data:
   quorate.yaml: |
     {{- include "quorate-sidecar.configuration" . | nindent 4 }}
@@ -70,7 +73,7 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
   {{- end }}
   imagePullPolicy: {{ .Values.image.pullPolicy }}
   args:
-    - run
+    - {{ include "quorate-sidecar.isAgent" . | empty | ternary "run" "agent" }}
     {{- if or $health.http $health.command }}
     {{- range $key, $value := omit $health "image" }}
     {{- if $value }}
@@ -115,6 +118,9 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
     {{- with include "quorate-sidecar.statusFile" . }}
     - {name: {{ include "quorate-sidecar.alias" $ }}-status, mountPath: {{ dir . }}}
     {{- end }}
+    {{- with include "quorate-sidecar.socket" . }}
+    - {name: {{ include "quorate-sidecar.alias" $ }}-socket, mountPath: {{ dir . }}}
+    {{- end }}
     {{- range $directory, $_ := include "quorate-sidecar.secrets" . | fromYaml }}
     - {name: {{ include "quorate-sidecar.alias" $ }}-{{ $directory }}, mountPath: /etc/quorate-secrets/{{ $directory }}, readOnly: true}
     {{- end }}
@@ -134,7 +140,11 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
 - name: {{ include "quorate-sidecar.alias" . }}-program
   emptyDir: {sizeLimit: 64Mi}
 {{- end }}
-{{- if .Values.statusFile }}
+{{- if include "quorate-sidecar.socket" . }}
+- name: {{ include "quorate-sidecar.alias" . }}-socket
+  emptyDir: {medium: Memory, sizeLimit: 1Mi}
+{{- end }}
+{{- if include "quorate-sidecar.statusFile" . }}
 - name: {{ include "quorate-sidecar.alias" . }}-status
   emptyDir: {medium: Memory, sizeLimit: 1Mi}
 {{- end }}
@@ -146,15 +156,22 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
 
 {{/* Under the worker's `env`: where it asks, and what it may read instead. */}}
 {{- define "quorate-sidecar.workerEnv" -}}
+{{- with include "quorate-sidecar.socket" . -}}
+- {name: QUORATE_SOCKET, value: {{ . }}}
+{{- else -}}
 - {name: QUORATE_ADDRESS, value: "127.0.0.1:{{ .Values.service.port }}"}
+{{- end }}
 {{- with include "quorate-sidecar.statusFile" . }}
 - {name: QUORATE_STATUS_FILE, value: {{ . }}}
 {{- end }}
 {{- end -}}
 
-{{/* Under the worker's `volumeMounts`: the status file. Nothing where there is none. */}}
+{{/* Under the worker's `volumeMounts`: the status file or the socket, if there is one. A socket can be opened on a read-only mount. */}}
 {{- define "quorate-sidecar.workerMounts" -}}
-{{- if .Values.statusFile -}}
+{{- with include "quorate-sidecar.socket" . -}}
+- {name: {{ include "quorate-sidecar.alias" $ }}-socket, mountPath: {{ dir . }}, readOnly: true}
+{{- end -}}
+{{- if include "quorate-sidecar.statusFile" . -}}
 - {name: {{ include "quorate-sidecar.alias" . }}-status, mountPath: {{ include "quorate-sidecar.statusFile" . | dir }}, readOnly: true}
 {{- end -}}
 {{- end -}}

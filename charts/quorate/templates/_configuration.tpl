@@ -2,7 +2,10 @@
 {{- define "quorate.configuration" -}}
 {{- $secrets := "/etc/quorate-secrets" -}}
 {{- $common := include "quorate.commonAuth" . | fromYaml -}}
-{{- if .Values.elections -}}
+{{- $isAgent := include "quorate.isAgent" . -}}
+{{- if $isAgent -}}
+metrics: {setName: {{ include "quorate.election" . | quote }}}
+{{- else if .Values.elections -}}
 electionFile: /etc/quorate/elections
 metrics: {setName: {{ include "quorate.election" . | quote }}}
 {{- else -}}
@@ -22,8 +25,17 @@ voters:
 {{- range $index, $voter := include "quorate.voters" . | fromYamlArray }}
   - name: {{ $voter.name | quote }}
     url: {{ $voter.localUrl | default $voter.url | quote }}
+{{- if or $voter.auth $voter.sentinelAuth }}
+    auth:
+{{- end }}
 {{- with $voter.auth }}
-    auth: {{- include "quorate.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+      {{- include "quorate.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+{{- end }}
+{{- with $voter.sentinelAuth }}
+{{- with .username }}
+      sentinelUsername: {{ . | quote }}
+{{- end }}
+      sentinelPasswordFile: {{ $secrets }}/sentinel-{{ $index }}/{{ default "password" .passwordKey }}
 {{- end }}
 {{- with $voter.tls }}
     tls: {{- include "quorate.tlsKeys" (list . (printf "%s/tls-%d" $secrets $index)) | trim | nindent 6 }}
@@ -31,6 +43,9 @@ voters:
 {{- end }}
 {{- if .Values.allowSingleVoter }}
 allowSingleVoter: true
+{{- end }}
+{{- with include "quorate.trust" . }}
+trustServers: {{ . }}
 {{- end }}
 {{- if $common.existingSecret }}
 auth: {{- include "quorate.authKeys" (list $common (printf "%s/auth" $secrets)) | trim | nindent 2 }}
@@ -57,8 +72,20 @@ onEpochReset: {{ .Values.onEpochReset }}
 {{- with include "quorate.gates" . }}
 {{ . }}
 {{- end }}
-http: {listen: "[::]:{{ .Values.service.port }}"}
+http: {listen: "[::]:{{ .Values.service.port }}"
+{{- /* Any user may open the socket: only the containers that mount its volume can reach it. */}}
+{{- if $isAgent }}, socket: {{ include "quorate.socket" . }}, socketMode: "0666"{{ end }}}
 log: {{- .Values.log | toYaml | nindent 2 }}
+{{- end -}}
+
+{{/* Not empty if the container runs `quorate agent`, which only the library chart offers. */}}
+{{- define "quorate.isAgent" -}}
+{{- if eq (toString .Values.mode) "agent" }}true{{ end -}}
+{{- end -}}
+
+{{/* What is trusted of the voters; empty for the default. */}}
+{{- define "quorate.trust" -}}
+{{- with .Values.trustServers }}{{ if ne . "none" }}{{ . }}{{ end }}{{ end -}}
 {{- end -}}
 
 {{/* What ends work that has not stopped in time, by its present or its former name. */}}

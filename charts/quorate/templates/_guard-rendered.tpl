@@ -16,5 +16,8 @@ immutable: true
 data:
   election: {{ include "quorate.led" . | quote }}
   voters: {{ include "quorate.voterSet" . | quote }}
+  {{- with include "quorate.trust" . }}
+  trustServers: {{ . }}
+  {{- end }}
 {{- end -}}
 {{- end -}}

@@ -1,6 +1,6 @@
 {{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
 {{- define "quorate.guardUpgrade" -}}
-{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
 {{- range .Values.extraArgs -}}
 {{- $flag := splitList "=" . | first -}}
 {{- with get $compared $flag -}}
@@ -32,7 +32,14 @@
 {{- end -}}
 {{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
 {{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value" . $set) -}}
+{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" . $set) -}}
+{{- end -}}
+{{- end -}}
+{{- if get $installed "quorate.dev/voters" -}}
+{{- $before := get $installed "quorate.dev/trust-servers" | default "none" -}}
+{{- $trust := include "quorate.trust" $root | default "none" -}}
+{{- if and (ne $before $trust) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- fail (printf "quorate: trustServers is %s and would become %s, and candidates that differ from what the voters store take no part: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything" $before $trust) -}}
 {{- end -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/election" -}}
@@ -54,5 +61,9 @@
 
 {{/* What candidates lead, which may change only while none runs. The names of a set may change: candidates give up those that are gone. */}}
 {{- define "quorate.led" -}}
+{{- if include "quorate.isAgent" . -}}
+{{- printf "%s/ (any name)" .Values.keyPrefix -}}
+{{- else -}}
 {{- printf "%s/%s%s" .Values.keyPrefix (include "quorate.election" .) (empty .Values.elections | ternary "" " (several)") -}}
+{{- end -}}
 {{- end -}}

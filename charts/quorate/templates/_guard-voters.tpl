@@ -12,21 +12,25 @@
 {{- $names := dict -}}
 {{- $addresses := dict -}}
 {{- range $voter := $voters -}}
-{{- if regexMatch "^[a-z]+://[^/@]*@|[?&](user(name)?|pass(word)?)=" .url -}}
-{{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret" .name) -}}
+{{- if regexMatch "^[a-z+]+://[^/@]*@|[?&](sentinel_)?(user(name)?|pass(word)?)=" .url -}}
+{{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
 {{- end -}}
 {{/* A password with a slash in it may have come this far: the URL is not shown. */}}
 {{- if not (include "quorate.isUrl" .url) -}}
-{{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, or unix:///PATH. Leave out all options but db: certificates go into tls, and timeouts into timing" .name) -}}
+{{- fail (printf "quorate: the chart does not take the URL of voter %s: write redis://HOST:PORT, with a port from 1 to 65535, the same with rediss://, valkey:// or valkeys://, unix:///PATH, redis+sentinel://HOST:PORT,HOST:PORT,HOST:PORT/NAME or redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT. Name no host twice, and at most 15. Leave out all options but db and sentinel_tls: certificates go into tls, and timeouts into timing" .name) -}}
+{{- end -}}
+{{- if and .sentinelAuth (ne (include "quorate.kindOfUrl" .url) "sentinel") -}}
+{{- fail (printf "quorate: voter %s has sentinelAuth and no Sentinels: begin its URL with redis+sentinel://, or remove sentinelAuth" .name) -}}
 {{- end -}}
 {{- if hasKey $names .name -}}
 {{- fail (printf "quorate: two voters have the name %s: give each its own, and keep it for good" .name) -}}
 {{- end -}}
-{{- $address := include "quorate.address" .url -}}
+{{- range $address := include "quorate.addresses" .url | splitList " " -}}
 {{- with get $addresses $address -}}
 {{- fail (printf "quorate: the voters %s and %s are the same server, %s, which would vote twice: name independent servers" . $voter.name $address) -}}
 {{- end -}}
+{{- $_ := set $addresses $address $voter.name -}}
+{{- end -}}
 {{- $_ := set $names .name true -}}
-{{- $_ := set $addresses $address .name -}}
 {{- end -}}
 {{- end -}}

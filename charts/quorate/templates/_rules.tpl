@@ -121,8 +121,9 @@ ${1})[$$window:5s])
 {{- $matched := $election | replace "\\" "\\\\" | replace "\"" "\\\"" -}}
 {{/* Empty if the number is not known. */}}
 {{- $replicas := include "quorate.replicas" . -}}
+{{- $isAgent := include "quorate.isAgent" . -}}
 {{- $groups := list (dict "name" (printf "quorate.%s" $election) "scope" (printf `election="%s"` $matched) "labels" dict
-      "variant" (empty .Values.elections | ternary "" "several") "replicas" $replicas) -}}
+      "variant" (or .Values.elections $isAgent | empty | ternary "" "several") "replicas" $replicas) -}}
 {{- $injected := dig "injected" "auto" $values | toString -}}
 {{- if or (eq $injected "true") (and (eq $injected "auto") (eq $replicas "0")) -}}
 {{- $scope := printf `namespace="%s",quorate_dev_release="%s",election!="%s"` .Release.Namespace .Release.Name $matched -}}
@@ -139,7 +140,9 @@ ${1})[$$window:5s])
     {{- $rule = mergeOverwrite (deepCopy $rule) (get $rule $group.variant | default dict | deepCopy) (pick $own "threshold" "window" "for") }}
     {{- if $own.for }}{{ $_ := unset $rule "forTtls" }}{{ end }}
     {{- $least := get (dict "pods" 1 "standbys" 2) (default "" $rule.needs) | int }}
-    {{- if dig "enabled" (or (not $group.replicas) (ge (int $group.replicas) $least)) $own }}
+    {{- /* It compares the leaders with the number of names, and the agents of a release may have different names. */}}
+    {{- $isMisled := and $isAgent (eq $rule.alert "SplitBrain") }}
+    {{- if dig "enabled" (and (not $isMisled) (or (not $group.replicas) (ge (int $group.replicas) $least))) $own }}
     {{- include "quorate.rule" (list $values $rule $group) | trim | nindent 4 }}
     {{- end }}
     {{- end }}

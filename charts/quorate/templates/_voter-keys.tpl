@@ -9,25 +9,57 @@
 {{- $set | sortAlpha | join " " -}}
 {{- end -}}
 
-{{/* The host and port of a URL, or the path: what makes two voters the same server. */}}
-{{- define "quorate.address" -}}
-{{- if hasPrefix "unix://" . -}}
-{{- trimPrefix "unix://" . | splitList "?" | first -}}
-{{- else -}}
-{{- $host := regexReplaceAll "^[a-z]+://" . "" | splitList "?" | first | splitList "@" | last | splitList "/" | first | lower -}}
-{{- $host = regexReplaceAll `^(localhost|\[::1\])(:|$)` $host "127.0.0.1${2}" -}}
+{{/* `sentinel`, `cluster`, or empty for a single server. */}}
+{{- define "quorate.kindOfUrl" -}}
+{{- regexFind `^[a-z]+\+[a-z]+` . | splitList "+" | last -}}
+{{- end -}}
+
+{{/* Each host of a URL with its port, between blanks. Empty for a socket. */}}
+{{- define "quorate.hosts" -}}
+{{- if not (hasPrefix "unix://" .) -}}
+{{- $port := eq (include "quorate.kindOfUrl" .) "sentinel" | ternary 26379 6379 -}}
+{{- $hosts := list -}}
+{{- range regexReplaceAll "^[a-z+]+://" . "" | splitList "?" | first | splitList "/" | first | lower | splitList "," -}}
+{{- $host := regexReplaceAll `^(localhost|\[::1\])(:|$)` . "127.0.0.1${2}" -}}
 {{- $host = regexReplaceAll `\.(:|$)` $host "${1}" -}}
-{{- regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:6379" (trimSuffix ":" $host)) -}}
+{{- $host = regexReplaceAll `:0+([0-9]+)$` $host ":${1}" -}}
+{{- $hosts = append $hosts (regexMatch ":[0-9]+$" $host | ternary $host (printf "%s:%d" (trimSuffix ":" $host) $port)) -}}
+{{- end -}}
+{{- join " " $hosts -}}
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if candidates take this URL, and it has no login and no option but db (crates/redis/src/url.rs). */}}
+{{/* Two voters are the same server if they share one of these, which stand between blanks. Sentinels may watch several primaries. */}}
+{{- define "quorate.addresses" -}}
+{{- if hasPrefix "unix://" . -}}
+{{- trimPrefix "unix://" . | splitList "?" | first -}}
+{{- else if eq (include "quorate.kindOfUrl" .) "sentinel" -}}
+{{- $name := printf "/%s" (index (splitList "?" . | first | splitList "/") 3) -}}
+{{- include "quorate.hosts" . | replace " " (print $name " ") }}{{ $name -}}
+{{- else -}}
+{{- include "quorate.hosts" . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if candidates take this URL, and it has no login and no options but db and sentinel_tls (crates/redis/src/url.rs). */}}
 {{- define "quorate.isUrl" -}}
-{{- $port := regexReplaceAll "^0+" (include "quorate.address" . | splitList ":" | last) "" | int64 -}}
+{{- $host := `([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?` -}}
+{{- $hosts := printf `%s(,%s){0,14}` $host $host -}}
+{{- $tls := `sentinel_tls=(true|false)` -}}
+{{- $forms := list
+    (printf `://%s(/[0-9]*|/?\?db=[0-9]+)?` $host)
+    (printf `\+cluster://%s(/0?)?` $hosts)
+    (printf `\+sentinel://%s/([A-Za-z0-9._:-]|%%[0-9A-Fa-f]{2})+((/[0-9]*)?(\?%s)?|/?\?db=[0-9]+(&%s)?|/?\?%s&db=[0-9]+)` $hosts $tls $tls $tls) -}}
 {{- if regexMatch `^unix:///[^?#\s]+(\?db=[0-9]+)?$` . -}}
 true
-{{- else if and (regexMatch `^(redis|valkey)s?://([A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\])(:[0-9]*)?(/[0-9]*|/?\?db=[0-9]+)?$` .) (ge $port 1) (le $port 65535) -}}
-true
+{{- else if regexMatch (printf `^(redis|valkey)s?(%s)$` (join "|" $forms)) . -}}
+{{- $all := include "quorate.hosts" . | splitList " " -}}
+{{- $isRight := eq (len $all) (len (uniq $all)) -}}
+{{- range $all -}}
+{{- $port := splitList ":" . | last | int64 -}}
+{{- $isRight = and $isRight (ge $port 1) (le $port 65535) -}}
+{{- end -}}
+{{- if $isRight }}true{{ end -}}
 {{- end -}}
 {{- end -}}
 
@@ -70,6 +102,7 @@ serverName: {{ . | quote }}
 {{- with .Values.tls.existingSecret }}{{ $_ := set $secrets "tls" . }}{{ end -}}
 {{- range $index, $voter := include "quorate.voters" . | fromYamlArray -}}
 {{- with ($voter.auth | default dict).existingSecret }}{{ $_ := set $secrets (printf "auth-%d" $index) . }}{{ end -}}
+{{- with ($voter.sentinelAuth | default dict).existingSecret }}{{ $_ := set $secrets (printf "sentinel-%d" $index) . }}{{ end -}}
 {{- with ($voter.tls | default dict).existingSecret }}{{ $_ := set $secrets (printf "tls-%d" $index) . }}{{ end -}}
 {{- end -}}
 {{- $secrets | toYaml -}}

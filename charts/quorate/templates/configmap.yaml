@@ -10,6 +10,9 @@ metadata:
     quorate.dev/election: {{ include "quorate.led" . | quote }}
     quorate.dev/voters: {{ include "quorate.voterSet" . | quote }}
     quorate.dev/ttl-ms: {{ include "quorate.ttl" . | quote }}
+    {{- with include "quorate.trust" . }}
+    quorate.dev/trust-servers: {{ . }}
+    {{- end }}
 data:
   quorate.yaml: |
     {{- include "quorate.configuration" . | nindent 4 }}

@@ -1,8 +1,13 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $ports := dict }}
 {{- range include "quorate.voters" . | fromYamlArray }}
-{{- if not (hasPrefix "unix://" .url) }}
-{{- $_ := set $ports (include "quorate.address" .url | splitList ":" | last) true }}
+{{- range include "quorate.hosts" .url | splitList " " | compact }}
+{{- $_ := set $ports (splitList ":" . | last) true }}
+{{- end }}
+{{- if include "quorate.kindOfUrl" .url }}
+{{- range dig "announcedPorts" (list 6379) $.Values.networkPolicy }}
+{{- $_ := set $ports (int . | toString) true }}
+{{- end }}
 {{- end }}
 {{- end }}
 apiVersion: networking.k8s.io/v1

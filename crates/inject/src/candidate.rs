@@ -1,5 +1,6 @@
-//! Adds a candidate to the pods of a workload: around the command of the work, or as a sidecar.
+//! Adds a candidate to the pods of a workload: around the command of the work, as a sidecar, or as an agent.
 
+pub(crate) mod agent;
 mod parts;
 
 use serde_json::{Value, json};
@@ -34,32 +35,14 @@ pub(crate) fn add(
     }
     let work = choose_container(&pod, settings)?;
     let parts = Parts::new(workload, settings, &pod, work, choose_port(&pod, settings)?);
-    let mut record = Record {
-        container: fields::name(work).into(),
-        election: parts.election.clone(),
-        voters: voters(settings),
-        ..Record::default()
-    };
-    let election =
-        record.election.replace("$(POD_NAMESPACE)", workload.namespace.as_deref().unwrap_or("NAMESPACE"));
-    report.change(format!("election {election}, on {}", record.voters));
-
-    let container = workload.container(object, fields::name(work))?;
-    let (env, added) = match settings.mode {
-        Mode::Exec => (parts.env(), wrap(&parts, container, &mut record, report)?),
-        Mode::Sidecar => (vec![parts.address()], sidecar(&parts, report)),
-    };
-    let env = without_own(env, work)?;
-    record.env = names(&env);
-    fields::append(container, "env", env)?;
-
     let volumes = parts.volumes();
-    record.volumes = names(&volumes);
-    let spec = workload.in_template(object, &["spec"])?;
+    let mut record = Record { voters: voters(settings), volumes: names(&volumes), ..Record::default() };
+    match settings.mode {
+        Mode::Agent => agent::add(&parts, object, &mut record, report)?,
+        Mode::Exec | Mode::Sidecar => add_candidate(&parts, object, &mut record, report)?,
+    }
     refuse_taken_names(&pod, &record.volumes)?;
-    fields::append(spec, "volumes", volumes)?;
-    // Last: a sidecar must not lead while other init containers still keep the work from starting.
-    fields::append(spec, "initContainers", vec![added])?;
+    fields::append(workload.in_template(object, &["spec"])?, "volumes", volumes)?;
     if let Voters::Release { name, .. } = &settings.voters {
         let labels = workload.in_template(object, &["metadata", "labels"])?;
         labels.insert(RELEASE_LABEL.into(), name.as_str().into());
@@ -71,11 +54,39 @@ pub(crate) fn add(
     match settings.readiness {
         Readiness::Leader => rollout::allow_unready_pods(workload, object, &mut record, report)?,
         Readiness::Candidate if workload.is_job() || items(&work["ports"]).is_empty() => {}
+        Readiness::Candidate if settings.mode == Mode::Agent => {}
         Readiness::Candidate => report.warn(
             "standbys are Ready, too, so a Service sends them traffic. If only the leader serves, give --readiness leader",
         ),
     }
     Ok(record)
+}
+
+/// A candidate of the workload's own election.
+fn add_candidate(
+    parts: &Parts,
+    object: &mut Value,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<(), String> {
+    let Parts { workload, work, .. } = parts;
+    record.container = fields::name(work).into();
+    record.election.clone_from(&parts.election);
+    let election =
+        record.election.replace("$(POD_NAMESPACE)", workload.namespace.as_deref().unwrap_or("NAMESPACE"));
+    report.change(format!("election {election}, on {}", record.voters));
+
+    let container = workload.container(object, fields::name(work))?;
+    let (env, added) = if parts.settings.mode == Mode::Exec {
+        (parts.env(), wrap(parts, container, record, report)?)
+    } else {
+        (vec![parts.address()], sidecar(parts, report))
+    };
+    let env = without_own(env, work)?;
+    record.env = names(&env);
+    fields::append(container, "env", env)?;
+    // Last: a sidecar must not lead while other init containers still keep the work from starting.
+    fields::append(workload.in_template(object, &["spec"])?, "initContainers", vec![added])
 }
 
 fn warn_of_network(pod: &Value, settings: &Settings, report: &mut Report) {
@@ -207,6 +218,8 @@ fn choose_container<'a>(pod: &'a Value, settings: &Settings) -> Result<&'a Value
             Err("its pod template needs a list of containers, each with a name".into())
         }
         ([only], _) | (_, &[only]) => Ok(only),
+        // An agent serves several. It takes only its limit of CPU from this one.
+        ([first, ..], _) if settings.mode == Mode::Agent => Ok(first),
         _ => Err(format!(
             "its pods have several containers ({}): name the one that does the work with --container NAME",
             names(all).join(", ")
@@ -255,6 +268,7 @@ fn without_own(mut env: Vec<Value>, work: &Value) -> Result<Vec<Value>, String> 
         let flag = match own {
             "QUORATE_ELECTION" => Some("--election"),
             "QUORATE_VOTERS" => Some("--voter"),
+            "QUORATE_TRUST_SERVERS" => Some("--trust-servers"),
             "QUORATE_READINESS" => Some("--readiness"),
             "QUORATE_HTTP_LISTEN" | "QUORATE_ADDRESS" => Some("--port"),
             _ => None,

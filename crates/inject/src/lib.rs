@@ -88,7 +88,11 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
             }
         }
         rollout::warn_of_old_pods(workload, object, former.as_ref(), &record, report);
-        containers.push(record.container.clone());
+        if record.is_agent() {
+            containers.extend(record.clients.iter().cloned());
+        } else {
+            containers.push(record.container.clone());
+        }
         record.store(workload, object)
     })?;
     if let Some(name) = settings.containers.iter().find(|name| !containers.contains(name)) {
@@ -112,6 +116,10 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
 pub fn remove(manifests: &str, only: &[String]) -> Result<Output, Error> {
     change(manifests, only, |workload, object, report| {
         match Record::undo(workload, object)? {
+            Some(record) if record.is_agent() => {
+                report.change("removed the agent and its socket");
+                report.warn("the application gets no more leases");
+            }
             Some(record) => {
                 report.change(format!("removed the candidate; container {} is as before", record.container));
                 report.warn("all pods will work at once again");

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL};
+use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent};
 use crate::fields::{self, Object};
 use crate::workload::Workload;
 
@@ -15,8 +15,11 @@ pub(crate) const ANNOTATION: &str = "quorate.dev/injected";
 #[derive(Debug, Default, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Record {
-    /// The container of the work.
+    /// The container of the work. Empty for an agent, as is the election.
     pub(crate) container: String,
+    /// The containers that got the socket of an agent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) clients: Vec<String>,
     pub(crate) election: String,
     /// The release or the list: with the name it says whether two injections are of one election.
     pub(crate) voters: String,
@@ -45,17 +48,11 @@ impl Record {
             format!("the annotation {ANNOTATION} was changed, so the injection cannot be undone: start from the original manifest")
         })?;
 
-        let container = workload.container(object, &record.container)?;
-        if let Some(Value::Array(command)) = container.get_mut("command")
-            && command.first().is_some_and(|program| program == PROGRAM)
-            && let Some(end) = command.iter().position(|word| word == "--")
-        {
-            command.drain(..=end);
+        if record.is_agent() {
+            agent::remove_from_clients(workload.in_template(object, &["spec"])?);
+        } else {
+            record.restore_work(workload.container(object, &record.container)?);
         }
-        fields::remove_named(container, "env", &record.env);
-        fields::remove_named(container, "ports", &[NAME]);
-        fields::remove_named(container, "volumeMounts", &record.volumes);
-        restore(container, &record.former_container);
 
         let pod = workload.in_template(object, &["spec"])?;
         fields::remove_named(pod, "initContainers", &[NAME]);
@@ -68,6 +65,23 @@ impl Record {
         }
         restore(fields::mapping(object, &["spec"])?, &record.former_spec);
         Ok(Some(record))
+    }
+
+    pub(crate) fn is_agent(&self) -> bool {
+        !self.clients.is_empty()
+    }
+
+    fn restore_work(&self, container: &mut Object) {
+        if let Some(Value::Array(command)) = container.get_mut("command")
+            && command.first().is_some_and(|program| program == PROGRAM)
+            && let Some(end) = command.iter().position(|word| word == "--")
+        {
+            command.drain(..=end);
+        }
+        fields::remove_named(container, "env", &self.env);
+        fields::remove_named(container, "ports", &[NAME]);
+        fields::remove_named(container, "volumeMounts", &self.volumes);
+        restore(container, &self.former_container);
     }
 }
 

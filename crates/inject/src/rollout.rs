@@ -76,8 +76,11 @@ pub(crate) fn warn_of_old_pods(
     report: &mut Report,
 ) {
     let old = match former {
+        // The application decides what it does without a lease.
+        None if record.is_agent() => return,
         None => "pods that run already have no candidate",
         Some(former) if (&former.election, &former.voters) == (&record.election, &record.voters) => return,
+        Some(former) if former.is_agent() && record.is_agent() => "pods that run already have other voters",
         Some(_) => "pods that run already are in another election",
     };
     let (spec, named) = (&object["spec"], workload.for_kubectl());

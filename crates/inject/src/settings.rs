@@ -7,8 +7,10 @@ use std::collections::BTreeMap;
 pub struct Settings {
     /// Where the candidates find their voters.
     pub voters: Voters,
-    /// Names of Secrets, by their directory below `/etc/quorate-secrets`: `auth`, `tls`, `auth-0`, ….
+    /// Names of Secrets, by their directory below `/etc/quorate-secrets`: `auth`, `tls`, `sentinel`, `auth-0`, ….
     pub secrets: BTreeMap<String, String>,
+    /// The value of `trustServers`, if it is given.
+    pub trust_servers: Option<String>,
     /// Quorate's image.
     pub image: String,
     /// Where the candidate runs.
@@ -17,7 +19,7 @@ pub struct Settings {
     pub readiness: Readiness,
     /// Instead of `NAMESPACE/KIND/NAME`.
     pub election: Option<String>,
-    /// The container of the work, in pods that have several.
+    /// The container of the work, in pods that have several. For an agent: its clients, if not all containers.
     pub containers: Vec<String>,
     /// For a container that names no command.
     pub command: Vec<String>,
@@ -25,7 +27,7 @@ pub struct Settings {
     pub port: Option<u16>,
     /// Whether a probe of the work becomes a health check.
     pub converts_probes: bool,
-    /// More options of `quorate exec` or `quorate run`. They replace those that would be derived.
+    /// More options of `quorate exec`, `run` or `agent`. They replace those that would be derived.
     pub options: Vec<String>,
 }
 
@@ -50,6 +52,8 @@ pub enum Mode {
     Exec,
     /// In a container of its own.
     Sidecar,
+    /// In a container of its own, as an agent that holds leases for the other containers.
+    Agent,
 }
 
 /// Which pods are Ready.

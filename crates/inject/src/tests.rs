@@ -1,6 +1,7 @@
 //! What the tests of this crate share. `tests/cluster/injected.rs` tries the results on a cluster.
 #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
 
+mod agents;
 mod candidates;
 mod formats;
 mod workloads;
@@ -18,6 +19,7 @@ fn settings() -> Settings {
     Settings {
         voters: Voters::Release { name: "leader".into(), fullname: None },
         secrets: BTreeMap::new(),
+        trust_servers: None,
         image: "quorate:1".into(),
         mode: Mode::Exec,
         readiness: Readiness::Candidate,

@@ -4,7 +4,7 @@
 
 use serde_json::{Value, json};
 
-use super::NAME;
+use super::{NAME, agent};
 use crate::fields::{self, Object};
 use crate::workload::Workload;
 use crate::{Mode, Readiness, Settings, Voters};
@@ -56,15 +56,22 @@ impl<'a> Parts<'a> {
             field("POD_NAME", "metadata.name"),
             field("POD_NAMESPACE", "metadata.namespace"),
             field("POD_IP", "status.podIP"),
-            variable("QUORATE_ELECTION", &self.election),
-            variable("QUORATE_READINESS", if is_for_leader { "leader" } else { "candidate" }),
-            variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)),
         ];
-        if self.election.contains('{') {
-            // A range: the metrics of all sets would have one name.
+        let is_agent = self.settings.mode == Mode::Agent;
+        env.extend(if is_agent {
+            // Any user may open the socket: only the containers that mount its volume can reach it.
+            [variable(agent::VARIABLE, agent::SOCKET), variable("QUORATE_SOCKET_MODE", "0666")]
+        } else {
+            let readiness = if is_for_leader { "leader" } else { "candidate" };
+            [variable("QUORATE_ELECTION", &self.election), variable("QUORATE_READINESS", readiness)]
+        });
+        env.push(variable("QUORATE_HTTP_LISTEN", &format!("[::]:{}", self.port)));
+        if is_agent || self.election.contains('{') {
+            // The metrics of all agents and all ranges would have one name.
             env.push(variable("QUORATE_METRICS_SET_NAME", &own_election(self.workload)));
         }
-        if self.settings.mode == Mode::Exec {
+        env.extend(self.settings.trust_servers.iter().map(|trust| variable("QUORATE_TRUST_SERVERS", trust)));
+        if self.settings.mode != Mode::Sidecar {
             // The work keeps nearly all the time to stop that it had.
             let grace = self.pod["terminationGracePeriodSeconds"].as_u64().unwrap_or(30);
             let grace = grace.saturating_sub(RELEASE_SECONDS).max(grace / 2);
@@ -77,6 +84,7 @@ impl<'a> Parts<'a> {
             env.push(variable("QUORATE_VOTERS", &voters.join(",")));
             let files = [
                 ("auth", "QUORATE_AUTH_PASSWORD_FILE", "password"),
+                ("sentinel", "QUORATE_AUTH_SENTINEL_PASSWORD_FILE", "password"),
                 ("tls", "QUORATE_TLS_CA_FILE", "ca.crt"),
             ];
             let files =
@@ -102,6 +110,10 @@ impl<'a> Parts<'a> {
         let mut all = Vec::new();
         if self.settings.mode == Mode::Exec {
             all.push((json!({"name": PROGRAM_VOLUME, "emptyDir": {}}), PROGRAM_DIRECTORY.to_owned()));
+        }
+        if self.settings.mode == Mode::Agent {
+            let volume = json!({"name": agent::VOLUME, "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}});
+            all.push((volume, agent::DIRECTORY.to_owned()));
         }
         let mut secret = |purpose: &str, source: Value| {
             all.push((
@@ -129,8 +141,10 @@ impl<'a> Parts<'a> {
     }
 
     pub(super) fn mounts(&self) -> Vec<Value> {
-        let mount =
-            |(volume, path)| json!({"name": fields::name(&volume), "mountPath": path, "readOnly": true});
+        let mount = |(volume, path)| {
+            let name = fields::name(&volume);
+            json!({"name": name, "mountPath": path, "readOnly": name != agent::VOLUME})
+        };
         self.mounted().into_iter().map(mount).collect()
     }
 
@@ -171,7 +185,8 @@ impl<'a> Parts<'a> {
     pub(super) fn sidecar(&self, options: Vec<Value>) -> Value {
         // A quota may demand a limit of every container. The candidate never comes near this one.
         let cpu = (!self.work["resources"]["limits"]["cpu"].is_null()).then_some("1");
-        let args = [vec!["run".into()], options].concat();
+        let command = if self.settings.mode == Mode::Agent { "agent" } else { "run" };
+        let args = [vec![command.into()], options].concat();
         let fields = [
             ("name", json!(NAME)),
             ("image", json!(self.settings.image)),

@@ -1,0 +1,87 @@
+//! Gives a pod an agent, which holds leases for the other containers. They reach it by a socket in a volume of the pod.
+//!
+//! The agent is a native sidecar, so Kubernetes stops it after its clients have ended.
+
+use serde_json::{Value, json};
+
+use super::parts::Parts;
+use super::{NAME, containers, names, options};
+use crate::Report;
+use crate::fields::{self, Object, items};
+use crate::record::Record;
+
+pub(super) const VARIABLE: &str = "QUORATE_SOCKET";
+pub(super) const VOLUME: &str = "quorate-socket";
+pub(super) const DIRECTORY: &str = "/run/quorate";
+pub(super) const SOCKET: &str = "/run/quorate/agent.sock";
+
+/// Adds the agent's container, and gives its socket to the clients.
+pub(super) fn add(
+    parts: &Parts,
+    object: &mut Value,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<(), String> {
+    let Parts { workload, settings, pod, .. } = parts;
+    record.clients = names(&containers(pod).cloned().collect::<Vec<_>>());
+    record.clients.retain(|name| settings.containers.contains(name));
+    if record.clients.is_empty() {
+        record.clients = names(items(&pod["containers"]));
+    }
+    let is_client = |container: &Value| record.clients.iter().any(|name| name == fields::name(container));
+    containers(pod).filter(|container| is_client(container)).try_for_each(refuse_taken)?;
+
+    let spec = workload.in_template(object, &["spec"])?;
+    for client in containers_mut(spec).filter(|container| is_client(container)) {
+        let Some(client) = client.as_object_mut() else { continue };
+        fields::append(client, "env", vec![json!({"name": VARIABLE, "value": SOCKET})])?;
+        // A socket can be opened on a read-only mount, but not replaced.
+        let mount = json!({"name": VOLUME, "mountPath": DIRECTORY, "readOnly": true});
+        fields::append(client, "volumeMounts", vec![mount])?;
+    }
+    // As late as its clients allow: an earlier sidecar may be the proxy that leads to the voters.
+    fields::append(spec, "initContainers", vec![parts.sidecar(options(Vec::new(), settings))])?;
+    if let Some(Value::Array(all)) = spec.get_mut("initContainers")
+        && let Some(first) = all.iter().position(is_client)
+    {
+        all[first..].rotate_right(1);
+    }
+
+    report.change(format!("the sidecar {NAME} is an agent on {}, with port {}", record.voters, parts.port));
+    report.change(format!("it holds leases for {}, by ${VARIABLE}", record.clients.join(", ")));
+    if pod["hostNetwork"] == true {
+        report.warn("with hostNetwork, every process on the node can ask the agent for leases, on loopback");
+    }
+    Ok(())
+}
+
+/// Takes the socket from every container that has it, also if that was renamed or added since.
+pub(crate) fn remove_from_clients(spec: &mut Object) {
+    let has_socket =
+        |container: &&mut Value| names(items(&container["volumeMounts"])).contains(&VOLUME.into());
+    for client in containers_mut(spec).filter(has_socket).filter_map(Value::as_object_mut) {
+        fields::remove_named(client, "env", &[VARIABLE]);
+        fields::remove_named(client, "volumeMounts", &[VOLUME]);
+    }
+}
+
+fn containers_mut(spec: &mut Object) -> impl Iterator<Item = &mut Value> {
+    let lists = spec.iter_mut().filter(|(key, _)| ["initContainers", "containers"].contains(&key.as_str()));
+    lists.filter_map(|(_, list)| list.as_array_mut()).flatten()
+}
+
+fn refuse_taken(client: &Value) -> Result<(), String> {
+    let name = fields::name(client);
+    let is_there = |mount: &Value| {
+        mount["mountPath"].as_str().is_some_and(|path| path.trim_end_matches('/') == DIRECTORY)
+    };
+    if items(&client["env"]).iter().any(|variable| fields::name(variable) == VARIABLE) {
+        Err(format!("the container {name} sets {VARIABLE}: remove that, inject sets it to {SOCKET}"))
+    } else if items(&client["volumeMounts"]).iter().any(is_there) {
+        Err(format!(
+            "the container {name} has a volume at {DIRECTORY}, the place of the socket: mount it elsewhere"
+        ))
+    } else {
+        Ok(())
+    }
+}

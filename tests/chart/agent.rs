@@ -1,0 +1,82 @@
+//! The library chart with `mode: agent`.
+
+use std::fs;
+use std::io::{Read as _, Write as _};
+use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::net::UnixStream;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Voters, eventually};
+use serde_json::{Value, json};
+
+use super::configuration::assert_mounted;
+use super::examples::Running;
+use super::harness::{assert_restricted, object, objects, validate};
+use super::sidecar::Consumer;
+
+const AGENT: &str = "--set=quorate.mode=agent,quorate.health.command=";
+
+/// The rendered arguments and configuration, with real voters.
+#[test]
+fn the_worker_gets_a_lease_at_the_socket_that_its_variable_names() {
+    let (voters, folder) = (Voters::experienced(3, Duration::from_secs(2)), tempfile::tempdir().unwrap());
+    let urls: Vec<_> =
+        voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
+    let values = json!({"voters": urls, "auth": {"existingSecret": "", "username": ""}, "timing": {"ttl": "2s", "drainTimeout": "10s"}});
+    let text = Consumer::new("helm-3").rendered("helm-3", &[&format!("--set-json=quorate={values}"), AGENT]);
+    validate(&text, &[]).unwrap();
+    let all = objects(&text);
+    let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
+    let (agent, worker) = (&pod["initContainers"][0], &pod["containers"][0]);
+    let configuration = object(&all, "ConfigMap", "")["data"]["quorate.yaml"].as_str().unwrap();
+    assert_restricted("agent", pod, &[]);
+    assert_mounted(configuration, agent, pod);
+    assert_eq!(agent["restartPolicy"], "Always");
+    assert_eq!(worker["env"], json!([{"name": "QUORATE_SOCKET", "value": "/run/quorate/agent.sock"}]));
+    assert_eq!(agent["volumeMounts"][1], json!({"name": "quorate-socket", "mountPath": "/run/quorate"}));
+    let mount = json!({"name": "quorate-socket", "mountPath": "/run/quorate", "readOnly": true});
+    assert_eq!(worker["volumeMounts"][0], mount);
+
+    let (file, socket) = (folder.path().join("quorate.yaml"), folder.path().join("agent.sock"));
+    fs::write(&file, configuration.replace("/run/quorate", folder.path().to_str().unwrap())).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+    command.args(agent["args"].as_array().unwrap().iter().filter_map(Value::as_str));
+    command.env("QUORATE_CONFIG", file).env("QUORATE_HTTP_LISTEN", "127.0.0.1:0");
+    let _agent = Running(command.stderr(Stdio::null()).spawn().unwrap());
+    eventually("the agent listens", || UnixStream::connect(&socket).is_ok());
+    let ask = |request: &str| {
+        let (mut stream, mut response) = (UnixStream::connect(&socket).unwrap(), String::new());
+        stream.write_all(request.as_bytes()).unwrap();
+        stream.read_to_string(&mut response).unwrap();
+        response
+    };
+    let metrics = ask("GET /metrics HTTP/1.0\r\n\r\n");
+    assert!(metrics.contains(r#"quorate_set_size{election="orders"} 0"#), "{metrics}");
+    let body = r#"{"name": "orders", "waitMs": 60000}"#;
+    let head = "POST /leases HTTP/1.1\r\nHost: agent\r\nConnection: close\r\nContent-Type: application/json";
+    let response = ask(&format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()));
+    assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+    assert_eq!(fs::metadata(&socket).unwrap().permissions().mode() & 0o777, 0o666, "for any user");
+}
+
+/// An agent without a campaign has no series of a single election, so the usual `MetricsAbsent` would always fire.
+#[test]
+fn the_alerts_are_those_of_several_elections_that_differ_between_pods() {
+    let all = objects(&Consumer::new("helm-4").rendered("helm-4", &[AGENT, "--set=monitoring=true"]));
+    let rules = object(&all, "PrometheusRule", "")["spec"]["groups"][0]["rules"].as_array().unwrap();
+    let expression = |alert: &str| rules.iter().find(|rule| rule["alert"] == alert)?["expr"].as_str();
+    assert_eq!(expression("QuorateMetricsAbsent"), Some(r#"absent(quorate_set_size{election="orders"})"#));
+    assert_eq!(expression("QuorateSplitBrain"), None);
+}
+
+#[test]
+fn values_of_a_candidate_are_refused() {
+    let consumer = Consumer::new("helm-4");
+    for (key, value) in
+        [("elections", "{a,b}"), ("health.http", "http://a"), ("readiness", "leader"), ("watchdog", "kill")]
+    {
+        let told = consumer.refused("helm-4", &[AGENT, &format!("--set=quorate.{key}={value}")]);
+        assert!(told.contains(&format!("quorate.{key} does not go with mode=agent")), "{told}");
+    }
+}
