@@ -13,6 +13,7 @@ mod report;
 mod server;
 mod table;
 mod trust;
+mod witnesses;
 
 use clap::Args;
 use quorate_config::Loaded;

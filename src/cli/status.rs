@@ -2,6 +2,7 @@
 //!
 //! Changes nothing at the voters, except that a poll removes stale lease keys of Quorate, as candidates' polls do.
 
+pub(super) mod groups;
 mod lease_holders;
 mod notes;
 pub(super) mod poller;
@@ -18,9 +19,11 @@ use anyhow::Context;
 use clap::Args;
 use quorate_config::{Config, Loaded};
 use quorate_host::clock;
+use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 
+use self::groups::GroupReport;
 use self::poller::{ElectionPoller, StatusReport};
 use super::flags::{ConfigFlags, of_asking};
 use super::output::{Reader, TableFormat};
@@ -68,6 +71,33 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Moves the cursor to the top left corner, and clears the screen.
 const REDRAW: &str = "\x1b[H\x1b[2J";
 
+/// All that the command shows.
+#[derive(PartialEq, Serialize)]
+struct Status {
+    #[serde(flatten)]
+    elections: StatusReport,
+    groups: Vec<GroupReport>,
+}
+
+impl Status {
+    async fn read(poller: &ElectionPoller<'_>) -> Self {
+        Self { elections: poller.poll().await, groups: poller.groups().await }
+    }
+
+    fn at_rest(&self) -> Self {
+        Self { elections: self.elections.at_rest(), groups: self.groups.clone() }
+    }
+
+    fn table(&self, wall_us: u64, paint: Paint) -> String {
+        self.elections.table(wall_us, paint) + &groups::table(&self.groups, paint)
+    }
+
+    fn line(&self, wall_us: u64) -> String {
+        let groups: String = self.groups.iter().map(GroupReport::summary).collect();
+        format!("{}{groups}\n", self.elections.line(wall_us).trim_end())
+    }
+}
+
 pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Result<Exit> {
     let StatusArguments { output, watch, config: _ } = arguments;
     let config = warned(loaded);
@@ -75,7 +105,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Re
 }
 
 async fn print_once(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
-    let report = ElectionPoller::new(config).poll().await;
+    let report = Status::read(&ElectionPoller::new(config)).await;
     output::print(&match output {
         TableFormat::Table => report.table(clock::now().wall_us, Paint::of_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&report)? + "\n",
@@ -91,12 +121,12 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
     let is_redrawn = output == TableFormat::Table && std::io::stdout().is_terminal();
     let mut ticks = tokio::time::interval(WATCH_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut last: Option<StatusReport> = None;
+    let mut last: Option<Status> = None;
     loop {
         let report = tokio::select! {
             _ = interrupt.recv() => break,
             _ = terminate.recv() => break,
-            report = async { ticks.tick().await; elections.poll().await } => report,
+            report = async { ticks.tick().await; Status::read(&elections).await } => report,
         };
         let wall_us = clock::now().wall_us;
         let text = if is_redrawn {
@@ -118,6 +148,6 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
     Ok(last.as_ref().map_or(Exit::Success, exit))
 }
 
-fn exit(report: &StatusReport) -> Exit {
-    if report.has_quorum() { Exit::Success } else { Exit::NoQuorum }
+fn exit(report: &Status) -> Exit {
+    if report.elections.has_quorum() { Exit::Success } else { Exit::NoQuorum }
 }

@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
-use quorate_redis::{Reply, Scope, Voter, VoterError};
+use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError};
 use quorate_runtime::ScopedVoter;
 use quorate_runtime::steering::NoteStore;
 
@@ -114,6 +114,15 @@ impl VoterClients {
             Some(Response { name: voter.name().to_owned(), result, sent, received: clock::now().at })
         }));
         responses.await.into_iter().flatten().collect()
+    }
+
+    /// What the Sentinels or nodes of each voter that has some say, by the voter's name. An ordinary URL is known to lead
+    /// to a cluster only after a first request.
+    pub(super) async fn groups(&self) -> Vec<(String, GroupSurvey)> {
+        let surveys = join_all(self.all.iter().map(async |ScopedVoter { voter, .. }| {
+            Some((voter.name().to_owned(), voter.survey_group(self.timeout).await?))
+        }));
+        surveys.await.into_iter().flatten().collect()
     }
 
     /// Polls all voters about the election, within the timeout. The first time it looks up their host names before. It

@@ -3,6 +3,7 @@
 mod address;
 mod certificates;
 mod commands;
+mod groups;
 
 use std::process::Command;
 use std::time::Duration;
@@ -323,10 +324,6 @@ fn servers_that_are_no_independent_voters_are_found() {
         "warning",
         "1 replica attached, and no witnesses | under Sentinel write redis+sentinel://",
     );
-
-    let cluster = Version::Redis70.start_cluster_node();
-    let (verdict, _) = json(&[trio.urls[0].clone(), trio.urls[2].clone(), cluster.url()], &[]);
-    is_found(&verdict, "c", "cluster", "failure", "standalone");
 }
 
 /// The server ends its backlog some time after the last replica, and a backup is one.

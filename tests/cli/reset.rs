@@ -289,7 +289,7 @@ fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
         || Version::Redis70.options().line(format!("user quorate on >secret {RIGHTS} +pubsub|numsub +scan"));
     let voters = Voters { servers: (0..3).map(|_| quorate_testkit::start(options())).collect() };
     let elsewhere: Vec<_> = voters.urls().into_iter().map(|(name, url)| (name, url + "/1")).collect();
-    let other = candidate("other", &elsewhere);
+    let other = Launch::new("other", elsewhere, 10 * TTL).start();
     let listens = |server: &LocalServer| server.command(&["PUBSUB", "CHANNELS"]).unwrap().contains("orders");
     let has_data = |server: &LocalServer| server.command(&["INFO", "keyspace"]).unwrap().contains("db1:");
     eventually("it is known to all", || {
@@ -307,6 +307,6 @@ fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
     voters.educate(TTL);
     let own = candidate("own", &voters.urls());
     eventually("all three held", || own.holds(3));
-    says(&reset(&voters.urls(), &["--yes"]).1, &["nothing was removed: one candidate listens"]);
+    says(&reset(&voters.urls(), &["--yes"]).1, &["nothing was removed", "for releases of an election"]);
     drop(other);
 }

@@ -147,7 +147,7 @@ async fn the_json_has_the_shape_of_slash_status() {
         "leader": {"identity": "orders-1", "cluster": "eu", "address": "10.1.2.3:9797",
             "since": "2026-01-02T03:04:05.678Z", "term": 101},
         "lastHolder": null, "voter": [voter("a"), voter("b"), voter("c")], "notes": [], "lastTransitions": null,
-        "pause": null, "history": null, "candidates": [],
+        "pause": null, "history": null, "candidates": [], "groups": [],
     });
     assert_eq!(found, expected);
 }

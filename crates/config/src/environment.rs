@@ -13,6 +13,7 @@ use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 
 use super::keys::{self, CONFIG_ENVIRONMENT, KEYS, VOTERS};
+use super::masking::is_connection_string;
 use super::problem::{Origin, Problem, Problems};
 use super::values::Values;
 
@@ -112,6 +113,12 @@ fn entries(list: &str) -> Vec<String> {
     let (mut entries, mut goes_on) = (Vec::<String>::new(), false);
     for piece in list.split(',') {
         match entries.last_mut() {
+            // A connection string stays whole, so that its password is not taken for a voter and shown.
+            Some(entry)
+                if !piece.contains("://") && (is_connection_string(piece) || is_connection_string(entry)) =>
+            {
+                entry.extend([",", piece]);
+            }
             Some(entry) if goes_on && !piece.trim().is_empty() && !piece.contains("://") => {
                 entry.extend([",", piece.trim_start()]);
                 goes_on = !piece.contains(['/', '?']);

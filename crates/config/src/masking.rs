@@ -8,13 +8,16 @@ use quorate_redis::MASK;
 #[must_use]
 pub fn masked(text: &str) -> Cow<'_, str> {
     let may_be_url = text.contains("://") || (text.contains('@') && !text.starts_with('/'));
-    if may_be_url { masked_url(text).into() } else { text.into() }
+    if may_be_url || is_connection_string(text) { masked_url(text).into() } else { text.into() }
 }
 
 /// Masks a URL, or a text in its place: everything before the last `@`, and after a `?`. A URL parser does not help,
 /// because a raw `/`, `?` or `#` in a password makes it end early.
 #[must_use]
 pub fn masked_url(text: &str) -> String {
+    if is_connection_string(text) {
+        return MASK.to_owned();
+    }
     let (scheme, rest) = match text.split_once("://") {
         Some((scheme, rest)) if !scheme.contains('@') => (Some(scheme), rest),
         _ => (None, text),
@@ -43,6 +46,11 @@ pub fn masked_url(text: &str) -> String {
         None => masked.push_str(rest),
     }
     masked
+}
+
+/// Whether it has a password as StackExchange.Redis writes one: `host:6380,password=…,ssl=True`.
+pub(super) fn is_connection_string(text: &str) -> bool {
+    text.split('?').next().unwrap_or_default().to_ascii_lowercase().contains("password=")
 }
 
 /// Whether what stands before the first `/`, `?` or `#` is a host, with a port or without.
@@ -76,6 +84,7 @@ mod tests {
             "a@b://:hunter2@host",
             "redis://host?password=hunter2",
             "redis+sentinel://a:1,b:2/main&sentinel_password=hunter2",
+            "host,Password=hun@ter2,ssl=True",
             "redis://host?password=hun@ter2",
             "unix:///run/r.sock?db=1&pass=hunter2",
         ] {

@@ -64,8 +64,9 @@ impl WrittenVoter {
     fn from_pair(pair: &str, origin: &Origin) -> Self {
         let entry = |value: &str| SourcedValue { value: value.trim().to_owned(), origin: origin.clone() };
         // A name has no "://", so `redis://host?a=b` is a URL without a name, not a name with one.
+        // Nor has it a comma, as `host,password=…` has.
         let entries = match pair.split_once('=') {
-            Some((name, url)) if !name.contains("://") => {
+            Some((name, url)) if !name.contains("://") && !name.contains(',') => {
                 SourcedValues::from([("name", entry(name)), ("url", entry(url))])
             }
             _ => SourcedValues::from([("url", entry(pair))]),

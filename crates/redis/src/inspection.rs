@@ -5,6 +5,7 @@
 
 mod census;
 mod diagnosis;
+mod sentinel;
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -80,10 +81,15 @@ impl Voter {
             Ok(inspection) => (inspection, None),
             Err(_) => future::join(inspecting, async { Some(probing.await) }).await,
         };
-        inspection.map_err(|error| match peer {
-            Some(peer) if diagnosis::is_vague(&error) => diagnosis::explained(error, self.address(), peer),
-            _ => error,
-        })
+        match (inspection, peer) {
+            (Err(error), Some(peer)) if diagnosis::is_vague(&error) => {
+                Err(diagnosis::explained(error, self.address(), peer))
+            }
+            (Err(error), _) if error.kind == VoterErrorKind::Cluster => {
+                Err(self.with_url_of_sentinels(error, patience).await)
+            }
+            (inspection, _) => inspection,
+        }
     }
 
     async fn inspect_connection(&self, scope: &Scope, patience: Duration) -> Result<Inspection, VoterError> {
@@ -163,8 +169,13 @@ async fn rights(
     lacking: &mut Vec<String>,
 ) -> Result<Vec<(String, VoterError)>, VoterError> {
     let keys = [scope.memory_key(), scope.record_key(), scope.lease_key()];
+    let all_keys = format!("~{}*", connection.naming.key(scope.prefix()));
     let refused = match connection.run_admin(&PROBE, &keys, &[scope.hint_channel()]).await {
         Ok(refused) => refused,
+        Err(failure) if failure.kind == VoterErrorKind::NoPerm && failure.advice().0.contains("key") => {
+            lacking.push(all_keys);
+            return Ok(Vec::new());
+        }
         Err(failure) => return Ok(vec![("EVALSHA".to_owned(), failure)]),
     };
     let mut failing = Vec::new();
@@ -174,7 +185,7 @@ async fn rights(
             Some(Denial::Command) => lacking.push(format!("+{}", command.to_ascii_lowercase())),
             // The user needs no right to the key and the channel next to the election's.
             Some(Denial::Place) if place == "beside" => {}
-            Some(Denial::Place) => lacking.push(format!("~{}", keys.join(" ~"))),
+            Some(Denial::Place) => lacking.push(all_keys.clone()),
             None => {
                 let (code, message) = error.split_once(' ').unwrap_or((error, ""));
                 let error = products::trouble_of_script(code, message);

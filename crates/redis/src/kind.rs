@@ -145,7 +145,7 @@ impl ConnectedVoter {
             "standalone" => return no_node(),
             _ => ("HELLO names no known mode", "connect to Redis or Valkey itself"),
         };
-        VoterError::with(VoterErrorKind::Cluster, what).with_remedy(remedy)
+        VoterError::new(VoterErrorKind::Cluster).with_problem(what).with_remedy(remedy)
     }
 
     /// Ends with an error unless the witnesses, if there are any, still name the connection's server.

@@ -23,8 +23,12 @@ use super::tls;
 const ANSWER_LIMIT: usize = 1 << 20;
 /// The most bytes that are read between two writes: enough for eight lanes that are all full.
 const BUDGET_LIMIT: usize = 8 * ANSWER_LIMIT;
-/// Added to an error if a connection was made and nothing was ever read.
-const SCHEME: &str = "connected, but nothing was ever read: does the url's scheme fit (rediss:// for TLS)?";
+/// A server that expects TLS hangs up at a plain request.
+const HUNG_UP: &str =
+    "closed before any session came about: does the url's scheme fit (rediss:// for TLS), or is it a proxy?";
+/// A server that expects no TLS waits for the end of a line.
+const NO_HANDSHAKE: &str =
+    "no answer to the TLS handshake yet: the server is slow, or the url's scheme does not fit";
 
 pub(super) trait Bytes: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Bytes for S {}
@@ -106,8 +110,10 @@ impl Resolver {
 #[derive(Default)]
 pub(super) struct Route {
     resolver: Resolver,
-    /// The present attempt has a network connection.
+    /// The present attempt has a network connection, and no TLS session.
     is_connected: AtomicBool,
+    /// The present attempt is one with TLS.
+    is_tls: AtomicBool,
     /// A connection was opened completely at least once.
     is_known: AtomicBool,
 }
@@ -126,16 +132,21 @@ impl Route {
     }
 
     /// Adds a likely cause to a timeout or a lost connection: the name service if no host name is resolved yet, or the
-    /// URL's scheme if no connection ever succeeded. A server that expects TLS, or does not, stays silent or hangs up.
+    /// URL's scheme if no connection ever succeeded.
     pub(super) fn refine_error(&self, error: VoterError) -> VoterError {
         if error.kind == VoterErrorKind::Timeout && self.resolver.is_waiting() {
             return VoterError::with(VoterErrorKind::Dns, "the name service has not answered yet").with_remedy(
                 "it may only be slow: candidates go on waiting for it; check the name service of this host",
             );
         }
-        let is_silent = matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Unreachable);
         let is_unknown = self.is_connected.load(Ordering::Relaxed) && !self.is_known.load(Ordering::Relaxed);
-        if is_silent && is_unknown { error.and(SCHEME) } else { error }
+        match error.kind {
+            VoterErrorKind::Unreachable if is_unknown => error.and(HUNG_UP),
+            VoterErrorKind::Timeout if is_unknown && self.is_tls.load(Ordering::Relaxed) => {
+                error.and(NO_HANDSHAKE)
+            }
+            _ => error,
+        }
     }
 
     async fn connect(&self, host: &str, port: u16) -> Result<TcpStream, VoterError> {
@@ -148,6 +159,7 @@ impl Route {
 /// Opens a stream to a voter.
 pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, VoterError> {
     route.is_connected.store(false, Ordering::Relaxed);
+    route.is_tls.store(address.tls().is_some(), Ordering::Relaxed);
     let stream: Box<dyn Bytes> = match address {
         Address::Unix { path } => {
             Box::new(UnixStream::connect(path).await.map_err(|error| VoterError::of_stream(&error))?)
@@ -159,6 +171,7 @@ pub(super) async fn dial(address: &Address, route: &Route) -> Result<Stream, Vot
             let name = tls::server_name(tls, host)?;
             let socket = route.connect(host, *port).await?;
             let session = tokio_rustls::TlsConnector::from(config).connect(name, socket).await;
+            route.is_connected.store(session.is_err(), Ordering::Relaxed);
             Box::new(session.map_err(|error| tls::no_session(&error))?)
         }
     };

@@ -5,6 +5,7 @@
 
 mod group;
 mod query;
+mod spelling;
 
 use std::fmt;
 use std::path::PathBuf;
@@ -40,6 +41,11 @@ impl Endpoint {
     ///
     /// If the text is no such URL.
     pub fn parse(text: &str) -> Result<(Self, Credentials), InvalidText> {
+        let text = spelling::unwrapped(text);
+        Self::of_own_spelling(text).map_err(|error| spelling::advice(text).unwrap_or(error))
+    }
+
+    fn of_own_spelling(text: &str) -> Result<(Self, Credentials), InvalidText> {
         // A Kubernetes Secret may end with a line end, and be used as the user or the password.
         let text = &text.replace("\r\n", "\n").replacen("\n:", ":", 1).replacen("\n@", "@", 1);
         if text.chars().any(|c| c.is_control() || c.is_whitespace()) {
@@ -300,7 +306,7 @@ mod tests {
     fn what_is_no_voters_url_is_refused_with_what_to_write_instead() {
         for (text, told) in [
             ("http://host", "use redis:// for plain TCP"),
-            ("host:6379", "use redis:// for plain TCP"),
+            ("host:6379", "which is redis://host:6379"),
             ("", "redis://host:port"),
             ("redis://", "names no host"),
             ("redis:///3", "names no host"),

@@ -14,6 +14,7 @@ pub(super) fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
     let topic = match error.kind {
         _ if error.is_disabled_command() => Topic::Commands,
         VoterErrorKind::NoPerm => Topic::Rights,
+        VoterErrorKind::Witnesses => Topic::Witnesses,
         VoterErrorKind::Cluster => Topic::Cluster,
         VoterErrorKind::Unsuitable => Topic::Version,
         VoterErrorKind::Misconf | VoterErrorKind::ReadOnly | VoterErrorKind::OutOfMemory => Topic::Writes,

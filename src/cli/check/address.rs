@@ -5,7 +5,9 @@ use super::finding::{Findings, Topic};
 
 pub(super) fn judge(voter: &Examined, findings: &mut Findings<'_>) {
     several_servers(voter, findings);
-    replicas(voter, findings);
+    if voter.group.is_none() {
+        replicas(voter, findings);
+    }
 }
 
 fn several_servers(voter: &Examined, findings: &mut Findings<'_>) {

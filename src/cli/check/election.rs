@@ -169,18 +169,7 @@ pub(super) fn judge_all(
     found: &mut Vec<super::finding::Finding>,
 ) {
     for voter in voters {
-        let others = same_server(voter, voters);
-        if let Some((other, is_process)) = others {
-            let (shared, why, remedy) = if is_process {
-                (
-                    "server",
-                    "one server would vote twice, so neither counts",
-                    "give each voter a server of its own",
-                )
-            } else {
-                let why = "one is a copy or a replica of the other, so they are not independent";
-                ("replication history", why, "start one of them empty")
-            };
+        if let Some((other, (shared, why, remedy))) = same_server(voter, voters) {
             let findings = &mut Findings::info(Some(&voter.name), found);
             findings.failure(Topic::Distinct, format!("the same {shared} as {other}"), why, remedy);
         }
@@ -191,15 +180,37 @@ pub(super) fn judge_all(
     leader(report, ttl, findings);
 }
 
-/// Another voter with the same process (`true`) or the same replication history (`false`).
-fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str, bool)> {
-    let other = |fact: &str| {
-        twins(&voter.name, voters.iter().map(|other| (other.name.as_str(), other.fact(fact))))
-            .first()
-            .copied()
+/// What two voters share, why that matters, and the remedy.
+type Shared = (&'static str, &'static str, &'static str);
+
+/// Another voter that is not independent of this one.
+fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str, Shared)> {
+    let other = |id: fn(&Examined) -> Option<&str>, shared: Shared| {
+        let name =
+            *twins(&voter.name, voters.iter().map(|other| (other.name.as_str(), id(other)))).first()?;
+        Some((name, shared))
     };
-    let process = other("run_id").map(|name| (name, true));
-    process.or_else(|| other("master_replid").map(|name| (name, false)))
+    let cluster = (
+        "cluster",
+        "one node has all keys of a key prefix and would vote twice, so neither counts",
+        "name the cluster as one voter, by redis+cluster:// with three of its nodes",
+    );
+    let server =
+        ("server", "one server would vote twice, so neither counts", "give each voter a server of its own");
+    let history = (
+        "replication history",
+        "one is a copy or a replica of the other, so they are not independent",
+        "start one of them empty",
+    );
+    other(owner_in_cluster, cluster)
+        .or_else(|| other(|voter| voter.fact("run_id"), server))
+        .or_else(|| other(|voter| voter.fact("master_replid"), history))
+}
+
+/// The id of the node that has the keys.
+fn owner_in_cluster(voter: &Examined) -> Option<&str> {
+    let survey = voter.group.as_ref().filter(|survey| survey.group.primary_name.is_none())?;
+    Some(&survey.verdict.as_ref().ok()?.testimony.primary.server)
 }
 
 fn domain(voters: &[Examined], findings: &mut Findings<'_>) {

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_redis::{Address, Inspection, Scope, ServerBehind, Survey, Voter, VoterError, VoterErrorKind};
+use quorate_redis::{
+    Address, GroupSurvey, Inspection, Scope, ServerBehind, Survey, Voter, VoterError, VoterErrorKind,
+};
 use quorate_runtime::ScopedVoter;
 
 use crate::cli::status::report::PollResult;
@@ -20,7 +22,7 @@ const SHORTEST_LOOK: Duration = Duration::from_millis(500);
 /// What was found at one voter.
 pub(super) struct Examined {
     pub(super) name: String,
-    /// The configured host; `None` for a Unix socket.
+    /// The host of its server; `None` for a Unix socket.
     pub(super) host: Option<String>,
     pub(super) inspection: Result<Inspection, VoterError>,
     /// What it stores for the key prefix, other elections included.
@@ -29,6 +31,8 @@ pub(super) struct Examined {
     pub(super) narrow_survey: Option<Survey>,
     /// The servers that its address leads to, by `run_id`.
     pub(super) servers: BTreeMap<String, ServerBehind>,
+    /// What its Sentinels or nodes say.
+    pub(super) group: Option<GroupSurvey>,
     /// Its response about the election.
     pub(super) poll: PollResult,
     /// The median of a few.
@@ -71,7 +75,7 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
             Err(error) => Some(Err(error.clone())),
         }
     });
-    let surveys = surveying.await;
+    let (surveys, groups) = futures_util::future::join(surveying, voters.groups()).await;
     let info: Vec<_> = voters.all().iter().zip(look_ups).map(info).collect();
     // A voter that has not responded in this time is not asked again.
     let answering = first.iter().filter(|poll| poll.round_trip.is_some());
@@ -91,6 +95,9 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
                 survey.result.unwrap_or_else(|error| (Err(error), None, BTreeMap::new()));
             let About { host, username, prefix, look_up } = info;
             let name = poll.name.clone();
+            let group = groups.iter().find(|(voter, _)| *voter == name).map(|(_, group)| group.clone());
+            let primary = group.as_ref().and_then(|group| group.verdict.as_ref().ok());
+            let host = primary.map_or(host, |primary| host_of(&primary.address));
             Examined {
                 name,
                 host,
@@ -98,6 +105,7 @@ pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
                 survey,
                 narrow_survey,
                 servers,
+                group,
                 poll,
                 round_trip,
                 look_up,
@@ -144,11 +152,16 @@ struct About {
 }
 
 fn info((ScopedVoter { voter, scope }, look_up): (&ScopedVoter, Duration)) -> About {
-    let host = match voter.address() {
-        Address::Tcp { host, .. } | Address::Tls { host, .. } => Some(host.to_ascii_lowercase()),
-        Address::Unix { .. } | Address::Group(_) => None,
-    };
+    let host = host_of(voter.address());
     About { host, username: voter.username().to_owned(), prefix: scope.prefix().to_owned(), look_up }
+}
+
+fn host_of(address: &Address) -> Option<String> {
+    match address {
+        Address::Tcp { host, .. } | Address::Tls { host, .. } => Some(host.to_ascii_lowercase()),
+        Address::Group(_) => Some(address.to_string()),
+        Address::Unix { .. } => None,
+    }
 }
 
 fn middle(mut times: Vec<Duration>) -> Option<Duration> {

@@ -37,8 +37,10 @@ pub(super) enum Topic {
     Writes,
     /// Whether the server is a primary of its own, without replicas.
     Role,
-    /// Whether the server is part of a Redis Cluster.
+    /// Whether the URL's scheme fits a Sentinel or a cluster, and whether the cluster serves the keys.
     Cluster,
+    /// What the Sentinels, or the nodes of a cluster, say.
+    Witnesses,
     Version,
     /// Whether several voters are one server, or one voter is several servers.
     Distinct,

@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::examine::Examined;
 use super::finding::{Finding, Findings, Severity, Topic};
 use super::{election, format_1, server};
+use crate::cli::status::groups::GroupReport;
 use crate::cli::status::report::{Condition, LeaderReport, Report, State};
 
 #[derive(Debug, Serialize)]
@@ -59,6 +60,7 @@ pub(super) struct CheckReport {
     pub(super) failures: usize,
     pub(super) warnings: usize,
     pub(super) voter: Vec<VoterFacts>,
+    pub(super) groups: Vec<GroupReport>,
     pub(super) findings: Vec<Finding>,
     #[serde(skip)]
     pub(super) report: Report,
@@ -109,6 +111,10 @@ impl CheckReport {
             failures: count(Severity::Failure),
             warnings: count(Severity::Warning),
             voter: voters.iter().zip(&report.voter).map(|(voter, polled)| facts(voter, polled)).collect(),
+            groups: voters
+                .iter()
+                .filter_map(|voter| Some(GroupReport::new(&voter.name, voter.group.as_ref()?)))
+                .collect(),
             findings,
             report,
         }

@@ -9,7 +9,7 @@ use quorate_redis::Inspection;
 
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
-use super::{access, address};
+use super::{access, address, witnesses};
 
 /// A release series, such as 7.0.
 type Series = (u32, u32);
@@ -28,8 +28,12 @@ const TIMEOUTS_TO_CONNECT: u32 = 2;
 const ROUND_TRIPS_IN_A_TIMEOUT: u32 = 3;
 
 pub(super) fn judge(voter: &Examined, timing: &Timing, findings: &mut Findings<'_>) {
+    if let Some(group) = &voter.group {
+        witnesses::judge(group, findings);
+    }
     let inspection = match &voter.inspection {
         Ok(inspection) => inspection,
+        Err(_) if voter.group.as_ref().is_some_and(|group| group.verdict.is_err()) => return,
         Err(error) => return access::unreachable(error, findings),
     };
     address::judge(voter, findings);
@@ -54,14 +58,6 @@ fn role(voter: &Examined, findings: &mut Findings<'_>) {
             format!("a replica of {primary}"),
             "a replica takes no writes, and its data is a copy",
             "give the address of a primary of its own",
-        );
-    }
-    if voter.fact("cluster_enabled") == Some("1") {
-        findings.failure(
-            Topic::Cluster,
-            "cluster mode is on",
-            "the nodes of a cluster are not independent",
-            "use a standalone server",
         );
     }
 }

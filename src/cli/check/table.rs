@@ -6,6 +6,7 @@ use quorate_runtime::printable;
 
 use super::finding::{Finding, Severity};
 use super::report::{CheckReport, RecordedHolder, VoterFacts};
+use crate::cli::status::groups;
 use crate::cli::status::report::Condition;
 use crate::cli::status::table::{holder_name, verdict};
 use crate::cli::style::{Mark, Paint};
@@ -39,6 +40,7 @@ pub(super) fn table(check: &CheckReport, paint: Paint) -> String {
     text.push('\n');
     let rows = check.voter.iter().map(|voter| (mark_of(voter, &check.findings), row(voter)));
     text.push_str(&paint.table(HEADINGS, rows));
+    text.push_str(&groups::table(&check.groups, paint));
     text.push('\n');
     let merged = alike(&check.findings);
     for (finding, voters) in &merged {

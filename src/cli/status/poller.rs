@@ -10,6 +10,7 @@ use quorate_runtime::steering::OperatorRequests;
 use quorate_runtime::{Leader, Pause};
 use serde::Serialize;
 
+use super::groups::GroupReport;
 use super::report::{CandidateReport, Report};
 use super::table;
 use crate::cli::style::{Mark, Paint, some_of};
@@ -62,6 +63,11 @@ struct Share {
 impl<'a> ElectionPoller<'a> {
     pub(in crate::cli) fn new(config: &'a Config) -> Self {
         Self { config, voters: VoterClients::new(config) }
+    }
+
+    /// What the voters' Sentinels and nodes say. To be called after [`Self::poll`].
+    pub(super) async fn groups(&self) -> Vec<GroupReport> {
+        self.voters.groups().await.iter().map(|(voter, survey)| GroupReport::new(voter, survey)).collect()
     }
 
     /// Polls all of them.

@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
+use quorate_testkit::failover::follow;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::mock::Mock;
 use quorate_testkit::wall_clock::compiled;
@@ -14,7 +15,7 @@ use super::{alone, command, found, is_found, json};
 
 #[test]
 fn an_address_with_several_servers_behind_it_fails() {
-    let [one, two] = [Version::Redis70.start(), Version::Valkey81.start()];
+    let [one, two] = [(); 2].map(|()| Version::Redis70.start());
     let any_port = (Ipv4Addr::LOCALHOST, 0).into();
     let balancer = Forwarder::balancing(any_port, &[one.port(), one.port(), two.port()]);
     let (verdict, code) = alone(&balancer.url(), &[]);
@@ -30,22 +31,14 @@ fn an_address_with_several_servers_behind_it_fails() {
     assert_eq!(alone(&proxy.url(), &[]).1, Some(0), "a TCP proxy to one server is fine");
 
     // A host name with two addresses, as a headless Service has.
-    let by_name = |second: u16| {
-        let _second = Forwarder::balancing(([127, 0, 0, 2], one.port()).into(), &[second]);
-        let url = format!("redis://two.example:{}", one.port());
-        let mut command = command(&[url], &["--allow-single-voter", "-o", "json"]);
-        let output = command.env("LD_PRELOAD", compiled("slow_names")).output().unwrap();
-        serde_json::from_slice::<Value>(&output.stdout).unwrap()
-    };
-    is_found(
-        &by_name(two.port()),
-        "a",
-        "distinct",
-        "failure",
-        "its host name stands for 127.0.0.1, 127.0.0.2",
-    );
+    let _second = Forwarder::balancing(([127, 0, 0, 2], one.port()).into(), &[two.port()]);
+    let mut command =
+        command(&[format!("redis://two.example:{}", one.port())], &["--allow-single-voter", "-o", "json"]);
+    let output = command.env("LD_PRELOAD", compiled("slow_names")).output().unwrap();
+    let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
+    is_found(&verdict, "a", "distinct", "failure", "its host name stands for 127.0.0.1, 127.0.0.2");
 
-    two.replicate(Some(&one)).unwrap();
+    follow(&two, &one);
     is_found(&alone(&balancer.url(), &[]).0, "a", "distinct", "failure", "1 of them a replica");
 }
 
@@ -98,4 +91,16 @@ fn a_server_that_is_slow_or_stopped_is_not_taken_for_one_of_another_scheme() {
     // On a busy machine the `PING` is slow, too.
     assert!(found(&verdict, Some("c"), "connection").1.starts_with("the server answers"), "{verdict:#}");
     assert!(!verdict.to_string().contains("scheme"), "{verdict:#}");
+}
+
+#[test]
+fn a_connection_string_gets_the_url_to_write_and_its_password_is_not_shown() {
+    let string = "cache.example:6380,password=hunter2,hunter@2,ssl=True";
+    let mut ways =
+        [command(&[string.to_owned()], &[]), command(&[], &["--voter", string]), command(&[], &[])];
+    ways[2].env("QUORATE_VOTERS", format!("a={string}"));
+    for mut way in ways {
+        let said = String::from_utf8(way.arg("--allow-single-voter").output().unwrap().stderr).unwrap();
+        assert!(said.contains("rediss://:PASSWORD@cache.example:6380") && !said.contains("hunter"), "{said}");
+    }
 }

@@ -72,7 +72,7 @@ fn names_of_voters_are_plain_and_different() {
 fn a_url_that_leads_nowhere_is_refused() {
     for (url, rule) in [
         ("http://host:6379", "not one of redis://, rediss:// and unix://"),
-        ("host:6379", "not one of redis://, rediss:// and unix://"),
+        ("host:6379", "which is redis://host:6379: write that"),
         ("host", "is not a URL"),
         ("redis://", "names no host"),
         ("redis:host", "names no host"),

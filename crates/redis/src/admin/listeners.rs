@@ -69,6 +69,7 @@ impl Voter {
             settings.endpoint.database = database;
             let is_clean = read < DATABASES_READ
                 && Self::new(settings)
+                    .for_prefix(&self.key_prefix)
                     .survey(scope, None, timeout)
                     .await
                     .is_ok_and(|survey| survey.is_clean());

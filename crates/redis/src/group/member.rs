@@ -20,7 +20,7 @@ pub struct MemberAnswer {
     /// How many other Sentinels or nodes it knows.
     pub others: usize,
     /// The other nodes that are up.
-    pub(super) nodes: Vec<Address>,
+    pub nodes: Vec<Address>,
     /// The ids of all other nodes.
     pub(super) ids: Vec<String>,
     /// Where the primary is if its host name does not resolve.
@@ -61,7 +61,8 @@ async fn of_sentinel(
     group: &Group,
 ) -> Result<MemberAnswer, VoterError> {
     let Some(said) = connection.sentinel(name).await? else {
-        return Err(VoterError::with(VoterErrorKind::Witnesses, format!("it watches no primary {name:?}"))
+        return Err(VoterError::new(VoterErrorKind::Witnesses)
+            .with_problem(&format!("it watches no primary {name:?}"))
             .with_remedy("write a name that `SENTINEL MASTERS` lists after the hosts in the voter's url"));
     };
     let address = server(group, &said.host, said.port)?;

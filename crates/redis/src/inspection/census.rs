@@ -30,12 +30,19 @@ impl Voter {
     /// The servers that new connections reach within `patience`, by `run_id`. Connections that fail are left out.
     pub async fn servers_behind(&self, patience: Duration) -> BTreeMap<String, ServerBehind> {
         let mut servers = BTreeMap::<String, ServerBehind>::new();
+        if matches!(self.address(), Address::Group(_)) {
+            // Its members name one server.
+            return servers;
+        }
         let counting = async {
             let routes = routes(&self.root.settings).await;
             let count = routes.len().max(AT_ONCE * ROUNDS);
             let routes: Vec<_> = routes.iter().cycle().take(count).collect();
             for round in routes.chunks(AT_ONCE) {
-                let voters: Vec<_> = round.iter().map(|(_, settings)| Self::new(settings.clone())).collect();
+                let voters: Vec<_> = round
+                    .iter()
+                    .map(|(_, settings)| Self::new(settings.clone()).for_prefix(&self.key_prefix))
+                    .collect();
                 let asking = voters.iter().map(|voter| {
                     voter.with_connection(patience, async |connection| connection.info(&[]).await)
                 });

@@ -41,30 +41,26 @@ pub(super) async fn peer(address: &Address, patience: Duration) -> Peer {
     let (Address::Tcp { host, port } | Address::Tls { host, port, .. }) = address else {
         return Peer::Unknown;
     };
-    let mut is_connected = false;
+    let mut so_far = Peer::Unknown;
     let probing = async {
         let connect = async || TcpStream::connect((host.as_str(), *port)).await.ok();
         let socket = connect().await?;
-        is_connected = true;
+        so_far = Peer::Silent;
         let sent = clock::now().at;
         let reply = first_bytes(socket, PING).await;
         let took = clock::now().at.leader_elapsed(sent);
         Some(match reply.as_slice() {
-            // There may be no time for another request.
-            [b'+' | b'-', ..] if took > patience / 8 => Peer::Plain(took),
-            [b'+' | b'-', ..] if first_bytes(connect().await?, HELLO).await.is_empty() => Peer::Proxy,
-            [b'+' | b'-', ..] => Peer::Plain(took),
+            [b'+' | b'-', ..] => {
+                so_far = Peer::Plain(took);
+                if first_bytes(connect().await?, HELLO).await.is_empty() { Peer::Proxy } else { so_far }
+            }
             [b'H', b'T', b'T', b'P', ..] => Peer::Http,
             _ if speaks_tls(connect().await?, host).await? => Peer::Tls(took),
             [] => Peer::HangsUp,
             _ => Peer::Unknown,
         })
     };
-    match tokio::time::timeout(patience, probing).await {
-        Ok(peer) => peer.unwrap_or(Peer::Unknown),
-        Err(_) if is_connected => Peer::Silent,
-        Err(_) => Peer::Unknown,
-    }
+    tokio::time::timeout(patience, probing).await.map_or(so_far, |peer| peer.unwrap_or(Peer::Unknown))
 }
 
 /// The beginning of the reply; empty if the connection is closed instead.

@@ -1,0 +1,313 @@
+//! Recognises addresses as other clients spell them, and says which URL to write instead.
+//!
+//! The advice repeats only hosts, ports, a Sentinel's name for the primary, a socket's path and a database. If a part
+//! might belong to a password, it has a placeholder in capitals.
+
+use crate::naming::InvalidText;
+
+/// Longer texts get no advice; a list of nine hosts with the longest names is shorter.
+const LIMIT_BYTES: usize = 8 * 1024;
+
+/// The text without the blanks and the pair of quotes that a file of variables leaves around it.
+pub(super) fn unwrapped(text: &str) -> &str {
+    let text = text.trim();
+    let inside = |quote: char| text.strip_prefix(quote)?.strip_suffix(quote);
+    inside('"').or_else(|| inside('\'')).map_or(text, str::trim)
+}
+
+/// What to write instead of a text that is no voter's URL, if it is known from another client.
+pub(super) fn advice(text: &str) -> Option<InvalidText> {
+    if text.is_empty() || text.len() > LIMIT_BYTES {
+        return None;
+    }
+    let is_scheme = |word: &str| word.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-".contains(&b));
+    let meant = match text.split_once("://").filter(|(scheme, _)| is_scheme(scheme)) {
+        // A connection string to which somebody has added a scheme.
+        Some((_, rest)) if rest.split(',').next().is_some_and(is_host) && rest.contains(",password=") => {
+            let meant = Meant::of_bare(rest);
+            Meant { is_tls: meant.is_tls || text.starts_with("rediss"), ..meant }
+        }
+        Some((scheme, rest)) => {
+            let scheme = scheme.to_ascii_lowercase();
+            if !scheme.contains("unix") && has_raw_password(rest) {
+                return Some(InvalidText {
+                    rule: "has `/`, `?` or `#` in its user or password".to_owned(),
+                    remedy: "percent-encode them, as %2F, %3F and %23; or name a file that has the password",
+                });
+            }
+            Meant::of_url(&scheme, rest)?
+        }
+        None => Some(Meant::of_bare(text)).filter(|meant| !meant.places.is_empty())?,
+    };
+    Some(InvalidText {
+        rule: format!("is not spelt as Quorate reads it, which is {}", meant.url()),
+        remedy: if meant.has_password {
+            "write that, with the password percent-encoded; or leave the password out, and name a file that has it"
+        } else {
+            "write that"
+        },
+    })
+}
+
+/// Whether the last `@` comes after the place at which a URL's host ends, and is no part of an option's value.
+fn has_raw_password(rest: &str) -> bool {
+    rest.rsplit_once('@').is_some_and(|(before, _)| {
+        let is_in_option = before.split_once('?').is_some_and(|(_, query)| query.contains('='));
+        before.contains(['/', '?', '#']) && !is_in_option && !before.contains("://")
+    })
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Kind {
+    #[default]
+    Server,
+    Socket,
+    Sentinel,
+    Cluster,
+}
+
+/// What a text most likely means.
+#[derive(Debug, Default)]
+struct Meant<'a> {
+    kind: Kind,
+    is_tls: bool,
+    has_user: bool,
+    has_password: bool,
+    /// With their ports; or a socket's path.
+    places: Vec<&'a str>,
+    /// The Sentinels' name for the primary.
+    name: Option<&'a str>,
+    database: Option<&'a str>,
+}
+
+impl<'a> Meant<'a> {
+    /// `None` if the scheme is unknown, or if it is Quorate's own and the mistake is elsewhere.
+    fn of_url(scheme: &str, rest: &'a str) -> Option<Self> {
+        let mut meant = Self::default();
+        for word in scheme.split(['+', '-']) {
+            match word {
+                "redis" | "valkey" | "tcp" => {}
+                "rediss" | "valkeys" | "tls" | "ssl" => meant.is_tls = true,
+                "unix" | "socket" => meant.kind = Kind::Socket,
+                "sentinel" => meant.kind = Kind::Sentinel,
+                "cluster" => meant.kind = Kind::Cluster,
+                _ => return None,
+            }
+        }
+        // Celery joins whole URLs with semicolons.
+        let urls: Vec<&str> =
+            if meant.kind == Kind::Sentinel { rest.split(";sentinel://").collect() } else { vec![rest] };
+        for url in urls {
+            meant.read(url);
+        }
+        let own = match scheme.split_once('+') {
+            Some((first, "sentinel" | "cluster")) => first,
+            _ => scheme,
+        };
+        let is_own = ["redis", "rediss", "valkey", "valkeys"].contains(&own) || scheme == "unix";
+        (!is_own).then_some(meant)
+    }
+
+    /// Reads what follows the scheme.
+    fn read(&mut self, url: &'a str) {
+        let rest = match url.rsplit_once('@') {
+            // The `@` may be in a password of the query, which then goes on after it.
+            Some((before, _)) if before.contains('?') => {
+                self.has_password = true;
+                return;
+            }
+            Some((credentials, rest)) => {
+                // For redis-cli and Lettuce a single word is the password.
+                self.has_user |= credentials.split_once(':').is_some_and(|(user, _)| !user.is_empty());
+                self.has_password = true;
+                rest
+            }
+            None => url,
+        };
+        let (rest, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let (rest, fragment) = rest.split_once('#').unwrap_or((rest, ""));
+        self.name = self.name.or(Some(fragment).filter(|name| is_name(name)));
+        query.split('&').for_each(|option| self.option(option));
+        if self.kind == Kind::Socket {
+            self.places.extend(Some(rest).filter(|path| path.starts_with('/') && is_path(path)));
+            return;
+        }
+        let (hosts, path) = rest.split_once('/').unwrap_or((rest, ""));
+        if hosts.split(',').all(is_host) {
+            self.places.extend(hosts.split(','));
+        }
+        for part in path.split('/') {
+            if is_number(part) {
+                self.database = Some(part);
+            } else if is_name(part) {
+                self.name = Some(part);
+            }
+        }
+    }
+
+    /// Without a scheme: `host:port`, a socket's path, or a connection string of StackExchange.Redis.
+    fn of_bare(text: &'a str) -> Self {
+        let mut meant = Self::default();
+        let path = text.strip_prefix("unix:").unwrap_or(text);
+        if path.starts_with('/') {
+            meant.kind = Kind::Socket;
+            meant.read(path);
+        } else if text.contains('=') && !text.contains('?') {
+            let parts = || text.split(',').map(str::trim);
+            meant.places.extend(parts().take_while(|part| is_host(part)));
+            parts().for_each(|option| meant.option(option));
+        } else if text.contains(':') {
+            // A single word may be anything, a password too.
+            meant.read(text);
+        }
+        meant
+    }
+
+    fn option(&mut self, option: &'a str) {
+        let Some((name, value)) = option.split_once('=') else { return };
+        match name.to_ascii_lowercase().as_str() {
+            "password" => self.has_password = true,
+            "user" | "username" => self.has_user = true,
+            "ssl" | "tls" => self.is_tls |= value.eq_ignore_ascii_case("true"),
+            "db" | "database" | "defaultdatabase" | "virtual_host" if is_number(value) => {
+                self.database = Some(value);
+            }
+            "servicename" | "sentinelmasterid" | "master_name" if is_name(value) => {
+                (self.kind, self.name) = (Kind::Sentinel, Some(value));
+            }
+            _ => {}
+        }
+    }
+
+    fn url(&self) -> String {
+        let scheme = if self.is_tls { "rediss" } else { "redis" };
+        let credentials = match (self.has_user, self.has_password) {
+            (true, _) => "USER:PASSWORD@",
+            (false, true) => ":PASSWORD@",
+            (false, false) => "",
+        };
+        let places = |or: &str| if self.places.is_empty() { or.to_owned() } else { self.places.join(",") };
+        let database = |mark: &str| match self.database {
+            None | Some("0") => String::new(),
+            Some(number) => format!("{mark}{number}"),
+        };
+        match self.kind {
+            Kind::Server if self.places.len() < 2 => {
+                format!("{scheme}://{credentials}{}{}", places("HOST:PORT"), database("/"))
+            }
+            Kind::Socket => format!("unix://{credentials}{}{}", places("/PATH"), database("?db=")),
+            Kind::Server | Kind::Cluster => {
+                format!("{scheme}+cluster://{credentials}{}", places("HOST:PORT"))
+            }
+            Kind::Sentinel => {
+                let name = self.name.unwrap_or("NAME");
+                format!("{scheme}+sentinel://{credentials}{}/{name}{}", places("HOST:PORT"), database("/"))
+            }
+        }
+    }
+}
+
+fn is_number(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn is_name(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
+}
+
+fn is_path(text: &str) -> bool {
+    text.split('/').all(|part| part.is_empty() || is_name(part))
+}
+
+/// A host, with a port or without.
+fn is_host(text: &str) -> bool {
+    let host = text.rsplit_once(':').filter(|(_, port)| is_number(port)).map_or(text, |(host, _)| host);
+    let inside = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
+    is_name(host) || inside.is_some_and(|address| address.parse::<std::net::Ipv6Addr>().is_ok())
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use proptest::prelude::*;
+    use proptest::test_runner::{Config, RngSeed};
+
+    use crate::Endpoint;
+
+    /// With `{}` for the password.
+    const SPELLINGS: [(&str, &str); 18] = [
+        ("cache:6379", "redis://cache:6379"),
+        ("[::1]:6379/2", "redis://[::1]:6379/2"),
+        ("app:{}@cache:6379", "redis://USER:PASSWORD@cache:6379"),
+        ("tcp://cache:6379?database=3&password={}", "redis://:PASSWORD@cache:6379/3"),
+        ("redis+tls://:{}@cache:6380/1", "rediss://:PASSWORD@cache:6380/1"),
+        ("TLS://{}@cache", "rediss://:PASSWORD@cache"),
+        ("/run/redis.sock", "unix:///run/redis.sock"),
+        ("redis+unix:///run/redis.sock?db=2", "unix:///run/redis.sock?db=2"),
+        ("redis+socket://:{}@/run/redis.sock?virtual_host=2", "unix://:PASSWORD@/run/redis.sock?db=2"),
+        ("cache:6380,password={},ssl=True,abortConnect=False", "rediss://:PASSWORD@cache:6380"),
+        ("rediss://cache:6380,password={}", "rediss://:PASSWORD@cache:6380"),
+        ("cache,user=app,Password={},defaultDatabase=4", "redis://USER:PASSWORD@cache/4"),
+        (
+            "s1:26379,s2:26379,serviceName=main,password={}",
+            "redis+sentinel://:PASSWORD@s1:26379,s2:26379/main",
+        ),
+        (
+            "redis-sentinel://{}@s1:26379,s2:26379/1#main",
+            "redis+sentinel://:PASSWORD@s1:26379,s2:26379/main/1",
+        ),
+        ("rediss-sentinel://s1:26379?sentinelMasterId=main", "rediss+sentinel://s1:26379/main"),
+        (
+            "sentinel://:{}@s1:26379/0;sentinel://:{}@s2:26379/0",
+            "redis+sentinel://:PASSWORD@s1:26379,s2:26379/NAME",
+        ),
+        ("redis-cluster://n1:7000,n2:7000,n3:7000", "redis+cluster://n1:7000,n2:7000,n3:7000"),
+        (":{}@n1:7000,n2:7000,n3:7000", "redis+cluster://:PASSWORD@n1:7000,n2:7000,n3:7000"),
+    ];
+
+    #[test]
+    fn a_spelling_of_another_client_gets_a_url_that_is_read() {
+        for (text, url) in SPELLINGS {
+            let sentence = Endpoint::parse(&text.replace("{}", "hunter2")).unwrap_err().to_string();
+            assert!(sentence.contains(&format!("which is {url}: write that")), "{text}: {sentence}");
+            assert!(Endpoint::parse(url).is_ok(), "{url}");
+        }
+    }
+
+    #[test]
+    fn capitals_blanks_quotes_and_an_at_sign_in_the_password_do_no_harm() {
+        let plain = Endpoint::parse("rediss://:a%40b@cache:6380/1").unwrap();
+        for text in [
+            "REDISS://:a@b@cache:6380/1",
+            " \"valkeys://:a@b@cache:6380/1\"\r\n",
+            "'rediss://:a%40b@cache:6380/1 '",
+        ] {
+            assert_eq!(Endpoint::parse(text).unwrap(), plain, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_password_that_ends_the_host_early_is_named_as_the_cause() {
+        for password in ["ab/cd", "12/cd", "ab#cd", "12?cd", "a@b/cd", "/ab=="] {
+            let sentence = Endpoint::parse(&format!("redis://app:{password}@cache")).unwrap_err().to_string();
+            assert!(sentence.contains("%2F, %3F and %23"), "{password}: {sentence}");
+        }
+    }
+
+    proptest! {
+        #![proptest_config(Config { rng_seed: RngSeed::Fixed(39), failure_persistence: None, ..Config::default() })]
+
+        #[test]
+        fn no_part_of_a_password_is_repeated(password in "(zq|[@/#?:=&,; 1]){1,8}") {
+            for (text, _) in SPELLINGS {
+                let sentence = Endpoint::parse(&text.replace("{}", &password)).err().map(|error| error.to_string());
+                prop_assert!(!sentence.as_deref().unwrap_or_default().contains("zq"), "{text}: {sentence:?}");
+            }
+        }
+
+        #[test]
+        fn no_text_makes_it_panic(text in "(redis|sentinel|unix|tcp|://|\\PC|[@/#?:=&,;+'\\[\\]]){0,12}") {
+            let _ = Endpoint::parse(&text);
+        }
+    }
+}

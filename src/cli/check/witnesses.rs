@@ -1,0 +1,153 @@
+//! Findings about the Sentinels of a voter, or the nodes of its cluster.
+
+use quorate_proto::quorum_of;
+use quorate_redis::{Address, GroupSurvey, MemberAnswer};
+
+use super::finding::{Findings, Topic};
+use crate::cli::status::groups::agrees;
+
+/// The fewest witnesses of which one may fail.
+const ENOUGH: usize = 3;
+/// Two lists may have majorities that share no witness.
+const AT_ALL_CANDIDATES: &str = "give all candidates the same list";
+
+pub(super) fn judge(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+    let mut errors = survey.answers.iter().map(|(_, answer)| answer.as_ref().err().map(|error| error.kind));
+    let first = errors.next().flatten();
+    let has_one_cause = first.is_some() && errors.all(|kind| kind == first);
+    match &survey.verdict {
+        Err(error) if has_one_cause => return super::access::unreachable(error, findings),
+        Err(_) => no_majority(survey, findings),
+        Ok(_) => {}
+    }
+    each(survey, findings);
+    twice(survey, findings);
+    match &survey.group.primary_name {
+        Some(name) => list_of_sentinels(survey, name, findings),
+        None if survey.group.has_witnesses() => {}
+        None => single_endpoint(survey, findings),
+    }
+}
+
+fn answered(survey: &GroupSurvey) -> impl Iterator<Item = (&Address, &MemberAnswer)> {
+    survey.answers.iter().filter_map(|(address, answer)| Some((address, answer.as_ref().ok()?)))
+}
+
+fn member(survey: &GroupSurvey) -> &'static str {
+    if survey.group.primary_name.is_some() { "Sentinel" } else { "node" }
+}
+
+fn no_majority(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+    let (all, member) = (survey.answers.len(), member(survey));
+    let what = if survey.group.has_witnesses() {
+        format!(
+            "no majority of the {member}s names one primary: {} of {all} answer, and {} different ones must agree",
+            answered(survey).count(),
+            quorum_of(all)
+        )
+    } else {
+        "no node says where the keys are".to_owned()
+    };
+    findings.failure(
+        Topic::Witnesses,
+        what,
+        "the voter does not vote, because its server may have been replaced",
+        "during a failover, check again in some seconds; else fix what is reported about each of them",
+    );
+}
+
+fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+    let why = "it does not count, and without a majority of them the voter does not vote";
+    let newest = answered(survey).map(|(_, answer)| answer.testimony.primary.epoch).max();
+    for (address, answer) in &survey.answers {
+        let who = format!("the {} {}", member(survey), address.server());
+        let answer = match answer {
+            Ok(answer) => answer,
+            Err(error) => {
+                let (what, remedy) = error.advice();
+                let remedy = remedy.as_deref().unwrap_or("read its log");
+                findings.warning(Topic::Witnesses, format!("{who}: {what}"), why, remedy);
+                continue;
+            }
+        };
+        let epoch = answer.testimony.primary.epoch;
+        let differs = |(_, other): (_, &MemberAnswer)| other.testimony.primary != answer.testimony.primary;
+        let disagrees = match &survey.verdict {
+            Ok(_) => !agrees(survey, answer),
+            Err(_) => answered(survey).any(differs),
+        };
+        if disagrees {
+            let remedy = if Some(epoch) < newest {
+                "it has missed a failover. If that lasts, check that it reaches the others and the new primary"
+            } else {
+                "during a failover, check again in some seconds; else let all of them watch one primary, under one address"
+            };
+            let what = format!("{who} disagrees: it names {} of epoch {epoch}", answer.address.server());
+            findings.warning(Topic::Witnesses, what, why, remedy);
+        }
+    }
+}
+
+/// One process under two addresses.
+fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+    for (place, (address, answer)) in answered(survey).enumerate() {
+        let is_same = |(_, other): &(_, &MemberAnswer)| other.testimony.witness == answer.testimony.witness;
+        if let Some((first, _)) = answered(survey).take(place).find(is_same) {
+            findings.warning(
+                Topic::Witnesses,
+                format!("{} and {} are the same {}", first.server(), address.server(), member(survey)),
+                "it counts once, so fewer may fail than the list suggests",
+                &format!("name each once, by an address that leads to it alone, and {AT_ALL_CANDIDATES}"),
+            );
+        }
+    }
+}
+
+fn list_of_sentinels(survey: &GroupSurvey, name: &str, findings: &mut Findings<'_>) {
+    let listed = survey.answers.len();
+    let known = answered(survey).map(|(_, answer)| answer.others + 1).max().unwrap_or(0);
+    if known > listed {
+        findings.warning(
+            Topic::Witnesses,
+            format!("the url names {listed} of the {known} Sentinels that watch this primary"),
+            "fewer of them may fail than could, and candidates with different lists may follow different primaries",
+            &format!(
+                "name all (`SENTINEL SENTINELS {name}` lists the others), and {AT_ALL_CANDIDATES}. `SENTINEL RESET {name}` \
+                 makes a Sentinel forget those that are gone for good"
+            ),
+        );
+    } else if listed < ENOUGH {
+        findings.warning(
+            Topic::Witnesses,
+            format!("the url names only {listed} Sentinel{}", if listed == 1 { "" } else { "s" }),
+            "if one is away, the voter does not vote",
+            &format!("run three Sentinels on three hosts, name all, and {AT_ALL_CANDIDATES}"),
+        );
+    }
+}
+
+/// A cluster of which too few nodes are listed to be witnesses.
+fn single_endpoint(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+    let Some((asked, answer)) = answered(survey).next() else { return };
+    // As it is written, because a certificate is for a name.
+    let host = |address: &Address| address.to_string().rsplit('/').next().unwrap_or_default().to_owned();
+    let mut others: Vec<String> = answer.nodes.iter().map(host).collect();
+    others.sort_unstable();
+    others.truncate(ENOUGH - 1);
+    let nodes = if others.len() == ENOUGH - 1 {
+        format!("{},{}", host(asked), others.join(","))
+    } else {
+        "N1:6379,N2:6379,N3:6379".to_owned()
+    };
+    let scheme = if asked.tls().is_some() { "rediss" } else { "redis" };
+    findings.warning(
+        Topic::Witnesses,
+        "a cluster without witnesses: a forced failover during a partition may make two leaders",
+        "a primary that is cut off takes writes until the cluster's node timeout has passed, and CLUSTER FAILOVER TAKEOVER \
+         does not wait for that",
+        &format!(
+            "name three nodes whose addresses last, and {AT_ALL_CANDIDATES}: {scheme}+cluster://{nodes}. If there is only one \
+             endpoint, force no failover while the old primary may run"
+        ),
+    );
+}

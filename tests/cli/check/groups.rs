@@ -1,0 +1,139 @@
+//! Voters under Sentinel, and clusters: `check`, `status` and `reset`.
+
+use quorate_testkit::candidate::{LETTERS, Launch, eventually};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::process::quorate;
+use quorate_testkit::{Cluster, RIGHTS, Sentinels, Version};
+use serde_json::Value;
+
+use super::{alone, found, is_found, json};
+
+/// What is found about the witnesses, as `severity: what | remedy`.
+fn about_witnesses(verdict: &Value) -> String {
+    let findings =
+        verdict["findings"].as_array().unwrap().iter().filter(|finding| finding["topic"] == "witnesses");
+    let line =
+        |one: &Value| format!("{}: {} | {}\n", one["severity"], one["what"], one["remedy"]).replace('"', "");
+    findings.map(line).collect()
+}
+
+fn says(text: &str, part: &str) {
+    assert!(text.contains(part), "no {part:?} in:\n{text}");
+}
+
+/// The URL in a remedy.
+fn advised(text: &str, scheme: &str) -> String {
+    let url = text.split_whitespace().find(|word| word.starts_with(scheme));
+    url.unwrap_or_else(|| panic!("no {scheme} in {text}")).trim_end_matches('.').to_owned()
+}
+
+/// What another command prints, and its exit code.
+fn run(words: &[&str], url: &str, timeout: &str) -> (String, Option<i32>) {
+    let mut command =
+        quorate(&[words, &["--election=orders", "--allow-single-voter"]].concat(), LETTERS.iter().zip([url]));
+    let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", timeout).output().unwrap();
+    (String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(), output.status.code())
+}
+
+#[test]
+fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
+    let mut group = Sentinels::new(Version::Redis70);
+    let knows_all = |one: &quorate_local::LocalServer| {
+        one.command(&["INFO", "sentinel"]).unwrap().contains("sentinels=3")
+    };
+    eventually("the Sentinels know each other", || group.sentinels.iter().all(knows_all));
+    let [one, two, three] = [0, 1, 2].map(|index| format!("127.0.0.1:{}", group.sentinels[index].port()));
+    let primary = format!("127.0.0.1:{}", group.servers[0].port());
+    let check = |hosts: &[&str]| alone(&format!("redis+sentinel://{}/main", hosts.join(",")), &[]);
+
+    let url = advised(
+        &found(&alone(&group.sentinels[0].url(), &[]).0, Some("a"), "cluster").1,
+        "redis+sentinel://",
+    );
+    let (verdict, code) = alone(&url, &[]);
+    assert_eq!((about_witnesses(&verdict).as_str(), code), ("", Some(0)), "{url}");
+    assert!(!verdict.to_string().contains("no witnesses"), "{verdict:#}");
+    assert_eq!(verdict["groups"][0]["primary"], primary);
+    assert_eq!(verdict["groups"][0]["members"].as_array().unwrap().len(), 3);
+
+    says(&about_witnesses(&check(&[&one, &two]).0), "warning: the url names 2 of the 3 Sentinels");
+    let alias = Forwarder::to(group.sentinels[0].port());
+    let alias = format!("127.0.0.1:{}", alias.port());
+    says(
+        &about_witnesses(&check(&[&one, &two, &alias]).0),
+        &format!("{one} and {alias} are the same Sentinel"),
+    );
+    let (verdict, _) = json(&[group.url(), group.servers[0].url(), Version::Redis70.start().url()], &[]);
+    is_found(&verdict, "a", "distinct", "failure", "the same server as b");
+
+    // The third is told to watch another server.
+    let stranger = Version::Redis70.start();
+    group.sentinels[2].command(&["SENTINEL", "REMOVE", "main"]).unwrap();
+    group.sentinels[2]
+        .command(&["SENTINEL", "MONITOR", "main", "127.0.0.1", &stranger.port().to_string(), "2"])
+        .unwrap();
+    let (verdict, code) = alone(&group.url(), &[]);
+    says(&about_witnesses(&verdict), &format!("warning: the Sentinel {three} disagrees"));
+    assert_eq!(code, Some(0));
+    let port = stranger.port().to_string();
+    group.sentinels[2].command(&["SENTINEL", "MONITOR", "lone", "127.0.0.1", &port, "1"]).unwrap();
+    let (verdict, _) = alone(&format!("redis+sentinel://{three}/lone"), &[]);
+    says(&about_witnesses(&verdict), "warning: the url names only 1 Sentinel");
+    let (table, _) = run(&["status"], &group.url(), "2s");
+    says(&table, &format!("names 127.0.0.1:{}", stranger.port()));
+    assert_eq!(
+        table.lines().filter(|row| row.contains(&primary) && row.ends_with("agrees")).count(),
+        2,
+        "{table}"
+    );
+
+    group.sentinels[1].kill();
+    let (verdict, code) = alone(&group.url(), &[]);
+    says(
+        &about_witnesses(&verdict),
+        "failure: no majority of the Sentinels names one primary: 2 of 3 answer",
+    );
+    says(&about_witnesses(&verdict), &format!("warning: the Sentinel {two}: nothing listens"));
+    assert_eq!(code, Some(69));
+}
+
+#[test]
+fn a_cluster_is_checked_as_one_voter_and_can_be_reset() {
+    let cluster = Cluster::new(Version::Valkey81);
+    let (verdict, code) = alone(&cluster.nodes[1].url(), &["--key-prefix", "other"]);
+    let warning = about_witnesses(&verdict);
+    says(&warning, "a forced failover during a partition may make two leaders");
+    assert_eq!(code, Some(0), "{verdict:#}");
+    let (verdict, code) = alone(&advised(&warning, "redis+cluster://"), &[]);
+    assert_eq!((about_witnesses(&verdict).as_str(), code), ("", Some(0)), "{verdict:#}");
+    assert_eq!(verdict["groups"][0]["primary"], format!("127.0.0.1:{}", cluster.nodes[0].port()));
+
+    let (verdict, _) =
+        json(&[cluster.nodes[1].url(), cluster.nodes[2].url(), Version::Redis70.start().url()], &[]);
+    is_found(&verdict, "a", "distinct", "failure", "the same cluster as b");
+
+    // With the rights for a standalone server, the printed commands lead to a user that works.
+    let type_at_all = |line: &str| {
+        for node in &cluster.nodes {
+            node.command(&line.split(' ').collect::<Vec<_>>()).unwrap();
+        }
+    };
+    type_at_all(&format!("ACL SETUSER quorate on >secret {RIGHTS}"));
+    let url = cluster.url().replace("://", "://quorate:secret@");
+    for right in ["+cluster|nodes", "~{quorate}:*"] {
+        let line = format!("ACL SETUSER quorate {right}");
+        is_found(&alone(&url, &[]).0, "a", "rights", "failure", &line);
+        type_at_all(&line);
+    }
+    assert_eq!(alone(&url, &[]).1, Some(0));
+
+    let candidate = Launch::new("leader", [("a", &url)], std::time::Duration::from_secs(4))
+        .environment("QUORATE_ALLOW_SINGLE_VOTER", "true")
+        .start();
+    let has_memory = || cluster.nodes[0].command(&["EXISTS", "{quorate}:memory"]).unwrap() == "1";
+    eventually("a leader", || candidate.leads());
+    says(&run(&["reset", "--yes", "--ttl=4s"], &cluster.url(), "900ms").0, "nothing was removed");
+    assert!(candidate.end().0 == Some(0) && has_memory());
+    let (said, code) = run(&["reset", "--yes", "--ttl=4s"], &cluster.nodes[2].url(), "900ms");
+    assert_eq!((code, has_memory()), (Some(0), false), "{said}");
+}
