@@ -14,7 +14,6 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::future::OptionFuture;
 use quorate_config::{Advertise, Config, Loaded, Log};
-use quorate_host::output;
 use quorate_redis::Voter;
 use quorate_runtime::{
     CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
@@ -25,7 +24,6 @@ use quorate_supervisor::gate::{Gate, Gates};
 use quorate_supervisor::guardian::Stops;
 use quorate_supervisor::processes;
 use tokio::runtime::{self, Handle};
-use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -36,11 +34,8 @@ use super::no_cluster::Cluster;
 use crate::Exit;
 #[cfg(feature = "kubernetes")]
 use crate::kubernetes::Cluster;
-use crate::status_file::StatusFile;
+use crate::status_file_handle::StatusFileHandle;
 use crate::telemetry;
-
-/// How long to wait for the removal of the status file.
-const FILE_PATIENCE: Duration = Duration::from_secs(1);
 
 /// Starts the log of a process that campaigns. The process may have several threads from here on.
 ///
@@ -289,49 +284,6 @@ fn election_failure(
     ended: Result<Result<(), ElectionError>, tokio::task::JoinError>,
 ) -> Option<anyhow::Error> {
     ended.context("the election's task failed").and_then(|ended| Ok(ended?)).err()
-}
-
-/// The status file, if one is configured.
-struct StatusFileHandle(Option<(StatusFile, oneshot::Receiver<()>)>);
-
-/// The error has already been printed.
-struct AlreadyReported;
-
-impl StatusFileHandle {
-    fn start(config: &Config, directory: &Directory) -> Result<Self, AlreadyReported> {
-        let Some(path) = &config.status_file else { return Ok(Self(None)) };
-        StatusFile::start(path.clone(), directory.clone()).map(|started| Self(Some(started))).map_err(|error| {
-            let path = path.display();
-            output::print_error(&format!(
-                "statusFile: {path} cannot be written, {error}: give a path in a directory that this process may write to"
-            ));
-            AlreadyReported
-        })
-    }
-
-    /// The gate that writes the leadership of an election to the file.
-    fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
-        self.0.as_ref().map(|(file, _)| file.gate(election))
-    }
-
-    /// Returns if the file's thread has ended, which it must not before [`leave`](Self::leave). Cancel-safe.
-    async fn broken(&mut self) {
-        let Some((_, ended)) = &mut self.0 else { return std::future::pending().await };
-        // A thread that has panicked sends nothing.
-        let _ = ended.await;
-        self.0 = None;
-    }
-
-    /// Waits until the file is removed, which happens with its last gate. No gate can be added any more.
-    fn leave(self) -> impl Future<Output = ()> {
-        let removed = self.0.map(|(_, removed)| removed);
-        async move {
-            if let Some(removed) = removed {
-                // A file system that hangs must not delay the exit.
-                let _ = tokio::time::timeout(FILE_PATIENCE, removed).await;
-            }
-        }
-    }
 }
 
 /// The settings of an election, from the configuration and the address of the HTTP server.

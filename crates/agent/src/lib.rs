@@ -17,6 +17,7 @@ mod name_file;
 mod no_cluster;
 mod socket;
 mod status_file;
+mod status_file_handle;
 pub mod telemetry;
 
 pub use campaign::{AgentContext, AgentExtension, CompanionTask, GateMaker, begin, campaign, settings};

@@ -4,6 +4,7 @@
 //! reported together. Files that are named here could be read when the configuration was loaded; the servers are
 //! checked at run time. Keys, defaults and ranges: docs/configuration.md.
 
+mod advertise;
 mod credentials;
 pub mod duration;
 mod elections;
@@ -25,10 +26,11 @@ mod yaml;
 
 use quorate_proto::words;
 use std::collections::BTreeSet;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use advertise::default_advertise;
 use judge::Judge;
 use keys::CONFIG_ENVIRONMENT;
 use problem::Problems;
@@ -38,6 +40,7 @@ use quorate_redis::{PasswordSource, VoterSettings};
 pub use values::LIST;
 use values::Values;
 
+pub use advertise::Advertise;
 pub use elections::{
     ElectionName, ElectionNames, ElectionSet, names as election_names, read as read_elections,
 };
@@ -132,15 +135,6 @@ pub struct OwnAgent {
     pub elections: BTreeSet<String>,
     /// Its name, if that is configured here.
     pub identity: Option<String>,
-}
-
-/// The address of the HTTP API that others see.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Advertise {
-    /// As configured.
-    Given(String),
-    /// This host with the port that HTTP listens on.
-    Host(String),
 }
 
 words! {
@@ -386,29 +380,10 @@ fn reset_policy(policy: ResetPolicy) -> &'static str {
     }
 }
 
-fn default_advertise(environment: &Environment) -> Advertise {
-    let host = environment.text("POD_IP").or(environment.host_name()).unwrap_or("localhost");
-    Advertise::Host(host.to_owned())
-}
-
 impl Config {
     /// The name of the election, or of the first of several, if there is one.
     #[must_use]
     pub fn named_election(&self) -> Option<&str> {
         Some(self.election.as_str()).filter(|name| !name.is_empty())
-    }
-}
-
-impl Advertise {
-    /// The address, given the port that HTTP listens on in the end.
-    #[must_use]
-    pub fn address(&self, port: u16) -> String {
-        match self {
-            Self::Given(address) => address.clone(),
-            Self::Host(host) => match host.parse::<IpAddr>() {
-                Ok(ip) => SocketAddr::new(ip, port).to_string(),
-                Err(_) => format!("{host}:{port}"),
-            },
-        }
     }
 }

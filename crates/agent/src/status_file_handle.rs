@@ -1,0 +1,57 @@
+//! Starts and ends the status file of a process, if it has one.
+
+use std::time::Duration;
+
+use quorate_config::Config;
+use quorate_host::output;
+use quorate_runtime::Directory;
+use quorate_supervisor::gate::Gate;
+use tokio::sync::oneshot;
+
+use crate::status_file::StatusFile;
+
+/// How long to wait for the removal of the status file.
+const FILE_PATIENCE: Duration = Duration::from_secs(1);
+
+/// The status file, if one is configured.
+pub(crate) struct StatusFileHandle(Option<(StatusFile, oneshot::Receiver<()>)>);
+
+/// The error has already been printed.
+pub(crate) struct AlreadyReported;
+
+impl StatusFileHandle {
+    pub(crate) fn start(config: &Config, directory: &Directory) -> Result<Self, AlreadyReported> {
+        let Some(path) = &config.status_file else { return Ok(Self(None)) };
+        StatusFile::start(path.clone(), directory.clone()).map(|started| Self(Some(started))).map_err(|error| {
+            let path = path.display();
+            output::print_error(&format!(
+                "statusFile: {path} cannot be written, {error}: give a path in a directory that this process may write to"
+            ));
+            AlreadyReported
+        })
+    }
+
+    /// The gate that writes the leadership of an election to the file.
+    pub(crate) fn gate(&self, election: &str) -> Option<Box<dyn Gate>> {
+        self.0.as_ref().map(|(file, _)| file.gate(election))
+    }
+
+    /// Returns if the file's thread has ended, which it must not before [`leave`](Self::leave). Cancel-safe.
+    pub(crate) async fn broken(&mut self) {
+        let Some((_, ended)) = &mut self.0 else { return std::future::pending().await };
+        // A thread that has panicked sends nothing.
+        let _ = ended.await;
+        self.0 = None;
+    }
+
+    /// Waits until the file is removed, which happens with its last gate. No gate can be added any more.
+    pub(crate) fn leave(self) -> impl Future<Output = ()> {
+        let removed = self.0.map(|(_, removed)| removed);
+        async move {
+            if let Some(removed) = removed {
+                // A file system that hangs must not delay the exit.
+                let _ = tokio::time::timeout(FILE_PATIENCE, removed).await;
+            }
+        }
+    }
+}
