@@ -380,7 +380,13 @@ components:
       properties:
         name: { type: string, minLength: 1, maxLength: 200, description: Printable text of at most 200 bytes. }
         waitMs: { type: [integer, "null"], minimum: 0, maximum: 86400000, description: How long to wait; 0 is one try. }
-        ttlMs: { type: [integer, "null"], minimum: 1000, maximum: 600000, description: By default the agent's ttl. }
+        ttlMs:
+          description: |
+            By default the agent's ttl. All clients of a name must use the same one: after voters have lost their data, a
+            client with a shorter ttl can get the name before the end that was promised to its holder.
+          type: [integer, "null"]
+          minimum: 1000
+          maximum: 600000
         onlyIfFree:
           description: Give up as soon as a live holder is seen. `waitMs` then waits only for voters and crashed holders.
           type: [boolean, "null"]

@@ -1,7 +1,6 @@
 //! The client of docs/leases.md, as it stands there, against real agents.
 
 use std::fs::{self, File};
-use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Command, ExitStatus};
 use std::time::Duration;
@@ -11,10 +10,13 @@ use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::process::Process;
 
 const TTL: Duration = Duration::from_secs(5);
-/// Like the page's program, but once there is a file `hang`, its step goes on working for ever.
+/// Like the page's program, but once there is a file `hang`, its step goes on working for ever. As process 1 of a
+/// container does, it ignores the signal of a timer.
 const HANGING: &str = r#"
-import os, time
+import os, signal, time
 from lease import lead
+
+signal.signal(signal.SIGALRM, signal.SIG_IGN)
 
 def step(term):
     while True:
@@ -88,7 +90,7 @@ fn the_client_of_the_page_never_works_next_to_another_whether_its_agent_hangs_is
     let two = agent("two");
     let third = start(folder, program, "two");
     eventually("the third follows a killed agent", || terms() == 3);
-    assert_eq!(ended(second).signal(), Some(Signal::SIGALRM as i32));
+    assert_eq!(ended(second).code(), Some(1));
 
     let _fourth = start(folder, program, "one");
     assert_eq!(two.end().0, Some(0));
