@@ -16,7 +16,7 @@ pub(super) struct AgentArguments {
     /// Print the effective configuration as YAML, passwords masked, and end
     #[arg(long)]
     print_config: bool,
-    /// The most leases at a time, including those that requests wait for
+    /// The most leases at a time, including those that requests wait for; lowered to fit the limit of open files
     #[arg(long, value_name = "NUMBER", default_value_t = 4096, value_parser = value_parser!(u16).range(1..))]
     max_leases: u16,
     /// The most requests that wait at a time; one with a limit counts once for each slot
@@ -28,7 +28,7 @@ pub(super) struct AgentArguments {
 
 const EXAMPLES: &str = "\
 Examples:
-  # for the programs of this user, which find it by QUORATE_SOCKET
+  # programs find it by QUORATE_SOCKET
   export QUORATE_SOCKET=/run/quorate/agent.sock
   quorate agent --config quorate.yaml
 
@@ -39,8 +39,9 @@ Examples:
   curl --unix-socket $QUORATE_SOCKET -X POST http://localhost/leases/ID/keep
   curl --unix-socket $QUORATE_SOCKET -X DELETE http://localhost/leases/ID
 
-A client stops its work by its own clock, at the times that the agent has promised. A request without waitMs is a \
-campaign, to which pause, switchover, resign and priorities apply.
+A client stops its work by its own clock, at the times that the agent has promised. A request without waitMs, onlyIfFree and limit is a \
+campaign, to which pause, switchover, resign and priorities apply. Every user of this host can ask on the port, \
+whatever the mode of the socket.
 
 SIGTERM, SIGINT and SIGHUP tell all clients to stop. When they have released their leases, or the promised ends have \
 passed, the agent ends with 0. A second signal ends it at once, and the leases have to expire.";
@@ -79,5 +80,8 @@ fn ignored(config: &Config) -> impl Iterator<Item = String> + use<> {
         (WATCHDOG, config.watchdog.is_some_and(|kind| kind != Watchdog::None)),
     ];
     let given = keys.into_iter().filter(|(_, is_given)| *is_given);
-    given.map(|(key, _)| format!("{key} is ignored: only `run` and `exec` use it"))
+    let election = config
+        .named_election()
+        .map(|_| format!("{ELECTION} is ignored: the clients of an agent name theirs"));
+    given.map(|(key, _)| format!("{key} is ignored: only `run` and `exec` use it")).chain(election)
 }

@@ -121,14 +121,14 @@ impl Leases {
         let Shared { limits, lease_places, waiting_places, runtime, tasks, .. } = &*self.0;
         let place = Arc::clone(lease_places).try_acquire_owned().map_err(|_| {
             let sentence = format!(
-                "this agent holds or waits for {} leases: release some, or raise --max-leases",
+                "this agent holds or waits for {} leases: release some, or raise --max-leases and the limit of open files",
                 limits.leases
             );
             Refusal::failed(LeaseFailure::TooManyLeases, sentence)
         })?;
         // A request waits for each slot.
         let _waiting =
-            waiting_places.try_acquire_many(wanted.limit.min(limits.waiting).into()).map_err(|_| {
+            waiting_places.try_acquire_many(wanted.slots().min(limits.waiting).into()).map_err(|_| {
                 let sentence =
                     "too many requests wait at this agent: try again later, or raise --max-waiting";
                 Refusal::failed(LeaseFailure::TooManyWaiting, sentence)
@@ -186,7 +186,7 @@ impl Shared {
             let (leadership, turn) = self.campaigns.campaign(&self.host, &wanted.name, ttl).await?;
             return Ok(Won { leadership, slot: 0, turn: Some(turn) });
         }
-        let mut lock = self.host.lock(&wanted.name, ttl).limit(wanted.limit.into());
+        let mut lock = self.host.lock(&wanted.name, ttl).limit(wanted.slots().into());
         if let Some(wait) = wait {
             lock = lock.wait(wait);
         }

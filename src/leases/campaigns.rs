@@ -57,7 +57,10 @@ impl Campaigns {
             Some(candidate) => candidate,
             none => none.insert(self.start(host, name, ttl)?),
         };
-        while let Some(left) = self.away_for(&candidate.entry) {
+        // A request to resign all elections is also about those that no client had named yet.
+        while let Some(left) =
+            self.away_for(&candidate.entry).or_else(|| self.directory.away_for(clock::now().at))
+        {
             tokio::time::sleep(left).await;
         }
         let election = candidate.election.as_mut().ok_or(Error::NoRuntime)?;

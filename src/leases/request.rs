@@ -31,15 +31,19 @@ pub(super) struct Wanted {
     pub(super) wait: Option<Duration>,
     pub(super) ttl: Option<Duration>,
     pub(super) only_if_free: bool,
-    pub(super) limit: u16,
+    pub(super) limit: Option<u16>,
 }
 
 /// The fields of a JSON object; none if the body is empty.
 pub(super) struct Fields(Map<String, Value>);
 
 impl Wanted {
+    pub(super) fn slots(&self) -> u16 {
+        self.limit.unwrap_or(1)
+    }
+
     pub(super) fn kind(&self) -> LeaseKind {
-        let is_lock = self.wait.is_some() || self.only_if_free || self.limit > 1;
+        let is_lock = self.wait.is_some() || self.only_if_free || self.limit.is_some();
         if is_lock { LeaseKind::Lock } else { LeaseKind::Campaign }
     }
 }
@@ -95,7 +99,7 @@ impl Fields {
                 .map(Duration::from_millis),
             only_if_free: only_if_free
                 .ok_or_else(|| Refusal::bad_request("onlyIfFree must be true or false"))?,
-            limit: limit.and_then(|limit| limit.try_into().ok()).unwrap_or(1),
+            limit: limit.and_then(|limit| limit.try_into().ok()),
         })
     }
 

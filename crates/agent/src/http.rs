@@ -25,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 
 pub(crate) use leases::LeaseRoutes;
 use resign::Refusals;
+pub(crate) use server::CONNECTIONS_LIMIT;
 pub use server::serve;
 
 /// The most watchers at a time; each keeps a connection open.

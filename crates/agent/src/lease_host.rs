@@ -20,9 +20,14 @@ use tokio::runtime;
 use tokio_util::sync::CancellationToken;
 
 use crate::campaign::{end_on_signals, settings};
-use crate::http::LeaseRoutes;
+use crate::http::{CONNECTIONS_LIMIT, LeaseRoutes};
 use crate::http_server::{HttpServer, Port, TakenPort};
 use crate::{Exit, socket};
+
+/// The descriptors for voters, files and runtimes.
+const OWN_DESCRIPTORS: usize = 128;
+/// The connections of a listener that are left for probes and refusals if each lease has one.
+const SPARE_CONNECTIONS: usize = 64;
 
 /// How much the clients of an agent may ask for at a time.
 #[derive(Clone, Copy, Debug)]
@@ -63,7 +68,7 @@ pub fn serve_leases<F: Future<Output = ()>>(
     limits: LeaseLimits,
     start: impl FnOnce(LeaseContext) -> (Router, F),
 ) -> anyhow::Result<Exit> {
-    allow_all_descriptors();
+    let (limits, most_connections) = within_descriptors(limits, config.http.socket.is_some());
     // Without a socket, clients expect the agent on its port.
     let taken_port = if config.http.socket.is_some() { TakenPort::Replace } else { TakenPort::Refuse };
     let port = Port::bind(config, taken_port)?;
@@ -84,7 +89,7 @@ pub fn serve_leases<F: Future<Output = ()>>(
         let context =
             LeaseContext { node, voters, settings, directory, metrics, limits, shutdown: shutdown.clone() };
         let (routes, released) = start(context);
-        let leases = LeaseRoutes { routes, most_leases: limits.leases.into(), voters_seen: seen };
+        let leases = LeaseRoutes { routes, most_connections, voters_seen: seen };
         let mut http = server.begin(config, port, socket, Some(leases))?;
         let failure = shutdown.run_until_cancelled(http.broken()).await;
         // Even without HTTP, what was promised has to pass.
@@ -102,10 +107,25 @@ pub fn serve_leases<F: Future<Output = ()>>(
     exit
 }
 
-/// The usual soft limit of 1,024 is for programs that use `select`. If it stays, connections wait to be accepted.
-fn allow_all_descriptors() {
+/// The limits for which the process has descriptors, and how many connections each listener may have. Each lease may
+/// keep a connection open, and a process without descriptors answers no probe.
+fn within_descriptors(wanted: LeaseLimits, has_socket: bool) -> (LeaseLimits, usize) {
+    // The usual soft limit of 1,024 is for programs that use `select`.
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+    let descriptors = getrlimit(Resource::Nofile).current.and_then(|most| usize::try_from(most).ok());
+    let descriptors = descriptors.unwrap_or(usize::MAX);
+    let share = descriptors.saturating_sub(OWN_DESCRIPTORS) / if has_socket { 2 } else { 1 };
+    let share = share.max(SPARE_CONNECTIONS + 1);
+    let leases = wanted.leases.min(u16::try_from(share - SPARE_CONNECTIONS).unwrap_or(u16::MAX));
+    if leases < wanted.leases {
+        tracing::warn!(
+            descriptors,
+            max_leases = leases,
+            "--max-leases is lowered to fit the limit of open files; for more, raise that (ulimit -Hn)"
+        );
+    }
+    (LeaseLimits { leases, ..wanted }, share.min(CONNECTIONS_LIMIT + usize::from(leases)))
 }
 
 /// Polls the voters for liveness, readiness, metrics and the log, and so keeps the connections ready for the first lease. Such a

@@ -148,7 +148,7 @@ pub const KEYS: &[Key] = &[
     key(SOCKET, "none", "a path of at most 100 bytes in an existing directory", |c| c.http.socket.as_ref().map(|socket| path(&socket.path)),
         "The Unix socket on which `quorate agent` listens, too").flag("--socket", "PATH"),
     key(SOCKET_MODE, "`0600`", "an octal mode from `0600` to `0777`", |c| c.http.socket.as_ref().map(|socket| text(format!("{:04o}", socket.mode))),
-        "The permissions of that socket. Every user who may write to it can take leases and ask for a handover").flag("--socket-mode", "MODE"),
+        "The permissions of that socket. They keep no user of this host out: all can take leases and ask for a handover on the port, too").flag("--socket-mode", "MODE"),
     key("http.resignTokenFile", "none: this host alone", "a readable file, not empty", |c| c.http.resign_token_file.as_deref().map(path),
         "A file with the token that lets other hosts [ask for a handover](commands.md#who-may-ask); read again at each request"),
     key("metrics.setName", "`several`", "as the name of an election", |c| c.election_set.as_ref().map(|_| text(&c.metrics.set_name)),

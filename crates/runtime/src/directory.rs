@@ -269,10 +269,17 @@ impl Directory {
         away
     }
 
+    /// What is left at `now` of the time for which this candidate has resigned all elections.
+    #[must_use]
+    pub fn away_for(&self, now: Moment) -> Option<Duration> {
+        let until = self.shared.away_until_boot_ns.load(Ordering::Relaxed);
+        (now.boot_ns() < until).then(|| Duration::from_nanos(until.abs_diff(now.boot_ns())))
+    }
+
     /// Whether this candidate wants no share of the set at `now`: it has resigned all elections, is stuck in one, or its worker is not healthy.
     #[must_use]
     pub fn is_away(&self, now: Moment) -> bool {
-        now.boot_ns() < self.shared.away_until_boot_ns.load(Ordering::Relaxed)
+        self.away_for(now).is_some()
             || self.shared.is_unhealthy.load(Ordering::Relaxed)
             || self.shared.entries.borrow().values().any(|entry| entry.handle.is_stuck())
     }

@@ -134,7 +134,7 @@ impl Node {
         if present.is_none() {
             tracing::warn!(election = %settings.candidate_info.election, most = MOST_ANNOUNCED,
                 "too many separate elections: further ones ignore switchovers and the priorities of others, and stop \
-                 late in a pause; take part in them as a set");
+                 late in a pause, or never in a short one; take part in them as a set, or with more processes");
         }
         let directory = Directory::new(settings.candidate_info.clone(), Mode::One, Arc::new(()));
         let candidacy = Candidacy::start(self, settings, Preference::default(), directory, None)?;

@@ -71,6 +71,31 @@ fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
 }
 
 #[test]
+fn requests_that_wait_leave_descriptors_for_probes_and_refusals() {
+    let a = Host::of(without_voters().under("sh", &["-c", r#"ulimit -n 300 && exec "$0" "$@""#]));
+    let _waiting: Vec<_> = (0..22).map(|_| a.request(&campaign())).collect();
+    eventually("they wait", || a.waiting() == 22);
+    assert_eq!(a.try_take(&campaign()).refusal(), (429, "too-many-leases"));
+    assert_eq!(a.agent.code("/livez"), 200);
+    eventually("it says so", || a.agent.log().contains("--max-leases is lowered"));
+}
+
+#[test]
+fn a_limit_of_one_is_a_lock_and_a_resignation_holds_for_names_that_come_later() {
+    let voters = Voters::experienced(3, TTL);
+    let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--election", "unused"));
+    eventually("it says so", || a.agent.log().contains("election is ignored"));
+    let _lock = a.take(&json!({ "name": "invoice", "limit": 1 }));
+    assert_eq!(a.agent.code("/leaderz?election=invoice"), 404);
+    assert!(a.agent.ask("/leaderz").1.contains("the elections that its clients name"));
+    let resigned = a.ask("POST", "/resign?forMs=1000", &[], b"");
+    assert!(resigned.text.contains("does not campaign for 1 s"), "{}", resigned.text);
+    let granted = a.try_take(&campaign());
+    assert_eq!(granted.code, 200);
+    assert!(granted.arrived.leader_elapsed(resigned.sent) >= Duration::from_secs(1));
+}
+
+#[test]
 fn an_agent_that_does_not_fit_the_data_of_the_voters_says_so_instead_of_waiting() {
     let voters = Voters::experienced(3, TTL);
     let a = Host::of(Launch::agent("a", voters.urls(), TTL).flag("--trust-servers", "data"));
@@ -86,7 +111,7 @@ fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
     fs::write(&file, "sesame\n").unwrap();
     let a = Host::of(without_voters().environment("QUORATE_HTTP_RESIGN_TOKEN_FILE", file.to_str().unwrap()));
     let (port, token) = (Client::Tcp(a.agent.address), "Authorization: Bearer sesame");
-    let cases: [(&Client, &[&str], bool); 11] = [
+    let cases: [(&Client, &[&str], bool); 12] = [
         (&a, &["Host: quorate"], true),
         (&a, &["Origin: http://localhost"], false),
         (&port, &[], true),
@@ -96,6 +121,7 @@ fn only_programs_of_this_host_and_those_with_the_token_may_ask() {
         (&port, &["Origin: http://localhost:9797", token], false),
         (&port, &["Sec-Fetch-Site: cross-site"], false),
         (&port, &["X-Forwarded-For: 192.0.2.1"], false),
+        (&port, &["X-Forwarded-Host: agent.example"], false),
         (&port, &["X-Forwarded-For: 192.0.2.1", token], true),
         (&port, &["Authorization: Bearer other"], false),
     ];

@@ -17,15 +17,15 @@ use quorate_runtime::ElectionHandle;
 use serde_json::json;
 
 use super::Endpoints;
-use super::resign::{BROWSERS, allowed, log_refusal};
+use super::resign::{BROWSERS, PROXIES, allowed, log_refusal};
 use super::server::{Connection, Peer};
 
 /// What `quorate agent` adds to the endpoints.
 #[derive(Clone)]
 pub(crate) struct LeaseRoutes {
     pub(crate) routes: Router,
-    /// Each may keep a connection open.
-    pub(crate) most_leases: usize,
+    /// Of each listener.
+    pub(crate) most_connections: usize,
     /// Knows whether the voters respond, also while there is no election.
     pub(crate) voters_seen: ElectionHandle,
 }
@@ -50,10 +50,13 @@ async fn guard(
     next: Next,
 ) -> Response {
     let headers = request.headers();
-    let needs_host = connection.peer != Peer::Socket && !headers.contains_key(AUTHORIZATION);
+    let has_token = headers.contains_key(AUTHORIZATION);
+    let needs_host = connection.peer != Peer::Socket && !has_token;
+    let is_forwarded = headers.keys().any(|name| name.as_str().starts_with("x-forwarded-"));
     let sentence = match allowed(&endpoints, &connection, headers).await {
         Err(sentence) => sentence,
         Ok(()) if headers.contains_key("sec-fetch-site") => BROWSERS,
+        Ok(()) if is_forwarded && !has_token => PROXIES,
         Ok(()) if needs_host && !names_loopback(headers) => {
             "the Host must be localhost or a loopback address; any other needs the token of http.resignTokenFile"
         }

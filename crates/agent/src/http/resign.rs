@@ -41,6 +41,8 @@ const REFUSAL_INTERVAL: Duration = Duration::from_secs(10);
 /// The scheme before a token.
 const BEARER: &[u8] = b"Bearer ";
 pub(super) const BROWSERS: &str = "requests of browsers are refused, because any web page could send them";
+pub(super) const PROXIES: &str =
+    "a request through a proxy needs the token of http.resignTokenFile; or ask directly";
 /// Headers that show that a proxy forwarded the request.
 const FORWARDED: [&str; 5] = ["forwarded", "via", "x-forwarded-for", "x-forwarded-proto", "x-real-ip"];
 
@@ -215,9 +217,7 @@ pub(super) async fn allowed(
             }
         }
         (Some(_), None) => Err("a token was sent, but http.resignTokenFile is not configured"),
-        (None, _) if FORWARDED.iter().any(|name| headers.contains_key(*name)) => {
-            Err("a request through a proxy needs the token of http.resignTokenFile; or ask directly")
-        }
+        (None, _) if FORWARDED.iter().any(|name| headers.contains_key(*name)) => Err(PROXIES),
         (None, _) if is_here(connection.peer) => Ok(()),
         (None, _) => {
             Err("only this host may ask, over loopback, or anyone who has the token of http.resignTokenFile")

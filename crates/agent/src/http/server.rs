@@ -29,7 +29,7 @@ use tokio_util::sync::CancellationToken;
 use super::{Endpoints, answers, watch};
 
 /// Half of the descriptors that a process usually has.
-const CONNECTIONS_LIMIT: usize = 512;
+pub(crate) const CONNECTIONS_LIMIT: usize = 512;
 /// How long a client may take for the headers of a request, and how long it may be idle between two requests.
 const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 /// Quorate's own requests have three headers; a browser sends about fifteen.
@@ -78,7 +78,7 @@ pub async fn serve(
     let socket = socket.map(tokio::net::UnixListener::from_std).transpose()?;
     let closing = endpoints.closing.clone();
     let notices = watch::notices(endpoints.directory.clone())?;
-    let limit = CONNECTIONS_LIMIT + endpoints.leases.as_ref().map_or(0, |leases| leases.most_leases);
+    let limit = endpoints.leases.as_ref().map_or(CONNECTIONS_LIMIT, |leases| leases.most_connections);
     let router = answers::router(endpoints);
     let [mut of_port, mut of_socket] = [(); 2].map(|()| Connections {
         tasks: JoinSet::new(),
