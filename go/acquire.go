@@ -22,6 +22,9 @@ const (
 type Option func(*request)
 
 // TTL is how long the lease lasts if nobody renews it, from 1 s to 10 min. Default: the agent's ttl.
+//
+// All clients of a name must use the same ttl. After voters have lost their data, one with a shorter ttl can get the
+// name before the end that was promised to its holder.
 func TTL(ttl time.Duration) Option {
 	return func(r *request) { ms := ttl.Milliseconds(); r.TTLMs = &ms }
 }
@@ -103,7 +106,7 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 // TryLock takes a name unless a live process holds it; then the error matches [ErrLocked].
 //
 // If ctx has a deadline, it waits that long for voters, and for the lease of a crashed holder to expire. Otherwise it
-// tries once.
+// tries once, and waits for the response without a limit: give ctx a deadline against an agent that hangs.
 func (c *Client) TryLock(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	r := newRequest(name, options).waiting(ctx, 0)
 	r.OnlyIfFree = true
@@ -118,6 +121,8 @@ func (c *Client) Campaign(ctx context.Context, name string, options ...Option) (
 	if r.Limit != nil && *r.Limit != 1 {
 		return nil, errors.New("quorate: an election has one leader: use Limit with Lock")
 	}
+	// Any limit would make it a lock.
+	r.Limit = nil
 	logged := -1
 	for {
 		lease, err := c.acquire(ctx, r)

@@ -57,7 +57,8 @@ func (d *deadlines) advance(now instant) {
 func (d *deadlines) renew(now instant, next deadlines) {
 	d.halt(next.stopped)
 	d.advance(now)
-	if !d.over {
+	// An agent that knows of no stop would move the end for ever.
+	if !d.over && (d.stopped == nil || next.stopped != nil) {
 		d.stop, d.end = max(d.stop, next.stop), max(d.end, next.end)
 	}
 }

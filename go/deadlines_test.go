@@ -24,7 +24,7 @@ func TestALateResponseUndoesNoDeadline(t *testing.T) {
 		end           instant
 	}{
 		{5939, false, false, next.end},
-		{5940, true, false, next.end},
+		{5940, true, false, first.end},
 		{8910, true, true, first.end},
 	} {
 		d := first
@@ -32,6 +32,19 @@ func TestALateResponseUndoesNoDeadline(t *testing.T) {
 		if errors.Is(d.stopped, ErrStopped) != c.stopped || d.over != c.over || d.end != c.end {
 			t.Errorf("after %d ms: %+v", c.arrives, d)
 		}
+	}
+}
+
+func TestAfterItsOwnStopOnlyAnAgentThatStopsTooMovesTheEnd(t *testing.T) {
+	d := promised(0, promise{StopInMs: 6000, EndsInMs: 9000})
+	d.renew(at(6000), promised(at(5000), promise{StopInMs: 6000, EndsInMs: 9000}))
+	d.renew(at(7000), promised(at(7000), promise{StopInMs: 6000, EndsInMs: 9000}))
+	if d.end != at(8910) {
+		t.Fatalf("%+v", d)
+	}
+	d.renew(at(8000), promised(at(8000), promise{EndsInMs: 9000, Reason: "silent"}))
+	if d.end != at(8000+8910) {
+		t.Fatalf("%+v", d)
 	}
 }
 

@@ -57,6 +57,9 @@ func AlsoHoldLease() Option {
 // There is always an election, whatever options.LeaderElection says. Controller.EnableWarmup defaults to true, so that
 // a standby has its caches filled. The other options of leader election count only with [AlsoHoldLease].
 //
+// All work of the leader must be a controller or a runnable (mgr.Add). The lease is released when those have returned,
+// so a goroutine that waits for mgr.Elected, or a deferred call of main, may run next to the next leader.
+//
 // As with any elected manager, the process must exit when Start has returned.
 func NewManager(config *rest.Config, options manager.Options, more ...Option) (manager.Manager, error) {
 	var s settings
@@ -116,7 +119,8 @@ type elected struct {
 	cancelRunnables context.CancelFunc
 
 	isStarted atomic.Bool
-	lease     atomic.Pointer[quorate.Lease]
+	// What has to be released; and the same for the runnables, once the Lease of AlsoHoldLease is held, too.
+	lease, leading atomic.Pointer[quorate.Lease]
 }
 
 // adapt takes every decision about time away from the manager and from client-go.
@@ -136,7 +140,7 @@ func (m *elected) adapt(options manager.Options) manager.Options {
 	options.BaseContext = func() context.Context {
 		ctx, cancel := context.WithCancel(theirs())
 		context.AfterFunc(m.base, cancel)
-		return withLease{ctx, &m.lease}
+		return withLease{ctx, &m.leading}
 	}
 	return options
 }
@@ -178,6 +182,7 @@ func (m *elected) campaign() bool {
 	if m.old != nil && !m.old.acquire(m.running, m.abort) {
 		return false
 	}
+	m.leading.Store(lease)
 	return lease.Err() == nil && m.running.Err() == nil
 }
 

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,9 +26,10 @@ var errOldLeaseLost = fmt.Errorf("%w: the Kubernetes Lease was not renewed in ti
 // each hold one of them and wait for the other. A nil one does nothing.
 type oldLease struct {
 	lock    resourcelock.Interface
+	timed   *timedLock
 	elector *election.LeaderElector
-	// From client-go's giving up until another replica may take the Lease.
-	margin time.Duration
+	// From the sending of a renewal until the work must begin to stop, and until it must have ended.
+	stopAfter, endAfter time.Duration
 
 	renewing     context.Context
 	stopRenewing context.CancelFunc
@@ -42,9 +44,10 @@ func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Optio
 	deadline := ptr.Deref(options.RenewDeadline, 10*time.Second)
 	retry := ptr.Deref(options.RetryPeriod, 2*time.Second)
 	o := &oldLease{
-		lock:   options.LeaderElectionResourceLockInterface,
-		margin: duration - deadline - retry,
-		held:   make(chan struct{}), stopped: make(chan struct{}), expired: make(chan struct{}),
+		lock: options.LeaderElectionResourceLockInterface,
+		// The last quarter is for the process to exit.
+		stopAfter: deadline, endAfter: duration - (duration-deadline)/4,
+		held: make(chan struct{}), stopped: make(chan struct{}), expired: make(chan struct{}),
 	}
 	o.renewing, o.stopRenewing = context.WithCancel(context.Background())
 	if options.LeaderElectionConfig != nil {
@@ -64,9 +67,10 @@ func newOldLease(config *rest.Config, mgr manager.Manager, options manager.Optio
 			return nil, err
 		}
 	}
+	o.timed = &timedLock{Interface: o.lock}
 	// Without ReleaseOnCancel, which also releases after a failed renewal, while the work runs.
 	o.elector, err = election.NewLeaderElector(election.LeaderElectionConfig{
-		Lock: o.lock, LeaseDuration: duration, RenewDeadline: deadline, RetryPeriod: retry, Name: o.lock.Describe(),
+		Lock: o.timed, LeaseDuration: duration, RenewDeadline: deadline, RetryPeriod: retry, Name: o.lock.Describe(),
 		Callbacks: election.LeaderCallbacks{
 			OnStartedLeading: func(context.Context) { close(o.held) },
 			OnStoppedLeading: func() {},
@@ -81,18 +85,59 @@ func (o *oldLease) acquire(ctx context.Context, abort func(cause error)) bool {
 	go func() {
 		defer close(o.stopped)
 		o.elector.Run(o.renewing)
-		if o.renewing.Err() == nil {
-			abort(errOldLeaseLost)
-			// The other half is for the process to exit.
-			time.AfterFunc(o.margin/2, func() { close(o.expired) })
-		}
 	}()
 	select {
 	case <-o.held:
+		go o.watch(abort)
 		return true
 	case <-ctx.Done():
 		return false
 	}
+}
+
+// watch counts from the sending of the last renewal. client-go counts from its response, which may be seconds late,
+// while other replicas count from the write.
+func (o *oldLease) watch(abort func(cause error)) {
+	for left := o.timed.left(o.stopAfter); left > 0; left = o.timed.left(o.stopAfter) {
+		select {
+		case <-time.After(left):
+		case <-o.renewing.Done():
+			return
+		}
+	}
+	abort(errOldLeaseLost)
+	for left := o.timed.left(o.endAfter); left > 0; left = o.timed.left(o.endAfter) {
+		time.Sleep(left)
+	}
+	close(o.expired)
+}
+
+// timedLock knows when its last successful write was sent.
+type timedLock struct {
+	resourcelock.Interface
+	sent atomic.Pointer[time.Time]
+}
+
+func (l *timedLock) Create(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.timed(func() error { return l.Interface.Create(ctx, record) })
+}
+
+func (l *timedLock) Update(ctx context.Context, record resourcelock.LeaderElectionRecord) error {
+	return l.timed(func() error { return l.Interface.Update(ctx, record) })
+}
+
+func (l *timedLock) timed(write func() error) error {
+	sent := time.Now()
+	err := write()
+	if err == nil {
+		l.sent.Store(&sent)
+	}
+	return err
+}
+
+// left is what remains of a duration that began with the last write. There must have been one.
+func (l *timedLock) left(duration time.Duration) time.Duration {
+	return duration - time.Since(*l.sent.Load())
 }
 
 func (o *oldLease) expires() <-chan struct{} {
