@@ -233,7 +233,8 @@ impl ClientLease {
             return;
         };
         let new = Self::promised(sent, now, promise, self.planted);
-        if !self.has_ended(now) {
+        // An agent that knows of no stop would move the end for ever.
+        if !self.has_ended(now) && (self.may_work(now) || promise.reason.is_some()) {
             self.ends_at = self.ends_at.latest(new.ends_at);
         }
         if promise.reason.is_some() {

@@ -51,6 +51,9 @@ fn no_response_undoes_the_stop_or_the_end_of_a_client() {
     let promise = lease.keep(at(6000), at(6000), Some(renewed(6000)));
     let mut ended = client;
     client.kept(at(6000), at(6500), promise);
+    assert!(!client.may_work(at(6500)) && client.ends_at() == ended.ends_at(), "the agent knows of no stop");
+    lease.stop(at(6500), StopReason::Shutdown);
+    client.kept(at(6500), at(6500), lease.keep(at(6500), at(6500), Some(renewed(6000))));
     assert!(!client.may_work(at(6500)) && !client.has_ended(at(15_000)), "it may still drain");
     ended.kept(at(6000), at(9500), promise);
     assert!(ended.has_ended(at(9500)));
