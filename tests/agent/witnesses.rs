@@ -170,6 +170,24 @@ on_redis_and_valkey! {
 }
 
 #[test]
+fn the_log_says_whether_a_server_takes_a_new_password() {
+    let (server, directory) = (Version::Redis70.start(), tempfile::tempdir().unwrap());
+    server.command(&["ACL", "SETUSER", "default", ">first", ">second"]).unwrap();
+    let file = directory.path().join("password");
+    std::fs::write(&file, "first").unwrap();
+    let launch =
+        Launch::new("one", [("a", server.url())], TTL).flag("--password-file", file.to_str().unwrap());
+    let agent = launch.environment("QUORATE_ALLOW_SINGLE_VOTER", "true").start();
+    eventually("it leads", || agent.leads());
+    for (password, line) in
+        [("second", "logged in with the new password"), ("third", "refuses the new password")]
+    {
+        std::fs::write(&file, password).unwrap();
+        eventually(line, || agent.log().contains(line));
+    }
+}
+
+#[test]
 fn the_leader_keeps_its_term_if_one_of_three_voters_fails_over() {
     let (group, cluster, plain) =
         (Sentinels::new(Version::Valkey81), Cluster::new(Version::Redis70), Voters::new(1));

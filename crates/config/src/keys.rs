@@ -82,7 +82,7 @@ pub const KEYS: &[Key] = &[
     key("failback", "`never`", "`never`, or `after` and a duration from `1s` to `168h`: `after 10m`", |c| c.failback.map(|after| text(preference::written(after))),
         "Whether this candidate takes over from a leader with a lower priority, once it has been able to lead for so long"),
     key(VOTERS, "none, must be given", "3, 5, 7 or 9; 1 with `allowSingleVoter`", |c| Some(voters(&c.voters)),
-        "The servers that vote. Repeat the flag for each; it replaces the whole list").flag("--voter", "NAME=URL"),
+        "The servers that vote: `redis://HOST:PORT`, `redis+sentinel://HOSTS/NAME`, `redis+cluster://HOSTS`. Repeat the flag for each; it replaces the whole list").flag("--voter", "NAME=URL"),
     key("allowSingleVoter", "`false`", "`true`, `false`", |c| Some(PrintedValue::Switch(c.allow_single_voter)),
         "Allow one voter, whose every restart loses the memory of the election ([what that costs](voters.md#one-voter))").flag("--allow-single-voter", "BOOL"),
     key("trustServers", "`none`", "`none`, `data`, `all`", |c| Some(text(c.trust_servers.word())),

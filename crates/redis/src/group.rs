@@ -101,13 +101,16 @@ impl Members {
         if self.group.has_witnesses() { self.question(timeout).await } else { self.ask_any(timeout).await }
     }
 
-    /// Whether a majority of the witnesses names this primary, asked from now on. Without witnesses it counts as named.
-    pub(super) async fn confirms(
+    /// The primary that a majority of the witnesses names, asked from now on, unless it is this one or there are none.
+    pub(super) async fn names_other_than(
         self: &Arc<Self>,
         primary: &Primary<String>,
         timeout: Duration,
-    ) -> Result<bool, VoterError> {
-        Ok(!self.group.has_witnesses() || self.question(timeout).await?.testimony.primary == *primary)
+    ) -> Result<Option<Arc<MemberAnswer>>, VoterError> {
+        if !self.group.has_witnesses() {
+            return Ok(None);
+        }
+        Ok(Some(self.question(timeout).await?).filter(|named| named.testimony.primary != *primary))
     }
 
     /// The verdict on a question that is sent after this call has begun.
@@ -247,7 +250,12 @@ impl Members {
             Ok(answer) => format!("{member} names {}", answer.address.server()),
             Err(error) => format!("{member}: {}", error.advice().0),
         });
-        VoterError::with(VoterErrorKind::Witnesses, said.collect::<Vec<_>>().join("; "))
+        let failure = VoterError::with(VoterErrorKind::Witnesses, said.collect::<Vec<_>>().join("; "));
+        if errors.len() * 2 < answers.len() {
+            return failure;
+        }
+        let problem = format!("{} of its {} Sentinels or nodes give no answer", errors.len(), answers.len());
+        failure.with_problem(&problem).with_remedy("start them, or mend the network to them")
     }
 
     /// Waits for the answer of each member.

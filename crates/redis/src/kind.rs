@@ -48,7 +48,7 @@ pub(super) struct Naming {
     /// The epoch that a majority of witnesses has named; else 0.
     pub(super) epoch: u64,
     /// In a cluster.
-    key_prefix: Option<Arc<str>>,
+    pub(super) key_prefix: Option<Arc<str>>,
 }
 
 impl Naming {
@@ -66,7 +66,8 @@ impl Naming {
 
 /// A node of a cluster was expected, and a standalone server answers.
 pub(super) fn no_node() -> VoterError {
-    VoterError::with(VoterErrorKind::Cluster, "it is no node of a cluster")
+    VoterError::new(VoterErrorKind::Cluster)
+        .with_problem("it is no node of a cluster")
         .with_remedy("write redis:// for this server alone")
 }
 
@@ -157,11 +158,11 @@ impl ConnectedVoter {
         let (Some(members), Some(primary)) = (self.kind.members(), &connection.naming.primary) else {
             return Ok(());
         };
-        if members.confirms(primary, timeout).await? {
-            return Ok(());
-        }
+        let Some(named) = members.names_other_than(primary, timeout).await? else { return Ok(()) };
         connection.set_broken();
-        Err(VoterError::with(VoterErrorKind::Replica, "its witnesses name another primary")
-            .with_remedy("the next request goes there"))
+        let (address, from, to) = (named.address.server(), primary.epoch, named.testimony.primary.epoch);
+        Err(VoterError::with(VoterErrorKind::Witnesses, format!("from epoch {from} to {to}"))
+            .with_problem(&format!("its witnesses report a failover or a resharding, and name {address}"))
+            .with_remedy("nothing to do: that server is used from now on"))
     }
 }

@@ -12,7 +12,7 @@ use super::{ConnectedVoter, lock, transport};
 
 /// Between two readings of a password file.
 const READ_EVERY: Duration = Duration::from_secs(1);
-/// After a password that the server has not accepted: the file may change before the server does.
+/// After a password that the server has refused: the file may change before the server does.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(10);
 
 impl ConnectedVoter {
@@ -59,34 +59,53 @@ impl ConnectedVoter {
         patience: Duration,
     ) {
         if let (Some(PasswordSource::File(file)), Some(sent)) = (&self.settings.credentials.password, sent) {
-            let user = self.settings.username().to_owned();
-            let last_read = Arc::clone(&self.password);
-            tokio::spawn(follow(Arc::downgrade(connection), user, file.clone(), last_read, sent, patience));
+            let follower = PasswordFollower {
+                voter: self.settings.name.clone(),
+                user: self.settings.username().to_owned(),
+                file: file.clone(),
+                last_read: Arc::clone(&self.password),
+                patience,
+            };
+            tokio::spawn(follower.follow(Arc::downgrade(connection), sent));
         }
     }
 }
 
-/// Ends with the connection. A refused `AUTH` leaves the connection logged in as it was.
-async fn follow(
-    connection: Weak<VoterConnection>,
+/// Follows the password file for one connection.
+struct PasswordFollower {
+    voter: String,
     user: String,
     file: PathBuf,
     last_read: Arc<Mutex<Option<Secret>>>,
-    mut sent: Secret,
     patience: Duration,
-) {
-    let mut pause = READ_EVERY;
-    while connection.strong_count() > 0 {
-        tokio::time::sleep(pause).await;
-        pause = READ_EVERY;
-        let Some(password) = secret_in(&file).await.ok().filter(|password| *password != sent) else {
-            continue;
-        };
-        *lock(&last_read) = Some(password.clone());
-        let Some(connection) = connection.upgrade() else { return };
-        match tokio::time::timeout(patience, connection.log_in_again(&user, &password)).await {
-            Ok(Ok(())) => sent = password,
-            _ => pause = PAUSE_AFTER_REFUSAL,
+}
+
+impl PasswordFollower {
+    /// Ends with the connection. A refused `AUTH` leaves the connection logged in as it was.
+    async fn follow(self, connection: Weak<VoterConnection>, mut sent: Secret) {
+        let (mut pause, mut refused) = (READ_EVERY, None);
+        while connection.strong_count() > 0 {
+            tokio::time::sleep(std::mem::replace(&mut pause, READ_EVERY)).await;
+            let Some(password) = secret_in(&self.file).await.ok().filter(|password| *password != sent) else {
+                continue;
+            };
+            *lock(&self.last_read) = Some(password.clone());
+            let Some(connection) = connection.upgrade() else { return };
+            let (voter, file) = (&self.voter, self.file.display());
+            match tokio::time::timeout(self.patience, connection.log_in_again(&self.user, &password)).await {
+                Ok(Ok(())) => {
+                    tracing::info!(%voter, %file, "logged in with the new password");
+                    sent = password;
+                }
+                Ok(Err(error)) if error.kind == VoterErrorKind::WrongPass => {
+                    pause = PAUSE_AFTER_REFUSAL;
+                    if refused.replace(password.clone()) != Some(password) {
+                        tracing::warn!(%voter, %file, "the server refuses the new password, and the connection goes on \
+                            with the old one; set it on the server, or correct the file");
+                    }
+                }
+                _ => {}
+            }
         }
     }
 }

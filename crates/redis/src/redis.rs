@@ -285,7 +285,13 @@ impl VoterConnection {
 
     /// Marks the connection as broken if the server demands another login, has no connections left, or has lost the slot.
     fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
-        let error = products::trouble_of_script(code, details.unwrap_or_default());
+        let details = details.unwrap_or_default();
+        let mut error = products::trouble_of_script(code, details);
+        if let Some(prefix) =
+            self.naming.key_prefix.as_ref().filter(|_| code == "NOPERM" && details.contains(" key"))
+        {
+            error = error.with_remedy(&format!("in a cluster the user needs ~{{{prefix}}}:* at all nodes"));
+        }
         if code == "MOVED"
             || matches!(
                 error.kind,

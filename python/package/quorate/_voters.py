@@ -53,7 +53,7 @@ class Voters:
         server_name: str | None = None,
         trust_servers: Literal["none", "data", "all"] = "none",
     ) -> None:
-        """`password_file` is read at each connection, and `previous_password_file` tried if the first password is
+        """`password_file` may change at any time, and `previous_password_file` tried if the first password is
         refused.
 
         For `rediss://`: `ca_file` has the only authorities to trust, `client_certificate` is the chain and its key, all

@@ -17,6 +17,9 @@ on_every_server! {
             node.command(&user.into_iter().chain(rights.split_whitespace()).collect::<Vec<_>>()).unwrap();
         }
         let voter = Voter::new(settings(&cluster.nodes[0].url().replace("://", "://quorate:secret@")));
+        let (other, request) = (Scope::new("other", "orders", NAMES, "a"), VoterRequest::from(Operation::observe(Some(1))));
+        let refused = voter.for_prefix("other").ask(&other, &request, WHO, PATIENT).await.error.unwrap();
+        assert!(refused.to_string().contains("~{other}:*"), "{refused}");
         let witnessed = Voter::new(settings(&cluster.url()));
         for voter in [&voter, &witnessed] {
             repeat_until("an answer", async || answered(&look(voter, PATIENT).await)).await;

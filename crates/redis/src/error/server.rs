@@ -77,6 +77,10 @@ fn remedy_of_words(message: &str) -> Option<&'static str> {
         Some(
             "the server has fewer databases than the number in the voter's url; leave the number out, or raise `databases`",
         )
+    } else if message.contains("SELECT is not allowed in cluster mode") {
+        Some(
+            "this cluster has only database 0; leave the number out of the voter's url, and use keyPrefix instead",
+        )
     } else if message.contains("without any password configured") {
         Some(
             "the server has no password for this user; remove auth for this voter, or set the password on the server",

@@ -48,8 +48,8 @@ pub(super) async fn ask(
         member.with_connection(timeout, async |connection| of_sentinel(connection, name, group).await);
     answer.await.map_err(|error| match error.kind {
         VoterErrorKind::NoAuth | VoterErrorKind::WrongPass => error.with_remedy(
-            "Sentinels have credentials of their own: give auth.sentinelPasswordFile (--sentinel-password-file), or \
-             ?sentinel_password= in the URL",
+            "Sentinels have credentials of their own: give auth.sentinelPasswordFile (--sentinel-password-file), \
+             ?sentinel_password= in the URL, or sentinel_kwargs to a client of redis-py",
         ),
         _ => error,
     })

@@ -69,6 +69,12 @@ fn read(text: &str, are_sentinels: bool, is_tls: bool) -> Result<(Endpoint, Cred
                 "add its name, as in `sentinel monitor NAME`: redis+sentinel://s1:26379,s2:26379,s3:26379/NAME",
             );
         };
+        if !number.bytes().all(|byte| byte.is_ascii_digit()) {
+            return complaint(
+                "must have /NAME or /NAME/DB after its hosts",
+                "write the primary's name first, then the number",
+            );
+        }
         (Some(name), number)
     } else {
         options.refuse_those_of_sentinels()?;
@@ -181,7 +187,7 @@ mod tests {
             ("redis+sentinel://a,,c/main", "not HOST or HOST:PORT"),
             ("redis+sentinel://a,A:26379/main", "names a host twice"),
             ("redis+sentinel://a/main&sentinel_password=p", "write a `?`"),
-            ("redis+sentinel://a/main/x", "number from 0"),
+            ("redis+sentinel://a/0/main", "/NAME/DB"),
             ("redis+sentinel://a/main?ssl_ca_certs=/ca.pem", "does not begin with rediss://"),
             ("redis+sentinel://a/main?sentinel_password=***", "in place of its password"),
             ("redis+cluster://a?sentinel_password=p", "names no Sentinels"),

@@ -212,7 +212,7 @@ fn verdict(name: &str, value: &str, is_tls: bool) -> Verdict {
         ),
         "credential_provider" | "redis_connect_func" | "valkey_connect_func" => Refused(
             "Quorate calls no code of the program to log in",
-            "give a URL without it, and password_file (auth.passwordFile), which is read at each connection",
+            "give a URL without it, and password_file (auth.passwordFile), which may change at any time",
         ),
         _ if IGNORED.contains(&name) => Ignored,
         _ => Unknown,
