@@ -158,7 +158,7 @@ onEpochReset: {{ .Values.onEpochReset }}
 {{ . }}
 {{- end }}
 http: {listen: "[::]:{{ .Values.service.port }}"
-{{- /* Any user may open the socket: only the containers that mount its volume can reach it. */}}
+{{- /* Any user may open the socket: nobody outside the pod can reach it. */}}
 {{- if $isAgent }}, socket: {{ include "quorate-sidecar.socket" . }}, socketMode: "0666"{{ end }}}
 log: {{- .Values.log | toYaml | nindent 2 }}
 {{- end -}}

@@ -59,7 +59,7 @@ impl<'a> Parts<'a> {
         ];
         let is_agent = self.settings.mode == Mode::Agent;
         env.extend(if is_agent {
-            // Any user may open the socket: only the containers that mount its volume can reach it.
+            // Any user may open the socket: nobody outside the pod can reach it.
             [variable(agent::VARIABLE, agent::SOCKET), variable("QUORATE_SOCKET_MODE", "0666")]
         } else {
             let readiness = if is_for_leader { "leader" } else { "candidate" };
