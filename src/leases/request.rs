@@ -126,9 +126,8 @@ impl Fields {
         let number = value.as_u64().or_else(|| value.as_f64()?.to_string().parse().ok());
         number.filter(|number| allowed.contains(number)).map(Some).ok_or_else(|| {
             let (least, most) = allowed.into_inner();
-            Refusal::bad_request(format!(
-                "{field} must be a whole number from {least} to {most}, without quotes"
-            ))
+            let hint = if value.is_string() { ", without quotes" } else { "" };
+            Refusal::bad_request(format!("{field} must be a whole number from {least} to {most}{hint}"))
         })
     }
 }
