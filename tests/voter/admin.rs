@@ -269,8 +269,6 @@ on_every_server! {
         let inspection = inspected(version, &narrow).await;
         assert_eq!((inspection.lacking, inspection.failing.len()), (vec![], 0));
         let elsewhere = inspected(version, &RIGHTS.replace("~quorate:*", "~other:*")).await;
-        let error = &elsewhere.failing.iter().map(|(_, error)| error.kind).collect::<Vec<_>>();
-        let is_reported = elsewhere.lacking.iter().any(|right| right.starts_with("~quorate:memory"));
-        assert!(is_reported || error.contains(&VoterErrorKind::NoPerm), "{elsewhere:?}");
+        assert_eq!(elsewhere.lacking, ["~quorate:*"]);
     }
 }

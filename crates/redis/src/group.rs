@@ -255,7 +255,7 @@ impl Members {
             return failure;
         }
         let problem = format!("{} of its {} Sentinels or nodes give no answer", errors.len(), answers.len());
-        failure.with_problem(&problem).with_remedy("start them, or mend the network to them")
+        failure.with_problem(&problem).with_remedy("start them, or check the network between")
     }
 
     /// Waits for the answer of each member.
