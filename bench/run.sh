@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Measures Quorate and its alternatives in one run: the same machine, the same minutes, the same five Redis servers.
 #
-# usage: bench/run.sh [PROGRAM:PART…]      parts of bench/parts.sh; default: all, in some thirty minutes
+# usage: bench/run.sh [PROGRAM:PART…]      parts of bench/parts.sh; default: all, in some forty minutes
 #   BENCH_QUICK=1         few samples, in some three minutes: shows that everything runs, measures little
 #   BENCH_RESULTS=FILE    one JSON line a figure (default target/bench.jsonl)
 #   BENCH_GROUPS=N        groups of five servers at once, where quorums are lost
