@@ -1,8 +1,8 @@
 //! A primary under Sentinel: it answers only while a majority of the Sentinels names it.
 
 use quorate_local::RestartData;
-use quorate_proto::{Operation, PollOptions, ServerUse, VoterRequest, VoterResponse};
-use quorate_redis::{Voter, VoterErrorKind};
+use quorate_proto::{Operation, PollOptions, ServerUse, TrustServers, VoterRequest, VoterResponse};
+use quorate_redis::{Voter, VoterErrorKind, VoterSettings};
 use quorate_testkit::{PATIENT, Sentinels, Version, WHO, on_every_server, scope, settings};
 
 use super::{answered, error, kind, look, repeat_until};
@@ -117,5 +117,19 @@ on_every_server! {
         let voter = Voter::new(settings(&format!("{url}?sentinel_username=watcher&sentinel_password=theirs")));
         let reply = look(&voter, PATIENT).await;
         assert!(answered(&reply), "{:?}", reply.error);
+    }
+}
+
+#[tokio::test]
+async fn a_failover_is_a_loss_of_data_unless_servers_are_trusted_in_all() {
+    for (trust, is_lost) in [(TrustServers::Data, true), (TrustServers::All, false)] {
+        let group = Sentinels::new(Version::Redis70);
+        let voter = Voter::new(VoterSettings { trust, ..settings(&group.url()) });
+        let before = instance(&voter).await;
+        let has_memory = async || group.servers[1].command(&["EXISTS", "quorate:memory"]).unwrap() == "1";
+        repeat_until("the replica has the memory", has_memory).await;
+        group.servers[1].replicate(None).unwrap();
+        (0..3).for_each(|sentinel| announce(&group, sentinel, 1, 1));
+        assert_eq!(instance(&voter).await != before, is_lost, "{trust}");
     }
 }
