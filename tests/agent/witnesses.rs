@@ -197,8 +197,14 @@ fn the_leader_keeps_its_term_if_one_of_three_voters_fails_over() {
     eventually("it holds all voters", || leader.holds(3));
     let term = leader.term();
     let holds = |server: &quorate_local::LocalServer, key: &str| {
-        let run = server.command(&["HGET", key, ":run"]).unwrap_or_default();
-        run.len() > 40 && server.command(&["INFO", "server"]).unwrap().contains(&run[..40]) && leader.holds(3)
+        let field = |name| server.command(&["HGET", key, name]).unwrap_or_default();
+        let run = field(":run");
+        // A new memory, and then a record in it: the status alone may still count the old primary.
+        run.len() > 40
+            && server.command(&["INFO", "server"]).unwrap().contains(&run[..40])
+            && field("=orders").split(' ').nth(1) == Some("0")
+            && !field(":floor").is_empty()
+            && leader.holds(3)
     };
     group.fail_over();
     eventually("it holds the Sentinels' new primary", || holds(&group.servers[1], "quorate:memory"));
