@@ -11,7 +11,7 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use quorate::{Assignment, Elections, Leadership, Voters};
-use redis::{Client, RedisResult, Script};
+use redis::{AsyncConnectionConfig, Client, RedisResult, Script};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 
@@ -51,8 +51,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         .collect();
     let voters = Voters::new(voters.ok_or("a voter is NAME=URL")?)?;
     let shards = (0..SHARDS).map(|number| format!("{name}-{number}"));
-    let mut elections =
-        Elections::builder(shards).each(|election| election.ttl(Duration::from_secs(3))).start(&voters)?;
+    // With so short a ttl, the default timeout is too short for a busy machine.
+    let (ttl, timeout) = (Duration::from_secs(3), Duration::from_millis(700));
+    let mut elections = Elections::builder(shards)
+        .each(|election| election.ttl(ttl).voter_timeout(timeout))
+        .start(&voters)?;
 
     let (mut work, mut end) = (JoinSet::new(), signal(SignalKind::terminate())?);
     loop {
@@ -81,7 +84,10 @@ async fn serve(leadership: Leadership, stream: Client) {
 }
 
 async fn read(leadership: &Leadership, stream: &Client) -> RedisResult<Infallible> {
-    let mut connection = stream.get_multiplexed_async_connection().await?;
+    // An error gives the shard up, and the client's own limit is half a second.
+    let limit = Some(Duration::from_secs(5));
+    let config = AsyncConnectionConfig::new().set_connection_timeout(limit).set_response_timeout(limit);
+    let mut connection = stream.get_multiplexed_async_connection_with_config(&config).await?;
     let (shard, script) = (leadership.election(), Script::new(STEP));
     // The first step claims the shard: from then on nobody older can change it.
     let mut handled = None;

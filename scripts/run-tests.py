@@ -2,7 +2,8 @@
 """Runs the Rust test programs side by side; cargo would run one after the other.
 
 Programs that mostly wait, for a lease to expire or for a process, run several at a time. Programs that only compute run next
-to them, two at a time and with a lower priority. The output of a program is printed when it ends, and the times at the end.
+to them, two at a time and with a lower priority. The output of a program is printed when it ends. The last lines have the
+times, and why tests have failed.
 """
 
 import argparse
@@ -49,6 +50,8 @@ LONGEST = ["cli (alone)", "exec", "cli demo", "agent http", "agent operations", 
 LONGEST += ["agent several", "agent fencing", "agent chaos", "proof quorate_proof", "chart (computing)"]
 # A third of the normal share: tests that wait get the processor first, and a busy machine does not starve the others.
 NICENESS = 5
+# Where a test has panicked, and the first lines of its message.
+PANIC = re.compile(r"^thread .* panicked at .*(?:\n(?!stack backtrace|note: ).+){0,4}", re.MULTILINE)
 
 
 @dataclasses.dataclass(eq=False)
@@ -82,9 +85,12 @@ class Program:
             stderr=subprocess.STDOUT,
         )
 
-    def print_output(self, remark: str = "") -> None:
+    def said(self) -> str:
         self.output.seek(0)
-        print(f"--- {self.name}{remark}\n{self.output.read().decode(errors='replace').strip()}\n", flush=True)
+        return self.output.read().decode(errors="replace").strip()
+
+    def print_output(self, remark: str = "") -> None:
+        print(f"--- {self.name}{remark}\n{self.said()}\n", flush=True)
 
 
 def compiled(cargo: list[str]) -> Iterator[tuple[str, str, Path]]:
@@ -185,7 +191,11 @@ def main() -> None:
     for program in sorted(chosen, key=lambda program: program.wall_seconds):
         verdict = "FAILED" if program.process.returncode else "passed"
         print(f"{program.wall_seconds:4.0f} s {program.cpu_seconds:4.0f} s  {verdict}  {program.name}")
-    failed = ", ".join(program.name for program in chosen if program.process.returncode)
+    failures = [program for program in chosen if program.process.returncode]
+    for program in failures:
+        for panic in PANIC.findall(program.said()):
+            print(re.sub(r"(.{300}).+", r"\1…", panic))
+    failed = ", ".join(program.name for program in failures)
     cpu_seconds = sum(program.cpu_seconds for program in chosen)
     print(f"{time.monotonic() - began:4.0f} s {cpu_seconds:4.0f} s  {'FAILED  ' + failed if failed else 'passed  all'}")
     sys.exit(1 if failed else 0)

@@ -5,6 +5,7 @@
 
 mod admin_client;
 mod agent;
+mod change_voters;
 mod check;
 mod completion;
 #[cfg(feature = "demo")]
@@ -108,6 +109,7 @@ enum Command {
     Pause(pause::PauseArguments),
     Resume(pause::ResumeArguments),
     History(history::HistoryArguments),
+    ChangeVoters(change_voters::ChangeVotersArguments),
     Reset(reset::ResetArguments),
     #[cfg(feature = "demo")]
     Demo(demo::DemoArguments),
@@ -227,6 +229,11 @@ fn execute(command: Command, supervision: Supervision) -> anyhow::Result<Exit> {
         }
         Command::History(arguments) => {
             one_or_all(&arguments.config, arguments.all, |loaded| history::execute(loaded, &arguments))
+        }
+        Command::ChangeVoters(arguments) => {
+            configured_with(&arguments.config, ElectionName::Optional, |loaded| {
+                change_voters::execute(loaded, &arguments)
+            })
         }
         Command::Reset(arguments) => configured_with(&arguments.config, ElectionName::Optional, |loaded| {
             reset::execute(loaded, &arguments)

@@ -90,7 +90,8 @@ pub use library::{
 };
 pub use quorate_proto::{EndReason, ResetPolicy, Term, TrustServers};
 pub use quorate_runtime::{
-    ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterStatus,
+    ForeignKey, Leader, Pause, Phase, Role, Snapshot, StandingWord, Tenure, Transition, VoterChangeStage,
+    VoterChangeStatus, VoterStatus,
 };
 
 /// Reads what a candidate sees of its election: another name for [`Onlooker`].

@@ -45,11 +45,16 @@ health:
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
 ## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
 voters: []
+## @param formerVoters To change the voters while candidates run: the list that they have had, with entries like `voters`
+formerVoters: []
+voterChange:
+  ## @param voterChange.stage What `quorate status` shows, where the chart cannot see it: `finished` lets an upgrade remove the former voters, `prepared` lets it alter or abandon the change
+  stage: ""
 ## @param allowSingleVoter Allow one single voter, whose every restart loses the memory of the election
 allowSingleVoter: false
 ## @param trustServers `none`, or a weaker promise (`docs/safety.md`): `data` for services that hide `INFO` from scripts, `all` for no waits
 trustServers: none
-## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, `trustServers`, the election or the prefix
+## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters without former ones, `trustServers`, the election or the prefix
 votersChanged: ""
 ## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD): an immutable ConfigMap then guards the voters
 renderedOnly: false

@@ -83,11 +83,24 @@ extraArgs: []
 ## `auth: {existingSecret, username, passwordKey, previousPasswordKey}` and `tls: {existingSecret, serverName}` of a voter
 ## override the common ones. `sentinelAuth: {existingSecret, username, passwordKey}` is the login at its Sentinels.
 voters: []
+## @param formerVoters To change the voters while candidates run: the list that they have had, with entries like `voters`. For bundled ones, set `bundledVoters.formerReplicas`
+formerVoters: []
+voterChange:
+  ## @param voterChange.hook Run `quorate change-voters` at the end of an upgrade with former voters. If several releases share the voters, only the last one needs it
+  hook: true
+  ## @param voterChange.timeout How long the hook waits for voters and for leaders with only the former list. Helm's `--timeout` must be longer by a ttl and the start of a Pod
+  timeout: 4m
+  ## @param voterChange.gone The names of former voters that are dead for good; also for `resetVoters`
+  gone: []
+  ## @param voterChange.stage What `quorate status` shows, where the chart cannot see it: `finished` lets an upgrade remove the former voters, `prepared` lets it alter or abandon the change
+  stage: ""
+## @param resetVoters Run `quorate reset` at the end of each upgrade, which removes what the voters store for `keyPrefix`. It needs `replicas=0`
+resetVoters: false
 ## @param allowSingleVoter Allow one single voter, whose every restart loses the memory of the election
 allowSingleVoter: false
 ## @param trustServers `none`, or a weaker promise (`docs/safety.md`): `data` for services that hide `INFO` from scripts, `all` for no waits
 trustServers: none
-## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters, `trustServers`, the election or the prefix
+## @param votersChanged Must be `iStoppedEverything` where an upgrade changes the voters without former ones, `trustServers`, the election or the prefix
 votersChanged: ""
 ## @param renderedOnly Set it if a tool renders the chart without asking the cluster (Argo CD, `helm template`): passwords must then come from an existing Secret, and an immutable ConfigMap guards the voters
 renderedOnly: false
@@ -119,6 +132,8 @@ bundledVoters:
   enabled: false
   ## @param bundledVoters.replicas 3 or 5
   replicas: 3
+  ## @param bundledVoters.formerReplicas To change the voters while candidates run: how many bundled ones they have had. Their Pods stay until this is 0 again, also with `enabled: false`
+  formerReplicas: 0
   image:
     ## @param bundledVoters.image.repository The image of the server: Valkey 8.1, Redis 7.0 or Redis 6.2
     repository: valkey/valkey
@@ -445,7 +460,7 @@ dashboard:
 ## @section Check
 
 check:
-  ## @param check.podLabels Labels of the Pod of `helm test`
+  ## @param check.podLabels Labels of the Pods of `helm test` and of the hooks
   podLabels: {}
-  ## @param check.podAnnotations Annotations of the Pod of `helm test`
+  ## @param check.podAnnotations Annotations of the Pods of `helm test` and of the hooks
   podAnnotations: {}

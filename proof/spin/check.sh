@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Searches lease.pml with Spin, once for each row of cases.txt. Fails if a search does not end as its row says.
+# Searches a model with Spin, once for each row of cases.txt. Fails if a search does not end as its row says.
 #
 # usage: proof/spin/check.sh [--long] [NAME…]
 #   --long   also the rows that take minutes
@@ -29,14 +29,14 @@ done
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
-cp "$here/lease.pml" .
+cp "$here"/*.pml .
 
 # Leaves what the verifier says in `said`. Every step touches shared state, so a partial order reduction would save nothing.
 search() { # log2 of the hash table's size, flag of the compiler, setting…
     local table=$1 flag=$2
     shift 2
-    rm -f pan lease.pml.trail
-    spin "${@/#/-D}" -o2 -a lease.pml >said || die "Spin refuses the model with $*: $(cat said)"
+    rm -f pan "$model.trail"
+    spin "${@/#/-D}" -o2 -a "$model" >said || die "Spin refuses the model with $*: $(cat said)"
     cc "$flag" -w -DSAFETY -DNOREDUCE -DNOFAIR -DMEMLIM="$MEGABYTES" -o pan pan.c
     ./pan -n -E -m"$STEPS" -w"$table" >said || printf 'Search not completed: exit code %d\n' $? >>said
 }
@@ -59,13 +59,14 @@ outcome() {
 
 trace() { # setting…
     search 22 -DBFS TRACE "$@"
-    [ -e lease.pml.trail ] || die "no trace within $MEGABYTES MB: choose smaller settings"
-    spin -DTRACE "${@/#/-D}" -T -B -t lease.pml | sed -E '/^(spin|#proc|using|[0-9]+ proc)/d; s/^/    /'
+    [ -e "$model.trail" ] || die "no trace within $MEGABYTES MB: choose smaller settings"
+    spin -DTRACE "${@/#/-D}" -T -B -t "$model" | sed -E '/^(spin|#proc|using|[0-9]+ proc)/d; s/^/    /'
 }
 
 passed=0 failed=0
 while read -r name run expected rest; do
     case $name in '' | '#'*) continue ;; esac
+    case $name in change-*) model=change.pml ;; *) model=lease.pml ;; esac
     if [ $# -gt 0 ]; then
         [[ " $* " = *" $name "* ]] || continue
     elif [ "$run" = long ] && [ -z "$is_long" ]; then
@@ -81,7 +82,7 @@ while read -r name run expected rest; do
     *) die "$name: the second column must be small, short or long" ;;
     esac
     found=$(outcome)
-    printf '%-28s finds %-10s %9s states %4d s\n' "$name" "$found" "$(awk '/states, stored/ { print $1 }' said)" $((SECONDS - began))
+    printf '%-34s finds %-10s %9s states %4d s\n' "$name" "$found" "$(awk '/states, stored/ { print $1 }' said)" $((SECONDS - began))
     if [ "$found" = "$expected" ]; then
         passed=$((passed + 1))
     else

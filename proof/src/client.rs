@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use quorate_model::{Caller, ModelReply, Server, VoterModel};
 use quorate_proto::{
-    Action, Candidate, CandidateSettings, Event, Instance, KnownVoter, Moment, Now, VoterRequest,
+    Action, Candidate, CandidateSettings, Event, Instance, KnownVoter, ListStage, Moment, Now, VoterRequest,
 };
 
+use crate::command::Command;
+use crate::configuration::Configuration;
 use crate::redlock::{RedlockClient, RedlockStore};
 use crate::rng::Rng;
 
@@ -19,79 +21,126 @@ pub enum Protocol {
     Redlock,
 }
 
-/// A process that wants to lead.
-pub enum Client {
+/// A process that talks to voters. Its events and actions name the simulation's servers.
+pub struct Client {
+    program: Program,
+    configuration: Configuration,
+}
+
+enum Program {
     /// The product's core.
     Quorate(Box<Candidate>),
     /// A client of plain Redlock.
     Redlock(Box<RedlockClient<Rng>>),
+    /// `quorate change-voters`.
+    Command(Box<Command>),
 }
 
 impl Client {
-    /// A client that knows nothing yet.
+    /// A client that wants to lead, and knows nothing yet.
     #[must_use]
     pub fn new(protocol: Protocol, settings: CandidateSettings, rng: Rng) -> Self {
-        match protocol {
-            Protocol::Quorate => Self::Quorate(Box::new(Candidate::new(settings, Box::new(rng)))),
+        let voters = settings.voters.all();
+        let program = match protocol {
+            Protocol::Quorate => Program::Quorate(Box::new(Candidate::new(settings, Box::new(rng)))),
             Protocol::Redlock => {
-                Self::Redlock(Box::new(RedlockClient::new(settings.timing.ttl, settings.voters, rng)))
+                Program::Redlock(Box::new(RedlockClient::new(settings.timing.ttl, voters.len(), rng)))
             }
-        }
+        };
+        Self { program, configuration: Configuration::of(voters) }
     }
 
-    /// Expects that nobody leads, in a process that knows the voters.
-    pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
-        if let Self::Quorate(candidate) = self {
-            candidate.expect_free(now, known);
-        }
-    }
-
-    /// The memory that a voter must still have, if another election's poll can replace one of this leader's.
+    /// The same if its voters are these servers.
     #[must_use]
-    pub fn shares_poll(&self, voter: usize) -> Option<Instance> {
-        match self {
-            Self::Quorate(candidate) => candidate.shares_poll(voter),
-            Self::Redlock(_) => None,
+    pub fn with(self, configuration: Configuration) -> Self {
+        Self { configuration, ..self }
+    }
+
+    /// A process that changes the voters.
+    #[must_use]
+    pub fn of_command(command: Command, configuration: Configuration) -> Self {
+        Self { program: Program::Command(Box::new(command)), configuration }
+    }
+
+    /// The command, if it is one.
+    #[must_use]
+    pub fn command(&self) -> Option<&Command> {
+        if let Program::Command(command) = &self.program { Some(command) } else { None }
+    }
+
+    fn candidate(&self) -> Option<&Candidate> {
+        if let Program::Quorate(candidate) = &self.program { Some(candidate) } else { None }
+    }
+
+    /// Which lists decide for a candidate.
+    #[must_use]
+    pub fn stage(&self) -> Option<ListStage> {
+        Some(self.candidate()?.list().version().stage)
+    }
+
+    /// Expects that nobody leads, in a process that knows the servers.
+    pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
+        if let Program::Quorate(candidate) = &mut self.program {
+            let known: Vec<_> = self.configuration.servers().map(|server| known[server]).collect();
+            candidate.expect_free(now, &known);
         }
+    }
+
+    /// The memory that a server must still have, if another election's poll can replace one of this leader's.
+    #[must_use]
+    pub fn shares_poll(&self, server: usize) -> Option<Instance> {
+        self.candidate()?.shares_poll(self.configuration.voter(server)?)
     }
 
     /// Whether it knows that it cannot attempt yet.
     #[must_use]
     pub fn must_wait(&self, now: Moment) -> bool {
-        matches!(self, Self::Quorate(candidate) if candidate.outlook(now).is_some())
+        self.candidate().is_some_and(|candidate| candidate.outlook(now).is_some())
     }
 
     /// Handles an event.
-    pub fn handle(&mut self, now: Now, event: Event) {
-        match self {
-            Self::Quorate(candidate) => candidate.handle(now, event),
-            Self::Redlock(client) => client.handle(now, event),
+    pub fn handle(&mut self, now: Now, mut event: Event) {
+        if let Event::ReleaseNotification { voter: server, released } = event {
+            let voter = self.configuration.voter(server);
+            event = voter.map_or(Event::Wake, |voter| Event::ReleaseNotification { voter, released });
+        }
+        match &mut self.program {
+            Program::Quorate(candidate) => candidate.handle(now, event),
+            Program::Redlock(client) => client.handle(now, event),
+            Program::Command(command) => command.handle(now.at, &event),
         }
     }
 
     /// The next action.
     pub fn poll_action(&mut self) -> Option<Action> {
-        match self {
-            Self::Quorate(candidate) => candidate.poll_action(),
-            Self::Redlock(client) => client.poll_action(),
+        let mut action = match &mut self.program {
+            Program::Quorate(candidate) => candidate.poll_action(),
+            Program::Redlock(client) => client.poll_action(),
+            Program::Command(command) => command.poll_action(),
+        };
+        if let Some(Action::Ask { voter, .. }) = &mut action {
+            *voter = self.configuration.server(*voter)?;
         }
+        action
     }
 
     /// When to wake it.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Moment> {
-        match self {
-            Self::Quorate(candidate) => candidate.poll_timeout(),
-            Self::Redlock(client) => client.poll_timeout(),
+        match &self.program {
+            Program::Quorate(candidate) => candidate.poll_timeout(),
+            Program::Redlock(client) => client.poll_timeout(),
+            Program::Command(command) => command.poll_timeout(),
         }
     }
 
     /// Until when it believes that it leads.
     #[must_use]
     pub fn until(&self) -> Option<Moment> {
-        match self {
-            Self::Quorate(candidate) => candidate.until(),
-            Self::Redlock(client) => client.until(),
+        match &self.program {
+            Program::Quorate(candidate) => candidate.until(),
+            Program::Redlock(client) => client.until(),
+            Program::Command(_) => None,
         }
     }
 }
@@ -124,6 +173,12 @@ impl VoterStore {
     #[must_use]
     pub fn has_record(&self, election: &str) -> bool {
         matches!(self, Self::Quorate(voter) if voter.has_record(election))
+    }
+
+    /// The memory's `:voters`; none for Redlock.
+    #[must_use]
+    pub fn electorate(&self) -> Option<&str> {
+        if let Self::Quorate(voter) = self { voter.electorate() } else { None }
     }
 
     /// How many names are held; none for Redlock.

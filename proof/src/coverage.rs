@@ -118,6 +118,20 @@ counters! {
     ForeignRefused => "grants refused because of a foreign key",
     /// A candidate became inert.
     Inert => "inert candidates",
+    /// A change of voters was done while the faults went on.
+    Changed => "changes of voters",
+    /// So was the way back.
+    ChangedBack => "changes back to the first voters",
+    /// A leader met a later list of voters, and went on.
+    LeaderFollowed => "leaders that followed a change",
+    /// A leadership began while both lists decided.
+    ElectedByBothLists => "elections by both lists",
+    /// A candidate with the former list alone was elected while the command ran.
+    ElectedWithFormerList => "elections of candidates that were forgotten",
+    /// A request was refused to stay within the limits of a change.
+    FormerListLockedOut => "requests of old configurations refused",
+    /// A voter belonged to another change when the faults ended.
+    OtherChangeEmptied => "voters of another change emptied",
     /// A leader verified its leadership.
     Verified => "verified leaderships",
     /// An act reached the resource and was accepted.
@@ -126,6 +140,19 @@ counters! {
     LateActAccepted => "acts of a deposed leader accepted",
     /// The resource refused an act of a deposed leader.
     ActRefused => "acts refused by the resource",
+}
+
+impl Reached {
+    /// What happens only if the voters are changed.
+    pub const IN_CHANGES: [Self; 7] = [
+        Self::Changed,
+        Self::ChangedBack,
+        Self::LeaderFollowed,
+        Self::ElectedByBothLists,
+        Self::ElectedWithFormerList,
+        Self::FormerListLockedOut,
+        Self::OtherChangeEmptied,
+    ];
 }
 
 /// How often each of them happened.
@@ -182,7 +209,7 @@ impl Default for Coverage {
 
 impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for &what in Reached::ALL {
+        for &what in Reached::ALL.iter().filter(|what| !Reached::IN_CHANGES.contains(what)) {
             writeln!(f, "{:>14}  {}", self.count(what), what.words())?;
         }
         Ok(())

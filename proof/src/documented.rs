@@ -1,4 +1,4 @@
-//! The tables of docs/verification.md, for the tests that compare them with results.
+//! The tables of docs/verification.md and proof/README.md, for the tests that compare them with results.
 
 use std::fs;
 use std::path::Path;
@@ -11,6 +11,16 @@ use std::path::Path;
 #[must_use]
 pub fn rows(name: &str) -> Vec<Vec<String>> {
     rows_in("verification.md", name)
+}
+
+/// The same for proof/README.md, which lists the rules.
+///
+/// # Panics
+///
+/// There is no such file or table.
+#[must_use]
+pub fn rule_rows(name: &str) -> Vec<Vec<String>> {
+    rows_in("../proof/README.md", name)
 }
 
 /// The same for another page.

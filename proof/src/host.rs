@@ -97,7 +97,7 @@ pub struct Host {
     pub ttl: Duration,
     /// How long its driver waits for a response.
     pub voter_timeout_ns: u64,
-    /// Which set of voters it is configured with; 0 is the right one.
+    /// Which set of voters it is configured with; 0 is the right one until the voters are changed.
     pub electorate: usize,
     /// The process does nothing before this.
     pub paused_until_ns: u64,
@@ -175,6 +175,18 @@ impl Host {
     pub fn move_to(&mut self, other: &Self) {
         (self.machine, self.clock, self.usual_ppm) = (other.machine, other.clock, other.usual_ppm);
         (self.boot, self.raw, self.wall) = (other.boot, other.raw, other.wall);
+    }
+
+    /// Its electorate, unless that is a stranger's.
+    #[must_use]
+    pub fn usual_electorate(&self) -> usize {
+        if self.is_stranger() { 0 } else { self.electorate }
+    }
+
+    /// Whether it has a list of voters that belongs to no change.
+    #[must_use]
+    pub fn is_stranger(&self) -> bool {
+        self.electorate == 1
     }
 
     /// Sets the ttl of the next candidate that runs here.

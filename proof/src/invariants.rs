@@ -29,11 +29,15 @@ pub enum Invariant {
     Healing,
     /// With q voters and nobody holding, one of the short tries of a host succeeds within the bound.
     Progress,
+    /// Once all faults have ended, a change of voters ends.
+    ChangeEnds,
+    /// Without faults, a leader keeps its term through a change of voters.
+    TermKept,
 }
 
 impl Invariant {
     /// All of them.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 12] = [
         Self::Exclusion,
         Self::Order,
         Self::Resource,
@@ -44,6 +48,8 @@ impl Invariant {
         Self::Liveness,
         Self::Healing,
         Self::Progress,
+        Self::ChangeEnds,
+        Self::TermKept,
     ];
 
     /// In a word or two.
@@ -60,6 +66,8 @@ impl Invariant {
             Self::Liveness => "a leader within the bound",
             Self::Healing => "a leader that holds all voters again",
             Self::Progress => "a short try succeeds within the bound",
+            Self::ChangeEnds => "a change of voters ends",
+            Self::TermKept => "a leader keeps its term through a change",
         }
     }
 }

@@ -1,12 +1,15 @@
 //! The proof that the protocol keeps its promises, over the product's own core.
 //!
-//! `simulation` runs candidates, voters and links with all kinds of faults; `simulations`, `limits` and `matrix` run many
+//! `simulation` runs candidates, voters and links with all kinds of faults; `simulations`, `changes`, `limits` and `matrix` run many
 //! such simulations. `search` tries every order of events on three voters. `mutants` plants bugs and shows which tests
 //! catch them. The results are in docs/verification.md.
 
 pub mod cells;
+pub mod changes;
 pub mod client;
 pub mod clock;
+pub mod command;
+pub mod configuration;
 pub mod coverage;
 pub mod documented;
 pub mod event_queue;

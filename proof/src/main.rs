@@ -9,19 +9,22 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use lexopt::prelude::*;
+use quorate_proof::changes::Changes;
 use quorate_proof::limits;
 use quorate_proof::matrix;
-use quorate_proof::search::{Bounds, Variant, search};
-use quorate_proof::simulation::{Scenario, Simulation, Trace};
+use quorate_proof::search::{Bounds, Variant, change, search};
+use quorate_proof::simulation::{ChangeKind, Scenario, Simulation, Trace};
 use quorate_proof::simulations::{SIZES, Simulations};
+use quorate_proto::Mutation;
 
 const HELP: &str = "\
 Shows that the lease protocol keeps its promises, over the product's own core.
 
-quorate-proof simulate [--seeds N]        simulations over 1, 3, 5 and 7 voters, N seeds of each size (5000)
+quorate-proof simulate [--seeds N]        simulations over 1, 3, 5 and 7 voters, N seeds of each size (5000), and changes of voters
 quorate-proof simulate --forever          … until told to stop, from a seed that differs each time
 quorate-proof simulate --from SEED        … beginning with this seed
-quorate-proof replay [N:]SEED [--all]     one of them again, with a trace; N voters (3); --all shows observations, too
+quorate-proof changes [--seeds N]         … those of them that change the voters, N seeds of each kind (1000)
+quorate-proof replay [N:]SEED [--all]     one of them again, with a trace; N voters (3), or a kind of change; --all shows observations, too
 quorate-proof limits [--seeds N]          what lies beyond the protocol's limits, and what still holds there (200)
 quorate-proof exhaustive [--states N]     every order of events on three voters, and the rules without which it breaks
 quorate-proof matrix [--seeds N]          each fault alone: plain Redlock and Quorate (200)
@@ -31,6 +34,8 @@ Exit code 1: a promise was broken, or a rule not missed. 2: the command line is 
 
 /// How often a long run reports its progress.
 const PROGRESS: Duration = Duration::from_secs(10);
+/// For so many seeds of each size, `simulate` runs one of each kind of change.
+const SEEDS_PER_CHANGE: u64 = 5;
 /// An end that no seed reaches.
 const NO_END: u64 = u64::MAX / 64;
 
@@ -55,6 +60,7 @@ fn main() -> ExitCode {
     };
     let done = match asked.command.as_str() {
         "simulate" => Ok(simulate(&asked)),
+        "changes" => Ok(changes(asked.from, asked.seeds.unwrap_or(1000), stop_when_told())),
         "replay" => replay(&asked),
         "limits" => Ok(limits::report(asked.seeds.unwrap_or(200))),
         "exhaustive" => Ok(exhaustive(&asked)),
@@ -150,10 +156,19 @@ fn simulate(asked: &Arguments) -> bool {
     for (voters, what) in &unreached {
         println!("N = {voters}: never exercised: {}", what.words());
     }
-    if simulations.failures.is_empty() && unreached.is_empty() {
+    let holds = simulations.failures.is_empty()
+        && unreached.is_empty()
+        && (was_stopped || changes(first, seeds.div_ceil(SEEDS_PER_CHANGE), stop));
+    if holds {
         println!("no promise was broken");
     }
-    simulations.failures.is_empty() && unreached.is_empty()
+    holds
+}
+
+fn changes(first: u64, seeds: u64, stop: &AtomicBool) -> bool {
+    let changes = Changes::run(first..first.saturating_add(seeds), || stop.load(Ordering::Relaxed));
+    print!("\n{changes}");
+    changes.failures.is_empty()
 }
 
 /// Ctrl-C and SIGTERM end a run early, but with its results.
@@ -175,14 +190,15 @@ fn fresh_seed() -> u64 {
 fn replay(asked: &Arguments) -> Result<bool, String> {
     let seed = asked.seed.as_deref().ok_or("replay needs a seed, as 3:177 or 177")?;
     let (voters, seed) = seed.split_once(':').unwrap_or(("3", seed));
-    let (voters, seed) =
-        (number::<u64>("the number of voters", voters.as_ref())?, number("the seed", seed.as_ref())?);
-    let voters = SIZES
-        .into_iter()
-        .find(|&size| size as u64 == voters)
-        .ok_or_else(|| format!("there are simulations of {SIZES:?} voters, not of {voters}"))?;
+    let seed = number("the seed", seed.as_ref())?;
+    let of_size =
+        SIZES.into_iter().find(|size| size.to_string() == voters).map(|size| Scenario::mixed(size, seed));
+    let change = ChangeKind::ALL.into_iter().find(|kind| format!("{kind:?}") == voters);
+    let scenario = of_size.or(change.map(|kind| Scenario::changing(kind, seed))).ok_or_else(|| {
+        format!("there are simulations of {SIZES:?} voters and of {:?}, not of {voters}", ChangeKind::ALL)
+    })?;
     let trace = if asked.all { Trace::Everything } else { Trace::Changes };
-    let outcome = Simulation::new(Scenario { trace, ..Scenario::mixed(voters, seed) }).run();
+    let outcome = Simulation::new(Scenario { trace, ..scenario }).run();
     // A pager such as `less` may be closed early.
     let _closed = io::stdout().write_all(outcome.trace.as_bytes());
     for broken in &outcome.violations {
@@ -209,6 +225,17 @@ fn exhaustive(asked: &Arguments) -> bool {
             }
         });
         println!("{found}");
+        holds &= found.counterexample.is_none();
+    }
+    for (bug, bounds, _) in change::BROKEN {
+        let found = change::search(Mutation::bug(bug), bounds);
+        println!("with the bug {bug:?}, {bounds}: {found}");
+        holds &= found.counterexample.is_some();
+    }
+    for bounds in change::Bounds::QUICK.into_iter().chain(change::Bounds::SLOW) {
+        let most_states = asked.states.unwrap_or(bounds.most_states);
+        let found = change::search(Mutation::none(), change::Bounds { most_states, ..bounds });
+        println!("all rules, {bounds}: {found}");
         holds &= found.counterexample.is_none();
     }
     holds

@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 use quorate_proto::{Bug, Mutation};
 
 use crate::runner::for_each_seed;
-use crate::search::{SearchResult, Variant, search};
+use crate::search::{SearchResult, Variant, change, search};
 use crate::simulation::{Scenario, Simulation};
 use crate::simulations::SIZES;
 
@@ -57,7 +57,8 @@ pub fn variant(bug: Bug) -> Option<Variant> {
 /// Searches without this rule.
 #[must_use]
 pub fn searched(bug: Bug) -> Option<SearchResult> {
-    variant(bug).map(|variant| search(variant, variant.bounds(), |_, _, _| {}))
+    let of_change = || change::bounds_for(bug).map(|bounds| change::search(Mutation::bug(bug), bounds));
+    variant(bug).map(|variant| search(variant, variant.bounds(), |_, _, _| {})).or_else(of_change)
 }
 
 #[cfg(test)]

@@ -46,7 +46,9 @@ impl RedlockStore {
                 self.key = self.key.filter(|(holder, _)| *holder != ballot);
                 VoterResponse::Released
             }
-            Operation::Observe { .. } | Operation::Join { .. } => VoterResponse::Silent,
+            Operation::Observe { .. } | Operation::Join { .. } | Operation::Raise { .. } => {
+                VoterResponse::Silent
+            }
         }
     }
 

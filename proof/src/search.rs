@@ -14,7 +14,10 @@
 //!
 //! Left to the simulation: resets (they rely on clocks and on the double collect), marks, clearing up, rolled back
 //! memories, replicas, foreign keys, and other names in the same memory, except for the refusals and pins that they cause.
+//! A change of voters has a search of its own, in [`change`].
 
+mod breadth_first;
+pub mod change;
 mod effects;
 mod explain;
 mod rules;
@@ -25,10 +28,11 @@ mod variant;
 mod voters;
 
 use std::fmt;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use self::breadth_first::breadth_first;
 use self::rules::Rules;
-use self::state::{Packed, State};
+use self::state::State;
 pub use self::variant::Variant;
 
 /// The ttl of an attempt. The two are as far apart as those of one election may be.
@@ -133,127 +137,19 @@ impl fmt::Display for SearchResult {
 
 /// Searches breadth first, so that the counterexample is the shortest. `progress` is called for every layer, with its
 /// depth, the states so far, and how many of them are new.
-pub fn search(
-    variant: Variant,
-    bounds: Bounds,
-    mut progress: impl FnMut(usize, usize, usize),
-) -> SearchResult {
-    let began = Instant::now();
+pub fn search(variant: Variant, bounds: Bounds, progress: impl FnMut(usize, usize, usize)) -> SearchResult {
     let mut rules = Rules::new(variant, bounds);
-    let mut known = VisitedStates::new(State::initial(&mut rules.voters));
-    let mut layer = 0..1;
-    let mut depth = 0;
-    let mut broken = None;
-    let mut successors = Vec::new();
-    while !layer.is_empty() && broken.is_none() && known.len() < bounds.most_states {
-        progress(depth, known.len(), layer.len());
-        for index in layer.clone() {
-            rules.for_each_step(&known.state(index), |_, next, breaks| {
-                broken = broken.or(breaks.map(|promise| (index, promise)));
-                if next.may_complete() {
-                    successors.push(next.canonical());
-                }
-            });
-            known.add_all(&successors, index);
-            successors.clear();
-            if broken.is_some() {
-                break;
+    let initial = State::initial(&mut rules.voters).canonical();
+    let (found, broken) = breadth_first(initial, bounds.most_states, progress, |packed, successors| {
+        let mut broken = None;
+        rules.for_each_step(&State::unpacked(packed), |_, next, breaks| {
+            broken = broken.or(breaks);
+            if next.may_complete() {
+                successors.push(next.canonical());
             }
-        }
-        layer = layer.end..known.len();
-        depth += 1;
-    }
-    let counterexample = broken.map(|(last, promise)| explain::path(&mut rules, &known, last, promise));
-    SearchResult {
-        states: known.len(),
-        depth,
-        is_complete: layer.is_empty() && counterexample.is_none(),
-        took: began.elapsed(),
-        bytes: known.bytes(),
-        counterexample,
-    }
-}
-
-/// All states met, each with the one that it was first reached from.
-struct VisitedStates {
-    states: Vec<Packed>,
-    parents: Vec<u32>,
-    /// A hash table with open addressing: an index plus 1, or 0.
-    places: Vec<u32>,
-}
-
-impl VisitedStates {
-    fn new(initial: State) -> Self {
-        let mut known = Self { states: Vec::new(), parents: Vec::new(), places: vec![0; 1 << 16] };
-        known.add(initial.canonical(), 0);
-        known
-    }
-
-    fn len(&self) -> usize {
-        self.states.len()
-    }
-
-    fn state(&self, index: usize) -> State {
-        State::unpacked(self.states[index])
-    }
-
-    fn bytes(&self) -> usize {
-        size_of::<Packed>() * self.states.capacity() + 4 * (self.parents.capacity() + self.places.capacity())
-    }
-
-    fn add_all(&mut self, states: &[Packed], parent: usize) {
-        // Reads that do not depend on each other wait for the main memory together, and `add` finds them in the cache.
-        let first = states.iter().map(|&packed| self.places[self.first_place(packed)].saturating_sub(1));
-        std::hint::black_box(first.fold(0, |sum, index| sum ^ self.states[index as usize][0]));
-        for &packed in states {
-            self.add(packed, parent);
-        }
-    }
-
-    /// Adds a state if it is new.
-    fn add(&mut self, packed: Packed, parent: usize) {
-        if 3 * self.states.len() > 2 * self.places.len() {
-            self.grow();
-        }
-        let mut place = self.first_place(packed);
-        while self.places[place] != 0 {
-            if self.states[self.places[place] as usize - 1] == packed {
-                return;
-            }
-            place = (place + 1) & (self.places.len() - 1);
-        }
-        self.states.push(packed);
-        self.parents.push(u32::try_from(parent).unwrap_or(u32::MAX));
-        self.places[place] = u32::try_from(self.states.len()).unwrap_or(u32::MAX);
-    }
-
-    fn first_place(&self, packed: Packed) -> usize {
-        let mixed = packed
-            .iter()
-            .fold(0_u64, |mixed, &word| (mixed ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15).rotate_left(27));
-        usize::try_from(mixed >> 8).unwrap_or_default() & (self.places.len() - 1)
-    }
-
-    fn grow(&mut self) {
-        self.places = vec![0; 2 * self.places.len()];
-        for index in 0..self.states.len() {
-            let mut place = self.first_place(self.states[index]);
-            while self.places[place] != 0 {
-                place = (place + 1) & (self.places.len() - 1);
-            }
-            self.places[place] = u32::try_from(index + 1).unwrap_or(u32::MAX);
-        }
-    }
-
-    /// The states from the beginning to this one.
-    fn ancestry(&self, index: usize) -> Vec<Packed> {
-        let mut path = vec![self.states[index]];
-        let mut at = index;
-        while at != 0 {
-            at = self.parents[at] as usize;
-            path.push(self.states[at]);
-        }
-        path.reverse();
-        path
-    }
+        });
+        broken
+    });
+    let counterexample = broken.map(|(path, promise)| explain::path(&mut rules, &path, promise));
+    SearchResult { counterexample, ..found }
 }

@@ -7,10 +7,14 @@
 //! effects of a candidate's actions (`acting`), groups that share elections (`balance`), the faults (`faults`) and their
 //! end (`healing`), hosts that share clocks (`machines`), locks that make short tries (`tries`), locks that are not
 //! followed (`other_names`), the simulations beyond the protocol's limits (`limits`), wishes about who leads (`wishes`, `orders`),
-//! what voters' responses show of the coverage (`counting`), a voter with witnesses (`witnessed`), and the parameters (`setting`).
+//! what voters' responses show of the coverage (`counting`), a voter with witnesses (`witnessed`), a change of voters
+//! (`changing`, `change_plan`, `change_limits`), the starts of processes (`processes`), and the parameters (`setting`).
 
 mod acting;
 mod balance;
+mod change_limits;
+mod change_plan;
+mod changing;
 mod counting;
 mod delivery;
 mod faults;
@@ -19,6 +23,7 @@ mod limits;
 mod machines;
 mod orders;
 mod other_names;
+mod processes;
 mod setting;
 mod tries;
 mod trust;
@@ -30,11 +35,10 @@ use std::time::Duration;
 
 use quorate_model::VoterModel;
 use quorate_proto::{
-    CandidateSettings, Event, Moment, Operation, ReleasedRecord, RequestId, ResetPolicy, Term, Timing,
-    VoterRequest, VoterResponse, observer_wait,
+    Event, Moment, Operation, ReleasedRecord, RequestId, Term, VoterRequest, VoterResponse, observer_wait,
 };
 
-use crate::client::{Client, Protocol, VoterStore};
+use crate::client::{Protocol, VoterStore};
 use crate::coverage::{Coverage, Reached};
 use crate::event_queue::EventQueue;
 use crate::fault_rates::FaultRates;
@@ -46,7 +50,10 @@ use crate::rng::Rng;
 use crate::server::VoterServer;
 
 use self::balance::Group;
+pub use self::change_plan::ChangeKind;
+use self::changing::Change;
 pub use self::limits::Limit;
+use self::setting::Electorate;
 pub use self::setting::{Fault, Scenario, Trace};
 pub use self::witnessed::WitnessRules;
 use self::witnessed::{Naming, Pair};
@@ -136,6 +143,7 @@ enum SimulationEvent {
     Wishes,
     Orders,
     PairFault,
+    Operates,
     Turn {
         host: usize,
         has_waited: bool,
@@ -185,7 +193,7 @@ pub struct Simulation {
     addresses: Vec<Vec<usize>>,
     /// Until when the link is cut, by host and voter: the way there, and the way back.
     cuts: Vec<Vec<[u64; 2]>>,
-    electorates: Vec<String>,
+    electorates: Vec<Electorate>,
     base_ttl_ns: u64,
     elections: Vec<SimulatedElection>,
     /// Decides which candidates campaign; without it all do.
@@ -209,6 +217,8 @@ pub struct Simulation {
     orders: Option<Rng>,
     /// If the first voter has witnesses.
     pair: Option<Pair>,
+    /// If the voters are changed.
+    change: Option<Change>,
     healed_ns: Option<u64>,
     violations: Vec<Violation>,
     trace: String,
@@ -259,13 +269,13 @@ impl Simulation {
             }
             Fault::Beyond(_) | Fault::AtAllVoters(_) => FaultRates::calm(),
         };
-        let voters: Vec<_> = servers[..setting.voters].iter().map(|server| server.name.as_str()).collect();
-        let electorates = vec![format!("1 {}", voters.join(",")), format!("1 {},other", voters.join(","))];
+        let mut electorates = Electorate::usual(setting.voters);
+        let change = Change::drawn(&setting, &mut hosts, &mut electorates);
         let mut simulation = Self {
             scenario: setting,
             now_ns: 0,
             event_queue: EventQueue::new(),
-            addresses: shape.addresses(setting.voters),
+            addresses: shape.addresses(hosts.len(), setting.voters),
             cuts: vec![vec![[0; 2]; setting.voters]; hosts.len()],
             pair: Pair::drawn(&setting, &servers[0], hosts.len()),
             rng,
@@ -285,6 +295,7 @@ impl Simulation {
             keeps_released: false,
             wishes: Self::drawn_wishes(&setting),
             orders: Self::drawn_orders(&setting),
+            change,
             healed_ns: None,
             violations: Vec::new(),
             trace: String::new(),
@@ -316,6 +327,7 @@ impl Simulation {
             Fault::Beyond(Limit::CloneAndStep) => self.clone_machines(),
             _ => {}
         }
+        self.set_out_change();
         for host in 0..self.hosts.len() {
             let start_ns = self.first_start_ns(host);
             if start_ns < u64::MAX {
@@ -350,20 +362,24 @@ impl Simulation {
     /// Runs the faults, and then until a leader holds all voters again, or until a promise is broken.
     #[must_use]
     pub fn run(mut self) -> Outcome {
-        let bound_ns = self.faults_end_ns + self.liveness_bound_ns();
+        let usual_ns = self.liveness_bound_ns();
         while !self.is_over() {
+            // The command may have to wait for new voters first, and a leader may not last through its steps.
+            let bound_ns = usual_ns
+                + self
+                    .change
+                    .as_ref()
+                    .map_or(0, |change| usual_ns + change.wait_ns / 50 * 51 + change.aging_ns / 2 * 3);
             // Each short try checks its own bound.
-            if self.now_ns > bound_ns && !self.ends_with_tries {
-                let after = seconds(bound_ns - self.faults_end_ns);
-                if self.quick_names().all(|name| name.has_led_since_healing) {
-                    self.report_violation(Invariant::Healing, || {
-                        format!("no leader held all voters {after:.3} s after healing")
-                    });
+            if self.now_ns > self.faults_end_ns + bound_ns && !self.ends_with_tries {
+                let (promise, what) = if !self.quick_names().all(|name| name.has_led_since_healing) {
+                    (Invariant::Liveness, "no leader")
+                } else if self.is_changing() {
+                    (Invariant::ChangeEnds, "the change has not ended")
                 } else {
-                    self.report_violation(Invariant::Liveness, || {
-                        format!("no leader {after:.3} s after healing")
-                    });
-                }
+                    (Invariant::Healing, "no leader held all voters")
+                };
+                self.report_violation(promise, || format!("{what} {:.3} s after healing", seconds(bound_ns)));
                 break;
             }
             self.step();
@@ -378,7 +394,12 @@ impl Simulation {
             || self.violations.iter().any(|broken| broken.invariant == Invariant::Progress)
             || (self.healed_ns.is_some()
                 && self.quick_names().all(|name| name.has_led_since_healing)
+                && !self.is_changing()
                 && self.has_healed())
+    }
+
+    fn is_changing(&self) -> bool {
+        self.change.as_ref().is_some_and(|change| !change.has_ended) && self.scenario.fault.change().is_none()
     }
 
     fn quick_names(&self) -> impl Iterator<Item = &SimulatedElection> {
@@ -387,7 +408,10 @@ impl Simulation {
 
     /// The servers that respond with the right list of voters, once the faults have ended.
     fn answering(&self) -> impl Iterator<Item = &VoterServer> {
-        self.servers.iter().filter(|server| server.down_until_ns <= self.now_ns && !server.is_odd)
+        let present = (0..self.servers.len()).filter(|&server| self.is_present(server));
+        present
+            .map(|server| &self.servers[server])
+            .filter(|server| server.down_until_ns <= self.now_ns && !server.is_odd)
     }
 
     /// Whether the leader holds every voter that responds. Quorate promises this, within its limits; a lock is over before.
@@ -474,8 +498,8 @@ impl Simulation {
             SimulationEvent::Unfreezes { server } => self.servers[server].wall.go_on(self.now_ns),
             SimulationEvent::Promoted { .. } | SimulationEvent::FailsBack { .. }
                 if self.healed_ns.is_some() => {}
-            SimulationEvent::Promoted { server } => self.servers[server].promote(&mut self.rng),
-            SimulationEvent::FailsBack { server } => self.servers[server].fail_over(&mut self.rng),
+            SimulationEvent::Promoted { server } => self.change_role(server, VoterServer::promote),
+            SimulationEvent::FailsBack { server } => self.change_role(server, VoterServer::fail_over),
             SimulationEvent::Dies { server } => self.servers[server].down_until_ns = u64::MAX,
             SimulationEvent::Fault => self.on_fault(),
             SimulationEvent::Scripted { step } => self.on_scripted(step),
@@ -487,92 +511,9 @@ impl Simulation {
             SimulationEvent::Wishes => self.on_wishes(),
             SimulationEvent::Orders => self.on_orders(),
             SimulationEvent::PairFault => self.on_pair_fault(),
+            SimulationEvent::Operates => self.operate(),
             SimulationEvent::Turn { host, has_waited } => self.give_turn(host, has_waited),
         }
-    }
-
-    /// Whether this life of a process runs. In a pause the event is put off to the end of it.
-    fn is_awake(&mut self, host: usize, life: u32, happening: &SimulationEvent) -> bool {
-        let addressed = &self.hosts[host];
-        if addressed.life != life || addressed.client.is_none() {
-            return false;
-        }
-        if self.now_ns < addressed.paused_until_ns {
-            self.event_queue.add(addressed.paused_until_ns, *happening);
-            return false;
-        }
-        true
-    }
-
-    /// Lets a candidate handle an event, and carries out its actions.
-    fn tell(&mut self, host: usize, event: Event) {
-        let Some(mut client) = self.hosts[host].client.take() else { return };
-        self.coverage.event(self.now_ns, host as u64);
-        let shown_holder = match &event {
-            Event::Response { response: VoterResponse::Observed(shown), .. } => shown.seen.holder,
-            _ => None,
-        };
-        let (is_wake, rounds) = (matches!(event, Event::Wake), self.hosts[host].attempt.rounds);
-        client.handle(self.hosts[host].now(self.now_ns), event);
-        while let Some(action) = client.poll_action() {
-            if !self.share_poll(host, &client, &action) {
-                self.act(host, &action, shown_holder);
-            }
-        }
-        // Without a pause, the first confirms follow a response.
-        if is_wake && (rounds, self.hosts[host].attempt.rounds) == (0, 1) {
-            self.coverage.note(Reached::PausedAhead);
-        }
-        self.give_up_if_in_vain(host, &client);
-        let wake = client.poll_timeout();
-        let told = &mut self.hosts[host];
-        told.client = Some(client);
-        if told.wake == wake {
-            return;
-        }
-        told.set_wake(self.now_ns, wake);
-        if wake.is_some_and(|wake| wake.is_at_or_before(told.moment(self.now_ns))) {
-            self.report_violation(Invariant::NoSpinning, || format!("c{host} asks to be woken in the past"));
-        }
-    }
-
-    fn start(&mut self, host: usize) {
-        let starting = &mut self.hosts[host];
-        if starting.client.is_some() || starting.is_retired {
-            return;
-        }
-        let start_ns = starting.asleep_until_ns.max(self.elections[starting.election].no_try_before_ns);
-        if self.now_ns < start_ns {
-            return self.event_queue.add(start_ns, SimulationEvent::Starts { host });
-        }
-        starting.started_ns = self.now_ns;
-        let tries = starting.tries;
-        let ttl = self.hosts[host].ttl;
-        let settings = CandidateSettings {
-            timing: Timing::of_ttl(ttl),
-            voters: self.scenario.voters,
-            on_epoch_reset: ResetPolicy::Continue,
-            is_lock: tries.is_some(),
-            trust_servers: self.scenario.trust,
-            planted: self.scenario.planted,
-        };
-        let rng = self.rng.fork();
-        let mut client = Client::new(self.scenario.protocol, settings, rng);
-        if self.scenario.fault == Fault::Mixed && self.rng.happens(300) {
-            if self.scenario.protocol == Protocol::Quorate && self.rng.happens(700) {
-                self.lock_another_name(host);
-            }
-            let now = self.hosts[host].moment(self.now_ns);
-            client.expect_free(now, &self.hosts[host].known[..self.scenario.voters]);
-        }
-        self.hosts[host].client = Some(client);
-        self.note(Trace::Changes, || format!("c{host} starts, ttl {ttl:?}, tries {tries:?}"));
-        if let Some(kind) = tries {
-            self.check_progress(host);
-            self.begin_try(host, kind);
-        }
-        self.queue_at_start(host);
-        self.tell(host, Event::Wake);
     }
 
     fn report_violation(&mut self, promise: Invariant, how: impl FnOnce() -> String) {

@@ -120,7 +120,7 @@ fn is_expected(what: Reached, voters: usize) -> bool {
         | Reached::AdoptedJoining
         | Reached::ResetUnreadable
         | Reached::ReleasedGrantRefused => voters > 1,
-        _ => true,
+        _ => !Reached::IN_CHANGES.contains(&what),
     }
 }
 

@@ -1,7 +1,8 @@
 //! Every order of events on three voters: where a rule is left out, the search finds how a promise breaks; with all
 //! rules it finds nothing. `make exhaustive` adds the searches with two losses of data.
 
-use quorate_proof::search::{Bounds, Ttl, Variant, search};
+use quorate_proof::search::{Bounds, Ttl, Variant, change, search};
+use quorate_proto::Mutation;
 
 #[test]
 fn each_rule_that_is_left_out_is_missed() {
@@ -27,6 +28,25 @@ fn with_one_ttl_and_no_notifications_the_rules_for_the_others_are_not_missed() {
 fn with_all_rules_and_one_loss_of_data_no_promise_can_be_broken() {
     for bounds in Bounds::ALL.into_iter().filter(|bounds| bounds.amnesias == 1) {
         let found = search(Variant::Whole, bounds, |_, _, _| {});
+        println!("{bounds}: {found}");
+        assert!(found.is_complete);
+    }
+}
+
+#[test]
+fn each_rule_of_a_change_of_voters_that_is_left_out_breaks_its_promise() {
+    for (bug, bounds, promise) in change::BROKEN {
+        let found = change::search(Mutation::bug(bug), bounds);
+        println!("with the bug {bug:?}, {bounds}: {found}");
+        let end = found.counterexample.and_then(|mut steps| steps.pop());
+        assert_eq!(end, Some(format!("BROKEN: {}", promise.words())), "{bug:?}");
+    }
+}
+
+#[test]
+fn with_all_rules_no_promise_can_be_broken_while_the_voters_change() {
+    for bounds in change::Bounds::QUICK {
+        let found = change::search(Mutation::none(), bounds);
         println!("{bounds}: {found}");
         assert!(found.is_complete);
     }

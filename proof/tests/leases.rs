@@ -41,7 +41,7 @@ fn no_two_clients_hold_a_name_and_every_situation_is_met() {
 
 #[test]
 fn without_each_rule_the_promise_breaks_that_the_documentation_names() {
-    let rows = documented::rows("lease rules");
+    let rows = documented::rule_rows("lease rules");
     for rule in ["1", "2", "3"] {
         assert!(rows.iter().any(|row| row[0] == rule), "no bug for rule {rule}");
     }

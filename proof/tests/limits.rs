@@ -65,3 +65,13 @@ fn a_lock_waits_for_nobody_if_all_voters_are_replaced_by_running_unused_servers(
 fn a_voter_whose_old_primary_still_answers_the_leader_votes_twice() {
     breaks_as_stated_and_holds_at_the_resource(Limit::SplitFailover);
 }
+
+#[test]
+fn a_candidate_with_the_former_list_leads_again_where_its_voters_lose_the_mark() {
+    breaks_as_stated_and_holds_at_the_resource(Limit::FormerVotersForget);
+}
+
+#[test]
+fn a_candidate_that_has_the_present_list_too_early_leads_on_empty_voters() {
+    breaks_as_stated_and_holds_at_the_resource(Limit::PresentListEarly);
+}

@@ -47,10 +47,14 @@ impl Voters {
         client_certificate: Option<(PathBuf, PathBuf)>,
         server_name: Option<String>,
         trust_servers: Option<String>,
+        former_voters: Vec<(String, String)>,
     ) -> PyResult<Self> {
         let mut builder = quorate::Voters::builder().allow_single_voter();
         for (name, url) in servers {
             builder = builder.voter(name, url);
+        }
+        for (name, url) in former_voters {
+            builder = builder.former_voter(name, url);
         }
         builder = set_if_given(builder, username, VotersBuilder::username);
         builder = set_if_given(builder, password, VotersBuilder::password);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nix::unistd::gethostname;
 use quorate_config::Config;
-use quorate_redis::{Note, VoterError};
+use quorate_redis::{Listed, Note, VoterError};
 use quorate_runtime::steering::{NoteStore, OperatorRequests};
 use quorate_runtime::{Leader, printable};
 use rustix::process::geteuid;
@@ -29,9 +29,13 @@ pub(super) struct AdminClient {
 }
 
 impl AdminClient {
-    pub(super) fn new(config: &Config) -> Self {
+    pub(super) async fn new(config: &Config) -> Self {
         let mut voters = VoterClients::new(config);
         voters.timeout = voters.timeout.max(SHORTEST_TIMEOUT);
+        if config.voters.iter().any(|voter| voter.listed != Listed::Present) {
+            // Only a poll shows which of the two lists decides.
+            voters.poll().await;
+        }
         Self { election: config.election.clone(), note_store: voters.note_store(), voters }
     }
 
@@ -71,7 +75,7 @@ impl AdminClient {
         let missing = self.note_store.publish(note).await;
         let tell = |(name, error): &(String, VoterError)| output::print_error(&format!("{name}: {error}"));
         missing.iter().for_each(tell);
-        if self.note_store.voters() - missing.len() >= self.note_store.quorum() {
+        if self.note_store.is_written(&missing) {
             return Ok(());
         }
         let rest = if let Some(undo) = undo {

@@ -5,6 +5,7 @@
 
 mod access;
 mod address;
+mod change;
 mod election;
 mod examine;
 mod finding;
@@ -17,7 +18,9 @@ mod witnesses;
 
 use clap::Args;
 use quorate_config::Loaded;
+use quorate_redis::Listed;
 
+pub(super) use self::change::candidates;
 use self::report::CheckReport;
 use super::flags::{ConfigFlags, of_asking};
 use super::output::TableFormat;
@@ -60,9 +63,13 @@ quorum of voters answer.";
 pub(super) fn execute(loaded: &Loaded, arguments: &CheckArguments) -> anyhow::Result<Exit> {
     let CheckArguments { output, strict, config: _ } = arguments;
     let voters = VoterClients::new(&loaded.config);
-    let electorate = voters.all().first().map(|one| one.scope.electorate().to_owned()).unwrap_or_default();
-    let examined = block_on(examine::examine(voters))?;
-    let verdict = CheckReport::new(loaded, &electorate, &examined);
+    let has_former = loaded.config.voters.iter().any(|voter| voter.listed != Listed::Present);
+    let (examined, candidates) = block_on(async {
+        let notes = voters.note_store();
+        let examined = examine::examine(voters).await;
+        (examined, if has_former { candidates(&loaded.config, notes).await } else { Vec::new() })
+    })?;
+    let verdict = CheckReport::new(loaded, &examined, &candidates);
     output::print(&match output {
         TableFormat::Table => table::table(&verdict, Paint::of_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&verdict)? + "\n",
@@ -71,7 +78,7 @@ pub(super) fn execute(loaded: &Loaded, arguments: &CheckArguments) -> anyhow::Re
 }
 
 fn exit(verdict: &CheckReport, is_strict: bool) -> Exit {
-    if verdict.voters_answering < verdict.quorum {
+    if !verdict.report.has_quorum() {
         Exit::NoQuorum
     } else if verdict.failures > 0 || (is_strict && verdict.warnings > 0) {
         Exit::Failed

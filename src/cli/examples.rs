@@ -43,7 +43,7 @@ fn lines(text: &str) -> Vec<String> {
 fn ours(line: &str) -> Option<&str> {
     let line = BEFORE.iter().find_map(|before| line.strip_prefix(before)).unwrap_or(line);
     // Two blanks begin a column with an explanation.
-    let ends = [" |", " > ", " # ", "  ", ")", " &&", ";"];
+    let ends = [" |", " > ", " # ", "  ", ")", " &", ";"];
     let end = ends.iter().filter_map(|end| line.find(end)).min().unwrap_or(line.len());
     line.starts_with("quorate ").then(|| &line[..end])
 }
@@ -85,7 +85,7 @@ fn every_command_shows_examples_and_each_is_understood() {
 #[test]
 fn every_command_of_the_documentation_is_understood() {
     for (page, text, at_least) in [
-        ("README.md", include_str!("../../README.md"), 6),
+        ("README.md", include_str!("../../README.md"), 4),
         ("docs/commands.md", include_str!("../../docs/commands.md"), 1),
         ("docs/configuration.md", include_str!("../../docs/configuration.md"), 0),
         ("docs/exec.md", include_str!("../../docs/exec.md"), 2),

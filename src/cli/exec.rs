@@ -130,7 +130,8 @@ Examples:
   quorate exec --election export --limit 3 --hold-at-most 1h \\
     --on-exit exit -- ./export
 
-  # a worker for each of 64 shards, spread over the machines that run this
+  # a worker for each of 64 shards, spread over the machines that run this;
+  # in sh -c write \"$QUORATE_ELECTION\": there {election} would run as code
   quorate exec --config quorate.yaml --election=shard-{0..63} \\
     -- ./worker --shard {election}
 

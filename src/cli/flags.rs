@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
 use quorate_config::keys::{
-    CONFIG_ENVIRONMENT, ELECTION, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTERS, WATCHDOG,
+    CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS,
+    VOTERS, WATCHDOG,
 };
 use quorate_config::{Flags, LIST, duration};
 use quorate_host::files;
@@ -40,7 +41,7 @@ impl Args for ConfigFlags {
 
 impl FromArgMatches for ConfigFlags {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, Error> {
-        let flags = KEYS.iter().filter(|key| key.flag.is_some() && key.path != VOTERS);
+        let flags = KEYS.iter().filter(|key| key.flag.is_some() && !VOTER_LISTS.contains(&key.path));
         let given = |key: &'static Key| {
             let texts: Vec<_> = matches.get_many::<String>(key.path)?.cloned().collect();
             Some((key, texts.join(LIST)))
@@ -49,6 +50,7 @@ impl FromArgMatches for ConfigFlags {
             file: matches.get_one("config").cloned(),
             values: flags.filter_map(given).collect(),
             voters: matches.get_many(VOTERS).into_iter().flatten().cloned().collect(),
+            former_voters: matches.get_many(FORMER_VOTERS).into_iter().flatten().cloned().collect(),
         }))
     }
 
@@ -70,7 +72,7 @@ fn argument(key: &Key) -> Option<Arg> {
         + &in_brackets("default", default)
         + &in_brackets("possible values", words.join(", "));
     let argument = match key.path {
-        ELECTION | VOTERS => argument.action(ArgAction::Append),
+        ELECTION | VOTERS | FORMER_VOTERS => argument.action(ArgAction::Append),
         _ if words == ["true", "false"] => argument.num_args(0..=1).default_missing_value("true"),
         // So that the configuration can refuse a negative one.
         _ => argument.allow_hyphen_values(key.value == "DURATION"),

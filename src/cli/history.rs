@@ -58,7 +58,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::R
 }
 
 async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
-    let client = AdminClient::new(config);
+    let client = AdminClient::new(config).await;
     let election = (!arguments.all).then_some(client.election.as_str());
     let Some(history) = read_settled_history(&client.note_store, election).await else {
         return Ok(client.report_no_quorum().await);
@@ -68,16 +68,16 @@ async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<E
         OutputFormat::Text if history.is_empty() => {
             format!("no leadership is among the last {MOST_NOTES} of this key prefix\n")
         }
-        OutputFormat::Text => table(&history, &leading(config, &client, &history).await, Paint::of_stdout()),
+        OutputFormat::Text => table(&history, &leading(&client, &history).await, Paint::of_stdout()),
     })?;
     Ok(Exit::Success)
 }
 
 /// The terms of leaders that are still there. Others may have crashed without a successor.
-async fn leading(config: &Config, client: &AdminClient, history: &[Tenure]) -> Vec<Term> {
+async fn leading(client: &AdminClient, history: &[Tenure]) -> Vec<Term> {
     let is_open = |tenure: &&Tenure| tenure.to.is_none() && tenure.ended_before.is_none();
     let polling = history.iter().filter(is_open).map(async |tenure| {
-        let voters = client.voters.of(config, &tenure.election);
+        let voters = client.voters.of(&tenure.election);
         leader(&Report::new(&tenure.election, &voters.poll().await)).map(|leader| leader.term)
     });
     stream::iter(polling).buffered(AT_ONCE).filter_map(std::future::ready).collect().await

@@ -34,6 +34,9 @@ pub(super) struct InjectArguments {
     /// Use your own voters instead of a release. Repeat the flag for each
     #[arg(long, group = "source", value_name = "NAME=URL")]
     voter: Vec<String>,
+    /// While you change your own voters: the list that --voter replaces. Repeat the flag for each
+    #[arg(long, conflicts_with_all = ["release", "remove"], value_name = "NAME=URL")]
+    former_voter: Vec<String>,
     /// Mount this Secret of yours. USE is auth (default) or sentinel, with the key password, or tls, with ca.crt;
     /// with --release also auth-N, sentinel-N or tls-N for voter N. May be repeated
     #[arg(long, value_name = "[USE=]NAME", value_parser = secret)]
@@ -178,7 +181,9 @@ impl InjectArguments {
         let health = [("--health-http", &self.health_http), ("--health-cmd", &self.health_cmd)];
         let health =
             health.into_iter().filter_map(|(flag, value)| Some(format!("{flag}={}", value.as_ref()?)));
-        let settings = Settings {
+        let former = self.former_voter.iter().map(|voter| format!("--former-voter={voter}"));
+        let options = self.options.iter().flat_map(|Words(words)| words.clone());
+        let mut settings = Settings {
             voters: match &self.release {
                 Some(name) => Voters::Release { name: name.clone(), fullname: self.fullname.clone() },
                 None => Voters::Own(self.voter.clone()),
@@ -200,9 +205,10 @@ impl InjectArguments {
             command: self.command.clone().map(|Words(words)| words).unwrap_or_default(),
             port: self.port,
             converts_probes: !self.no_health,
-            options: health.chain(self.options.iter().flat_map(|Words(words)| words.clone())).collect(),
+            options: health.chain(options).collect(),
         };
         self.refuse_conflicts(&settings)?;
+        settings.options.extend(former);
         self.try_candidate(&settings)?;
         Ok(settings)
     }
@@ -211,6 +217,7 @@ impl InjectArguments {
         let own = [
             ("--election", "--election"),
             ("--voter", "--voter"),
+            ("--former-voter", "--former-voter"),
             ("--readiness", "--readiness"),
             ("--listen", "--port"),
             ("--", "--command"),
@@ -222,11 +229,12 @@ impl InjectArguments {
             self.refuse_for_agent(settings)?;
         }
         let is_sidecar = settings.mode == Mode::Sidecar;
+        let mut voters = self.voter.iter().chain(&self.former_voter);
         let refusal = if is_sidecar && settings.has_option("--health-cmd") {
             "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
         } else if is_sidecar && self.command.is_some() {
             "a sidecar does not run the command of the work: leave --command out"
-        } else if self.voter.iter().any(|voter| voter.contains('@') || has_password_in_query(voter)) {
+        } else if voters.any(|voter| voter.contains('@') || has_password_in_query(voter)) {
             "--voter has a login in its URL, which all could read in the manifests: give --secret NAME, and \
              --options '--username USER'; for Sentinels --secret sentinel=NAME"
         } else if self.release.is_none() && settings.secrets.keys().any(|purpose| purpose.contains('-')) {
@@ -322,7 +330,9 @@ fn image(text: &str) -> Result<String, String> {
 fn secret(text: &str) -> Result<(String, String), String> {
     let (purpose, secret) = text.split_once('=').unwrap_or(("auth", text));
     let (kind, voter) = purpose.split_once('-').unwrap_or((purpose, "0"));
-    if !["auth", "sentinel", "tls"].contains(&kind) || voter.len() != 1 || voter.parse::<u8>().is_err() {
+    // With former voters there are up to 18.
+    let is_number = (0..18).any(|number: u8| number.to_string() == voter);
+    if !["auth", "sentinel", "tls"].contains(&kind) || !is_number {
         return Err("before = stands auth, sentinel or tls, or one of them with -N".into());
     }
     Ok((purpose.to_owned(), name(secret)?))

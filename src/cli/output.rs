@@ -32,3 +32,23 @@ pub(super) enum TableFormat {
 pub(super) fn print_json(report: &impl Serialize) -> io::Result<()> {
     print(&(serde_json::to_string_pretty(report)? + "\n"))
 }
+
+/// `a, b and c`.
+pub(super) fn names<T: AsRef<str>>(list: &[T]) -> String {
+    match list.split_last() {
+        None => String::new(),
+        Some((only, [])) => only.as_ref().to_owned(),
+        Some((end, begin)) => {
+            let begin: Vec<&str> = begin.iter().map(AsRef::as_ref).collect();
+            format!("{} and {}", begin.join(", "), end.as_ref())
+        }
+    }
+}
+
+/// Asks at the terminal. Everything but a yes is a no.
+pub(super) fn is_confirmed(question: &str) -> io::Result<bool> {
+    print(&format!("{question} [y/N] "))?;
+    let mut response = String::new();
+    io::stdin().read_line(&mut response)?;
+    Ok(matches!(response.trim().to_ascii_lowercase().as_str(), "y" | "yes"))
+}

@@ -137,7 +137,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &PauseArguments) -> anyhow::Res
 async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Exit> {
     let PauseArguments { lasts, reason, common: CommonArguments { all, dry_run, output: shape, .. } } =
         arguments;
-    let client = AdminClient::new(config);
+    let client = AdminClient::new(config).await;
     let before = client.poll().await;
     let requests = match client.read_from_quorum().await {
         Ok(requests) => requests,
@@ -171,7 +171,7 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
     if let Some(awaited) = awaited {
         let patience = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
         let is_over = async || is_over(&client, *all).await;
-        match waiting::nobody_leads(config, &client, awaited, now.at, patience.min(*lasts), is_over).await {
+        match waiting::nobody_leads(&client, awaited, now.at, patience.min(*lasts), is_over).await {
             Ok(took) => took_ms = Some(whole_ms(took)),
             Err(led) => {
                 let is_time_up = clock::now().at.observer_elapsed(now.at) >= *lasts;
@@ -217,7 +217,7 @@ pub(super) fn resume(loaded: Loaded, arguments: &ResumeArguments) -> anyhow::Res
 
 async fn end_pause(config: &Config, arguments: &CommonArguments) -> anyhow::Result<Exit> {
     let CommonArguments { all, dry_run, output: shape, config: _ } = arguments;
-    let client = AdminClient::new(config);
+    let client = AdminClient::new(config).await;
     let requests = match client.read_from_quorum().await {
         Ok(requests) => requests,
         Err(exit) => return Ok(exit),

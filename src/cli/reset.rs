@@ -5,16 +5,17 @@
 //! voters show; and only data is removed that stayed unchanged for long enough. Only the operator knows whether all
 //! candidates have been stopped, so the command looks for running ones before and after.
 
+mod lists;
 mod plan;
 mod survey;
 mod text;
 mod watch;
 
-use std::io::{BufRead, IsTerminal, Write};
+use std::io::IsTerminal;
 
 use clap::Args;
 use quorate_config::{Config, Loaded};
-use quorate_redis::Removal;
+use quorate_redis::{Removal, VoterLists};
 
 use self::plan::{Plan, ResetRefusal};
 use self::survey::{ResetClient, Surveyed};
@@ -23,7 +24,7 @@ use super::flags::{ConfigFlags, of_asking};
 use super::voters::Response;
 use super::{Exit, block_on, output, warned};
 
-/// Remove what the voters store for all elections of a key prefix, when nobody leads; the way to change the voters
+/// Remove what the voters store for all elections of a key prefix, when nobody leads
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES, mut_args = of_asking)]
 pub(super) struct ResetArguments {
@@ -31,7 +32,7 @@ pub(super) struct ResetArguments {
     #[arg(short, long)]
     yes: bool,
     /// A voter of the old list that is gone for good, so that nobody can lead with it; repeat it for each
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
     gone: Vec<String>,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
@@ -51,7 +52,8 @@ Examples:
 Voters keep one memory for all elections of a key prefix (keyPrefix), so a reset concerns every one of them: it lists \
 those that are held.
 
-To change the voters: stop all candidates, reset with the new list, start them with it. After a halt \
+`quorate change-voters` changes the voters while candidates run. Or stop all candidates, reset with the new list, start \
+them with it. With formerVoters, a reset undoes an unfinished change. After a halt \
 (onEpochReset: halt): stop all candidates, reset, start them. To uninstall: stop all candidates, reset; the memory \
 has no ttl and stays for ever otherwise.
 
@@ -77,7 +79,8 @@ pub(super) fn execute(loaded: Loaded, arguments: &ResetArguments) -> anyhow::Res
 async fn reset(config: &Config, gone: &[String], is_asked: bool) -> anyhow::Result<Exit> {
     let client = ResetClient::new(config).await;
     let first = client.survey().await;
-    let plan = match plan::judge(gone, config.timing.core.ttl, &first) {
+    let lists = VoterLists::of_settings(&config.voters);
+    let plan = match plan::judge(&lists, gone, config.timing.core.ttl, &first) {
         Ok(plan) if plan.removable.is_empty() => return nothing_to_do(config, &plan),
         Ok(plan) => plan,
         Err(refusal) => return Ok(refuse(&refusal)),
@@ -88,7 +91,7 @@ async fn reset(config: &Config, gone: &[String], is_asked: bool) -> anyhow::Resu
         return Ok(Exit::Failed);
     }
     output::print(&text::plan(config, &plan, &first, &listening))?;
-    if is_asked && !is_confirmed()? {
+    if is_asked && !output::is_confirmed("Have all candidates been stopped, and shall this be removed?")? {
         output::print("nothing was removed\n")?;
         return Ok(Exit::Failed);
     }
@@ -115,15 +118,6 @@ fn refuse(refusal: &ResetRefusal) -> Exit {
         ResetRefusal::NoQuorum(_) => Exit::NoQuorum,
         ResetRefusal::Unsafe(_) => Exit::Failed,
     }
-}
-
-/// Asks at the terminal. Everything but a yes is a no.
-fn is_confirmed() -> anyhow::Result<bool> {
-    output::print("Have all candidates been stopped, and shall this be removed? [y/N] ")?;
-    std::io::stdout().flush()?;
-    let mut response = String::new();
-    std::io::stdin().lock().read_line(&mut response)?;
-    Ok(matches!(response.trim().to_ascii_lowercase().as_str(), "y" | "yes"))
 }
 
 async fn remove(

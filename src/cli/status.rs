@@ -2,6 +2,8 @@
 //!
 //! Changes nothing at the voters, except that a poll removes stale lease keys of Quorate, as candidates' polls do.
 
+mod candidate;
+pub(super) mod change;
 pub(super) mod groups;
 mod lease_holders;
 mod notes;

@@ -82,7 +82,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &SwitchoverArguments) -> anyhow
 
 async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow::Result<Exit> {
     let SwitchoverArguments { to, dry_run, output: shape, config: _ } = arguments;
-    let client = AdminClient::new(config);
+    let client = AdminClient::new(config).await;
     let order = SwitchoverRequest { to: to.clone(), by: myself(), is_dry_run: *dry_run };
     let leads = leader(&client.poll().await);
     let ttl = config.timing.core.ttl;

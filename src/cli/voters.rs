@@ -1,13 +1,14 @@
 //! Requests to all voters of a configuration at once, each within a limit. For commands that need no running agent.
 
 use std::cell::Cell;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::{Moment, Now, Observation, Operation, RecordLocation, VoterRequest, VoterResponse};
-use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError};
+use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError, VoterLists};
 use quorate_runtime::ScopedVoter;
 use quorate_runtime::steering::NoteStore;
 
@@ -41,14 +42,12 @@ pub(super) struct Response<T> {
 
 /// Each voter with the election's scope there, in the order of the configuration. Connects to none of them.
 pub(super) fn scoped(config: &Config) -> Vec<ScopedVoter> {
+    let (prefix, lists) = (&config.key_prefix, VoterLists::of_settings(&config.voters));
+    let scope = Scope::of_lists(prefix, &config.election, lists, "");
     let voters = config.voters.iter().cloned().map(Voter::new);
-    voters.map(|voter| scope(config, &config.election, &voter)).collect()
-}
-
-fn scope(config: &Config, election: &str, voter: &Voter) -> ScopedVoter {
-    let names = config.voters.iter().map(|voter| voter.name.as_str());
-    let scope = Scope::new(&config.key_prefix, election, names, voter.name());
-    ScopedVoter { voter: voter.for_prefix(&config.key_prefix), scope }
+    voters
+        .map(|voter| ScopedVoter { scope: scope.at(voter.name()), voter: voter.for_prefix(prefix) })
+        .collect()
 }
 
 /// The other voters that have the same identifier as this one, such as that of the server's process: then they are two
@@ -73,8 +72,8 @@ impl VoterClients {
     }
 
     /// The same voters, connections included, for another election.
-    pub(super) fn of(&self, config: &Config, election: &str) -> Self {
-        let all = self.all.iter().map(|one| scope(config, election, &one.voter));
+    pub(super) fn of(&self, election: &str) -> Self {
+        let all = self.all.iter().map(|one| one.of_election(election));
         Self { all: all.collect(), timeout: self.timeout, ttl: self.ttl, is_fresh: Cell::new(false) }
     }
 
@@ -116,10 +115,11 @@ impl VoterClients {
         responses.await.into_iter().flatten().collect()
     }
 
-    /// What the Sentinels or nodes of each voter that has some say, by the voter's name. An ordinary URL is known to lead
+    /// What the Sentinels or nodes of each voter that has some and is not retired say, by the voter's name. An ordinary URL is known to lead
     /// to a cluster only after a first request.
     pub(super) async fn groups(&self) -> Vec<(String, GroupSurvey)> {
-        let surveys = join_all(self.all.iter().map(async |ScopedVoter { voter, .. }| {
+        let surveys = join_all(self.all.iter().map(async |ScopedVoter { voter, scope }| {
+            scope.lists().index_of(voter.name()).filter(|&index| scope.lists().asks(index))?;
             Some((voter.name().to_owned(), voter.survey_group(self.timeout).await?))
         }));
         surveys.await.into_iter().flatten().collect()
@@ -136,8 +136,8 @@ impl VoterClients {
     }
 
     /// Polls all voters about each of these elections, and reports in the same order.
-    pub(super) async fn reports(&self, config: &Config, elections: &[&str]) -> Vec<Report> {
-        let polling = self.all.iter().map(async |one| self.poll_each(config, &one.voter, elections).await);
+    pub(super) async fn reports(&self, elections: &[&str]) -> Vec<Report> {
+        let polling = self.all.iter().map(async |one| self.poll_each(one, elections).await);
         let mut by_voter: Vec<_> = join_all(polling).await.into_iter().map(Vec::into_iter).collect();
         let report = |election: &&str| {
             Report::new(election, &by_voter.iter_mut().filter_map(Iterator::next).collect::<Vec<_>>())
@@ -147,8 +147,8 @@ impl VoterClients {
 
     /// A voter that is silent about a whole batch counts as silent about the rest. Otherwise a stopped server would cost
     /// a timeout for each batch.
-    async fn poll_each(&self, config: &Config, voter: &Voter, elections: &[&str]) -> Vec<PollResult> {
-        let poll = async |election: &&str| self.poll_one(&scope(config, election, voter), false).await;
+    async fn poll_each(&self, one: &ScopedVoter, elections: &[&str]) -> Vec<PollResult> {
+        let poll = async |election: &&str| self.poll_one(&one.of_election(election), false).await;
         let mut results = Vec::with_capacity(elections.len());
         for batch in elections.chunks(AT_ONCE) {
             let batch = join_all(batch.iter().map(poll)).await;
@@ -192,10 +192,10 @@ async fn poll(voter: &Voter, scope: &Scope, timeout: Duration, is_fresh: bool) -
         let again = clock::now();
         let second = ask(voter, scope, left).await;
         if second.response != VoterResponse::Silent {
-            return poll_result(voter, again, second);
+            return poll_result(voter, scope, again, second);
         }
     }
-    poll_result(voter, begun, first)
+    poll_result(voter, scope, begun, first)
 }
 
 async fn ask(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
@@ -203,7 +203,7 @@ async fn ask(voter: &Voter, scope: &Scope, timeout: Duration) -> Reply {
     voter.ask(scope, &request, "", timeout).await
 }
 
-fn poll_result(voter: &Voter, sent: Now, reply: Reply) -> PollResult {
+fn poll_result(voter: &Voter, scope: &Scope, sent: Now, reply: Reply) -> PollResult {
     let Reply { response, received, details, error: failure } = reply;
     let round_trip = received.leader_elapsed(sent.at);
     let clock_offset_us = match &response {
@@ -217,6 +217,7 @@ fn poll_result(voter: &Voter, sent: Now, reply: Reply) -> PollResult {
     PollResult {
         trust: voter.trust(),
         name: voter.name().to_owned(),
+        lists: Arc::clone(scope.lists()),
         response,
         details,
         advice: failure.as_ref().map(VoterError::advice),

@@ -305,7 +305,7 @@ impl ElectionBuilder {
             namespace: None,
             node: None,
             address: self.address.clone(),
-            voters: voters.shared_names(),
+            voters: Arc::clone(voters.node(&self.key_prefix).lists()),
             ttl: self.ttl,
             margins,
         };

@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_runtime::{
     self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader, Snapshot,
-    StandingWord, Verifier, VoterStatus,
+    Verifier, VoterStatus,
 };
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -265,11 +265,10 @@ impl SharedElection {
     fn in_vain(&self, foreign: &ForeignRecord) -> Error {
         match foreign {
             ForeignRecord::Voters(theirs) => {
-                let mut ours = self.handle.candidate_info().voters.to_vec();
-                ours.sort_unstable();
-                // In a record, a generation precedes the names.
+                let ours = self.handle.candidate_info().voters.text().to_owned();
+                // In a record, a number precedes the names.
                 let theirs = theirs.split_once(' ').map_or(theirs.as_str(), |(_, names)| names);
-                Error::OtherVoters { theirs: theirs.to_owned(), ours: ours.join(",") }
+                Error::OtherVoters { theirs: theirs.to_owned(), ours }
             }
             &ForeignRecord::Trust { theirs, ours } => Error::OtherTrustServers { theirs, ours },
             ForeignRecord::Format(theirs) => Error::OtherFormat { theirs: theirs.clone() },
@@ -282,7 +281,7 @@ impl SharedElection {
             return self.in_vain(foreign).into();
         }
         let (now, wait) = (clock::now(), self.handle.wait());
-        let Snapshot { election: lock, quorum, leader, voter: voters, .. } = self.handle.snapshot(now);
+        let Snapshot { election: lock, leader, voter: voters, .. } = self.handle.snapshot(now);
         let retry_in = wait.as_ref().map(|wait| wait.left(now.at));
         let renewed_ago = wait.as_ref().and_then(|wait| wait.renewed_ago(now.at));
         let mut holder = leader.map(Box::new).or_else(|| wait?.holder);
@@ -290,7 +289,6 @@ impl SharedElection {
             (holder.renewed_ago, holder.retry_in) = (renewed_ago, retry_in);
         }
         let (answering, silent): (Vec<_>, Vec<_>) = voters.into_iter().partition(|voter| voter.reachable);
-        let joining = answering.iter().filter(|voter| voter.standing == Some(StandingWord::Joining)).count();
         let has_no_news = answering.is_empty() && silent.iter().all(|voter| voter.error.is_none());
         if let Some(pause) = self.handle.pause() {
             return Error::Paused { election: lock, details: pause.details() }.into();
@@ -298,13 +296,13 @@ impl SharedElection {
         let error = if has_no_news && waited < self.longest_try / REQUESTS_OF_ONE_TRY {
             // The limit was too short for any response.
             Error::Undecided { lock, waited }
-        } else if answering.len() < quorum {
+        } else if !self.handle.has_quorum() {
             let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| "no answer yet".to_owned());
             let missing = silent.into_iter().map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
         } else if holder.is_some() || self.handle.is_taken() {
             Error::Locked { lock, holder }
-        } else if answering.len() - joining < quorum {
+        } else if !self.handle.has_able_quorum() {
             Error::VotersStarted { lock }
         } else if self.control.progress().borrow().is_queued {
             Error::Locked { lock, holder: None }

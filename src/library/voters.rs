@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use quorate_host::files::{self, FileError};
 use quorate_proto::{MOST_VOTERS, TrustServers};
 use quorate_redis::{
-    Credentials, Endpoint, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterSettings,
-    check_voter,
+    Credentials, Endpoint, Listed, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterLists,
+    VoterSettings, check_voter, with_former_voters,
 };
 use quorate_runtime::Node;
 
@@ -23,8 +23,6 @@ use super::lock::{HeldLocks, WaitingRooms};
 #[derive(Clone)]
 pub struct Voters {
     all: Arc<[Voter]>,
-    /// The same for each of thousands of elections.
-    names: Arc<[Arc<str>]>,
     /// By key prefix.
     nodes: Arc<Mutex<BTreeMap<String, Node>>>,
     /// The locks that this program holds at these voters.
@@ -51,14 +49,7 @@ impl Voters {
     }
 
     fn of(voters: impl Iterator<Item = Voter>) -> Self {
-        let all: Arc<[_]> = voters.collect();
-        Self {
-            names: all.iter().map(|voter| voter.name().into()).collect(),
-            all,
-            nodes: Arc::default(),
-            held: Arc::default(),
-            rooms: Arc::default(),
-        }
+        Self { all: voters.collect(), nodes: Arc::default(), held: Arc::default(), rooms: Arc::default() }
     }
 
     /// The voters of a node that exists already.
@@ -73,23 +64,22 @@ impl Voters {
         VotersBuilder::default()
     }
 
-    /// Their names, in the order in which they were given.
+    /// Their names, in the order in which they were given, without those that are only [former](VotersBuilder::former_voter).
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.all.iter().map(Voter::name)
+        self.all.iter().filter(|voter| voter.listed() != Listed::Former).map(Voter::name)
     }
 
     pub(super) fn trust(&self) -> TrustServers {
         self.all.first().map(Voter::trust).unwrap_or_default()
     }
 
-    pub(super) fn shared_names(&self) -> Arc<[Arc<str>]> {
-        Arc::clone(&self.names)
-    }
-
     /// This program at these voters and this key prefix.
     pub(super) fn node(&self, key_prefix: &str) -> Node {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        nodes.entry(key_prefix.to_owned()).or_insert_with(|| Node::new(&self.all, key_prefix)).clone()
+        nodes
+            .entry(key_prefix.to_owned())
+            .or_insert_with(|| Node::new(&self.all, VoterLists::of_voters(&self.all), key_prefix))
+            .clone()
     }
 }
 
@@ -107,6 +97,7 @@ impl fmt::Debug for Voters {
 #[must_use]
 pub struct VotersBuilder {
     voters: Vec<(String, Url)>,
+    former_voters: Vec<(String, Url)>,
     credentials: Credentials,
     tls: TlsSettings,
     is_single_allowed: bool,
@@ -127,6 +118,24 @@ impl VotersBuilder {
     /// One more voter; see [`Voters::new`].
     pub fn voter(mut self, name: impl Into<String>, url: impl Into<String>) -> Self {
         self.voters.push((name.into(), Url(url.into())));
+        self
+    }
+
+    /// One more voter of the list that is being replaced. Give that whole list: a name in both lists is one server. The
+    /// former voters decide until all programs have both lists and `quorate change-voters` has run.
+    ///
+    /// ```
+    /// // From one server to three.
+    /// let voters = quorate::Voters::builder()
+    ///     .voter("a", "redis://redis-a")
+    ///     .voter("b", "redis://redis-b")
+    ///     .voter("c", "redis://redis-c")
+    ///     .former_voter("a", "redis://redis-a")
+    ///     .build()?;
+    /// # Ok::<(), quorate::Error>(())
+    /// ```
+    pub fn former_voter(mut self, name: impl Into<String>, url: impl Into<String>) -> Self {
+        self.former_voters.push((name.into(), Url(url.into())));
         self
     }
 
@@ -229,9 +238,12 @@ impl VotersBuilder {
                 return Err(Error::setting("voter", rule, remedy).with_value(name));
             }
             servers.insert(server, name);
-            all.push(Voter::new(settings));
+            all.push(settings);
         }
-        Ok(Voters::of(all.into_iter()))
+        let former = self.former_voters.iter().map(|(name, url)| self.settings(name, url));
+        let all = with_former_voters(all, former.collect::<Result<_, _>>()?)
+            .map_err(|unfit| Error::setting("former_voters", unfit.rule, unfit.remedy))?;
+        Ok(Voters::of(all.into_iter().map(Voter::new)))
     }
 
     fn check_count(&self) -> Result<(), Error> {
@@ -300,7 +312,13 @@ impl VotersBuilder {
                 "give password_file or password; in a URL it follows a colon: redis://:PASSWORD@HOST",
             ));
         }
-        Ok(VoterSettings { name: name.to_owned(), endpoint, credentials, trust: self.trust })
+        Ok(VoterSettings {
+            name: name.to_owned(),
+            endpoint,
+            credentials,
+            trust: self.trust,
+            listed: Listed::Present,
+        })
     }
 }
 

@@ -5,6 +5,7 @@
 //! `CHAOS_SEED`; without them the test is short. The same seed gives the same faults in the same order; how real
 //! processes react to them differs.
 
+mod change;
 mod faults;
 mod network;
 mod observer;
@@ -15,11 +16,13 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
+use change::Change;
 use faults::{Count, Dice, storm};
 use observer::Observer;
 use quorate_proto::observer_wait;
 use quorate_testkit::PATIENT;
 use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::lockers::Holds;
 use quorate_testkit::onlookers::{Asked, Yes, never_two_leaders};
 use resource::Resource;
 use world::{CANDIDATES, TTL, World};
@@ -28,6 +31,8 @@ const SHORT: u64 = 11;
 const STORM: Duration = Duration::from_secs(9);
 /// After so many storms everything is forgotten on purpose.
 const RESET_AFTER: usize = 3;
+/// Every so many storms hit a change of the voters, unless the test is short.
+const CHANGE_EVERY: usize = 2;
 /// Says that this process is in a network namespace of its own.
 const INSIDE: &str = "CHAOS_INSIDE";
 
@@ -75,14 +80,20 @@ fn go_on_for(whole: Duration, seed: u64) {
     let mut world = World::new();
     let (mut dice, mut count) = (Dice::of_seed(seed), Count::new());
     // One for all storms: terms grow through resets, too.
-    let resource = Arc::new(Resource::default());
+    let (resource, holds) = (Arc::new(Resource::default()), Holds::default());
     is_calm_again(&world);
     let begun = boot();
     let (mut storms, mut slowest, mut yeses) = (0, Duration::ZERO, [0, 0]);
     while since(begun) < whole {
         let observer = Observer::at(&world.addresses(), &resource);
+        let changes = whole.as_secs() > SHORT && storms % CHANGE_EVERY == 0;
+        let change = changes.then(|| Change::begin(&mut world, &holds, &mut dice, &mut count));
         storm(&mut world, &mut dice, STORM, &mut count);
         slowest = slowest.max(is_calm_again(&world));
+        if let Some(change) = change {
+            change.finish(&mut world, &holds);
+            is_calm_again(&world);
+        }
         storms += 1;
         if storms % RESET_AFTER == 0 {
             *count.entry(reset(&mut world)).or_default() += 1;
@@ -98,6 +109,7 @@ fn go_on_for(whole: Duration, seed: u64) {
         "{struck} faults in {storms} storms survived in {took} s, never two leaders by {responses} answers,"
     );
     println!("{events} events and {acts} acts; {refused} late acts refused;");
+    println!("a lock held {} times while the voters changed, never by two;", holds.count());
     println!("a leader at most {slowest:?} after a storm");
     for (kind, times) in count {
         println!("{times:>6}  {kind}");

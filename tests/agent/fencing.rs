@@ -9,8 +9,8 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use resource::{File, Postgres, Redis, Resource, Service, example};
 
-/// Long enough for a busy machine to renew in.
-const TTL: Duration = Duration::from_secs(2);
+/// Nobody waits for it: each leader hands over.
+const TTL: Duration = Duration::from_secs(10);
 
 /// A candidate whose work counts upwards in the resource.
 fn counter(voters: &Voters, identity: &str, resource: &dyn Resource) -> Agent {

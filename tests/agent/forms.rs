@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use quorate::{Assignment, Election, ElectionBuilder, Elections, Leadership};
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, eventually, lines, since, throughout, voter_timeout,
+    Agent, Launch, Voters, body, boot, eventually, lines, since, throughout, voter_timeout,
 };
 use quorate_testkit::process;
 use serde_json::Value;
@@ -153,6 +153,8 @@ impl Team {
             let launch = Launch::new(identity, self.voters.urls(), self.ttl);
             options.chunks(2).fold(launch, |launch, option| launch.flag(option[0], option[1]))
         };
+        // The work stops at once. A longer grace would only shorten the stall that a leader bears.
+        let launch = launch.environment("QUORATE_TIMING_STOP_GRACE", "100ms");
         launch.election(if self.form.is_set { "shard-{0..3}" } else { NAME })
     }
 
@@ -193,7 +195,8 @@ impl Team {
 
     fn command_about(&self, name: &str, words: &[&str]) -> Result<String, String> {
         let mut line = process::quorate(words, self.voters.urls());
-        line.arg(format!("--election={name}")).arg(format!("--ttl={}s", self.ttl.as_secs()));
+        // Whatever the ttl of the team, for a voter timeout that a busy machine keeps.
+        line.arg(format!("--election={name}")).arg(format!("--ttl={}s", LONG_TTL.as_secs()));
         process::outcome(line.output().unwrap())
     }
 
@@ -293,6 +296,9 @@ fn a_switchover_chooses_the_next_leader(form: Form) {
     eventually("its program knows", || third.leads(NAME));
     assert_eq!((team.led_by(&third), team.led_by(&first).len()), (vec![NAME], team.names().len() - 1));
     if let Candidate::Process(agent) = &first {
+        eventually("it knows who leads", || {
+            body(&agent.ask(&format!("/status?election={NAME}")).1)["leader"]["identity"] == "third"
+        });
         let url = format!("http://{}/switchover?to=second&election={NAME}", agent.address);
         ureq::post(url).send_empty().unwrap();
     } else {
@@ -331,7 +337,10 @@ fn the_history_says_who_led_and_why_it_ended(form: Form) {
         team.command(&["history", "--all"]).unwrap().lines().count() == 1 + 2 * team.names().len()
     });
     second.end();
-    team.command(&["reset", "--yes"]).unwrap();
+    // The voters may not have noticed yet that its connections are closed.
+    eventually("it is reset", || {
+        team.command(&["reset", "--yes"]).inspect_err(|said| println!("{said}")).is_ok()
+    });
     assert_eq!(team.history(), [""; 0]);
 }
 
@@ -406,7 +415,7 @@ fn a_switchover_outlasts_the_balance(form: Form) {
 fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
     let team = Team::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
     let sound = team.launch("sound", &[]).start();
-    eventually("it runs all", || lines(&sound.log(), "command started").len() == NAMES.len());
+    eventually("it runs all", || lines(&sound.log(), "command started").len() >= NAMES.len());
     let broken = Launch::exec("broken", team.voters.urls(), team.ttl, &[], &["false"])
         .election("shard-{0..3}")
         .start();
@@ -444,14 +453,16 @@ fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
 
 #[test]
 fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_own() {
-    let team = Team::new(Form { program: Program::Library, is_set: false }, POLL);
+    let team = Team::new(Form { program: Program::Library, is_set: false }, LONG_TTL);
     let runtime = Runtime::new().unwrap();
     let voters = quorate::Voters::new(team.voters.urls()).unwrap();
-    let led = runtime.block_on(futures_util::future::join_all((0..120).map(async |number| {
-        let mut election =
-            Election::builder(format!("tenant-{number}")).ttl(team.ttl).start(&voters).unwrap();
-        election.campaign().await.unwrap()
+    let won = runtime.block_on(futures_util::future::join_all((0..120).map(async |number| {
+        let builder = Election::builder(format!("tenant-{number}")).ttl(team.ttl);
+        let mut election = builder.voter_timeout(Duration::from_secs(1)).start(&voters).unwrap();
+        (election.campaign().await.unwrap(), election)
     })));
+    // Elections that end have only a moment to write their history, so these go on.
+    let (led, _elections): (Vec<_>, Vec<_>) = won.into_iter().unzip();
     let lists = || team.voters.servers[0].command(&["KEYS", "*:notes:candidates"]).unwrap().lines().count();
     eventually("a hundred are announced", || lists() == 100);
     for leadership in led {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate::{Election, Voters};
 use quorate_local::LocalServer;
-use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, eventually};
+use quorate_testkit::candidate::{Agent, Launch, Voters as Servers, eventually, voter_timeout};
 use quorate_testkit::process;
 use serde_json::{Value, json};
 
@@ -65,7 +65,8 @@ fn exec(name: &str, servers: &Servers) {
 
 async fn campaign(name: &str, servers: &Servers) {
     let voters = Voters::new(servers.urls()).unwrap();
-    let mut election = Election::builder(name).ttl(TTL).identity("library").start(&voters).unwrap();
+    let builder = Election::builder(name).ttl(TTL).voter_timeout(voter_timeout(TTL));
+    let mut election = builder.identity("library").start(&voters).unwrap();
     let leadership = tokio::time::timeout(PATIENCE, election.campaign()).await.unwrap().unwrap();
     assert_eq!(election.leader().unwrap().identity.as_deref(), Some("library"));
     eventually("the voters say so", || status(name, servers)["leader"]["identity"] == "library");
@@ -83,17 +84,21 @@ fn reset(name: &str, in_key: &str, servers: &Servers) {
 fn every_name_is_text_to_every_command_and_to_the_library() {
     let servers = Servers::new(3);
     let longest = "я".repeat(100);
-    std::thread::scope(|scope| {
-        for (name, in_key) in NAMES.into_iter().chain([(&*longest, &*longest)]) {
-            let servers = &servers;
-            scope.spawn(move || {
-                run_and_resign(name, in_key, servers);
-                exec(name, servers);
-                tokio::runtime::Runtime::new().unwrap().block_on(campaign(name, servers));
-                reset(name, in_key, servers);
-            });
-        }
+    let with_all_at_once = |step: fn(&str, &str, &Servers)| {
+        std::thread::scope(|scope| {
+            for (name, in_key) in NAMES.into_iter().chain([(&*longest, &*longest)]) {
+                let servers = &servers;
+                scope.spawn(move || step(name, in_key, servers));
+            }
+        });
+    };
+    with_all_at_once(|name, in_key, servers| {
+        run_and_resign(name, in_key, servers);
+        exec(name, servers);
+        tokio::runtime::Runtime::new().unwrap().block_on(campaign(name, servers));
     });
+    // A reset is refused while any election of the key prefix goes on.
+    with_all_at_once(reset);
     let keys = servers.servers.iter().map(|server| server.command(&["KEYS", "*"]).unwrap());
     let keys = keys.collect::<Vec<_>>().join("\n");
     // A program whose runtime is dropped leaves its note as a candidate, which expires by itself.

@@ -9,11 +9,11 @@ use std::time::Duration;
 use quorate_local::{LocalServer, RestartData};
 use quorate_proto::observer_wait;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, count, eventually, field, is_held, leader_and_standby,
+    Agent, Launch, Voters, boot, eventually, field, is_held, leader_and_standby, lines,
 };
 use quorate_testkit::failover::{World, version};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::onlookers::{Onlookers, Yes};
+use quorate_testkit::onlookers::{Onlookers, Yes, never_two_leaders};
 use quorate_testkit::process::quorate;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a quarantine.
@@ -54,7 +54,8 @@ fn after(forget: impl FnOnce(&mut LocalServer)) {
     forget(&mut voters.servers[0]);
     next_term(&[&leader, &standby], term);
     nobody_led_before(&onlookers.finish(), forgotten, term);
-    assert_eq!(count(&leader.log(), "lost"), 1);
+    let log = leader.end().1;
+    assert_eq!(lines(&log, "lost").iter().filter(|line| line["term"] == term).count(), 1, "{log}");
 }
 
 #[test]
@@ -130,12 +131,13 @@ fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
     let (primary, replica) = (&world.voters.servers[0], &world.replicas[0]);
     let [leader, standby] = leader_and_standby(|name| alone(world.launch(name)));
     let agents = [&leader, &standby];
-    let first = leader.term().unwrap();
 
     let onlookers = Onlookers::watch(&agents);
     world.split(0);
     let then = version(replica);
     eventually("the replica misses two renewals", || version(primary) >= then + 2);
+    // As late as possible: on a busy machine a lease may lapse by itself.
+    let first = next_term(&agents, 0);
     let forgotten = boot();
     world.fail_over(0);
     let second = next_term(&agents, first);
@@ -145,6 +147,7 @@ fn a_fail_over_there_and_back_is_forgotten_twice_and_shared_never() {
     world.split_back(0);
     let then = version(primary);
     eventually("the old primary misses two renewals", || version(replica) >= then + 2);
+    let second = next_term(&agents, second - 1);
     let forgotten = boot();
     world.fail_back(0);
     next_term(&agents, second);
@@ -161,6 +164,8 @@ fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_som
     let leader = alone(Launch::new("leader", [("a", line.url())], TTL)).start();
     eventually("it leads", || leader.leads());
     let term = leader.term().unwrap();
+    // From now on: on a busy machine its lease is over before the newcomer has started.
+    let of_leader = Onlookers::watch(&[&leader]);
     let renewals = version(&world.voters.servers[0]);
     eventually("a renewal", || version(&world.voters.servers[0]) > renewals);
     line.cut();
@@ -168,9 +173,10 @@ fn a_fail_over_there_and_back_that_nobody_saw_gives_a_newcomer_no_lease_that_som
     world.split_back(0);
     assert!(!is_held(&world.voters.servers[0]), "as before anybody led");
     let newcomer = alone(world.launch("newcomer")).start();
-    let onlookers = Onlookers::watch(&[&leader, &newcomer]);
+    let of_newcomer = Onlookers::watch(&[&newcomer]);
     eventually("the newcomer leads", || newcomer.leads());
-    let seen = onlookers.finish();
+    let seen = [of_newcomer.finish(), of_leader.finish()].concat();
+    never_two_leaders(&seen);
     assert!(newcomer.term().unwrap() > term);
     nobody_led_before(&seen, forgotten, term);
     believed_on(&seen, forgotten);
@@ -181,7 +187,8 @@ fn status_says_what_one_voter_does_not_promise() {
     let voters = Voters::experienced(1, TTL);
     let status = |format: &str| {
         let line = ["status", "--election=orders", "--allow-single-voter=true", "-o", format];
-        let output = quorate(&line, voters.urls()).output().unwrap();
+        let output =
+            quorate(&line, voters.urls()).env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").output().unwrap();
         assert_eq!(output.status.code(), Some(0));
         String::from_utf8(output.stdout).unwrap()
     };

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, NOWHERE, Voters, eventually};
 use quorate_testkit::process::{self, outcome, said};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use recorder::Recorder;
 
@@ -93,9 +93,10 @@ fn one_election(recorder: &Recorder, voters: &Voters) {
         recorder.send(&two, request, BROWSER, "").finish();
     }
     recorder.ask(&two, "POST /switchover?to=nobody");
-    recorder.ask(&one, "POST /resign?forMs=1000");
+    recorder.ask(&one, "POST /resign?forMs=60000");
     eventually("the other leads", || two.leads());
-    said(&mut process::quorate(&["pause", "--election=orders", "--for=1m"], voters.urls()));
+    let mut pause = process::quorate(&["pause", "--election=orders", "--for=1m"], voters.urls());
+    said(pause.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s"));
     eventually("it knows", || one.status()["pause"].is_object());
     read_all(recorder, &one);
     one.end();
@@ -137,8 +138,13 @@ fn stuck(recorder: &Recorder, voters: &Voters) {
     fs::create_dir(&folder).unwrap();
     let launch = Launch::new("one", voters.urls(), TTL / 2).election("stuck");
     let agent = launch.flag("--status-file", folder.join("status").to_str().unwrap()).start();
-    eventually("it leads", || agent.leads());
+    // Only a leadership that the file has shown has to be taken back.
+    eventually("the file says that it leads", || {
+        let shown: Value =
+            serde_json::from_slice(&fs::read(folder.join("status")).unwrap_or_default()).unwrap_or_default();
+        shown["role"] == "leader"
+    });
     fs::rename(&folder, parent.path().join("gone")).unwrap();
-    eventually("it is stuck", || agent.code("/livez") == 503);
+    eventually("it is stuck", || agent.ask("/livez").1.contains("stuck: "));
     read_all(recorder, &agent);
 }

@@ -14,6 +14,7 @@ use quorate_local::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process;
 use serde_json::Value;
+use tempfile::TempDir;
 
 /// Long enough for a busy machine to renew in, short enough to wait for.
 const TTL: Duration = Duration::from_secs(3);
@@ -38,6 +39,12 @@ impl Done {
     fn json(&self) -> Value {
         serde_json::from_str(&self.out).unwrap()
     }
+
+    /// Whether it has succeeded without a complaint. After 2 s a command says what it waits for.
+    fn is_clean(&self) -> bool {
+        let waits = ["quorate: waiting until the others know", "quorate: the leader is stopping its work"];
+        self.code == Some(0) && self.err.lines().all(|line| waits.iter().any(|wait| line.starts_with(wait)))
+    }
 }
 
 /// The line of a command about the election of these voters.
@@ -48,6 +55,10 @@ fn line(command: &str, voters: &Voters, more: &[&str]) -> Command {
 fn line_at(command: &str, urls: Vec<(&str, String)>, more: &[&str]) -> Command {
     let mut line = process::quorate(&[command, "--election=orders"], urls);
     line.env("USER", "ann").args(more);
+    // A command asks only once. The default ttl has room for this much.
+    if !more.iter().any(|word| word.starts_with("--ttl")) {
+        line.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
+    }
     line
 }
 
@@ -90,6 +101,19 @@ fn has_wishes(server: &LocalServer) -> bool {
 
 fn candidate(identity: &str, voters: &Voters, ttl: Duration) -> Agent {
     Launch::new(identity, voters.urls(), ttl).start()
+}
+
+/// A leader whose work does not stop before there is a file `stop` in the directory.
+fn slow_to_stop(identity: &str, voters: &Voters, ttl: Duration) -> (Agent, TempDir) {
+    let directory = tempfile::tempdir().unwrap();
+    let work = format!(
+        "cd {} || exit 99; trap 'until [ -e stop ]; do sleep 0.02; done; exit 0' TERM; touch ready; \
+         while :; do sleep 0.02; done",
+        directory.path().display()
+    );
+    let worker = Launch::exec(identity, voters.urls(), ttl, &[], &["sh", "-c", &work]).start();
+    eventually("it works", || directory.path().join("ready").exists());
+    (worker, directory)
 }
 
 /// One that leads, and others that know of it and are ready.

@@ -9,11 +9,15 @@ use std::time::Duration;
 
 use lock::{Kind, Lock};
 use quorate_local::RestartData;
-use quorate_testkit::candidate::{Agent, Launch, Voters, boot, count, eventually, field, has_lease, since};
+use quorate_testkit::candidate::{
+    Agent, Launch, Voters, boot, count, eventually, field, has_lease, since, throughout,
+};
 use quorate_testkit::process::quorate;
 
 /// Long enough for a busy machine to renew in.
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(4);
+/// Of a lock of theirs that is left to expire.
+const THEIR_TTL: Duration = Duration::from_secs(2);
 
 /// Makes one test of each of their locks from one body.
 macro_rules! beside_every_lock {
@@ -78,10 +82,10 @@ beside_every_lock! {
         let voters = Voters::experienced(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
         let taken = boot();
-        assert!(lock.take(Some(TTL)));
+        assert!(lock.take(Some(THEIR_TTL)));
         let agent = start(&voters, "quorate");
         eventually("it leads", || agent.leads());
-        assert!(since(taken) >= TTL, "it led {:?} after their lock was taken", since(taken));
+        assert!(since(taken) >= THEIR_TTL, "it led {:?} after their lock was taken", since(taken));
         // A quorum elects; the others are taken right after.
         eventually("it holds all", || agent.holds(kind.voters()));
 
@@ -100,13 +104,10 @@ beside_every_lock! {
         eventually("it leads", || agent.leads() && agent.holds(kind.voters()));
         let term = agent.term();
         let mut lock = Lock::of(kind, &voters);
-        let begun = boot();
         // Over several renewals, and longer than a lease lasts without.
-        while since(begun) < TTL * 11 / 10 {
-            assert!(!lock.take(Some(TTL)), "a second holder");
-        }
-        assert!(agent.leads());
-        assert_eq!((agent.term(), count(&agent.log(), "lost")), (term, 0));
+        throughout(TTL * 11 / 10, || assert!(!lock.take(Some(TTL)), "a second holder"));
+        agent.still_leads(term);
+        assert_eq!(count(&agent.log(), "lost"), 0);
         assert_eq!(agent.end().0, Some(0));
         assert!(lock.take(Some(TTL)), "released is free");
     }
@@ -138,6 +139,7 @@ fn a_lock_without_ttl_stays_until_it_is_given_back_and_everybody_is_told() {
     eventually("the log tells", || agent.log().contains("has no ttl"));
     eventually("the metric tells", || agent.metric("quorate_voter_foreign_key{voter=\"a\"}") > 0.0);
     let mut status = quorate(&["status", "--election=orders", "--allow-single-voter"], voters.urls());
+    status.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
     let told = String::from_utf8(status.output().unwrap().stdout).unwrap();
     assert!(told.contains("has no ttl"), "{told}");
 

@@ -48,6 +48,8 @@ use quorate_testkit::candidate::{Agent, Launch};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);
+/// For tests that wait for no ttl.
+const LONG_TTL: Duration = Duration::from_secs(10);
 
 fn candidate<U: Display>(identity: &str, urls: &[(&'static str, U)]) -> Agent {
     Launch::new(identity, urls.iter().map(|(name, url)| (name, url)), TTL).start()

@@ -5,6 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_local::ReservedPort;
 use quorate_testkit::PATIENT;
 use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, count, eventually, leader_and_standby, response, since, throughout,
@@ -28,6 +29,12 @@ fn resign(arguments: &[&str]) -> (Option<i32>, String, String) {
         .unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     (output.status.code(), text(output.stdout), text(output.stderr))
+}
+
+/// Whether the command had no reason to complain. After two seconds without an answer it says that it waits.
+fn is_quiet(err: &str, asked: Duration) -> bool {
+    let only_waits = err.lines().all(|line| line.contains("no answer yet"));
+    err.is_empty() || only_waits && since(asked) >= Duration::from_secs(2)
 }
 
 /// A request with these headers; the code, and the whole answer.
@@ -62,7 +69,7 @@ fn the_next_one_leads_at_once_and_whoever_resigned_stands_back_for_as_long_as_it
     let onlookers = Onlookers::watch(&[&first, &others[0], &others[1]]);
     let asked = boot();
     let (code, out, err) = resign(&["--address", &first.address.to_string(), "--for", "5s"]);
-    assert_eq!((code, err.as_str()), (Some(0), ""), "{out}");
+    assert!(code == Some(0) && is_quiet(&err, asked), "{out}{err}");
     eventually("the next leader", || others.iter().any(Agent::leads));
     assert!(since(asked) < TTL / 2, "{:?}", since(asked));
     let next_term = others.iter().find(|other| other.leads()).unwrap().term().unwrap();
@@ -123,9 +130,9 @@ fn programs_are_told_who_leads_next_or_that_nobody_does() {
     let leader = candidate("leader", &voters);
     eventually("a leader", || leader.leads());
     let term = leader.term().unwrap();
-    let address = leader.address.to_string();
+    let (address, asked) = (leader.address.to_string(), boot());
     let (code, out, err) = resign(&["--address", &address, "--for", "1m", "-o", "json"]);
-    assert_eq!((code, err.as_str()), (Some(0), ""), "{out}");
+    assert!(code == Some(0) && is_quiet(&err, asked), "{out}{err}");
     let report: serde_json::Value = serde_json::from_str(&out).unwrap();
     let expected = serde_json::json!({
         "agent": address, "election": "orders", "released": term, "standBackMs": 60_000, "leader": null, "tookMs": null
@@ -225,7 +232,11 @@ fn clients_that_may_not_ask_are_refused_and_change_nothing() {
     let refusals = || count(&leader.log(), "asked to resign, and refused");
     eventually("the log tells", || refusals() > 0);
     assert_eq!(refusals(), 1, "more would fill the log");
-    assert_eq!(leader.status()["lastTransitions"].as_array().unwrap().last().unwrap()["event"], "elected");
+    // On a busy machine the quorum may come and go.
+    let status = leader.status();
+    let last =
+        status["lastTransitions"].as_array().unwrap().iter().rfind(|change| change["reason"] != "voters");
+    assert_eq!(last.unwrap()["event"], "elected");
 }
 
 #[test]
@@ -299,7 +310,8 @@ fn what_cannot_be_asked_gets_a_sentence() {
     }
     let (code, _, err) = resign(&["--address", "http://localhost:9797"]);
     assert!(code == Some(2) && err.contains("give host and port"), "{err}");
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let closed = ReservedPort::new().unwrap();
+    let free = closed.address().to_string();
     let (code, _, err) = resign(&["--address", &free]);
     assert!(code == Some(1) && err.contains(&format!("no agent answers at {free}")), "{err}");
     // It takes the connection and says nothing.

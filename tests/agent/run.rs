@@ -1,5 +1,6 @@
 //! `quorate run` as a process, over five real servers.
 
+use std::fmt::Display;
 use std::io::Write;
 use std::net::TcpStream;
 use std::path::PathBuf;
@@ -7,7 +8,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
-use quorate_local::RestartData;
+use quorate_local::{ReservedPort, RestartData};
 use quorate_testkit::candidate::{
     Agent, Launch, NOWHERE, Voters, ask, boot, count, eventually, has_lease, is_held, leader_and_standby,
     lines, since, throughout,
@@ -17,6 +18,10 @@ use quorate_testkit::{RIGHTS, Version, start};
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(2);
+/// For tests that wait for neither a lapse nor a voter's timeout.
+const LONG_TTL: Duration = Duration::from_secs(20);
+/// For tests that watch a leader for one ttl, which it cannot lead without renewing.
+const WATCHED_TTL: Duration = Duration::from_secs(5);
 
 /// To preload where host names have to take long.
 static SLOW_NAMES: LazyLock<PathBuf> = LazyLock::new(|| quorate_testkit::wall_clock::compiled("slow_names"));
@@ -25,14 +30,25 @@ fn candidate(identity: &str, voters: &Voters) -> Agent {
     Launch::new(identity, voters.urls(), TTL).start()
 }
 
+/// It polls and renews often, and bears a stall of seconds, its own or a voter's.
+fn patient(identity: &str, urls: impl IntoIterator<Item = (&'static str, impl Display)>) -> Launch {
+    Launch::new(identity, urls, LONG_TTL)
+        .environment("QUORATE_TIMING_OBSERVE_INTERVAL", "200ms")
+        .environment("QUORATE_TIMING_RENEW_INTERVAL", "400ms")
+        .environment("QUORATE_TIMING_VOTER_TIMEOUT", "4s")
+}
+
 #[test]
 fn whoever_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
+    // The second line is due in the second half of the ttl.
+    const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(3, TTL);
-    let crashed = candidate("crashed", &voters);
+    let candidate = |identity| Launch::new(identity, voters.urls(), TTL).start();
+    let crashed = candidate("crashed");
     eventually("a leader", || crashed.leads());
     let term = crashed.term().unwrap();
     crashed.crash();
-    let next = candidate("next", &voters);
+    let next = candidate("next");
     eventually("it tells", || !lines(&next.log(), "elected").is_empty());
     let log = next.log();
     for message in ["leader changed", "waiting: the leader does not renew its lease"] {
@@ -41,15 +57,15 @@ fn whoever_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
         assert_eq!((&told[0]["leader"], &told[0]["term"]), (&"crashed".into(), &term.into()));
         let at = |field: &str| told[0][field].as_str().unwrap().parse::<jiff::Timestamp>().unwrap();
         let left_ms = at("until").as_millisecond() - at("timestamp").as_millisecond();
-        assert!((1..=2_000).contains(&left_ms), "{told:?}");
+        assert!((1..=5_000).contains(&left_ms), "{told:?}");
     }
     assert_eq!(lines(&log, "elected")[0]["reason"], "expired");
 }
 
 #[test]
 fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
-    let voters = Voters::new(5);
-    let agent = candidate("one", &voters);
+    let voters = Voters::experienced(5, LONG_TTL);
+    let agent = patient("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     let (_, response) = agent.ask("/leaderz");
     let status = agent.status();
@@ -59,7 +75,7 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
     assert_eq!((&status["role"], &status["phase"]), (&"leader".into(), &"leading".into()));
     assert_eq!((&status["quorum"], &status["voters"]), (&3.into(), &5.into()));
     assert_eq!(status["leader"]["identity"], "one");
-    assert!(status["validityRemainingMs"].as_u64().unwrap() <= 2_000);
+    assert!(status["validityRemainingMs"].as_u64().unwrap() <= 20_000);
     eventually("all five held", || agent.status()["votersHeld"] == 5);
     let voter = &agent.status()["voter"][0];
     assert_eq!(
@@ -84,19 +100,17 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
 
 #[test]
 fn a_clean_hand_over_takes_far_less_than_the_ttl_and_raises_the_term() {
-    const TTL: Duration = Duration::from_secs(10);
-    let voters = Voters::experienced(5, TTL);
-    let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
-    let first = candidate("first", &voters);
+    let voters = Voters::experienced(5, LONG_TTL);
+    let first = patient("first", voters.urls()).start();
     eventually("a leader", || first.leads());
     let term = first.status()["term"].as_u64().unwrap();
-    let second = candidate("second", &voters);
+    let second = patient("second", voters.urls()).start();
     eventually("the standby sees the leader", || second.status()["leader"]["identity"] == "first");
     eventually("the standby is ready", || second.code("/readyz?role=standby") == 200);
     let asked = boot();
     assert_eq!(first.end().0, Some(0));
     eventually("the next leader", || second.leads());
-    assert!(since(asked) < TTL / 2, "{:?}", since(asked));
+    assert!(since(asked) < LONG_TTL / 2, "{:?}", since(asked));
     let status = second.status();
     assert!(status["term"].as_u64().unwrap() > term);
     let elected = status["lastTransitions"].as_array().unwrap().last().unwrap().clone();
@@ -105,8 +119,8 @@ fn a_clean_hand_over_takes_far_less_than_the_ttl_and_raises_the_term() {
 
 #[test]
 fn a_second_signal_ends_at_once() {
-    let voters = Voters::new(5);
-    let agent = candidate("one", &voters);
+    let voters = Voters::experienced(5, LONG_TTL);
+    let agent = patient("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     // With all voters stopped the release waits for its answers, long enough for the second signal.
     voters.stop(0..5);
@@ -162,7 +176,11 @@ fn a_slow_name_service_is_borne_by_status_as_by_candidates() {
     // On a busy machine a voter may also be too slow by itself.
     eventually("status names the leader", || {
         let mut status = quorate(&["status", "--ttl=2s", "--election=orders"], urls.clone());
-        let output = status.env("LD_PRELOAD", &*SLOW_NAMES).output().unwrap();
+        let output = status
+            .env("LD_PRELOAD", &*SLOW_NAMES)
+            .env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms")
+            .output()
+            .unwrap();
         String::from_utf8_lossy(&output.stdout).contains("leader     one (")
     });
 }
@@ -201,7 +219,7 @@ fn on_a_host_without_ipv6_all_addresses_are_those_of_ipv4() {
 
 #[test]
 fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout() {
-    const TTL: Duration = Duration::from_secs(10);
+    const TTL: Duration = Duration::from_secs(20);
     let voters = Voters::experienced(5, TTL);
     let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
     let leader = candidate("leader", &voters);
@@ -221,8 +239,8 @@ fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout
 
 #[test]
 fn a_release_that_some_voters_did_not_hear_names_them() {
-    let voters = Voters::experienced(3, TTL);
-    let agent = candidate("one", &voters);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let agent = patient("one", voters.urls()).environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
     eventually("all three held", || agent.holds(3));
     voters.stop(1..2);
     let (code, log) = agent.end();
@@ -238,9 +256,9 @@ fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
     let user = |version: Version| version.options().line(format!("user quorate on >secret {rights}"));
     let versions = [Version::Redis62, Version::Redis70, Version::Valkey81];
     let voters = Voters { servers: versions.into_iter().map(|version| start(user(version))).collect() };
-    voters.educate(TTL);
+    voters.educate(LONG_TTL);
     let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("://", "://quorate:secret@")));
-    let agent = Launch::new("one", urls, TTL).start();
+    let agent = patient("one", urls).start();
     eventually("all three held", || agent.holds(3));
     let (code, log) = agent.end();
     assert_eq!((code, count(&log, "released"), count(&log, "releasing")), (Some(0), 1, 1), "{log}");
@@ -252,8 +270,8 @@ fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
 /// A replica writes nothing, whatever it answers.
 #[test]
 fn a_replica_has_not_heard_the_release() {
-    let voters = Voters::experienced(3, TTL);
-    let agent = candidate("one", &voters);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let agent = patient("one", voters.urls()).start();
     eventually("all three held", || agent.holds(3));
     voters.servers[2].command(&["REPLICAOF", "127.0.0.1", "1"]).unwrap();
     let (_, log) = agent.end();
@@ -262,10 +280,11 @@ fn a_replica_has_not_heard_the_release() {
 
 #[test]
 fn a_leader_whose_renewals_fail_says_so_once_and_when_it_is_safe_again() {
-    // Nearly two seconds from one to the other end of jeopardy, for a busy machine.
-    let ttl = Duration::from_secs(6);
+    // The stop grace is the time from one to the other end of jeopardy.
+    let ttl = Duration::from_secs(8);
     let voters = Voters::experienced(3, ttl);
-    let agent = Launch::new("one", voters.urls(), ttl).start();
+    let launch = Launch::new("one", voters.urls(), ttl).environment("QUORATE_TIMING_STOP_GRACE", "4s");
+    let agent = launch.environment("QUORATE_TIMING_RENEW_INTERVAL", "400ms").start();
     eventually("all three held", || agent.holds(3));
     voters.stop(1..3);
     eventually("in jeopardy", || count(&agent.log(), "in jeopardy") == 1);
@@ -297,9 +316,9 @@ fn a_password_on_the_command_line_is_worth_a_warning_that_does_not_show_it() {
 /// A right that is not needed to vote costs handovers their speed.
 #[test]
 fn hints_that_cannot_be_heard_are_told_and_counted_once() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::experienced(3, LONG_TTL);
     voters.servers[1].command(&["ACL", "SETUSER", "default", "-subscribe"]).unwrap();
-    let agent = candidate("one", &voters);
+    let agent = patient("one", voters.urls()).start();
     eventually("a leader of all", || agent.holds(3));
     let told = |agent: &Agent| lines(&agent.log(), "cannot subscribe to release notifications of this voter");
     eventually("it says so", || !told(&agent).is_empty());
@@ -314,22 +333,31 @@ fn hints_that_cannot_be_heard_are_told_and_counted_once() {
 
 #[test]
 fn without_a_quorum_the_last_yes_comes_before_soft_and_readiness_stays() {
-    let voters = Voters::new(5);
+    let voters = Voters::experienced(5, TTL);
     let agent = candidate("one", &voters);
-    eventually("a leader", || agent.leads());
+    let mut term = None;
+    eventually("a leader", || {
+        term = agent.term();
+        term.is_some()
+    });
     voters.stop(0..3);
     let stopped = boot();
-    while agent.leads() {
-        assert!(since(stopped) < TTL, "leads for longer than any lease that it can still have");
-    }
+    eventually("it says no", || {
+        // Before the request: a yes may be read long after it was given.
+        let (asked, leads) = (since(stopped), agent.leads());
+        assert!(!leads || asked < TTL, "leads for longer than any lease that it can still have");
+        !leads
+    });
     assert_eq!(agent.code("/readyz"), 200, "voters lost later do not make it unready");
     eventually("leadership is over", || agent.status()["role"] == "standby");
+    // The role ends by the clock, and it is not alive until its election has noticed.
+    agent.logged("lost");
     assert_eq!(agent.code("/livez"), 200);
-    assert_eq!(agent.status()["voter"][0]["reachable"], false);
+    eventually("the voter is missed", || agent.status()["voter"][0]["reachable"] == false);
     voters.resume(0..3);
     eventually("a leader again", || agent.leads());
     let (_, log) = agent.end();
-    assert_eq!(count(&log, "lost"), 1, "{log}");
+    assert_eq!(lines(&log, "lost").iter().filter(|line| line["term"].as_u64() == term).count(), 1, "{log}");
     assert!(count(&log, "voter error") <= 6, "one line at a change of state:\n{log}");
 }
 
@@ -338,24 +366,30 @@ fn a_candidate_that_starts_without_a_quorum_says_so_once_all_were_asked() {
     let voters = Voters::experienced(3, TTL);
     voters.stop(0..2);
     let agent = candidate("one", &voters);
-    let without = |agent: &Agent| count(&agent.log(), "fewer than a quorum of voters answer");
-    eventually("it says so", || without(&agent) == 1);
-    assert_eq!(count(&agent.log(), "voter error"), 2, "not before each has failed or answered");
-    assert_eq!(agent.status()["lastTransitions"][0]["event"], "no-quorum");
+    let without = "fewer than a quorum of voters answer";
+    agent.logged(without);
+    eventually("it is the first change", || agent.status()["lastTransitions"][0]["event"] == "no-quorum");
     voters.resume(0..2);
     eventually("a leader", || agent.leads());
-    assert_eq!(without(&agent), 1);
-    assert_eq!(agent.end().0, Some(0));
+    let (code, log) = agent.end();
+    assert_eq!(code, Some(0));
+    // On a busy machine the third voter may be too slow as well, and the quorum may be missed again later.
+    let before =
+        |message: &str| log.lines().take_while(|line| !line.contains(message)).collect::<Vec<_>>().join("\n");
+    let errors = lines(&before(without), "voter error");
+    let has_failed = |voter: &str| errors.iter().filter(|line| line["voter"] == voter).count() == 1;
+    assert!(has_failed("a") && has_failed("b"), "not before each has failed or answered:\n{log}");
+    assert_eq!(count(&before("a quorum of voters answers"), without), 1, "{log}");
 }
 
 #[test]
 fn nine_hundred_idle_clients_cost_neither_leadership_nor_an_answer() {
-    let voters = Voters::new(5);
-    let agent = candidate("one", &voters);
+    let voters = Voters::experienced(5, WATCHED_TTL);
+    let agent = Launch::new("one", voters.urls(), WATCHED_TTL).start();
     eventually("a leader", || agent.leads());
     let term = agent.status()["term"].clone();
     let idle: Vec<_> = (0..900).map(|_| TcpStream::connect(agent.address).unwrap()).collect();
-    throughout(TTL * 2, || {
+    throughout(WATCHED_TTL, || {
         assert_eq!(agent.code("/livez"), 200);
         assert!(agent.leads());
     });
@@ -375,18 +409,19 @@ fn a_taken_port_is_refused_before_anything_begins() {
 
 #[test]
 fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
-    let voters = Voters::experienced(3, TTL);
-    let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let voters = Voters::experienced(3, WATCHED_TTL);
+    let reserved = ReservedPort::new().unwrap();
+    let free = reserved.address();
     let (_unread, mut full) = std::io::pipe().unwrap();
     // What a pipe holds on Linux: the next byte would block.
     full.write_all(&vec![b'x'; 65_536]).unwrap();
     let listen = format!("--listen={free}");
-    let mut command = quorate(&["run", "--election=orders", "--ttl=2s", &listen], voters.urls());
-    command.env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms");
+    let mut command = quorate(&["run", "--election=orders", "--ttl=5s", &listen], voters.urls());
+    command.env("QUORATE_TIMING_VOTER_TIMEOUT", "1s");
     let mut child = Process(command.stderr(full).spawn().unwrap());
     let leads = || ask(free, "/leaderz").is_ok_and(|(code, _)| code == 200);
     eventually("a leader that cannot log", leads);
-    throughout(TTL * 2, || assert!(leads()));
+    throughout(WATCHED_TTL, || assert!(leads()));
     child.signal(Signal::SIGTERM);
     eventually("the end", || child.try_wait().unwrap().is_some());
 }
@@ -394,8 +429,8 @@ fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
 /// Anybody who may write to a voter may write the name of a leader there.
 #[test]
 fn a_forged_name_cannot_move_the_cursor_of_whoever_reads_it() {
-    let voters = Voters::experienced(3, TTL);
-    let [_leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [_leader, standby] = leader_and_standby(|name| patient(name, voters.urls()));
     for server in &voters.servers {
         // In one step: the leader renews, and the version must not go back.
         let script = "local text = redis.call('HGET', KEYS[1], '=orders') \
@@ -413,8 +448,8 @@ fn a_forged_name_cannot_move_the_cursor_of_whoever_reads_it() {
 
 #[test]
 fn a_hang_up_of_the_terminal_is_a_clean_end() {
-    let voters = Voters::experienced(3, TTL);
-    let agent = candidate("one", &voters);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let agent = patient("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     agent.signal(Signal::SIGHUP);
     let (code, log) = agent.ended();

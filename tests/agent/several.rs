@@ -37,8 +37,18 @@ fn pair(voters: &Voters) -> [Agent; 2] {
 
 /// A command about these elections at these voters: the code, and what it printed.
 fn quorate(command: &str, voters: &Voters, more: &[&str]) -> (Option<i32>, String) {
-    let mut line = process::quorate(&[command, "--ttl=4s"], voters.urls());
-    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "800ms").output().unwrap();
+    // Most commands ask once, and the ttl limits the timeout.
+    quorate_with(["--ttl=8s", "1800ms"], command, voters, more)
+}
+
+fn quorate_with(
+    [ttl, timeout]: [&str; 2],
+    command: &str,
+    voters: &Voters,
+    more: &[&str],
+) -> (Option<i32>, String) {
+    let mut line = process::quorate(&[command, ttl], voters.urls());
+    let output = line.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", timeout).output().unwrap();
     let text = [output.stdout, output.stderr].concat();
     (output.status.code(), String::from_utf8(text).unwrap())
 }
@@ -99,15 +109,22 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
 
 #[test]
 fn a_voter_that_goes_and_comes_back_is_logged_once_and_not_for_each_election() {
+    // Any other voter that timed out would be logged, too.
+    const TTL: Duration = Duration::from_secs(10);
     let voters = Voters::experienced(3, TTL);
-    let agent = candidate("one", &voters);
+    let launch = Launch::new("one", voters.urls(), TTL).election(SHARDS);
+    let agent = launch.environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
     eventually("it leads all", || led(&agent).len() == 6);
     voters.stop(0..1);
     let timeouts = r#"quorate_voter_errors_total{voter="a",kind="timeout"}"#;
     eventually("each has noticed", || agent.metric(timeouts) >= 12.0);
     voters.resume(0..1);
-    eventually("it is back", || lines(&agent.log(), "voter answers again").len() == 1);
-    std::thread::sleep(TTL);
+    for number in 0..6 {
+        eventually("each has noticed that it is back", || {
+            let status = body(&agent.ask(&format!("/status?election=shard-{number}")).1);
+            status["voter"][0]["reachable"] == true && status["voter"][0]["error"].is_null()
+        });
+    }
     let log = agent.end().1;
     let errors: Vec<_> = log.lines().filter(|line| line.contains("voter error")).collect();
     assert_eq!(errors.len(), 1, "{errors:#?}");
@@ -174,7 +191,8 @@ fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
     let moved = led(&one)[0].clone();
     let told = one.resign(&["--election", &moved]);
     assert!(told.contains("is released") && told.contains("two leads 1 of them"), "{told}");
-    assert_eq!(two.code(&format!("/leaderz?election={moved}")), 200);
+    // The voters show a leader before it has their responses.
+    eventually("it knows", || two.code(&format!("/leaderz?election={moved}")) == 200);
     let is_even = || [&one, &two].map(|agent| led(agent).len()) == [3, 3];
     eventually("it is even again", is_even);
     let some = &led(&one)[..2];
@@ -187,6 +205,7 @@ fn some_elections_or_all_are_handed_over_and_the_share_comes_back() {
     let told: Value = serde_json::from_str(&told).unwrap();
     let elections = told["elections"].as_array().unwrap();
     assert!(elections.len() == 3 && elections.iter().all(|one| one["leader"]["identity"] == "two"), "{told}");
+    eventually("it knows", || led(&two).len() == 6);
     assert!(since(asked) < AWAY, "{:?}", since(asked));
     while since(asked) < AWAY {
         assert_eq!(led(&one), [""; 0]);
@@ -266,13 +285,15 @@ fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
     std::thread::sleep(TTL / 2);
     let agents = [one, candidate("two", &voters)];
     eventually("each leads three", || agents.iter().all(|agent| led(agent).len() == 3));
+    for agent in &agents {
+        eventually("its elections are logged", || {
+            let elected = lines(&agent.log(), "elected");
+            led(agent).iter().all(|name| elected.iter().any(|line| line["election"] == **name))
+        });
+    }
     let begun_us = i64::try_from(clock::now().wall_us).unwrap();
     let (code, told) = quorate("pause", &voters, &["--election", SHARDS, "--all", "--for=1h"]);
     assert_eq!(code, Some(0), "{told}");
-    for agent in &agents {
-        let elected = lines(&agent.log(), "elected");
-        assert!(elected.len() >= 3 && elected.iter().all(|line| logged_us(line) < begun_us), "{elected:?}");
-    }
     for agent in &agents {
         eventually("each election is shown as paused", || {
             let status = agent.status();
@@ -283,6 +304,10 @@ fn no_candidate_takes_over_what_another_one_lets_go_for_a_pause() {
         let told = quorate("wait", &voters, &["--election", SHARDS, "--timeout=0"]).1;
         told.contains("6 of 6 elections have no leader; paused: 6")
     });
+    for agent in agents {
+        let elected = lines(&agent.end().1, "elected");
+        assert!(elected.len() >= 3 && elected.iter().all(|line| logged_us(line) < begun_us), "{elected:?}");
+    }
 }
 
 #[test]
@@ -364,7 +389,9 @@ fn commands_about_all_elections_or_the_voters_need_no_name() {
         assert!(code == Some(64) && text.contains("election must be given"), "{command}: {text}");
     }
     assert_eq!(agent.end().0, Some(0));
-    eventually("it is reset", || quorate("reset", &voters, &["--yes"]).0 == Some(0));
+    eventually("it is reset", || {
+        quorate_with(["--ttl=4s", "800ms"], "reset", &voters, &["--yes"]).0 == Some(0)
+    });
     assert!(voters.servers.iter().all(|server| server.command(&["KEYS", "*"]).unwrap().is_empty()));
 }
 
@@ -390,14 +417,17 @@ fn reset_removes_the_records_of_the_largest_set() {
     let voters = Voters::experienced(3, TTL);
     let agent = Launch::new(&"i".repeat(253), voters.urls(), TTL).start();
     eventually("it leads", || agent.holds(3));
+    agent.crash();
     let copy = "local record = redis.call('HGET', KEYS[1], '=orders') \
                 for n = 0, 9999 do redis.call('HSET', KEYS[1], string.format('=%s%04d', ARGV[1], n), record) end \
                 return 1";
     for server in &voters.servers {
         server.command(&["EVAL", copy, "1", "quorate:memory", &"я".repeat(98)]).unwrap();
     }
-    agent.crash();
-    eventually("it is reset", || quorate("reset", &voters, &["--yes", &largest_set()]).0 == Some(0));
+    // It asks to be run again if a voter was too slow. On a busy machine one run takes longer than `eventually` waits.
+    let runs = (0..3).map(|_| quorate("reset", &voters, &["--yes", &largest_set()]));
+    let failed: Vec<_> = runs.take_while(|(code, _)| *code != Some(0)).collect();
+    assert!(failed.len() < 3, "{failed:#?}");
     assert!(
         voters.servers.iter().all(|server| server.command(&["EXISTS", "quorate:memory"]).unwrap() == "0")
     );

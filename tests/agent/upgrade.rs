@@ -1,5 +1,6 @@
 //! From the released programs to this one, on real servers: clients see one leader at a time and growing terms.
 
+mod changed_voters;
 mod commands;
 mod harness;
 mod side_by_side;

@@ -48,7 +48,10 @@ impl Lockers {
 
     fn go_on(&self) {
         let before = self.taken.load(SeqCst);
-        eventually("locks are taken", || self.taken.load(SeqCst) >= before + 10);
+        // One by one: the first may have to wait for a new primary, and a busy machine slows them all.
+        for more in 1..=10 {
+            eventually("locks are taken", || self.taken.load(SeqCst) >= before + more);
+        }
     }
 
     fn finish(mut self) {

@@ -320,6 +320,25 @@ tests:
               summary: The cluster does not show who leads.
               description: a of n/l cannot write the Kubernetes object of its gate pod_label. Leadership does not depend on it, but routing by that object does.
 
+  - name: former voters stay for an hour, through all stages and a rollout
+    interval: 1m
+    input_series:
+      - {series: 'quorate_voter_change{namespace="n",election="l",pod="a",stage="prepared"}', values: '1x20 stale'}
+      - {series: 'quorate_voter_change{namespace="n",election="l",pod="b",stage="joint"}', values: '0x20 1x20 0x40'}
+      - {series: 'quorate_voter_change{namespace="n",election="l",pod="b",stage="finished"}', values: '0x41 1x28 0x10'}
+      # This one is completed in time.
+      - {series: 'quorate_voter_change{namespace="m",election="l",pod="a",stage="finished"}', values: '1x30 0x50'}
+    alert_rule_test:
+      - {eval_time: 59m, alertname: QuorateVoterChangeUnfinished}
+      - eval_time: 65m
+        alertname: QuorateVoterChangeUnfinished
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: n, election: l}
+            exp_annotations:
+              summary: A change of voters has not been completed.
+              description: Candidates of n/l still have former voters. `quorate status` shows the stage of the change, and what is left to do.
+      - {eval_time: 75m, alertname: QuorateVoterChangeUnfinished}
+
   - name: nothing is scraped
     interval: 15s
     input_series:

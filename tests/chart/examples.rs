@@ -2,13 +2,13 @@
 //! consumer's script runs with a real candidate and a real queue.
 
 use std::fs;
-use std::net::TcpListener;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use quorate_local::ReservedPort;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, since};
 use serde_json::Value;
@@ -120,10 +120,19 @@ fn the_second_cluster_differs_in_its_name_alone() {
 /// What a container would run; ended with its value.
 pub struct Running(pub Child);
 
+impl Running {
+    /// Sends TERM, unless it has ended: its number may be another process's by now.
+    pub fn terminate(&mut self) {
+        if matches!(self.0.try_wait(), Ok(None)) {
+            let _ = kill(Pid::from_raw(self.0.id().cast_signed()), Signal::SIGTERM);
+        }
+    }
+}
+
 impl Drop for Running {
     fn drop(&mut self) {
         // It ends at TERM, as a container's does; the second is for one that does not.
-        let _ = kill(Pid::from_raw(i32::try_from(self.0.id()).unwrap()), Signal::SIGTERM);
+        self.terminate();
         let begun = boot();
         while matches!(self.0.try_wait(), Ok(None)) && since(begun) < TTL {
             std::thread::sleep(Duration::from_millis(10));
@@ -148,7 +157,8 @@ fn the_voter_s_arguments_and_users_are_what_a_candidate_wants() {
     fs::write(path("tls.key"), certified.signing_key.serialize_pem()).unwrap();
     fs::write(path("password"), "sesame").unwrap();
 
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number().to_string();
     let all = objects(&text);
     let arguments =
         object(&all, "StatefulSet", "")["spec"]["template"]["spec"]["containers"][0]["args"].clone();

@@ -32,6 +32,7 @@ mod timing;
 mod tuning;
 mod upgrades;
 mod urls;
+mod voter_change;
 mod voters;
 mod witnesses;
 mod wrapped;

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_local::ReservedPort;
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, since};
 use quorate_testkit::process::said;
 
@@ -67,10 +68,16 @@ impl Deployment {
         }
     }
 
+    /// If the others stand still for a second, the next term is the same Pod's. That counts as a change, too.
     fn resign(&self) {
-        let leader = self.leader().unwrap();
-        self.pods[leader].resign(&["--for=1s"]);
-        eventually("somebody else leads", || self.leader().is_some_and(|now| now != leader));
+        let mut led = None;
+        eventually("somebody leads", || {
+            led = self.pods.iter().find_map(|pod| Some((pod, pod.term()?)));
+            led.is_some()
+        });
+        let (leader, term) = led.unwrap();
+        leader.resign(&["--for=1s"]);
+        eventually("the next term is led", || self.pods.iter().any(|pod| pod.term() > Some(term)));
     }
 }
 
@@ -107,7 +114,10 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
     assert!(heard[0]["annotations"]["summary"].is_string(), "{heard:?}");
     // Prometheus sends it before queries find it.
     eventually("it alone has fired", || monitoring.fired() == ["QuorateLeaseChurn"]);
-    assert!(!monitoring.query("quorate:lease_churn >= (quorate:lease_churn_threshold == 4)").is_empty());
+    // After a scrape that timed out, its Pod counts as replaced until the next one.
+    eventually("the figure is recorded", || {
+        !monitoring.query("quorate:lease_churn >= (quorate:lease_churn_threshold == 4)").is_empty()
+    });
     if let Some(picture) = std::env::var_os("QUORATE_DASHBOARD_PICTURE") {
         draw(&monitoring, &mut deployment, begun, picture.as_ref());
     }
@@ -120,9 +130,10 @@ fn a_crash_loop_of_a_new_pod_is_churn() {
     const MOST_KILLS: usize = 10;
     let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
     let voters = Voters::experienced(3, TTL);
-    let launch = || Launch::new("orders-1", voters.urls(), TTL);
-    let mut pod = launch().start();
-    let address = pod.address;
+    let port = ReservedPort::new().unwrap();
+    let address = port.address();
+    let start_pod = || Launch::new("orders-1", voters.urls(), TTL).listen(&address.to_string()).start();
+    let mut pod = start_pod();
     monitoring.scrape(&[("orders-1", address)]);
     for kills in 0.. {
         eventually("it leads", || pod.leads());
@@ -135,7 +146,7 @@ fn a_crash_loop_of_a_new_pod_is_churn() {
         }
         assert!(kills < MOST_KILLS, "no alert");
         pod.crash();
-        pod = launch().listen(&address.to_string()).start();
+        pod = start_pod();
     }
 }
 

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::{Arc, Mutex};
 
+use quorate_local::ReservedPort;
 use quorate_testkit::candidate::eventually;
 use quorate_testkit::process::Process;
 use serde_json::{Value, json};
@@ -50,6 +51,7 @@ pub struct Monitoring {
     pub prometheus: SocketAddr,
     heard: Arc<Mutex<Vec<Value>>>,
     _programs: [Program; 2],
+    _ports: [ReservedPort; 2],
     folder: TempDir,
 }
 
@@ -57,7 +59,8 @@ impl Monitoring {
     /// With these groups of rules.
     pub fn start(rules: &Value) -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let [prometheus, alertmanager] = [free(), free()];
+        let ports = [ReservedPort::new().unwrap(), ReservedPort::new().unwrap()];
+        let [prometheus, alertmanager] = ports.each_ref().map(ReservedPort::address);
         let (webhook, heard) = webhook();
         let write = |name: &str, content: Value| {
             // JSON is YAML.
@@ -102,7 +105,7 @@ impl Monitoring {
         ];
         programs[0].is_ready(prometheus);
         programs[1].is_ready(alertmanager);
-        Self { prometheus, heard, _programs: programs, folder }
+        Self { prometheus, heard, _programs: programs, _ports: ports, folder }
     }
 
     /// Scrapes these from now on: name of the Pod, and where it answers.
@@ -142,10 +145,6 @@ impl Monitoring {
     pub fn heard(&self) -> Vec<Value> {
         self.heard.lock().unwrap().clone()
     }
-}
-
-fn free() -> SocketAddr {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
 }
 
 /// Takes what Alertmanager posts, until the test's process ends.

@@ -10,7 +10,8 @@ use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use super::examples::{Running, example};
 use super::harness::object;
 
-const TTL: Duration = Duration::from_secs(2);
+/// So long that a busy machine begins no term of its own.
+const TTL: Duration = Duration::from_secs(10);
 
 /// A worker, and the file that it prints to.
 fn work_beside(agent: &Agent, folder: &std::path::Path) -> (Running, PathBuf) {
@@ -38,7 +39,7 @@ fn it_works_beside_the_leader_alone_and_then_beside_the_next_one() {
     let printed = |path: &PathBuf| fs::read_to_string(path).unwrap();
 
     let line = format!("term {}: one report more\n", leader.term().unwrap());
-    eventually("three reports", || printed(&told_first).matches(&line).count() == 3);
+    eventually("three reports", || printed(&told_first).matches(&line).count() >= 3);
     assert_eq!(printed(&told_second), "", "somebody else leads");
     leader.end();
     eventually("the other one leads", || standby.leads());

@@ -39,7 +39,7 @@ fn it_serves_as_a_dependency_and_can_be_switched_off() {
 }
 
 /// What an upgrade to these values is told where the chart was installed with those.
-fn refused(installed: &[&str], more: &[&str]) -> Option<String> {
+pub fn refused(installed: &[&str], more: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().unwrap();
     parent(folder.path(), "");
     let before = template("helm-4", folder.path(), installed).unwrap();

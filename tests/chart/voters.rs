@@ -1,13 +1,11 @@
 //! The scripts of the bundled voters, with real servers: who may log in where, and when a voter reports ready.
 
 use std::fs;
-use std::net::TcpListener;
 use std::os::unix::fs::symlink;
 use std::process::{Child, Command, Output};
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, kill};
-use nix::unistd::Pid;
+use quorate_local::ReservedPort;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{Launch, NOWHERE, eventually};
 use serde_json::Value;
@@ -28,6 +26,7 @@ type Key<'a> = Option<&'a [u8]>;
 struct Boxed {
     folder: TempDir,
     port: u16,
+    _reserved: ReservedPort,
     server: Child,
     program: &'static str,
 }
@@ -55,11 +54,12 @@ impl Boxed {
                 fs::write(folder.path().join(key), content).unwrap();
             }
         }
-        let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let reserved = ReservedPort::new().unwrap();
+        let port = reserved.number();
         let log = fs::File::create(folder.path().join("log")).unwrap();
         let mut start = script(&folder, port, program, "voter-start.sh");
         let server = start.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
-        Self { folder, port, server, program }
+        Self { folder, port, _reserved: reserved, server, program }
     }
 
     /// Waits until it listens or has ended, and returns which.
@@ -116,7 +116,7 @@ impl Boxed {
 
 impl Drop for Boxed {
     fn drop(&mut self) {
-        let _ = kill(Pid::from_raw(self.server.id().cast_signed()), Signal::SIGKILL);
+        let _ = self.server.kill();
         let _ = self.server.wait();
     }
 }

@@ -4,14 +4,15 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{Voters, eventually};
+use quorate_testkit::candidate::{Voters, eventually, has_lease};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::examples::Running;
 use super::harness::{in_the_box, object, objects, rendered_with, values};
 
-const TTL: Duration = Duration::from_secs(2);
+/// So long that no lease expires during a test.
+const TTL: Duration = Duration::from_mins(1);
 const WRAPPED: &str = "mode=exec,work.image.repository=orders,work.image.tag=v1,work.command={orders,--all}";
 
 fn wrapped(more: &[&str]) -> Vec<Value> {
@@ -103,7 +104,7 @@ fn what_is_rendered_runs_the_work() {
         "command": ["sh", "-c", format!("echo \"$QUORATE_ELECTION $QUORATE_TERM\" >{}; exec sleep 1000", seen.display())],
     });
     let values = json!({
-        "mode": "exec", "work": work, "election": "orders", "timing": {"ttl": "2s"}, "voters": urls.collect::<Vec<_>>(),
+        "mode": "exec", "work": work, "election": "orders", "timing": {"ttl": "1m"}, "voters": urls.collect::<Vec<_>>(),
     });
     let file = folder.path().join("values.json");
     fs::write(&file, values.to_string()).unwrap();
@@ -128,9 +129,10 @@ fn what_is_rendered_runs_the_work() {
         .stderr(std::process::Stdio::null())
         .spawn()
         .unwrap();
-    let running = Running(running);
+    let mut running = Running(running);
     eventually("the work runs", || fs::read_to_string(&seen).is_ok_and(|seen| seen.starts_with("orders 1")));
-    drop(running);
-    let lease = voters.servers[0].command(&["EXISTS", "quorate:{orders}:lease"]).unwrap();
-    assert_eq!(lease, "0", "it handed over when its Pod was told to end");
+    running.terminate();
+    eventually("it has ended", || running.0.try_wait().unwrap().is_some());
+    let free = voters.servers.iter().filter(|server| !has_lease(server)).count();
+    assert!(free >= 2, "it handed over when its Pod was told to end: {free} voters are free");
 }

@@ -72,6 +72,8 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         (&["--release=Leader"], 2, "small letters"),
         (&["--voter=a=redis://a", "--voter=b=redis://b"], 2, "voters"),
         (&["--voter=a=redis://:hunter2@a"], 2, "--secret"),
+        (&["--voter=a=redis://a", "--former-voter=b=redis://:hunter2@b"], 2, "--secret"),
+        (&["--voter=a=redis://a", "--former-voter=b=redis://a"], 2, "formerVoters"),
         (&["--voter=a=redis://a?db=1&password=hunter2"], 2, "--secret"),
         (&["--voter=a=redis+sentinel://a,b,c/shop?sentinel_password=hunter2"], 2, "--secret sentinel=NAME"),
         (&["--release=leader", "--trust-servers=data"], 2, "--trust-servers"),

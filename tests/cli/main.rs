@@ -2,9 +2,11 @@
 #![cfg(feature = "cli")]
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
+mod change_voters;
 mod check;
 mod config;
 mod demo;
+mod former_voters;
 mod inject;
 mod reset;
 mod status;

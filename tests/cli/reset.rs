@@ -13,6 +13,8 @@ use quorate_testkit::process::quorate;
 use quorate_testkit::{FORMER_RIGHTS, PATIENT, RIGHTS, Version};
 
 const TTL: Duration = Duration::from_secs(1);
+/// For a leader that must not lapse, and for a watch that a change will end.
+const LONG_TTL: Duration = Duration::from_secs(10);
 const MEMORY: &str = "quorate:memory";
 
 /// A user who cannot see who listens: only the watch is left to find candidates.
@@ -26,19 +28,33 @@ fn modest(urls: Vec<(&'static str, String)>) -> Vec<(&'static str, String)> {
 }
 
 fn command<U: Display>(urls: &[(&'static str, U)], more: &[&str]) -> Command {
-    command_for("orders", urls, more)
+    command_for("orders", TTL, urls, more)
 }
 
-fn command_for<U: Display>(election: &str, urls: &[(&'static str, U)], more: &[&str]) -> Command {
-    let line = ["reset", "--election", election, "--ttl=1s"];
+fn command_for<U: Display>(
+    election: &str,
+    ttl: Duration,
+    urls: &[(&'static str, U)],
+    more: &[&str],
+) -> Command {
+    let line = ["reset", "--election", election, &format!("--ttl={}s", ttl.as_secs())];
     let mut command = quorate(&line, urls.iter().map(|(name, url)| (name, url)));
-    command.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", "200ms");
+    command.args(more).env("QUORATE_TIMING_VOTER_TIMEOUT", format!("{}ms", (ttl / 5).as_millis()));
     command
 }
 
-/// The code, and everything said.
 fn reset<U: Display>(urls: &[(&'static str, U)], more: &[&str]) -> (Option<i32>, String) {
-    let output = command(urls, more).output().unwrap();
+    outcome(command(urls, more))
+}
+
+/// For a reset that is to be refused. It watches for so long that no candidate is silent all that time.
+fn long_reset(election: &str, urls: &[(&'static str, String)]) -> (Option<i32>, String) {
+    outcome(command_for(election, LONG_TTL, urls, &["--yes"]))
+}
+
+/// The code, and everything said.
+fn outcome(mut command: Command) -> (Option<i32>, String) {
+    let output = command.output().unwrap();
     let said = String::from_utf8(output.stdout).unwrap() + &String::from_utf8(output.stderr).unwrap();
     (output.status.code(), said)
 }
@@ -47,8 +63,22 @@ fn candidate<U: Display>(identity: &str, urls: &[(&'static str, U)]) -> Agent {
     Launch::new(identity, urls.iter().map(|(name, url)| (name, url)), TTL).start()
 }
 
+/// Waits until it leads and holds all three voters.
+fn term_of(agent: &Agent) -> u64 {
+    let mut term = None;
+    eventually("all three held", || {
+        term = agent.term().filter(|_| agent.holds(3));
+        term.is_some()
+    });
+    term.unwrap()
+}
+
 fn remembers(server: &LocalServer) -> bool {
     server.command(&["EXISTS", MEMORY]).unwrap() == "1"
+}
+
+fn listens(server: &LocalServer) -> bool {
+    server.command(&["PUBSUB", "CHANNELS"]).unwrap().contains("orders")
 }
 
 fn says(said: &str, all: &[&str]) {
@@ -61,13 +91,13 @@ fn says(said: &str, all: &[&str]) {
 fn a_leader_is_not_forgotten_whether_it_is_seen_to_listen_or_to_renew() {
     let voters = with_modest_user(3);
     voters.educate(TTL);
-    let leader = candidate("leader", &voters.urls());
+    let leader = Launch::new("leader", voters.urls(), LONG_TTL).start();
     eventually("all three held", || leader.holds(3));
     let term = leader.term();
-    let (code, said) = reset(&voters.urls(), &["--yes"]);
+    let (code, said) = long_reset("orders", &voters.urls());
     says(&said, &["nothing was removed: one candidate listens at a"]);
     assert_eq!(code, Some(1));
-    let (code, said) = reset(&modest(voters.urls()), &["--yes"]);
+    let (code, said) = long_reset("orders", &modest(voters.urls()));
     says(
         &said,
         &["cannot be seen at a, b and c", "Whether it was a candidate cannot be seen", "+hscan +scan"],
@@ -102,14 +132,14 @@ fn nothing_is_forgotten_while_a_leader_that_is_cut_off_may_still_believe() {
 fn other_voters_are_refused_by_candidates_until_a_reset_names_both_lists_and_terms_still_grow() {
     let voters = Voters::experienced(3, TTL);
     let first = candidate("first", &voters.urls());
-    eventually("all three held", || first.holds(3));
-    let before = first.term().unwrap();
+    let before = term_of(&first);
     assert_eq!(first.end().0, Some(0));
     let another = Version::Redis70.start();
     let mut urls = voters.urls();
     urls[2] = ("d", another.url());
     let misfit = candidate("misfit", &urls);
     eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
+    eventually("it listens", || listens(&voters.servers[0]));
     says(&reset(&urls, &["--yes"]).1, &["one candidate listens at a"]);
     assert_eq!(misfit.end().0, Some(0));
 
@@ -123,8 +153,8 @@ fn other_voters_are_refused_by_candidates_until_a_reset_names_both_lists_and_ter
     assert!(!remembers(&voters.servers[0]) && !remembers(&voters.servers[1]));
     assert!(remembers(&voters.servers[2]), "a server that is not configured is not asked");
     let next = candidate("next", &urls);
-    eventually("it leads", || next.leads());
-    assert!(next.term().unwrap() > before, "{:?} after {before}", next.term());
+    let term = term_of(&next);
+    assert!(term > before, "{term} after {before}");
     assert_eq!(another.command(&["HGET", MEMORY, ":voters"]).unwrap(), "1 a,b,d");
 }
 
@@ -148,14 +178,9 @@ fn a_leader_that_may_live_on_voters_that_cannot_be_read_is_not_forgotten_unless_
 #[test]
 fn a_leader_of_another_election_with_the_prefix_is_named_and_not_disturbed() {
     let voters = Voters::experienced(3, TTL);
-    let leader = candidate("leader", &voters.urls());
+    let leader = Launch::new("leader", voters.urls(), LONG_TTL).start();
     eventually("all three held", || leader.holds(3));
-    let reset = |urls: Vec<(&'static str, String)>| {
-        let output = command_for("billing", &urls, &["--yes"]).output().unwrap();
-        let said = String::from_utf8(output.stdout).unwrap() + &String::from_utf8(output.stderr).unwrap();
-        (output.status.code(), said)
-    };
-    let (code, said) = reset(voters.urls());
+    let (code, said) = long_reset("billing", &voters.urls());
     says(&said, &["one candidate listens at a for releases of an election with this key prefix"]);
     assert_eq!(code, Some(1));
     // Where that cannot be seen, the record is.
@@ -164,8 +189,9 @@ fn a_leader_of_another_election_with_the_prefix_is_named_and_not_disturbed() {
         let user = ["ACL", "SETUSER", "quorate", "on", ">secret"];
         server.command(&[&user[..], &rights.split(' ').collect::<Vec<_>>()].concat()).unwrap();
     }
-    let (code, said) = reset(modest(voters.urls()));
-    says(&said, &["not released  orders", "the record of orders at a changes, so leader leads"]);
+    let (code, said) = long_reset("billing", &modest(voters.urls()));
+    // A renewal may come between the reads of two voters.
+    says(&said, &["not released  orders", "the record of orders at ", " changes, so leader leads"]);
     assert_eq!((code, leader.leads()), (Some(1), true));
 }
 
@@ -177,8 +203,7 @@ fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
         Launch::new(identity, voters.urls(), TTL).environment("QUORATE_ON_EPOCH_RESET", "halt").start()
     };
     let first = start("first", &voters);
-    eventually("all three held", || first.holds(3));
-    let before = first.term().unwrap();
+    let before = term_of(&first);
     assert_eq!(first.end().0, Some(0));
     // A restart is an amnesia that leaves the term behind as a hint, so that everybody knows that one was forgotten.
     voters.servers.iter_mut().for_each(|server| server.restart(RestartData::Saved).unwrap());
@@ -191,7 +216,7 @@ fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
         server.command(&["HSET", MEMORY, ":waited", &oldest]).unwrap();
     }
     // While it runs, it tells the others that it is there; so it is noticed, even if nobody can see it listen.
-    let (code, said) = reset(&modest(voters.urls()), &["--yes"]);
+    let (code, said) = long_reset("orders", &modest(voters.urls()));
     says(&said, &["nothing was removed: something was written to"]);
     assert_eq!(code, Some(1));
     assert_eq!(halted.end().0, Some(0));
@@ -199,8 +224,8 @@ fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
     says(&said, &["lost its data, has not rejoined", "removed from a, b and c"]);
     assert_eq!(code, Some(0), "{said}");
     let next = start("next", &voters);
-    eventually("it leads", || next.leads());
-    assert!(next.term().unwrap() > before, "{:?} after {before}", next.term());
+    let term = term_of(&next);
+    assert!(term > before, "{term} after {before}");
 }
 
 /// Somebody has edited the record of each voter, and the longest ttl that it knows.
@@ -229,7 +254,8 @@ fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so
         );
     }
     for command in ["status", "check"] {
-        let output = quorate(&[command, "--election=orders"], voters.urls()).output().unwrap();
+        let mut command = quorate(&[command, "--election=orders"], voters.urls());
+        let output = command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s").output().unwrap();
         let said = String::from_utf8(output.stdout).unwrap();
         assert!(
             !output.status.success() && said.contains("the ttl of its record is") && !said.contains("member"),
@@ -290,7 +316,6 @@ fn candidates_of_another_database_do_not_keep_this_one_from_being_reset() {
     let voters = Voters { servers: (0..3).map(|_| quorate_testkit::start(options())).collect() };
     let elsewhere: Vec<_> = voters.urls().into_iter().map(|(name, url)| (name, url + "/1")).collect();
     let other = Launch::new("other", elsewhere, 10 * TTL).start();
-    let listens = |server: &LocalServer| server.command(&["PUBSUB", "CHANNELS"]).unwrap().contains("orders");
     let has_data = |server: &LocalServer| server.command(&["INFO", "keyspace"]).unwrap().contains("db1:");
     eventually("it is known to all", || {
         voters.servers.iter().all(|server| listens(server) && has_data(server))

@@ -264,7 +264,7 @@ async fn a_watch_tells_each_change_once_and_ends_when_told_to() {
     }
     // It may have looked between the two releases.
     let mut after = next();
-    while after["voter"][1]["leaseRemainingMs"] != Value::Null {
+    while (0..2).any(|index| after["voter"][index]["leaseRemainingMs"] != Value::Null) {
         after = next();
     }
     assert_eq!(after["state"], "vacant");

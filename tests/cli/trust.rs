@@ -31,9 +31,16 @@ fn without_info() -> (Voters, Urls) {
 
 /// The exit code, and everything said.
 fn ask(urls: &Urls, trust: &str, line: &[&str]) -> (Option<i32>, String) {
-    let common = [line[0], "--election=orders", "--ttl=2s", "--allow-single-voter", "--trust-servers", trust];
+    // A longer ttl allows a longer timeout: the machine may be busy.
+    let (ttl, timeout) = match line[0] {
+        "reset" | "exec" => ("--ttl=2s", "400ms"),
+        // It fails at more than twice the leader's.
+        "check" => ("--ttl=4s", "800ms"),
+        _ => ("--ttl=10s", "2s"),
+    };
+    let common = [line[0], "--election=orders", ttl, "--allow-single-voter", "--trust-servers", trust];
     let mut command = quorate(&common, urls.iter().map(|(name, url)| (name, url)));
-    let output = command.args(&line[1..]).env("QUORATE_TIMING_VOTER_TIMEOUT", "400ms").output().unwrap();
+    let output = command.args(&line[1..]).env("QUORATE_TIMING_VOTER_TIMEOUT", timeout).output().unwrap();
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
 
@@ -60,7 +67,8 @@ fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() 
         let (code, said) = ask(&urls, "none", line);
         assert!(code != Some(0) && said.contains("trustServers: data"), "{line:?}: {said}");
     }
-    let refused = candidate("refused", &urls, "none", TTL);
+    // With a long voter timeout: after a timeout in the log, the next error of that voter is logged much later.
+    let refused = candidate("refused", &urls, "none", LONG_TTL);
     eventually("the log names the mode", || refused.log().contains("`trustServers: data`"));
     assert!(voters.servers.iter().all(|server| field(server, ":instance").is_empty()));
 }

@@ -13,7 +13,7 @@ fn out(output: &Output) -> &str {
     std::str::from_utf8(&output.stdout).unwrap()
 }
 
-const COMMANDS: [&str; 18] = [
+const COMMANDS: [&str; 19] = [
     "run",
     "exec",
     "wait",
@@ -27,6 +27,7 @@ const COMMANDS: [&str; 18] = [
     "pause",
     "resume",
     "history",
+    "change-voters",
     "reset",
     "demo",
     "version",
@@ -73,7 +74,9 @@ fn help_of_every_command_shows_examples_and_ends_well() {
 #[test]
 fn help_leaves_out_flags_without_effect_and_they_are_accepted() {
     let of_candidates = ["--status-file", "--listen", "--log-level", "--watchdog"];
-    for command in ["status", "check", "wait", "switchover", "pause", "resume", "history", "reset"] {
+    for command in
+        ["status", "check", "wait", "switchover", "pause", "resume", "history", "reset", "change-voters"]
+    {
         let help = quorate(&[command, "--help"]);
         assert!(out(&help).contains("--voter"), "{command}");
         assert_eq!(out(&help).contains("--identity"), command == "wait", "{command}");

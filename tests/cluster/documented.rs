@@ -46,7 +46,7 @@ impl Terminal {
 
     /// Runs each line of the block that has these words.
     pub fn follow(&self, words: &str) {
-        for line in block_with(words).lines() {
+        for line in block_with(words).replace("\\\n", "").lines() {
             if line.ends_with("quorate status") {
                 // It asks each voter once, and on a busy machine a response may be late.
                 eventually(line, PATIENT, || self.command(line).status().unwrap().success());

@@ -22,5 +22,6 @@ mod rollouts;
 mod several;
 mod sidecar;
 mod two_clusters;
+mod voter_change;
 mod watch;
 mod work;

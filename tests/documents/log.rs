@@ -1,8 +1,8 @@
-//! People's alerts may match log messages, so each released one keeps its fields, and its text or a row in the table of
-//! docs/upgrading.md.
+//! People's alerts may match log messages, so each released one keeps its fields, and its text or a line in
+//! `reworded_log.txt`, to which docs/upgrading.md sends them.
 //!
 //! `released_log.txt` has the fields and the text of each message of commit 1723ee8. Texts that a variable brings into a
-//! message stand there without fields.
+//! message stand there without fields. A line of `reworded_log.txt` is `before => now`.
 
 use std::fs;
 
@@ -43,20 +43,18 @@ fn has_fields(code: &str, wanted: &str) -> bool {
 }
 
 #[test]
-fn every_released_log_message_has_its_fields_and_its_text_or_the_one_that_docs_upgrading_names() {
+fn every_released_log_message_has_its_fields_and_its_text_or_is_listed_as_reworded() {
     let sources: String = texts(&["src", "crates"]).into_values().collect();
     let sources: String = sources.split("\\\n").map(str::trim_start).collect();
     let messages = log_messages(&sources);
-    let page = fs::read_to_string(package().join("docs/upgrading.md")).unwrap();
-    let (_, table) = page.split_once("## Log messages").unwrap();
-    let rows = table.lines().filter(|line| line.starts_with("| `"));
-    let changes: Vec<Vec<&str>> = rows.map(|row| row.split('`').skip(1).step_by(2).collect()).collect();
+    let reworded = fs::read_to_string(package().join("tests/documents/reworded_log.txt")).unwrap();
+    let changes: Vec<(&str, &str)> = reworded.lines().map(|line| line.split_once(" => ").unwrap()).collect();
 
     let released = fs::read_to_string(package().join("tests/documents/released_log.txt")).unwrap();
     let released: Vec<(&str, &str)> = released.lines().filter_map(|line| line.split_once(": ")).collect();
     let is_missing = |(fields, text): &&(&str, &str)| {
-        let change = changes.iter().find(|change| fits(text, change[0]));
-        let now = change.map_or(*text, |change| change[1]);
+        let change = changes.iter().find(|(before, _)| fits(text, before));
+        let now = change.map_or(*text, |(_, now)| *now);
         let is_message =
             |(text, code): &(&str, String)| (fits(text, now) || fits(now, text)) && has_fields(code, fields);
         let is_part = || fields.is_empty() && sources.contains(&format!("\"{}", now.trim_end_matches('…')));
@@ -64,7 +62,7 @@ fn every_released_log_message_has_its_fields_and_its_text_or_the_one_that_docs_u
     };
     let missing: Vec<_> = released.iter().filter(is_missing).collect();
     assert!(released.len() > 60 && missing.is_empty(), "{missing:#?}");
-    for change in changes {
-        assert!(released.iter().any(|(_, text)| fits(text, change[0])), "{} was not released", change[0]);
+    for (before, _) in changes {
+        assert!(released.iter().any(|(_, text)| fits(text, before)), "{before} was not released");
     }
 }

@@ -31,6 +31,7 @@ fn texts(folders: &[&str]) -> BTreeMap<PathBuf, String> {
 fn pages() -> BTreeMap<PathBuf, String> {
     let mut pages =
         texts(&["README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md", "docs", "charts", "deploy"]);
+    pages.extend(texts(&["proof/README.md", "tests/README.md"]));
     pages.retain(|path, _| path.extension().is_some_and(|end| end == "md"));
     pages
 }
@@ -201,7 +202,7 @@ fn the_systemd_unit_takes_part_in_the_election_that_is_written_after_the_at_sign
 
 #[test]
 fn every_test_that_tries_what_cannot_happen_exists() {
-    let page = fs::read_to_string(package().join("docs/verification.md")).unwrap();
+    let page = fs::read_to_string(package().join("proof/README.md")).unwrap();
     let section = page.split("\n## ").find(|section| section.starts_with("What cannot happen")).unwrap();
     let sources: String = texts(&["src", "crates", "tests", "proof/tests"]).into_values().collect();
     let last_cells = section.lines().filter_map(|row| row.strip_suffix("` |")?.rsplit(" | ").next());

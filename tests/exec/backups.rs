@@ -7,8 +7,8 @@ use quorate_local::LocalServer;
 use quorate_testkit::back_up;
 use quorate_testkit::candidate::{Agent, count, eventually, record};
 
-use crate::TTL;
 use crate::harness::Stage;
+use crate::{STEADY, TTL};
 
 /// Backs all of them up at the same time, and waits until the leader has renewed its lease at each.
 fn back_up_together(servers: &[LocalServer]) {
@@ -17,14 +17,15 @@ fn back_up_together(servers: &[LocalServer]) {
             scope.spawn(|| back_up(server));
         }
     });
-    for server in servers {
-        let before = record(server);
+    let records: Vec<_> = servers.iter().map(record).collect();
+    for (server, before) in servers.iter().zip(records) {
         eventually("a renewal", || record(server) > before);
     }
 }
 
 /// The work that began first still runs, in the same term. Returns how often a voter counted as having lost its data.
 fn losses(stage: &Stage, agent: Agent, term: Option<u64>) -> usize {
+    eventually("it runs", || !stage.text("runs").is_empty());
     assert_eq!((agent.leads(), agent.term()), (true, term));
     let (_, log) = agent.end();
     assert_eq!((count(&log, "lost"), stage.text("runs").lines().count()), (0, 1), "{log}");
@@ -51,7 +52,7 @@ fn work_goes_on_while_its_voters_are_backed_up_one_after_the_other_and_then_toge
 /// The line of docs/voters.md, typed when the servers have started.
 #[test]
 fn no_backup_counts_if_each_server_was_copied_once_before() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let page = std::fs::read_to_string("docs/voters.md").unwrap();
     assert!(page.contains("`redis-cli --pass SECRET --rdb - >/dev/null`"), "what is tried here");
     for server in &stage.voters.servers {
@@ -59,7 +60,7 @@ fn no_backup_counts_if_each_server_was_copied_once_before() {
             Command::new("redis-cli").args(["-p", &server.port().to_string(), "--rdb", "-"]).output();
         assert!(copied.unwrap().status.success());
     }
-    stage.voters.educate(TTL);
+    stage.voters.educate(STEADY);
     let agent = stage.exec("one", &[], "echo ran >> runs; exec sleep 600");
     eventually("all three held", || agent.holds(3));
     let term = agent.term();

@@ -27,6 +27,10 @@ def member(name):
         pass
 
 
+def has_acted(name):
+    return os.path.exists(f"beat.{name}") and os.path.getsize(f"beat.{name}") > 0
+
+
 def main():
     names = ["command"]
     if "family" in sys.argv:
@@ -42,7 +46,7 @@ def main():
             os.setsid()
             member("apart")
     for _ in beat("command"):
-        if "ready" not in names and all(os.path.exists(f"beat.{name}") for name in names):
+        if "ready" not in names and all(map(has_acted, names)):
             names.append("ready")
             open("ready", "w").close()
         elif "ready" in names and "stop" in sys.argv:

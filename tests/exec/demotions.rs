@@ -5,8 +5,8 @@ use std::fs;
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, count, eventually, throughout};
 
-use crate::TTL;
 use crate::harness::{Stage, elector, send, shelters};
+use crate::{STEADY, TTL};
 
 /// Notes a step of this candidate in the file `steps`.
 fn note(stage: &Stage, step: &str) -> String {
@@ -53,6 +53,7 @@ fn pair(stage: &Stage, options: &[&str]) -> [Agent; 2] {
     let wait = "test $QUORATE_TERM = 0 || { echo $QUORATE_TERM >> demoting; until test -e go; do sleep 0.05; done; }";
     let one = start(stage, "one", options, wait);
     step(stage, "one promoted");
+    one.logged("command started");
     let two = start(stage, "two", &[], "true");
     step(stage, "two started");
     [one, two]
@@ -63,7 +64,7 @@ fn a_leader_whose_command_crashes_is_demoted_before_the_next_one_is_promoted() {
     for (shelter, on_exit) in
         shelters().into_iter().flat_map(|shelter| [(shelter, "release"), (shelter, "exit")])
     {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         let [one, two] = pair(&stage, &[&shelter[..], &["--on-exit", on_exit]].concat());
         let term = one.term().unwrap();
         crash_server(&stage, "one");
@@ -82,7 +83,7 @@ fn a_leader_whose_command_crashes_is_demoted_before_the_next_one_is_promoted() {
 
 #[test]
 fn a_demotion_goes_on_if_the_command_ends_during_it() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let [one, _two] = pair(&stage, &[]);
     one.signal(Signal::SIGTERM);
     stage.settled("demoting");
@@ -101,6 +102,7 @@ fn a_demotion_that_hangs_after_a_crash_is_killed_and_the_lease_is_released() {
     crash_server(&stage, "one");
     step(&stage, "two promoted");
     eventually("it is started again", || count(&one.log(), "command started") == 2);
+    one.logged("released");
     let log = one.log();
     assert_eq!(
         ["--demote was killed", "released", "stuck"].map(|line| count(&log, line)),
@@ -111,7 +113,7 @@ fn a_demotion_that_hangs_after_a_crash_is_killed_and_the_lease_is_released() {
 
 #[test]
 fn a_demotion_that_failed_runs_again_after_the_command_was_killed() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let one = start(&stage, "one", &[], "test $QUORATE_TERM = 0 || ! mkdir failed 2>/dev/null || exit 1");
     step(&stage, "one promoted");
     one.signal(Signal::SIGTERM);
@@ -134,7 +136,7 @@ fn an_exec_that_was_killed_demotes_when_it_starts_again_before_its_command_runs(
 
 #[test]
 fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let one = patient(&stage, "until test -e go; do sleep 0.05; done; exit 3");
     let two = start(&stage, "two", &[], "true");
     step(&stage, "two promoted");
@@ -147,11 +149,12 @@ fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails
 
 #[test]
 fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let wait = "touch repeats; until test -e go; do sleep 0.05; done";
     let first = format!("test $QUORATE_TERM = 0 || {{ mkdir failed 2>/dev/null && exit 1; {wait}; }}");
     let one = patient(&stage, &first);
-    step(&stage, "one promoted");
+    // A promotion that has noted its step may still run, and a handover would end it.
+    one.logged("command promoted");
     one.resign(&["--for", "1s"]);
     stage.settled("repeats");
     throughout(TTL, || assert_eq!(count(&one.log(), "elected"), 1));
@@ -161,8 +164,8 @@ fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
 
 #[test]
 fn a_demotion_whose_program_is_missing_is_logged_as_that() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let one = start(&stage, "one", &[], "exec ./missing 2>/dev/null");
     step(&stage, "one promoted");
-    assert_eq!(count(&one.log(), "--demote failed because sh cannot find"), 1, "{}", one.log());
+    assert_eq!(one.logged("--demote failed because sh cannot find").len(), 1, "{}", one.log());
 }

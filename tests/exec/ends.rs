@@ -1,16 +1,16 @@
 //! The exit codes of `exec`, and what has to happen before it ends.
 
 use std::io::Write;
-use std::os::unix::fs::PermissionsExt;
 use std::process::{Command, Stdio};
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{
-    LETTERS, Launch, boot, count, eventually, has_lease, is_held, lines, since, throughout,
+    FORMER_TERM, LETTERS, Launch, boot, count, eventually, has_lease, lines, since, throughout,
 };
 use quorate_testkit::process::quorate;
+use quorate_testkit::wall_clock::write_program;
 
-use crate::harness::{Stage, shelters};
+use crate::harness::{Stage, patient_quorate, shelters};
 use crate::{ENDLESS, STEADY, TTL};
 
 #[test]
@@ -32,7 +32,7 @@ fn the_command_knows_its_term_and_its_code_is_passed_on() {
         let told = lines(&log, "listening")[0]["address"].as_str().unwrap().to_owned();
         assert!(environment.contains(&format!("QUORATE_ADDRESS={told}\n")), "{environment}");
         assert!(environment.contains(&format!("QUORATE_STATUS_FILE={}\n", stage.file("status.one"))));
-        assert!(stage.voters.servers.iter().all(|server| !is_held(server) && !has_lease(server)));
+        stage.is_released(&log);
         assert!(!stage.path("status.one").exists(), "the status file is removed");
     }
 }
@@ -135,7 +135,8 @@ fn without_a_quorum_giving_up_has_a_code_of_its_own() {
         let (code, log) = job.ended();
         let why = lines(&log, "not elected: fewer than a quorum");
         assert_eq!((code, why.len()), (Some(69), 1), "{timeout}: {log}");
-        assert_eq!(why[0]["silent"], "a,b");
+        let was_late = lines(&log, "voter error").iter().any(|line| line["voter"] == "c");
+        assert!(why[0]["silent"] == "a,b" || was_late && why[0]["silent"] == "a,b,c", "{log}");
     }
     stage.voters.resume(0..2);
     assert!(!stage.path("job-ran").exists());
@@ -191,7 +192,7 @@ fn whoever_holds_leads_on_without_the_command() {
 
 #[test]
 fn a_loss_ends_who_wants_to_end_then_and_others_campaign_again() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::for_killing();
     let leader = stage.exec("one", &["--on-lost", "exit"], "touch once; exec sleep 60");
     stage.settled("once");
     stage.voters.stop(0..2);
@@ -202,9 +203,7 @@ fn a_loss_ends_who_wants_to_end_then_and_others_campaign_again() {
     let again = stage.exec("two", &[], "echo $QUORATE_TERM >> terms; exec sleep 60");
     eventually("it runs", || stage.text("terms").lines().count() == 1);
     stage.voters.stop(0..2);
-    eventually("its command is stopped", || {
-        again.metric("quorate_worker_stops_total{how=\"stopped\"}") >= 1.0
-    });
+    again.logged("command ended");
     stage.voters.resume(0..2);
     eventually("it runs again", || stage.text("terms").lines().count() == 2);
     assert!(again.metric("quorate_transitions_total{reason=\"lapsed\"}") >= 1.0, "a loss is told as one");
@@ -257,7 +256,9 @@ fn a_signal_that_was_handed_on_long_ago_is_not_what_a_command_ends_by() {
     stage.settled("ready");
     agent.signal(Signal::SIGHUP);
     eventually("it runs again", || stage.text("terms").lines().count() == 2);
-    assert_eq!(agent.end().0, Some(128 + 15));
+    // So short a drain may end in a kill.
+    let (code, log) = agent.end();
+    assert!([Some(128 + 15), Some(128 + 9)].contains(&code), "{code:?}: {log}");
 }
 
 #[test]
@@ -278,7 +279,7 @@ fn a_second_signal_ends_at_once_with_the_command() {
 /// The exports of one `exec` are no orders for another inside (ADR 0009).
 #[test]
 fn a_candidate_inside_a_command_follows_its_own_file() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let voters = stage.voters.urls().into_iter().zip(LETTERS).take(3);
     let voters: Vec<_> = voters
         .map(|((_, url), name)| {
@@ -289,8 +290,9 @@ fn a_candidate_inside_a_command_follows_its_own_file() {
         })
         .collect();
     let voters = voters.concat();
-    let file =
-        format!("election: inner\ntiming: {{ttl: 3s}}\nhttp: {{listen: \"127.0.0.1:0\"}}\nvoters:\n{voters}");
+    let file = format!(
+        "election: inner\ntiming: {{ttl: 10s}}\nhttp: {{listen: \"127.0.0.1:0\"}}\nvoters:\n{voters}"
+    );
     std::fs::write(stage.path("inner.yaml"), file).unwrap();
     let binary = env!("CARGO_BIN_EXE_quorate");
     let line = format!(
@@ -304,16 +306,23 @@ fn a_candidate_inside_a_command_follows_its_own_file() {
 /// `helm install --wait` must not succeed with a command that crashes at start.
 #[test]
 fn a_new_candidate_is_not_ready_before_its_command_has_worked() {
-    let stage = Stage::new(TTL);
-    let agent = stage.exec("one", &[], "test -e mended && exec sleep 60; exit 3");
-    for reason in ["the command failed", "may still crash at start", "the command failed"] {
+    let stage = Stage::new(STEADY);
+    let line = "test -e mended && exec sleep 60; while test -e wait; do sleep 0.05; done; exit 3";
+    let agent = stage.exec("one", &[], line);
+    let is_not_ready = |reason: &str| {
         eventually(reason, || {
             let (code, response) = agent.ask("/readyz");
             assert_eq!(code, 503, "{response}");
             response.contains(reason)
         });
-    }
-    let told = lines(&agent.log(), "the command failed");
+    };
+    is_not_ready("the command failed");
+    // Otherwise the next try may be over between two requests.
+    std::fs::write(stage.path("wait"), "").unwrap();
+    is_not_ready("may still crash at start");
+    std::fs::remove_file(stage.path("wait")).unwrap();
+    is_not_ready("the command failed");
+    let told = agent.logged("the command failed");
     assert_eq!((&told[0]["level"], &told[0]["code"]), (&"WARN".into(), &3.into()), "{told:?}");
     std::fs::write(stage.path("mended"), "").unwrap();
     eventually("it works", || agent.code("/readyz") == 200 && agent.leads());
@@ -336,15 +345,17 @@ fn a_leader_that_keeps_the_lease_of_a_failed_command_is_not_ready() {
 /// remedy.
 #[test]
 fn a_candidate_is_not_ready_in_the_pause_after_its_command_failed() {
-    let stage = Stage::new(TTL);
-    let agent =
-        stage.exec("one", &[], "test -e broken && exit 3; while ! test -e broken; do sleep 0.1; done");
+    let stage = Stage::new(STEADY);
+    let line = "until test -e broken; do sleep 0.1; done; test -e slow && sleep 2; exit 3";
+    let agent = stage.exec("one", &[], line);
     eventually("the command has worked", || agent.code("/readyz") == 200);
     std::fs::write(stage.path("broken"), "").unwrap();
     eventually("it is not ready, and says why", || {
         let (code, response) = agent.ask("/readyz");
         code == 503 && response.contains("the command failed")
     });
+    // A try is then long enough to be seen, and too short to count as working.
+    std::fs::write(stage.path("slow"), "").unwrap();
     eventually("it is ready again", || agent.code("/readyz") == 200);
 }
 
@@ -362,39 +373,47 @@ fn a_command_that_ends_well_or_was_asked_to_is_no_failure() {
 }
 
 /// Runs a command once.
-const JOB: [&str; 5] = ["exec", "--election=x", "--ttl=1s", "--listen=127.0.0.1:0", "--on-exit=exit"];
+const JOB: [&str; 4] = ["exec", "--election=x", "--listen=127.0.0.1:0", "--on-exit=exit"];
 
 /// Whoever reads a pipe a second time finds nothing in it, and would lead under the default key prefix.
 #[test]
 fn a_configuration_from_a_pipe_counts_wherever_it_is_named() {
-    let stage = Stage::new(TTL);
-    for (number, named) in ["variable", "flag"].into_iter().enumerate() {
-        let mut command = quorate(&JOB, stage.voters.urls());
+    let stage = Stage::new(STEADY);
+    let voters_with_a_new_term = |memory: &str| {
+        let highest = stage.voters.servers.iter().map(|server| server.command(&["HGET", memory, ":highest"]));
+        highest.map(|term| term.unwrap().parse::<u64>().unwrap()).filter(|term| *term > FORMER_TERM).count()
+    };
+    for named in ["variable", "flag"] {
+        // Voters without a memory under this prefix could vote only after a ttl.
+        let memory = format!("{named}:memory");
+        for server in &stage.voters.servers {
+            assert_eq!(server.command(&["COPY", "quorate:memory", &memory]).unwrap(), "1");
+        }
+        let mut command = patient_quorate(&JOB, &stage.voters);
         match named {
             "flag" => command.args(["--config", "/dev/stdin"]),
             _ => command.env("QUORATE_CONFIG", "/dev/stdin"),
         };
-        let mut exec = command.args(["--", "true"]).stdin(Stdio::piped()).spawn().unwrap();
-        writeln!(exec.stdin.take().unwrap(), "keyPrefix: piped{number}").unwrap();
+        let mut exec =
+            command.args(["--", "true"]).stdin(Stdio::piped()).stderr(stage.errors()).spawn().unwrap();
+        writeln!(exec.stdin.take().unwrap(), "keyPrefix: {named}").unwrap();
         assert_eq!(exec.wait().unwrap().code(), Some(0), "{named}");
-        let keys = stage.voters.servers[0].command(&["KEYS", "*"]).unwrap();
-        assert!(keys.contains(&format!("piped{number}:memory")), "{named}: {keys}");
+        assert!(voters_with_a_new_term(&memory) >= 2, "{named}");
+        assert_eq!(voters_with_a_new_term("quorate:memory"), 0, "{named}");
     }
 }
 
 /// As execvp(3) does, which goes on behind a script whose interpreter is missing, and knows two places without a `PATH`.
 #[test]
 fn a_command_is_looked_for_where_the_system_will_look() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for (folder, interpreter) in [("first", "/no/such/shell"), ("second", "/usr/bin/env sh")] {
         std::fs::create_dir(stage.path(folder)).unwrap();
-        let job = stage.path(folder).join("job");
-        std::fs::write(&job, format!("#!{interpreter}\nexit 7\n")).unwrap();
-        std::fs::set_permissions(job, std::fs::Permissions::from_mode(0o755)).unwrap();
+        write_program(&stage.path(folder).join("job"), &format!("#!{interpreter}\nexit 7\n"));
     }
     let path = format!("{}:{}:/usr/bin:/bin", stage.file("first"), stage.file("second"));
     for (path, job) in [(Some(path), "job".to_owned()), (None, stage.file("second/job"))] {
-        let mut command = quorate(&JOB, stage.voters.urls());
+        let mut command = patient_quorate(&JOB, &stage.voters);
         command.envs(path.map(|path| ("PATH", path)));
         let output = command.args(["--", &job]).output().unwrap();
         let told = String::from_utf8_lossy(&output.stderr);
@@ -405,8 +424,7 @@ fn a_command_is_looked_for_where_the_system_will_look() {
 #[test]
 fn a_script_with_windows_line_ends_is_found_before_anybody_waits_wherever_it_is_named() {
     let stage = Stage::new(TTL);
-    std::fs::write(stage.path("job"), "#!/bin/sh\r\nexit 0\r\n").unwrap();
-    std::fs::set_permissions(stage.path("job"), std::fs::Permissions::from_mode(0o755)).unwrap();
+    write_program(&stage.path("job"), "#!/bin/sh\r\nexit 0\r\n");
     let job = stage.file("job");
     let line = format!("{job} now");
     for options in [
@@ -424,9 +442,9 @@ fn a_script_with_windows_line_ends_is_found_before_anybody_waits_wherever_it_is_
 
 #[test]
 fn a_job_that_can_never_lead_as_it_is_configured_tells_that_reason() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let leader = stage.exec("leader", &[], "sleep 60");
-    eventually("the voters store the list", || leader.leads());
+    eventually("the voters store the list", || leader.holds(3));
     let other_list = ["a", "b", "d"].into_iter().zip(stage.voters.urls()).map(|(name, (_, url))| (name, url));
     let job = [&JOB[..], &["--acquire-timeout=0"]].concat();
     let output = quorate(&job, other_list).args(["--", "true"]).output();

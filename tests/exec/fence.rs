@@ -20,7 +20,7 @@ struct Family {
 impl Family {
     /// Starts it with additions to its environment, under another program where one is given.
     fn start(shelter: &[&str], environment: &[(&str, &str)], under: Option<(&str, &[&str])>) -> Self {
-        let stage = Stage::new(TTL);
+        let stage = Stage::for_killing();
         let launch = stage.launch("one", shelter, &beater("family"));
         let launch = environment.iter().fold(launch, |launch, (name, value)| launch.environment(name, value));
         let agent = match under {
@@ -28,6 +28,7 @@ impl Family {
             None => launch.start(),
         };
         stage.settled("ready");
+        eventually("the file says that it leads", || stage.until("one").is_some());
         Self { stage, agent }
     }
 
@@ -128,8 +129,7 @@ fn an_elector_whose_guardian_is_killed_stops_its_work_and_releases() {
         let family = Family::start(&shelter, &[], None);
         send(family.agent.pid(), Signal::SIGKILL);
         eventually("nothing is left", || family.stage.work("one").is_empty());
-        let server = &family.stage.voters.servers[0];
-        eventually("released", || !quorate_testkit::candidate::is_held(server));
+        eventually("a majority is released", || family.stage.voters_held() <= 1);
     }
 }
 
@@ -310,6 +310,9 @@ fn a_candidate_without_a_command_can_be_fenced_as_well() {
         let launch = Launch::new(fence, stage.voters.urls().into_iter().take(3), TTL);
         launch
             .flag("--watchdog", fence)
+            // A process that runs has half of the margin to lower the fence.
+            .environment("QUORATE_TIMING_FENCE_MARGIN", "750ms")
+            .environment("QUORATE_TIMING_STOP_GRACE", "250ms")
             .flag("--status-file", &stage.file(&format!("status.{fence}")))
             .start()
     };

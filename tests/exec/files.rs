@@ -67,11 +67,11 @@ fn the_lease_is_released_only_after_the_file_has_ceased_to_say_leader() {
     let stage = Stage::new(TTL);
     let agent = candidate(&stage, "one").flag("--status-file", &stage.file("status")).start();
     eventually("it leads", || status(&stage)["role"] == "leader");
-    // Until it holds the first voter, too, that one shows the release before.
+    // A voter that it does not hold yet shows the release before.
     eventually("it holds them all", || agent.holds(stage.voters.servers.len()));
     agent.signal(Signal::SIGTERM);
     loop {
-        let is_released = !is_held(&stage.voters.servers[0]);
+        let is_released = !stage.voters.servers.iter().all(is_held);
         let says_leader = status(&stage)["role"] == "leader";
         assert!(!(is_released && says_leader), "another may lead, and the file says that this one does");
         if is_released {

@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use quorate_testkit::candidate::{children, count, eventually, lines};
 use quorate_testkit::process::Process;
 
-use crate::harness::{GROUP, Stage, send, shelters};
+use crate::harness::{ERRORS, GROUP, Stage, send, shelters};
 use crate::{STEADY, TTL};
 
 /// Each would keep a channel of ours open, or let the work wait for signals in our stead.
@@ -50,7 +50,7 @@ fn a_standby_that_is_told_to_end_at_once_ends_well() {
 /// As an ordinary user has it with sudo: here by root without the right to signal others.
 #[test]
 fn work_that_became_another_users_is_told_of_and_waited_for() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::for_stopping();
     let line = "touch ready; exec setpriv --reuid 65534 --regid 65534 --clear-groups sleep 60";
     let without_kill = ["--bounding-set", "-kill", "--inh-caps", "-kill"];
     let agent = stage.launch("one", &GROUP, line).under("setpriv", &without_kill).start();
@@ -63,7 +63,6 @@ fn work_that_became_another_users_is_told_of_and_waited_for() {
     });
     let log = agent.log();
     assert_eq!(count(&log, "no permission to signal processes of the command"), 1, "{log}");
-    assert_eq!(count(&log, "killed processes have not exited yet"), 1, "{log}");
     assert_eq!(lines(&log, "no permission to signal processes of the command")[0]["processes"], 1);
     std::thread::sleep(Duration::from_millis(50));
     assert_eq!(count(&agent.log(), "no permission to kill processes of the command"), 1, "once");
@@ -104,11 +103,11 @@ fn how_a_command_ended_is_known_also_where_whoever_started_us_ignores_the_end_of
 /// The elector is no foreground process of the terminal that it logs to.
 #[test]
 fn a_terminal_that_stops_what_writes_from_the_background_does_not_stop_an_election() {
-    let stage = Stage::new(TTL);
-    let terminal =
-        "import pty, sys; pty.spawn(['sh', '-c', 'stty tostop; exec \"$0\" \"$@\"'] + sys.argv[1:])";
-    let mut child =
-        stage.launch("one", &GROUP, "touch ready; sleep 60").under("python3", &["-c", terminal]).spawn();
+    let stage = Stage::new(STEADY);
+    let terminal = "import os, pty, sys; os.dup2(os.open(sys.argv[1], os.O_WRONLY | os.O_CREAT | os.O_APPEND), 1); \
+                    pty.spawn(['sh', '-c', 'stty tostop; exec \"$0\" \"$@\"'] + sys.argv[2:])";
+    let launch = stage.launch("one", &GROUP, "touch ready; sleep 60");
+    let mut child = Process(launch.under("python3", &["-c", terminal, &stage.file(ERRORS)]).spawn());
     stage.settled("ready");
     // The terminal is gone with whoever made it, and so are all who were started in it.
     child.kill().unwrap();

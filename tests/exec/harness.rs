@@ -1,17 +1,20 @@
 //! The processes that descend from one `quorate exec`, observed from outside.
 
-use std::fs;
+use std::fs::{self, File};
 use std::io::Write;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{Agent, Launch, Voters, children, eventually, voter_timeout};
+use quorate_testkit::candidate::{Agent, Launch, Voters, children, count, eventually, has_lease, is_held};
+use quorate_testkit::process::quorate;
 use serde_json::Value;
 use tempfile::TempDir;
+
+use crate::{STEADY, TTL};
 
 /// What keeps the descendants together.
 pub const GROUP: [&str; 2] = ["--pid-namespace", "never"];
@@ -43,17 +46,41 @@ pub const DRAIN: Duration = Duration::from_secs(6);
 
 /// Finds the processes of one test, whatever they did to leave their parents.
 const TAG: &str = "TEST_OF_QUORATE";
+/// The file with the error output that is not in the log of an [`Agent`].
+pub const ERRORS: &str = "errors";
 
 /// Real servers, and a directory that the work may write to.
 pub struct Stage {
     pub voters: Voters,
     pub ttl: Duration,
+    pub grace: Duration,
+    pub margin: Duration,
     directory: TempDir,
 }
 
 impl Stage {
     pub fn new(ttl: Duration) -> Self {
-        Self { voters: Voters::experienced(3, ttl), ttl, directory: tempfile::tempdir().unwrap() }
+        Self::with(ttl, GRACE, MARGIN)
+    }
+
+    /// For work that is killed anyway: the fence gets the widest margin that the ttl allows.
+    pub fn for_killing() -> Self {
+        Self::with(TTL, GRACE / 2, TTL / 4)
+    }
+
+    /// For work that has to do something in its grace after a lapse.
+    pub fn for_stopping() -> Self {
+        Self::with(Duration::from_secs(4), GRACE * 3 / 2, MARGIN * 3 / 2)
+    }
+
+    fn with(ttl: Duration, grace: Duration, margin: Duration) -> Self {
+        Self {
+            voters: Voters::experienced(3, ttl),
+            ttl,
+            grace,
+            margin,
+            directory: tempfile::tempdir().unwrap(),
+        }
     }
 
     /// A file in the directory.
@@ -70,29 +97,36 @@ impl Stage {
         fs::read_to_string(self.path(name)).unwrap_or_default()
     }
 
+    /// A file for error output, which is shown if the test fails.
+    pub fn errors(&self) -> File {
+        File::options().create(true).append(true).open(self.path(ERRORS)).unwrap()
+    }
+
     /// `quorate exec` of a line of shell, run in the directory.
     pub fn launch(&self, identity: &str, options: &[&str], line: &str) -> Launch {
-        let line = format!("cd {} || exit 99; {line}", self.directory.path().display());
+        // A shell reports a child that a signal has ended, and the log has to be JSON.
+        let line = format!("cd {} || exit 99; exec 2>>{ERRORS}; {line}", self.directory.path().display());
         let status = self.file(&format!("status.{identity}"));
         let options = [options, &["--status-file", &status]].concat();
         let tag = self.directory.path().file_name().unwrap().to_str().unwrap();
-        Launch::exec(
-            identity,
-            self.voters.urls().into_iter().take(3),
-            self.ttl,
-            &options,
-            &["sh", "-c", &line],
-        )
-        .environment(TAG, &format!("{tag}-{identity}"))
-        .environment("QUORATE_TIMING_VOTER_TIMEOUT", &format!("{}ms", self.voter_timeout().as_millis()))
-        .environment("QUORATE_TIMING_STOP_GRACE", &format!("{}ms", GRACE.as_millis()))
-        .environment("QUORATE_TIMING_FENCE_MARGIN", &format!("{}ms", MARGIN.as_millis()))
-        .environment("QUORATE_TIMING_DRAIN_TIMEOUT", &format!("{}ms", DRAIN.as_millis()))
-    }
-
-    /// More than a voter takes on a busy machine, as far as grace and margin leave room for it.
-    fn voter_timeout(&self) -> Duration {
-        (self.ttl * 29 / 50).saturating_sub(GRACE + MARGIN).min(voter_timeout(self.ttl))
+        let work = ["sh", "-c", &line];
+        let launch =
+            Launch::exec(identity, self.voters.urls().into_iter().take(3), self.ttl, &options, &work)
+                .environment(TAG, &format!("{tag}-{identity}"));
+        let mut timing = vec![
+            // More than a voter takes on a busy machine.
+            ("VOTER_TIMEOUT", (self.ttl / 5).min(Duration::from_secs(6))),
+            ("STOP_GRACE", self.grace),
+            ("FENCE_MARGIN", self.margin),
+            ("DRAIN_TIMEOUT", DRAIN),
+        ];
+        if self.ttl == STEADY {
+            // Only the lease is longer, so these tests are no slower.
+            timing.extend([("RENEW_INTERVAL", TTL / 5), ("OBSERVE_INTERVAL", TTL / 20)]);
+        }
+        timing.into_iter().fold(launch, |launch, (name, time)| {
+            launch.environment(&format!("QUORATE_TIMING_{name}"), &format!("{}ms", time.as_millis()))
+        })
     }
 
     pub fn exec(&self, identity: &str, options: &[&str], line: &str) -> Agent {
@@ -153,6 +187,12 @@ impl Stage {
     pub fn ended_in_time(&self, agent: &Agent, members: &[&str]) -> Duration {
         let identity = &agent.identity;
         let until = self.until_when(identity, "nothing is left", || self.work(identity).is_empty());
+        self.acted_before(until, agent, members);
+        until
+    }
+
+    /// None of these members acted after `until`.
+    pub fn acted_before(&self, until: Duration, agent: &Agent, members: &[&str]) {
         for name in members {
             let last = self.last_act(name);
             measured(name, "the end of validity", last, until);
@@ -164,7 +204,18 @@ impl Stage {
                 agent.log()
             );
         }
-        until
+    }
+
+    /// Checks that the candidate that has ended with this log holds no voter. If a voter did not answer in time, a
+    /// majority has to be free.
+    pub fn is_released(&self, log: &str) {
+        let may_be_held = usize::from(count(log, "voter error") + count(log, "released at") > 0);
+        assert!(self.voters_held() <= may_be_held, "{log}");
+    }
+
+    /// How many voters have a holder or its lease.
+    pub fn voters_held(&self) -> usize {
+        self.voters.servers.iter().filter(|server| is_held(server) || has_lease(server)).count()
     }
 
     /// Waits until the work says that so many of it are there, by writing to a file.
@@ -173,7 +224,29 @@ impl Stage {
     }
 }
 
-/// A line for docs/exec.md, seen with `--nocapture`: when somebody last acted, counted from an instant.
+impl Drop for Stage {
+    fn drop(&mut self) {
+        let errors = self.text(ERRORS);
+        if std::thread::panicking() && !errors.is_empty() {
+            println!("error output:\n{errors}");
+        }
+    }
+}
+
+/// A command line of `quorate` that waits long for these voters. Its ttl must be at least 8 s, as the default is.
+pub fn patient_quorate(arguments: &[&str], voters: &Voters) -> Command {
+    let mut command = quorate(arguments, voters.urls());
+    command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
+    command
+}
+
+/// Replaces a file that a candidate reads, which never finds it empty.
+pub fn replace(path: &Path, text: &str) {
+    fs::write(path.with_extension("new"), text).unwrap();
+    fs::rename(path.with_extension("new"), path).unwrap();
+}
+
+/// A line for docs/benchmarks.md, seen with `--nocapture`: when somebody last acted, counted from an instant.
 pub fn measured(name: &str, what: &str, last: Duration, instant: Duration) {
     let ms = (last.as_secs_f64() - instant.as_secs_f64()) * 1e3;
     let test = std::thread::current().name().unwrap_or_default().to_owned();

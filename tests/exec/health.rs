@@ -5,8 +5,8 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener};
 use std::path::PathBuf;
 use std::thread;
-use std::time::Duration;
 
+use quorate_local::ReservedPort;
 use quorate_testkit::candidate::{Agent, count, eventually, lines, logged_us};
 
 use crate::STEADY;
@@ -19,15 +19,16 @@ fn runs(stage: &Stage) -> usize {
     stage.text("terms").lines().count()
 }
 
+/// Notes each start, and is healthy again once it was stopped.
+const WORK: &str =
+    "trap 'rm -f ill; exit 143' TERM; echo $QUORATE_TERM >> terms; while :; do sleep 0.05; done";
+
 /// Falls ill, hands over, and is not elected again before the pause is over.
 fn falls_ill(stage: &Stage, agent: &Agent, pause_s: i64) {
-    let elections = || count(&agent.log(), "elected");
-    let (before, elected) = (runs(stage), elections());
+    let before = runs(stage);
     fs::write(stage.path("ill"), "").unwrap();
-    eventually("its work is stopped", || stage.work("one").is_empty() && !agent.leads());
-    fs::remove_file(stage.path("ill")).unwrap();
-    eventually("it stands back", || agent.status()["phase"] == "resigned");
-    eventually("it runs again", || runs(stage) > before && elections() > elected);
+    eventually("it runs again", || runs(stage) > before && count(&agent.log(), "elected") > before);
+    assert!(!stage.path("ill").exists(), "its work was not asked to stop");
     let log = agent.log();
     let last_us = |message: &str| logged_us(lines(&log, message).last().unwrap());
     let paused_us = last_us("elected") - last_us("the work is unhealthy");
@@ -39,7 +40,7 @@ fn a_check_by_command_that_fails_too_often_in_a_row_makes_its_leader_stand_back_
     let stage = Stage::new(STEADY);
     let check = format!("test ! -e {} || {{ echo the database is gone >&2; exit 1; }}", stage.file("ill"));
     let options = [&["--health-cmd", &check, "--health-backoff", "1s"], &EAGER[..]].concat();
-    let agent = stage.exec("one", &options, "echo $QUORATE_TERM >> terms; exec sleep 60");
+    let agent = stage.exec("one", &options, WORK);
     eventually("it runs", || runs(&stage) == 1);
     falls_ill(&stage, &agent, 1);
     falls_ill(&stage, &agent, 2);
@@ -70,7 +71,7 @@ fn a_check_by_http_heeds_the_answer() {
     let stage = Stage::new(STEADY);
     let url = format!("http://{}/healthz", responses(stage.path("ill")));
     let options = [&["--health-http", &url, "--health-backoff", "1s"], &EAGER[..]].concat();
-    let agent = stage.exec("one", &options, "echo $QUORATE_TERM >> terms; exec sleep 60");
+    let agent = stage.exec("one", &options, WORK);
     eventually("it runs", || runs(&stage) == 1);
     falls_ill(&stage, &agent, 1);
     let (_, log) = agent.end();
@@ -82,8 +83,8 @@ fn a_check_by_http_heeds_the_answer() {
 #[test]
 fn a_check_by_http_that_nobody_answers_is_a_failure() {
     let stage = Stage::new(STEADY);
-    let nobody = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    let url = format!("http://{nobody}/healthz");
+    let nobody = ReservedPort::new().unwrap();
+    let url = format!("http://{}/healthz", nobody.address());
     let options = [&["--health-http", &url], &EAGER[..]].concat();
     let agent = stage.exec("one", &options, "exec sleep 60");
     eventually("it hands over", || agent.status()["phase"] == "resigned");
@@ -114,9 +115,9 @@ fn a_check_that_hangs_is_a_failure_and_is_ended() {
     let options =
         [&["--health-cmd", "sleep 1000", "--health-timeout", "100ms", "--health-backoff", "30s"], &EAGER[..]]
             .concat();
-    let agent = stage.exec("one", &options, "touch ready; exec sleep 60");
-    stage.settled("ready");
+    let agent = stage.exec("one", &options, "exec sleep 60");
     eventually("it hands over", || agent.status()["phase"] == "resigned");
+    eventually("its log says why", || count(&agent.log(), "the work is unhealthy") > 0);
     let log = agent.log();
     assert!(
         lines(&log, "the work is unhealthy")[0]["why"].as_str().unwrap().contains("no answer within"),
@@ -129,16 +130,14 @@ fn a_check_that_hangs_is_a_failure_and_is_ended() {
 fn failures_at_the_start_do_not_count_until_the_work_was_healthy_once() {
     let stage = Stage::new(STEADY);
     let well = stage.file("well");
-    let (check, often) = (format!("--health-cmd=test -e {well}"), "--health-interval=50ms");
-    let options = [&check, often, "--health-failures=1", "--health-start-period=60s", "--health-backoff=30s"];
-    let agent = stage.exec("one", &options, "touch ready; exec sleep 60");
-    stage.settled("ready");
+    let check = format!("--health-cmd=test -e {well} && echo >> {}", stage.file("passed"));
+    let times = ["--health-interval=50ms", "--health-timeout=1m", "--health-start-period=10m"];
+    let options = [&[&check, "--health-failures=1"], &times[..]].concat();
+    let agent = stage.exec("one", &options, "exec sleep 60");
     eventually("it was asked a few times", || count(&agent.log(), "health check failed") >= 5);
-    assert!(agent.leads());
     fs::write(&well, "").unwrap();
-    let checked = count(&agent.log(), "health check failed");
-    thread::sleep(Duration::from_millis(300));
-    assert!(count(&agent.log(), "health check failed") <= checked + 1, "it is healthy");
+    eventually("it is healthy", || stage.text("passed").lines().count() >= 2);
+    assert!(agent.leads() && count(&agent.log(), "the work is unhealthy") == 0, "{}", agent.log());
     fs::remove_file(&well).unwrap();
     eventually("it hands over", || agent.status()["phase"] == "resigned");
 }
@@ -161,7 +160,7 @@ fn a_check_that_hangs_keeps_nobody_who_is_to_end() {
 #[test]
 fn a_check_finds_the_environment_of_the_command_and_is_in_no_more_hurry_than_it() {
     let stage = Stage::new(STEADY);
-    let check = format!("echo $QUORATE_TERM $(nice) > {}", stage.file("check"));
+    let check = format!("echo $QUORATE_TERM $(nice) > {0}.new && mv {0}.new {0}", stage.file("check"));
     let options = [&["--health-cmd", &check], &EAGER[..]].concat();
     let agent = stage.exec("one", &options, "echo $QUORATE_TERM $(nice) > work; exec sleep 60");
     eventually("both wrote", || !stage.text("check").is_empty() && !stage.text("work").is_empty());

@@ -6,10 +6,10 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_local::RestartData;
 use quorate_testkit::candidate::{Agent, Voters, count, eventually};
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::said;
 use serde_json::Value;
 
-use crate::harness::Stage;
+use crate::harness::{Stage, patient_quorate};
 use crate::{ENDLESS, STEADY, TTL};
 
 const CRONTAB: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--hold-at-least", "5s"];
@@ -108,7 +108,7 @@ const LONG_JOB: &str = "trap 'exit 0' TERM; echo begun >> runs; while :; do slee
 #[test]
 fn one_start_of_a_job_never_begins_it_twice_whatever_ends_its_leadership() {
     for cause in ["quorum", "resign", "health"] {
-        let stage = Stage::new(TTL);
+        let stage = if cause == "quorum" { Stage::for_killing() } else { Stage::new(STEADY) };
         let check = format!("--health-cmd=test ! -e {}", stage.file("ill"));
         let health = [&check, "--health-interval=100ms", "--health-start-period=0", "--health-backoff=100ms"];
         let job = stage.exec("one", &[&CRONTAB[..], &health].concat(), LONG_JOB);
@@ -131,7 +131,7 @@ fn one_start_of_a_job_never_begins_it_twice_whatever_ends_its_leadership() {
 
 #[test]
 fn a_job_begins_again_after_a_loss_if_that_was_chosen() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::for_killing();
     let job = stage.exec("one", &["--acquire-timeout=1m", "--on-exit=exit", "--on-lost=restandby"], LONG_JOB);
     stage.settled("runs");
     stage.voters.stop(0..2);
@@ -142,7 +142,7 @@ fn a_job_begins_again_after_a_loss_if_that_was_chosen() {
 
 /// A command of `quorate` for the election of this stage, and what it prints.
 fn operate(stage: &Stage, arguments: &[&str]) -> String {
-    said(quorate(arguments, stage.voters.urls()).arg("--election=orders"))
+    said(patient_quorate(arguments, &stage.voters).arg("--election=orders"))
 }
 
 /// Why each leadership ended, by `quorate history`.
@@ -173,7 +173,7 @@ fn the_history_says_whether_a_job_completed_failed_or_was_cut_off() {
 
 #[test]
 fn the_conflict_exit_code_is_only_for_a_job_that_another_host_runs() {
-    let stage = Stage::new(TTL);
+    let mut stage = Stage::new(STEADY);
     let options = ["--acquire-timeout=0", "--on-exit=exit", "--conflict-exit-code=0"];
     let first = stage.exec("first", &options, LONG_JOB);
     stage.settled("runs");
@@ -184,6 +184,8 @@ fn the_conflict_exit_code_is_only_for_a_job_that_another_host_runs() {
     assert_eq!(stage.exec("second", &options, LONG_JOB).ended().0, Some(75), "in a pause");
     assert_eq!(ends(&stage), ["pause"]);
 
+    // It waits half a ttl for the voters.
+    stage.ttl = TTL;
     stage.voters.stop(0..2);
     let (code, log) = stage.exec("second", &options, LONG_JOB).ended();
     stage.voters.resume(0..2);

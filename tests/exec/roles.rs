@@ -5,12 +5,13 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use nix::sys::signal::Signal;
 use quorate_host::clock;
-use quorate_testkit::candidate::{Agent, boot, count, eventually, is_held, lines, since};
+use quorate_local::ReservedPort;
+use quorate_testkit::candidate::{Agent, boot, count, eventually, lines, since};
 
-use crate::TTL;
 use crate::freezer::Freezer;
 use crate::freezer::Version::{V1, V2};
 use crate::harness::{DRAIN, FAMILY, Process, Stage, beater, elector, send, shelters};
+use crate::{STEADY, TTL};
 
 /// Writes down that it started, and runs for ever.
 const NODE: &str = "echo $$ >> node.$QUORATE_IDENTITY; exec sleep 1000";
@@ -36,8 +37,8 @@ fn starts(stage: &Stage, identity: &str) -> usize {
 #[test]
 fn the_command_runs_everywhere_and_the_next_one_is_promoted_while_the_former_still_ends() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
-        let slow = "echo $$ >> node.$QUORATE_IDENTITY; trap '' TERM; while :; do sleep 0.05; done";
+        let stage = Stage::new(STEADY);
+        let slow = "trap '' TERM; echo $$ >> node.$QUORATE_IDENTITY; while :; do sleep 0.05; done";
         let one = start(&stage, "one", &shelter, DEMOTE, slow);
         eventually("promoted", || promoted(&stage, "one") == one.term() && one.term().is_some());
         let two = start(&stage, "two", &shelter, DEMOTE, NODE);
@@ -53,24 +54,29 @@ fn the_command_runs_everywhere_and_the_next_one_is_promoted_while_the_former_sti
         assert_eq!(starts(&stage, "two"), 1, "it was not started again");
         let (code, log) = one.ended();
         assert_eq!((code, count(&log, "command demoted")), (Some(128 + 9), 1), "{log}");
-        assert_eq!(two.end().0, Some(128 + 15));
-        assert!(promoted(&stage, "two").is_none() && !stage.voters.servers.iter().any(is_held));
+        let (code, last_log) = two.end();
+        assert_eq!((code, promoted(&stage, "two")), (Some(128 + 15), None), "{last_log}");
+        stage.is_released(&(log + &last_log));
     }
 }
 
 #[test]
 fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_promoted() {
     for demote in ["false", "sleep 1000"] {
-        let stage = Stage::new(TTL);
-        let one = start(&stage, "one", &[], demote, &beater(""));
-        eventually("promoted", || promoted(&stage, "one").is_some());
+        let stage = if demote == "false" { Stage::for_stopping() } else { Stage::new(TTL) };
+        // A command that is started again is not promoted, and its acts must not count.
+        let node = format!("test -e ready && {{ {NODE}; }}; {}", beater(""));
+        let one = start(&stage, "one", &[], demote, &node);
+        one.logged("command promoted");
         stage.settled("ready");
+        let work = stage.work("one");
+        let is_dead = || work.iter().all(Process::is_dead);
         let two = start(&stage, "two", &[], DEMOTE, NODE);
         eventually("it runs", || starts(&stage, "two") == 1 && two.code("/readyz") == 200);
         // Its lease lapses, or it is handed over.
         if demote == "false" {
             stage.voters.stop(0..2);
-            stage.ended_in_time(&one, &["command"]);
+            stage.acted_before(stage.until_when("one", "it is dead", is_dead), &one, &["command"]);
             // Else it may be elected again, once its command has been started again.
             eventually("it has lost", || count(&one.log(), "lost") == 1);
             one.resign(&["--for=1m"]);
@@ -79,15 +85,13 @@ fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_prom
             one.signal(Signal::SIGTERM);
         }
         eventually("the other is promoted", || promoted(&stage, "two").is_some());
-        let at = boot();
-        let last = stage.last_act("command");
-        assert!(last < at);
+        assert!(is_dead(), "{work:?}");
         eventually("it tells", || !lines(&one.log(), "command ended").is_empty());
         let log = one.log();
         assert_eq!(lines(&log, "command ended")[0]["how"], "killed", "{log}");
         if demote == "false" {
             assert_eq!(count(&log, "the demotion failed: killing the command"), 1, "{log}");
-            eventually("it is started again", || stage.last_act("command") > at);
+            eventually("it is started again", || starts(&stage, "one") == 1);
             eventually("it sees the other", || one.sees("two"));
         } else {
             let (code, log) = one.ended();
@@ -103,7 +107,7 @@ fn a_command_whose_demotion_fails_or_hangs_is_killed_before_anybody_else_is_prom
 #[test]
 fn a_promoted_command_is_killed_in_time_if_quorate_is_stopped_and_a_standby_goes_on() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::for_killing();
         let one = start(&stage, "one", &shelter, DEMOTE, &beater("family"));
         eventually("promoted", || promoted(&stage, "one").is_some());
         stage.settled("ready");
@@ -130,7 +134,7 @@ fn a_promoted_command_is_dead_before_another_is_promoted_if_quorate_is_frozen() 
         [V1, V2].into_iter().flat_map(|version| shelters().into_iter().map(move |shelter| (version, shelter)))
     {
         let Some(freezer) = Freezer::new(version, &format!("roles-{}", shelter[1])) else { continue };
-        let stage = Stage::new(TTL);
+        let stage = Stage::for_killing();
         let one = start(&stage, "one", &shelter, DEMOTE, &beater("family"));
         eventually("promoted", || promoted(&stage, "one").is_some());
         stage.settled("ready");
@@ -157,11 +161,12 @@ fn a_promoted_command_is_dead_before_another_is_promoted_if_quorate_is_frozen() 
 #[test]
 fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
     for (promote, options) in [("exit 3", &[][..]), ("sleep 1000", &["--promote-timeout", "200ms"])] {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         let demote = format!("test $QUORATE_TERM = 0 || touch {}", stage.file("demoted"));
         let one = stage.exec("one", &[&["--promote", promote, "--demote", &demote], options].concat(), NODE);
         eventually("it hands over", || count(&one.log(), "the promotion failed: handing over") > 0);
         stage.settled("demoted");
+        eventually("it runs", || starts(&stage, "one") > 0);
         let two = start(&stage, "two", &[], DEMOTE, NODE);
         eventually("the other is promoted", || promoted(&stage, "two").is_some());
         assert!(two.leads());
@@ -178,7 +183,7 @@ fn a_failed_promotion_is_taken_back_and_another_candidate_gets_its_turn() {
 
 #[test]
 fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let (one, two) = (start(&stage, "one", &[], DEMOTE, NODE), start(&stage, "two", &[], DEMOTE, NODE));
     // While a process replaces its program, its environment cannot be read.
     let end_of = |identity: &str| {
@@ -188,10 +193,18 @@ fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one()
     eventually("both run", || starts(&stage, "one") == 1 && starts(&stage, "two") == 1);
     eventually("one is promoted", || promoted(&stage, "one").or(promoted(&stage, "two")).is_some());
     let (leader, standby) = if one.leads() { (&one, &two) } else { (&two, &one) };
-    end_of(&standby.identity);
-    eventually("it does not campaign", || standby.status()["phase"] == "resigned");
-    assert_eq!(standby.code("/readyz"), 503);
-    eventually("it runs again", || starts(&stage, &standby.identity) == 2 && standby.code("/readyz") == 200);
+    // If the first pause is over before it was seen, the next one is longer.
+    let mut ended = 0;
+    eventually("it does not campaign, and is not ready", || {
+        if starts(&stage, &standby.identity) > ended {
+            end_of(&standby.identity);
+            ended += 1;
+        }
+        standby.status()["phase"] == "resigned" && standby.code("/readyz") == 503
+    });
+    eventually("it runs again", || {
+        starts(&stage, &standby.identity) > ended && standby.code("/readyz") == 200
+    });
     assert!(leader.leads(), "which is no matter of the leader");
     end_of(&leader.identity);
     eventually("the other is promoted", || promoted(&stage, &standby.identity).is_some());
@@ -201,7 +214,7 @@ fn a_command_that_ends_by_itself_is_started_again_and_nobody_leads_without_one()
 
 #[test]
 fn an_unhealthy_standby_does_not_campaign_for_as_long_as_it_is_unhealthy() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let check = format!("test ! -e {}", stage.file("ill.$QUORATE_IDENTITY"));
     let eager = ["--health-cmd", &check, "--health-interval", "100ms", "--health-start-period", "0"];
     let options = [&eager[..], &["--health-backoff", "2s"]].concat();
@@ -222,7 +235,7 @@ fn an_unhealthy_standby_does_not_campaign_for_as_long_as_it_is_unhealthy() {
 
 #[test]
 fn a_command_that_is_started_again_has_its_start_period_again() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     // Only the first check succeeds, and ends the first start period.
     let check = format!("mkdir {} 2>/dev/null", stage.file("checked"));
     let options = ["--health-cmd", &check, "--health-interval", "100ms", "--health-start-period", "10m"];
@@ -239,7 +252,7 @@ fn a_command_that_is_started_again_has_its_start_period_again() {
 
 #[test]
 fn exec_ends_with_its_command_or_its_leadership_if_that_was_chosen() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::for_stopping();
     let job = start(&stage, "job", &["--on-exit", "exit"], DEMOTE, "sleep 0.5; exit 7");
     assert_eq!(job.ended().0, Some(7));
     let lost = start(&stage, "lost", &["--on-lost", "exit"], DEMOTE, NODE);
@@ -268,11 +281,9 @@ fn what_makes_no_sense_with_roles_is_refused() {
 fn of_three_signers_one_signs_whatever_happens_to_quorate() {
     let stage = Stage::new(TTL);
     let signer = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/roles/signer.py");
-    // Three at once, so that no two hosts get the same.
-    let free =
-        ["one", "two", "three"].map(|host| (host, std::net::TcpListener::bind("127.0.0.1:0").unwrap()));
-    let free = free.map(|(host, listener)| (host, listener.local_addr().unwrap()));
-    let hosts = free.map(|(identity, address)| {
+    let ports = ["one", "two", "three"].map(|host| (host, ReservedPort::new().unwrap()));
+    let hosts = ports.each_ref().map(|(identity, port)| {
+        let address = port.address();
         let run = |role: &str, port: u16| format!("python3 {signer} {role} {port}");
         let [promote, demote, serve] = ["promote", "demote", "serve"].map(|role| run(role, address.port()));
         let options = ["--promote", &promote, "--demote", &demote];

@@ -9,10 +9,10 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, boot, children, count, eventually, lines, since, throughout};
-use quorate_testkit::process::{Process, quorate, said};
+use quorate_testkit::process::{Process, said};
 use serde_json::Value;
 
-use crate::harness::{GROUP, Stage, elector, send};
+use crate::harness::{GROUP, Stage, elector, patient_quorate, replace, send};
 use crate::{STEADY, TTL};
 
 const SET: &str = "shard-{0..1}";
@@ -68,7 +68,7 @@ fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
     assert_eq!(pauses_ms(&agent, ENDED, "shard-0")[..3], [1_000, 2_000, 4_000]);
     eventually("that name is not ready", || code(&agent, "/readyz", "shard-0") == 503);
     assert_eq!((agent.code("/readyz"), runs(&stage, "shard-1")), (200, 1), "the other one goes on");
-    assert!(agent.metric("quorate_worker_failures_total") >= 3.0);
+    eventually("they are counted", || agent.metric("quorate_worker_failures_total") >= 3.0);
 
     end(&stage, "shard-1", 3);
     eventually("the other has crashed", || !pauses_ms(&agent, ENDED, "shard-1").is_empty());
@@ -76,7 +76,7 @@ fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
     eventually("the process is not ready", || agent.ask("/readyz").1.contains("the command failed here"));
     eventually("the history says why", || {
         let history =
-            said(&mut quorate(&["history", "--election=shard-0", "--output=json"], stage.voters.urls()));
+            said(&mut patient_quorate(&["history", "--election=shard-0", "--output=json"], &stage.voters));
         serde_json::from_str::<Value>(&history).unwrap()[0]["ended"] == "failed"
     });
     assert_eq!(agent.end().0, Some(0));
@@ -142,14 +142,14 @@ fn a_name_stays_led_after_its_command_with_on_exit_hold_and_for_the_time_of_hold
     for (option, is_run_again) in
         [("--on-exit=hold", false), ("--hold-at-least=1h", false), ("--hold-at-least=1s", true)]
     {
-        let stage = Stage::new(TTL);
+        let stage = Stage::new(STEADY);
         end(&stage, "shard-0", 0);
         let agent = start(&stage, "one", &[option]);
         eventually("it has ended", || count(&agent.log(), "command ended") > 0);
         if is_run_again {
             eventually("it runs again", || runs(&stage, "shard-0") > 1);
         } else {
-            throughout(TTL, || assert_eq!(code(&agent, "/leaderz", "shard-0"), 200, "{option}"));
+            throughout(STEADY, || assert_eq!(code(&agent, "/leaderz", "shard-0"), 200, "{option}"));
             assert_eq!(runs(&stage, "shard-0"), 1, "{option}");
         }
         assert_eq!(agent.end().0, Some(0), "{option}");
@@ -172,11 +172,11 @@ fn a_command_starts_although_the_configuration_cannot_be_read_again() {
     let stage = Stage::new(STEADY);
     fs::write(stage.path("names"), "shard-0\n").unwrap();
     let line = format!("cd {}; cat >> input; {WORK}", stage.file(""));
-    let mut command = quorate(&["exec", "--config=/dev/stdin", "--listen=127.0.0.1:0"], stage.voters.urls());
+    let mut command =
+        patient_quorate(&["exec", "--config=/dev/stdin", "--listen=127.0.0.1:0"], &stage.voters);
     command.args(["--", "/bin/sh", "-c", &line]).env("PATH", "/usr/bin:/bin");
-    let mut exec = Process(
-        command.stdin(std::process::Stdio::piped()).stderr(std::process::Stdio::null()).spawn().unwrap(),
-    );
+    let mut exec =
+        Process(command.stdin(std::process::Stdio::piped()).stderr(stage.errors()).spawn().unwrap());
     writeln!(exec.0.stdin.take().unwrap(), "electionFile: {}", stage.file("names")).unwrap();
     eventually("it runs", || runs(&stage, "shard-0") == 1);
     fs::remove_file(stage.path("names")).unwrap();
@@ -194,7 +194,9 @@ fn the_lease_of_a_killed_guardian_is_not_released_before_its_deadline() {
     both_run(&stage);
     let guardian = guardian_of(&agent, "shard-0");
     let killed = boot();
-    for process in [guardian].into_iter().chain(children(guardian)).collect::<Vec<_>>() {
+    // Neither may get the time to clean up after the other.
+    send(guardian, Signal::SIGSTOP);
+    for process in children(guardian).into_iter().chain([guardian]) {
         send(process, Signal::SIGKILL);
     }
     eventually("it is released", || count(&agent.log(), "released") > 0);
@@ -220,7 +222,7 @@ fn active(stage: &Stage, identity: &str) -> usize {
 
 #[test]
 fn with_roles_each_name_runs_on_every_candidate_and_is_promoted_on_one() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let [promote, demote] = roles(&stage);
     let one = start(&stage, "one", &[&promote, &demote]);
     eventually("both are active", || active(&stage, "one") == 2);
@@ -229,15 +231,17 @@ fn with_roles_each_name_runs_on_every_candidate_and_is_promoted_on_one() {
     let (code, log) = one.end();
     assert_eq!((code, active(&stage, "one"), stage.work("one").len()), (Some(0), 0, 0), "{log}");
     eventually("the other has both", || active(&stage, "two") == 2);
+    eventually("all have started", || NAMES.iter().all(|name| runs(&stage, name) >= 2));
     assert_eq!(NAMES.map(|name| runs(&stage, name)), [2, 2], "a handover restarts nothing");
     assert_eq!((two.end().0, stage.text("wrong")), (Some(0), String::new()));
 }
 
 #[test]
 fn with_roles_a_child_that_was_killed_or_stopped_is_replaced_and_demotes_first() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let [promote, demote] = roles(&stage);
     let agent = start(&stage, "one", &[&promote, &demote]);
+    both_run(&stage);
     for (round, signal) in [Signal::SIGKILL, Signal::SIGTERM].into_iter().enumerate() {
         eventually("both are promoted", || count(&agent.log(), "command promoted") == 2 + round);
         eventually("it runs", || runs(&stage, "shard-0") == 1 + round);
@@ -251,7 +255,7 @@ fn with_roles_a_child_that_was_killed_or_stopped_is_replaced_and_demotes_first()
 
 #[test]
 fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     let [promote, demote] = roles(&stage);
     fs::write(stage.path("names"), SET).unwrap();
     let launch = stage.launch(
@@ -261,7 +265,8 @@ fn with_roles_the_command_of_a_removed_name_is_demoted_and_ends() {
     );
     let agent = launch.without("--election=orders").start();
     eventually("both are active", || active(&stage, "one") == 2);
-    fs::write(stage.path("names"), "shard-1").unwrap();
+    both_run(&stage);
+    replace(&stage.path("names"), "shard-1");
     eventually("one child is left", || children(elector(&agent)).len() == 1);
     throughout(Duration::from_secs(2), || {
         assert_eq!((active(&stage, "one"), runs(&stage, "shard-0")), (1, 1));

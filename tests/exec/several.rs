@@ -1,15 +1,17 @@
 //! One `quorate exec` for several elections: a command for each that it leads, protected as with a single election.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, is_held, since, throughout};
-use quorate_testkit::process::{Process, quorate};
+use quorate_local::LocalServer;
+use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, since, throughout};
+use quorate_testkit::process::{Process, said};
 use tempfile::TempDir;
 
-use crate::harness::{GRACE, MARGIN};
+use crate::harness::{GRACE, MARGIN, patient_quorate, replace};
 
 /// Longer than in the other tests: each election has two more processes, which get the deadline from the one that renews.
 const TTL: Duration = Duration::from_secs(4);
@@ -19,8 +21,8 @@ const WORK: &str = r#"
     own="$QUORATE_IDENTITY.$1"
     test "$1" = "$QUORATE_ELECTION" || echo "$1" >> wrong
     ls ./*."$1" > /dev/null 2>&1 && echo "$own" >> wrong
+    trap 'rm -f "$own"; exit 0' TERM
     echo "$QUORATE_TERM" > "$own"
-    trap 'rm "$own"; exit 0' TERM
     while :; do sleep 0.1; done"#;
 
 /// Writes down when it last acted, and does not heed SIGTERM.
@@ -89,9 +91,13 @@ impl Stage {
     }
 
     fn term(&self, identity: &str, election: &str) -> u64 {
-        let read = || fs::read_to_string(self.directory.path().join(format!("{identity}.{election}")));
-        eventually("its term", || read().is_ok_and(|text| text.ends_with('\n')));
-        read().unwrap().trim().parse().unwrap()
+        let file = self.directory.path().join(format!("{identity}.{election}"));
+        let mut text = String::new();
+        eventually("its term", || {
+            text = fs::read_to_string(&file).unwrap_or_default();
+            text.ends_with('\n')
+        });
+        text.trim().parse().unwrap()
     }
 
     fn last_act(&self, election: &str) -> Option<Duration> {
@@ -117,7 +123,13 @@ fn each_election_has_its_command_and_they_are_spread_over_the_processes() {
     assert_eq!(two.end(), Some(0));
     assert!(stage.served("two").is_empty());
     assert!(!stage.directory.path().join("wrong").exists(), "two commands of one election, or a wrong name");
-    assert!(!stage.voters.servers.iter().any(is_held));
+    let leases = |server: &LocalServer| server.command(&["KEYS", "quorate:*:lease"]).unwrap();
+    let kept: Vec<_> = stage.voters.servers.iter().map(leases).collect();
+    let mut keys = BTreeSet::new();
+    assert!(
+        kept.iter().flat_map(|all| all.lines()).all(|key| keys.insert(key)),
+        "a majority is held: {kept:?}"
+    );
 }
 
 #[test]
@@ -126,8 +138,8 @@ fn every_command_is_dead_in_time_if_the_process_that_renews_is_stopped() {
     let exec = stage.start("one", "shard-{0..2}", STUBBORN);
     let names = ["shard-0", "shard-1", "shard-2"];
     eventually("all run", || names.iter().all(|name| stage.last_act(name).is_some()));
-    let stopped = boot();
     kill(exec.elector(), Signal::SIGSTOP).unwrap();
+    let stopped = boot();
     let acts = || names.map(|name| stage.last_act(name).unwrap());
     let mut before = acts();
     eventually("none acts any more", || {
@@ -184,8 +196,7 @@ fn a_pause_of_all_elections_stops_every_command_and_resume_brings_them_back() {
     let exec = stage.start("one", "shard-{0..2}", WORK);
     eventually("all run", || stage.served("one").len() == 3);
     let all = |command: &str, more: &[&str]| {
-        let mut line = quorate(&[command, "--all", "--election=shard-{0..2}"], stage.voters.urls());
-        assert!(line.args(more).output().unwrap().status.success());
+        said(patient_quorate(&[command, "--all", "--election=shard-{0..2}"], &stage.voters).args(more));
     };
     all("pause", &["--for=1h"]);
     eventually("none runs", || stage.served("one").is_empty());
@@ -204,7 +215,7 @@ fn names_in_a_file_are_read_again() {
     let exec = Exec(Process(command.without("--election=unused").spawn()));
     eventually("three run", || stage.served("one") == ["shard-1", "shard-2", "tenant-a"]);
     let term = stage.term("one", "shard-2");
-    fs::write(&file, "tenant-b\nshard-2\n").unwrap();
+    replace(&file, "tenant-b\nshard-2\n");
     eventually("the others run", || stage.served("one") == ["shard-2", "tenant-b"]);
     assert_eq!(stage.term("one", "shard-2"), term, "it went on");
     assert_eq!(exec.end(), Some(0));
@@ -235,8 +246,10 @@ fn the_process_answers_over_http_for_all_of_its_commands() {
     let leads = |number: usize| agent.code(&format!("/leaderz?election=shard-{number}")) == 200;
     eventually("it leads all", || (0..3).all(leads));
     assert_eq!(agent.code("/leaderz"), 400);
-    let told = || fs::read_to_string(stage.directory.path().join("shard-1")).unwrap_or_default();
-    eventually("its command knows whom to ask", || told().starts_with(&format!("{}\n{{", agent.address)));
+    for name in ["shard-0", "shard-1", "shard-2"] {
+        let told = || fs::read_to_string(stage.directory.path().join(name)).unwrap_or_default();
+        eventually("its command knows whom to ask", || told().starts_with(&format!("{}\n{{", agent.address)));
+    }
     for command in children(agent.pid()).into_iter().flat_map(children).take(1) {
         kill(command, Signal::SIGTERM).unwrap();
     }

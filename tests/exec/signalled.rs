@@ -2,14 +2,14 @@
 
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
-use quorate_testkit::candidate::{Agent, children, count, eventually, lines};
+use quorate_testkit::candidate::{Agent, children, count, eventually};
 
 use crate::harness::{GROUP, Stage, elector, send, shelters};
 use crate::{STEADY, TTL};
 
-/// Work that takes its time to end, and says when it has. The shell would tell of a `sleep` that is signalled as well.
-const DRAINS: &str = "exec 2>/dev/null; trap 'sleep 0.5; touch drained; exit 0' TERM; touch ready; \
-                      while :; do sleep 0.05; done";
+/// Work that takes its time to end once the file `go` is there, and says when it has.
+const DRAINS: &str = "trap 'until test -e go; do sleep 0.05; done; sleep 0.5; touch drained; exit 0' TERM; \
+                      touch ready; while :; do sleep 0.05; done";
 const IGNORES: &str = "trap '' TERM; touch ready; while :; do sleep 0.05; done";
 
 /// A process and all that descend from it.
@@ -21,14 +21,16 @@ fn family(pid: Pid) -> Vec<Pid> {
 
 /// The work had its time, and the lease was given back.
 fn ended_well(stage: &Stage, agent: Agent) {
+    // Work that was signalled first must not have ended before `exec` gets its signal.
+    assert_eq!(agent.logged("stopping the work")[0]["reason"], "resigned");
+    std::fs::write(stage.path("go"), "").unwrap();
     let (code, log) = agent.ended();
     assert_eq!(
         (code, count(&log, "second signal: exiting"), count(&log, "released")),
         (Some(0), 0, 1),
         "{log}"
     );
-    assert_eq!(lines(&log, "stopping the work")[0]["reason"], "resigned");
-    for name in ["ready", "drained"] {
+    for name in ["ready", "go", "drained"] {
         std::fs::remove_file(stage.path(name)).unwrap();
     }
 }

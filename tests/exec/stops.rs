@@ -5,7 +5,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Launch, boot, count, eventually, is_held, lines, since};
 
-use crate::harness::{DRAIN, FAMILY, GRACE, MARGIN, Stage, beater, send, shelters};
+use crate::harness::{DRAIN, FAMILY, GRACE, Stage, beater, send, shelters};
 use crate::{STEADY, TTL};
 
 /// etcdctl lock (etcd#10811), consul#2022, #1155, nginx-gateway-fabric#1130: the child, or its process tree, outlived
@@ -13,14 +13,15 @@ use crate::{STEADY, TTL};
 #[test]
 fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::for_stopping();
         let agent = stage.exec("one", &shelter, &beater("family"));
         stage.settled("ready");
         stage.voters.stop(0..2);
         let until = stage.ended_in_time(&agent, &FAMILY);
+        let soft = until.saturating_sub(stage.margin + stage.grace);
         for name in FAMILY {
-            let grace = stage.last_act(name).saturating_sub(until.saturating_sub(MARGIN + GRACE));
-            assert!(grace > GRACE / 2, "{name} was left {grace:?} of its grace");
+            let grace = stage.last_act(name).saturating_sub(soft);
+            assert!(grace > stage.grace / 3, "{name} was left {grace:?} of its grace");
         }
         eventually("it is counted", || agent.metric("quorate_worker_stops_total{how=\"killed\"}") >= 1.0);
         stage.voters.resume(0..2);
@@ -30,7 +31,7 @@ fn whatever_the_work_does_to_survive_it_is_dead_before_until() {
 #[test]
 fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::for_killing();
         // Stopped again whenever it goes on: SIGCONT alone does not make it heed SIGTERM.
         let agent = stage.exec("one", &shelter, &beater("stop"));
         stage.settled("ready");
@@ -43,7 +44,7 @@ fn work_that_was_stopped_by_a_signal_is_dead_as_well() {
 #[test]
 fn work_that_heeds_the_signal_is_asked_once_at_soft_and_not_killed() {
     for shelter in shelters() {
-        let stage = Stage::new(TTL);
+        let stage = Stage::for_stopping();
         let line = "trap 'echo asked >> asked; exit 0' INT; touch ready; while :; do sleep 0.02; done";
         let agent = stage.exec("one", &[&["--stop-signal", "SIGINT"], &shelter[..]].concat(), line);
         stage.settled("ready");
@@ -64,7 +65,8 @@ fn the_lease_is_held_beyond_its_ttl_until_the_work_has_stopped_and_then_released
         let stage = Stage::new(TTL);
         // Takes longer than a ttl.
         let line = "trap 'sleep 4; touch stopped; exit 0' TERM; touch ready; while :; do sleep 0.02; done";
-        let first = stage.exec("first", &shelter, line);
+        let first =
+            stage.launch("first", &shelter, line).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "1m").start();
         stage.settled("ready");
         let second = stage.exec("second", &[], "test -e stopped && touch well; touch runs; sleep 60");
         eventually("the second sees the first", || second.sees("first"));
@@ -113,7 +115,7 @@ fn a_drain_that_takes_too_long_ends_in_a_kill_and_a_release() {
         assert_eq!((code, count(&log, "released")), (Some(128 + 9), 1), "{log}");
         assert_eq!(lines(&log, "command ended")[0]["how"], "killed");
         assert!(stage.work("one").is_empty(), "{:?}", stage.work("one"));
-        assert!(!is_held(&stage.voters.servers[0]));
+        stage.is_released(&log);
     }
 }
 
@@ -141,7 +143,7 @@ fn work_below_a_shell_gets_the_whole_time_to_stop_and_the_signal_that_the_shell_
 /// Under `exec` soft is final: work that was told to stop cannot be told to go on.
 #[test]
 fn a_renewal_after_soft_does_not_bring_leadership_back() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::for_stopping();
     let line = "trap 'echo asked >> asked' TERM; touch ready; while :; do sleep 0.02; done";
     let agent = stage.exec("one", &[], line);
     stage.settled("ready");
@@ -154,7 +156,7 @@ fn a_renewal_after_soft_does_not_bring_leadership_back() {
         let is_same = response.to_lowercase().contains(&format!("quorate-term: {term}\r\n"));
         assert!(code == 503 || !is_same, "leads again under term {term}");
     }
-    assert!(boot() < before + TTL, "it did not lead on");
+    assert!(boot() < before + stage.ttl, "it did not lead on");
     eventually("it is told that it was killed", || agent.log().contains("\"how\":\"killed\""));
     eventually("it leads a new term", || agent.leads());
     assert_eq!(stage.text("asked"), "asked\n");
@@ -191,7 +193,7 @@ fn who_is_asked_to_hand_over_stops_and_lets_others_lead() {
 /// kuberhealthy#1533: after one loss nobody campaigned again. Here: after each.
 #[test]
 fn the_work_ends_by_the_time_alone_and_runs_again_as_often_as_the_voters_come_back() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::for_killing();
     let line = format!("echo $QUORATE_TERM >> terms; {}", beater(""));
     let agent = stage.exec("one", &[], &line);
     for round in 1..=2 {

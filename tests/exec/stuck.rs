@@ -9,9 +9,9 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Agent, Launch, boot, count, eventually, lines, throughout};
 use quorate_testkit::wall_clock::compiled;
 
-use crate::TTL;
 use crate::freezer::{Freezer, Version};
 use crate::harness::{GROUP, NAMESPACE, Stage, not_tested, send, shelters};
+use crate::{STEADY, TTL};
 
 static HUNG_FILES: LazyLock<PathBuf> = LazyLock::new(|| compiled("hung_files"));
 
@@ -61,7 +61,7 @@ fn is_stuck(agent: &Agent, cause: &str) {
     let (code, response) = agent.ask("/livez");
     assert!(code == 503 && response.contains("stuck"), "{response}");
     assert_eq!(count(&log, "releasing"), 0, "{log}");
-    assert!(shows_stuck(agent), "no alert would fire");
+    eventually("an alert would fire", || shows_stuck(agent));
 }
 
 #[test]
@@ -203,7 +203,7 @@ fn a_hung_election_file_does_not_stop_the_commands_of_a_set() {
 
 /// A freezer of version 1 keeps SIGKILL back, as a file system that hangs does.
 fn leaves_a_process_that_does_not_exit(name: &str, shelter: [&str; 2], is_set: bool) {
-    let Some(freezer) = Freezer::new(Version::V1, name) else { return };
+    let Some(freezer) = Freezer::new(Version::V1, &format!("{name}-{}", shelter[1])) else { return };
     let stage = Stage::new(TTL);
     let launch = stage.launch("one", &shelter, &format!("sleep 1000 & {WORK}"));
     // With one election the fence would kill the process that answers `/livez`.
@@ -240,7 +240,7 @@ fn killed_processes_that_do_not_exit_let_the_leases_of_a_set_expire() {
 
 #[test]
 fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed() {
-    let stage = Stage::new(TTL);
+    let stage = Stage::new(STEADY);
     for shelter in shelters() {
         let options = [&shelter[..], &["--on-exit", "exit"]].concat();
         let line = format!("trap '' TERM; sleep 1000 & {WORK}; rm end; exit 7");
@@ -266,6 +266,7 @@ fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
     resign(&one);
     eventually("the kill is refused", || count(&one.log(), "no permission to signal") == 1);
     throughout(TTL + Duration::from_secs(2), || assert!(one.term().is_some()));
+    assert_eq!(one.logged("killed processes have not exited yet").len(), 1, "{}", one.log());
     stage.work("one").into_iter().for_each(|process| send(process.pid, Signal::SIGKILL));
     eventually("it releases", || count(&one.log(), "released") == 1);
     assert_eq!(count(&one.log(), "stuck"), 0);

@@ -1,19 +1,19 @@
 //! `quorate wait` and `quorate install`.
 
 use std::fs;
+use std::io::{BufRead, BufReader};
 use std::os::unix::fs::PermissionsExt;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 use quorate_testkit::candidate::{Launch, Voters, boot, eventually, since};
-use quorate_testkit::process::quorate;
 
-use crate::TTL;
+use crate::STEADY;
+use crate::harness::patient_quorate;
 
 fn wait(voters: &Voters, arguments: &[&str]) -> Command {
-    let line = ["wait", "--election=orders", "--identity=me", "--ttl=3s"];
-    let mut command = quorate(&line, voters.urls().into_iter().take(3));
-    command.args(arguments).env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms");
+    let mut command = patient_quorate(&["wait", "--election=orders", "--identity=me"], voters);
+    command.args(arguments).env("QUORATE_TIMING_OBSERVE_INTERVAL", "150ms");
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
@@ -25,30 +25,29 @@ fn told(child: Child) -> (Option<i32>, String, String) {
 
 #[test]
 fn waiting_ends_when_the_leader_is_there_that_was_waited_for() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::experienced(3, STEADY);
     let any = wait(&voters, &[]).spawn().unwrap();
-    let mut myself = wait(&voters, &["--self"]).spawn().unwrap();
-    let other = Launch::new("other", voters.urls().into_iter().take(3), TTL).start();
+    let mut myself = wait(&voters, &["--self", "--timeout=1m"]).spawn().unwrap();
+    let other = Launch::new("other", voters.urls().into_iter().take(3), STEADY).start();
     eventually("it leads", || other.leads());
     let other_term = other.term().unwrap();
     let line = format!("other {other_term}\n");
     assert_eq!(told(any), (Some(0), line.clone(), String::new()));
     assert_eq!(told(wait(&voters, &["--leader", "other"]).spawn().unwrap()).1, line);
+    let seen = format!("quorate: waiting for me to lead: other leads term {other_term}");
+    let mut errors = BufReader::new(myself.stderr.take().unwrap()).lines();
+    assert!(errors.any(|line| line.unwrap() == seen), "never: {seen}");
     assert!(myself.try_wait().unwrap().is_none(), "another leader is not we");
     assert_eq!(other.end().0, Some(0));
-    let me = Launch::new("me", voters.urls().into_iter().take(3), TTL).start();
+    let me = Launch::new("me", voters.urls().into_iter().take(3), STEADY).start();
     eventually("it leads", || me.leads());
-    let (code, out, err) = told(myself);
+    let (code, out, _) = told(myself);
     assert_eq!((code, out), (Some(0), format!("me {}\n", me.term().unwrap())));
-    assert!(
-        err.contains(&format!("quorate: waiting for me to lead: other leads term {other_term}\n")),
-        "{err}"
-    );
 }
 
 #[test]
 fn waiting_gives_up_and_says_whether_the_voters_were_there() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::experienced(3, STEADY);
     let asked = boot();
     let (code, out, err) = told(wait(&voters, &["--leader", "x", "--timeout", "300ms"]).spawn().unwrap());
     let said = "quorate: waiting for x to lead: nobody leads\nquorate: x does not lead: nobody leads\n";
@@ -59,7 +58,9 @@ fn waiting_gives_up_and_says_whether_the_voters_were_there() {
     let (code, _, err) = told(wait(&voters, &["--leader", ""]).spawn().unwrap());
     assert!(code == Some(2) && err.contains("a value is required"), "{err}");
     voters.stop(0..2);
-    let (code, _, err) = told(wait(&voters, &["--timeout", "300ms"]).spawn().unwrap());
+    let (code, _, err) = told(
+        wait(&voters, &["--timeout", "300ms"]).env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms").spawn().unwrap(),
+    );
     assert_eq!((code, err.as_str()), (Some(69), "quorate: nobody leads: no quorum of voters answers\n"));
     voters.resume(0..2);
 }

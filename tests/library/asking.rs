@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate::{EndReason, Error};
 use quorate_testkit::candidate::{Voters as Servers, eventually};
 
-use crate::{TTL, block_on, candidate, connect, elected, soon};
+use crate::{LONG_TTL, TTL, block_on, candidate, connect, elected, patient, soon};
 
 #[test]
 fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
@@ -28,9 +28,10 @@ fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
 fn a_campaign_that_ends_at_its_limit_says_who_leads_and_the_next_one_shows_it_meanwhile() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let mut first = candidate("first").start(&connect(&servers)).unwrap();
+        let mut first = patient(candidate("first")).start(&connect(&servers)).unwrap();
         let leadership = elected(&mut first).await;
-        let mut second = candidate("second").start(&connect(&servers)).unwrap();
+        let mut second = patient(candidate("second")).start(&connect(&servers)).unwrap();
+        eventually("it has read the voters", || second.leader().is_some());
         let Error::Locked { lock, holder } = soon(second.campaign_within(TTL / 3)).await.unwrap_err() else {
             panic!("somebody leads");
         };
@@ -51,9 +52,9 @@ fn a_campaign_that_ends_at_its_limit_says_who_leads_and_the_next_one_shows_it_me
 fn a_campaign_without_time_is_one_try() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let mut first = candidate("first").start(&connect(&servers)).unwrap();
+        let mut first = patient(candidate("first")).start(&connect(&servers)).unwrap();
         let leadership = soon(first.campaign_within(Duration::ZERO)).await.unwrap();
-        let mut second = candidate("second").start(&connect(&servers)).unwrap();
+        let mut second = patient(candidate("second")).start(&connect(&servers)).unwrap();
         let refused = soon(second.campaign_within(Duration::ZERO)).await.unwrap_err();
         assert!(matches!(refused, Error::Locked { .. }), "{refused}");
         leadership.resign().await;
@@ -65,7 +66,7 @@ fn a_lock_is_kept_for_each_part_of_the_work() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
         let voters = connect(&servers);
-        let lock = soon(voters.lock("parts").ttl(TTL).take()).await.unwrap();
+        let lock = soon(voters.lock("parts").ttl(LONG_TTL).take()).await.unwrap();
         let part = lock.leadership();
         let releasing = tokio::spawn(lock.release());
         assert_eq!(soon(part.wait()).await, EndReason::Resigned);

@@ -1,5 +1,6 @@
 //! The example programs, as processes.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::mpsc::Receiver;
@@ -90,12 +91,12 @@ fn the_example_of_a_lock_waits_for_the_one_before_and_leaves_nothing_behind() {
 fn the_example_of_shards_serves_all_alone_and_gives_another_one_its_share() {
     let servers = Servers::experienced(3, TTL);
     let mut first = Program::start("shards", &servers);
-    let mut served: Vec<_> = (0..6).map(|_| first.line("serving orders-")).collect();
-    served.sort();
-    assert!(
-        served.iter().enumerate().all(|(shard, line)| line.starts_with(&shard.to_string())),
-        "{served:?}"
-    );
+    // On a busy machine a shard may lapse and be served again.
+    let mut served = BTreeSet::new();
+    while served.len() < 6 {
+        served.insert(first.line("serving orders-").split(' ').next().unwrap().to_owned());
+    }
+    assert!(served.iter().eq(["0", "1", "2", "3", "4", "5"]), "{served:?}");
     let second = Program::start("shards", &servers);
     for _ in 0..3 {
         first.line("stopping orders-");

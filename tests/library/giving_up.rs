@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use quorate::{EndReason, Error, Leadership, Phase};
+use quorate::{ElectionBuilder, EndReason, Error, Leadership, Phase};
 use quorate_testkit::candidate::{Voters as Servers, boot, eventually, is_held, since};
 
-use crate::{TTL, block_on, candidate, connect, elected, soon};
+use crate::{TTL, block_on, candidate, connect, elected, patient, soon};
 
 /// Two programs, the first of which leads, and the campaign of the second.
 struct Pair {
@@ -17,9 +17,13 @@ struct Pair {
 
 impl Pair {
     async fn new(servers: Servers) -> Self {
-        let mut first = candidate("first").start(&connect(&servers)).unwrap();
+        Self::with(servers, |election| election).await
+    }
+
+    async fn with(servers: Servers, timing: fn(ElectionBuilder) -> ElectionBuilder) -> Self {
+        let mut first = timing(candidate("first")).start(&connect(&servers)).unwrap();
         let leadership = elected(&mut first).await;
-        let mut second = candidate("second").start(&connect(&servers)).unwrap();
+        let mut second = timing(candidate("second")).start(&connect(&servers)).unwrap();
         let second = tokio::spawn(async move {
             let leadership = second.campaign().await.unwrap();
             (second, leadership)
@@ -75,7 +79,7 @@ fn a_leadership_that_was_only_dropped_is_kept_until_what_it_promised_has_passed(
 fn while_it_is_held_nobody_campaigns_again_and_then_the_next_term_is_larger() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let mut election = candidate("alone").start(&connect(&servers)).unwrap();
+        let mut election = patient(candidate("alone")).start(&connect(&servers)).unwrap();
         let leadership = elected(&mut election).await;
         let term = leadership.term();
         assert_eq!(election.campaign().await.unwrap_err(), Error::StillHeld { term });
@@ -180,11 +184,13 @@ fn a_campaign_that_nobody_waits_for_is_given_up_at_whatever_point() {
 fn an_election_that_nobody_has_any_more_hands_over_and_ends() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let Pair { servers: _servers, leadership, second, first } = Pair::new(servers).await;
+        let Pair { servers: _servers, leadership, second, first } = Pair::with(servers, patient).await;
         drop(first);
         assert!(leadership.holds() && leadership.verify().await, "what is held goes on");
+        let begun = boot();
         soon(leadership.resign()).await;
         drop(soon(second).await.unwrap());
+        assert!(since(begun) < Duration::from_secs(10), "it waited for the lease to expire");
     });
 }
 

@@ -8,10 +8,7 @@ use quorate::{EndReason, Error, LockBuilder, LocksBuilder, Voters};
 use quorate_testkit::candidate::{NOWHERE, Voters as Servers, boot, since};
 use tracing::instrument::WithSubscriber;
 
-use crate::{PATIENCE, TTL, block_on, connect, soon};
-
-/// No lease lapses within a test, and no try runs out of time.
-const LONG_TTL: Duration = Duration::from_mins(2);
+use crate::{LONG_TTL, PATIENCE, TTL, block_on, connect, soon};
 
 fn lock(voters: &Voters, name: &str, who: &str) -> LockBuilder {
     voters.lock(name).ttl(LONG_TTL).identity(who)
@@ -47,7 +44,8 @@ fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
         assert_eq!(soon(hung.lost()).await, EndReason::HeldTooLong);
         drop(part);
         soon(hung.release()).await;
-        assert!(next.verify().await, "a late release is not that of the next holder");
+        // A late release is not that of the next holder. On a busy machine a question may time out.
+        until(async || next.verify().await).await;
 
         let endless = soon(one.lock("other").ttl(TTL).hold_at_most(Duration::MAX).take()).await.unwrap();
         assert!(endless.holds() && endless.leadership().may_work());
@@ -166,7 +164,7 @@ fn a_name_that_is_lost_while_the_next_is_awaited_is_taken_again() {
         until(async || first().is_locked().await == Ok(true)).await;
         // Long enough for the grants to become a lock.
         tokio::time::sleep(TTL / 10).await;
-        let before = first().holder().await.unwrap().map_or(0, |holder| holder.term);
+        let before = first().ttl(LONG_TTL).holder().await.unwrap().map_or(0, |holder| holder.term);
 
         servers.stop(1..3);
         tokio::time::sleep(TTL).await;

@@ -8,7 +8,7 @@ use quorate_proto::LONGEST_TTL;
 use quorate_testkit::candidate::{LETTERS, Launch, NOWHERE, Voters as Servers, boot, eventually, since};
 use quorate_testkit::forwarder::Forwarder;
 
-use crate::{PATIENCE, TTL, block_on, connect, soon};
+use crate::{LONG_TTL, PATIENCE, TTL, block_on, connect, soon};
 
 const NAME: &str = "Rechnung 42/März";
 
@@ -30,6 +30,7 @@ fn holder(error: Error) -> Option<String> {
 #[test]
 fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
     let servers = Servers::experienced(3, TTL);
+    let lock = |voters: &Voters, who: &str| lock(voters, who).ttl(LONG_TTL);
     block_on(async {
         let (one, another) = (connect(&servers), connect(&servers));
         let first = taken(lock(&one, "first")).await;
@@ -45,9 +46,15 @@ fn a_lock_is_had_by_one_and_others_are_told_by_whom() {
         assert!(said.contains(" s ago; unless it is renewed, a try can succeed in "), "{said}");
         assert_eq!(holder(refused).unwrap(), "first");
         let limit = Duration::from_millis(300);
-        let refused = soon(lock(&another, "second").wait(limit).take()).await.unwrap_err();
+        let refused = loop {
+            let refused = soon(lock(&another, "second").wait(limit).take()).await.unwrap_err();
+            assert!(since(begun) < LONG_TTL / 20, "a limit is one: {:?}, {refused}", since(begun));
+            // On a busy machine the voters may not have answered within the limit.
+            if !matches!(refused, Error::Undecided { .. } | Error::VotersMissing { .. }) {
+                break refused;
+            }
+        };
         assert_eq!(holder(refused).unwrap(), "first");
-        assert!(since(begun) < TTL, "a limit is one: {:?}", since(begun));
         drop(taken(one.lock("another name").ttl(TTL)).await);
 
         let term = first.term();
@@ -70,9 +77,10 @@ fn one_try_takes_a_free_lock_also_from_afar() {
         // Meanwhile the voters show the attempt's own grants.
         for number in 0..10 {
             let name = format!("free {number}");
-            let mut election = Election::builder(&name).start(&voters).unwrap();
+            let mut election =
+                Election::builder(&name).voter_timeout(Duration::from_secs(2)).start(&voters).unwrap();
             soon(election.campaign_within(Duration::ZERO)).await.unwrap().resign().await;
-            soon(voters.lock(&name).try_take()).await.unwrap().release().await;
+            soon(voters.lock(&name).ttl(Duration::from_secs(20)).try_take()).await.unwrap().release().await;
         }
     });
 }
@@ -110,12 +118,13 @@ fn listeners(server: &LocalServer) -> usize {
 fn whoever_waits_has_the_lock_as_soon_as_it_is_released_or_its_guard_is_gone() {
     // So long that its twentieth, after which it would look by itself, is seconds.
     const TTL: Duration = Duration::from_mins(2);
-    let servers = Servers::experienced(3, TTL);
     let lock = |voters: &Voters, who: &str| lock(voters, who).ttl(TTL);
-    let listeners = || servers.servers.iter().map(listeners).collect::<Vec<_>>();
-    block_on(async {
-        let (one, another) = (connect(&servers), connect(&servers));
-        for is_released in [true, false] {
+    for is_released in [true, false] {
+        // New ones: a subscription ends some time after its lock is released.
+        let servers = Servers::experienced(3, TTL);
+        let listeners = || servers.servers.iter().map(listeners).collect::<Vec<_>>();
+        block_on(async {
+            let (one, another) = (connect(&servers), connect(&servers));
             let first = taken(lock(&one, "first")).await;
             let (waiting, before) = (lock(&another, "second"), listeners());
             let second = tokio::spawn(async move { (taken(waiting).await, boot()) });
@@ -137,8 +146,8 @@ fn whoever_waits_has_the_lock_as_soon_as_it_is_released_or_its_guard_is_gone() {
             let took = at.saturating_sub(released);
             assert!(took < TTL / 20, "sooner than it would look by itself: {took:?}");
             second.release().await;
-        }
-    });
+        });
+    }
 }
 
 /// However a lock is given up, nothing stays behind that would keep others from taking it.

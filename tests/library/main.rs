@@ -3,6 +3,7 @@
 
 mod asking;
 mod example;
+mod former_voters;
 mod giving_up;
 mod lock_forms;
 mod locks;
@@ -26,6 +27,8 @@ use quorate_testkit::candidate::Voters as Servers;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);
+/// For tests that wait for no lapse. A single try of a lock takes up to a fifth of it.
+const LONG_TTL: Duration = Duration::from_mins(2);
 /// More than a voter on a busy machine takes, which is what is not tested here.
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// Longer than anything that is waited for here.
@@ -38,6 +41,11 @@ fn connect(servers: &Servers) -> Voters {
 
 fn candidate(identity: &str) -> ElectionBuilder {
     Election::builder("orders").ttl(TTL).voter_timeout(VOTER_TIMEOUT).identity(identity)
+}
+
+/// Keeps its lease and its voters on a machine that stands still for seconds, and still polls each second.
+fn patient(election: ElectionBuilder) -> ElectionBuilder {
+    election.ttl(Duration::from_secs(20)).voter_timeout(Duration::from_secs(4))
 }
 
 async fn elected(election: &mut Election) -> Leadership {

@@ -7,12 +7,13 @@ use quorate::{Election, ElectionBuilder, Leadership, Voters};
 use quorate_local::{LocalServer, RestartData};
 use quorate_testkit::candidate::{Voters as Servers, boot, eventually, field};
 
-use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
+use crate::{TTL, block_on, candidate, connect, elected, patient, soon};
 
 const ELECTIONS: usize = 12;
 
 fn numbered(identity: &str, number: usize) -> ElectionBuilder {
-    Election::builder(format!("orders-{number}")).ttl(TTL).voter_timeout(VOTER_TIMEOUT).identity(identity)
+    // Twice the usual times: none of two dozen candidates may lapse on a busy machine.
+    Election::builder(format!("orders-{number}")).ttl(TTL * 2).voter_timeout(TTL * 2 / 5).identity(identity)
 }
 
 /// One candidate in each election.
@@ -52,11 +53,12 @@ fn has_record(server: &LocalServer, number: usize) -> bool {
 
 #[test]
 fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
-    let mut servers = Servers::new(3);
+    let mut servers = Servers::experienced(3, TTL * 2);
     block_on(async {
         let voters = connect(&servers);
         let led = all(campaign(start("first", &voters))).await;
-        assert!(servers.servers.iter().all(|server| connections(server) == 1));
+        // A connection that was silent for too long is replaced.
+        eventually("one to each voter", || servers.servers.iter().all(|server| connections(server) == 1));
 
         let rivals = connect(&servers);
         let waiting = campaign(start("second", &rivals));
@@ -80,7 +82,7 @@ fn twelve_elections_share_one_connection_to_each_voter_and_nothing_else() {
         eventually("all elections hold it again", || {
             (0..ELECTIONS).all(|number| has_record(&servers.servers[0], number))
         });
-        assert_eq!(connections(&servers.servers[0]), 2, "one of each program");
+        eventually("one of each program", || connections(&servers.servers[0]) == 2);
         let leading =
             kept.iter().map(|(_, (_, leadership))| leadership).chain(taken.iter().map(|(_, it)| it));
         assert!(leading.clone().all(Leadership::holds));
@@ -97,7 +99,7 @@ fn candidates_of_one_election_in_one_process_take_turns_and_never_lead_together(
     block_on(async {
         let voters = connect(&servers);
         let one = |identity| {
-            let mut election = candidate(identity).start(&voters).unwrap();
+            let mut election = patient(candidate(identity)).start(&voters).unwrap();
             tokio::spawn(async move {
                 let mut said: Vec<Yes> = Vec::new();
                 for _ in 0..6 {

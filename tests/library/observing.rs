@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use quorate::{Assignment, Elections, Error, Event, EventKind, Events, Leadership, Metrics, Voters};
 use quorate_testkit::candidate::{Launch, Voters as Servers, eventually};
 
-use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
+use crate::{TTL, block_on, candidate, connect, elected, patient, soon};
 
 fn set(name: &str, names: &[&str], metrics: &Metrics, voters: &Voters) -> Elections {
     let set = Elections::builder(names.iter().copied()).name(name);
-    set.each(|each| each.ttl(TTL).voter_timeout(VOTER_TIMEOUT).metrics(metrics)).start(voters).unwrap()
+    set.each(|each| patient(each).metrics(metrics)).start(voters).unwrap()
 }
 
 async fn lead(set: &mut Elections) -> Leadership {
@@ -36,10 +36,10 @@ fn series(text: &str) -> Vec<&str> {
         .collect()
 }
 
-fn assert_has(metrics: &Metrics, lines: &[&str]) {
-    let text = metrics.render();
+/// The program gets a leadership before that is counted.
+fn until_it_has(metrics: &Metrics, lines: &[&str]) {
     for line in lines {
-        assert!(text.lines().any(|present| present == *line), "no {line} in {text}");
+        eventually(line, || metrics.render().lines().any(|present| present == *line));
     }
 }
 
@@ -61,13 +61,13 @@ fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_
     let servers = Servers::experienced(3, TTL);
     block_on(async {
         let (metrics, voters) = (Metrics::new(), connect(&servers));
-        let mut election = candidate("first").metrics(&metrics).start(&voters).unwrap();
-        let standby = candidate("second").metrics(&metrics).start(&voters).unwrap();
+        let mut election = patient(candidate("first")).metrics(&metrics).start(&voters).unwrap();
+        let standby = patient(candidate("second")).metrics(&metrics).start(&voters).unwrap();
         let leadership = elected(&mut election).await;
         let mut shards = set("shards", &["a", "b"], &metrics, &voters);
         let mut others = set("others", &["c", "orders"], &metrics, &voters);
         let led = [lead(&mut shards).await, lead(&mut shards).await, lead(&mut others).await];
-        assert_has(
+        until_it_has(
             &metrics,
             &[
                 r#"quorate_is_leader{election="orders"} 1"#,
@@ -89,7 +89,8 @@ fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_
         soon(standby.end()).await;
         assert!(!metrics.render().contains("shards"));
         leadership.resign().await;
-        assert_has(&metrics, &[r#"quorate_is_leader{election="orders"} 0"#]);
+        let text = metrics.render();
+        assert!(text.lines().any(|line| line == r#"quorate_is_leader{election="orders"} 0"#), "{text}");
         soon(election.end()).await;
         eventually("no series is left", || metrics.render().is_empty());
     });

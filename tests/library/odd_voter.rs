@@ -4,7 +4,7 @@ use quorate::{Assignment, Elections, Error};
 use quorate_local::LocalServer;
 use quorate_testkit::candidate::{Launch, Voters as Servers, count, eventually, lines};
 
-use crate::{PATIENCE, TTL, VOTER_TIMEOUT, block_on, candidate, connect, soon};
+use crate::{LONG_TTL, PATIENCE, TTL, VOTER_TIMEOUT, block_on, candidate, connect, soon};
 
 fn store_list(server: &LocalServer, list: &str) {
     server.command(&["HSET", "quorate:memory", ":voters", list]).unwrap();
@@ -14,20 +14,23 @@ fn store_list(server: &LocalServer, list: &str) {
 fn one_odd_voter_is_reported_and_stops_nobody() {
     let servers = Servers::experienced(3, TTL);
     store_list(&servers.servers[0], "1 a");
-    let agent = Launch::new("agent", servers.urls(), TTL).start();
+    // With a long voter timeout: after a timeout in the log, the next error of that voter is logged much later.
+    let agent = Launch::new("agent", servers.urls(), LONG_TTL).start();
     eventually("it leads", || agent.leads());
     let error = || agent.status()["voter"][0]["error"].as_str().unwrap_or_default().to_owned();
     eventually("its status shows the voter", || error().contains("another configuration"));
-    assert!(agent.metric("quorate_voter_errors_total{voter=\"a\",kind=\"mismatch\"}") > 0.0);
+    let errors = r#"quorate_voter_errors_total{voter="a",kind="mismatch"}"#;
+    eventually("it is counted", || agent.metric(errors) > 0.0);
     assert_eq!(agent.code("/readyz"), 200);
     let is_about_a = |line: &serde_json::Value| line["voter"] == "a" && line["kind"] == "mismatch";
     eventually("it is logged", || lines(&agent.log(), "voter error").iter().any(is_about_a));
     assert_eq!(count(&agent.log(), "inert"), 0);
 
     let options = ["--acquire-timeout", "0", "--on-exit", "exit"];
-    let job = Launch::exec("job", servers.urls(), TTL, &options, &["true"]).election("job").start();
+    let job = Launch::exec("job", servers.urls(), LONG_TTL, &options, &["true"]).election("job").start();
     assert_eq!(job.ended().0, Some(0));
-    block_on(async { soon(connect(&servers).lock("lock").try_take()).await.unwrap().release().await });
+    let lock = connect(&servers).lock("lock").ttl(LONG_TTL);
+    block_on(async { soon(lock.try_take()).await.unwrap().release().await });
 }
 
 #[test]
@@ -80,5 +83,5 @@ fn agents_elections_and_sets_take_part_again_once_the_voters_are_repaired() {
     eventually("the agent leads", || agent.leads());
     assert_eq!(agent.code("/readyz"), 200);
     assert!(agent.metric("quorate_inert{reason=\"electorate\"}") < 1.0);
-    assert!(count(&agent.log(), "no longer inert") > 0);
+    agent.logged("no longer inert");
 }

@@ -21,16 +21,26 @@ const JOB: [&str; 4] = ["--acquire-timeout", "0", "--on-exit", "exit"];
 
 /// One try. It is repeated only if a busy machine made it time out, which shows nothing about the name.
 fn try_once(servers: &Servers, name: &str, ttl: Duration) -> Result<(), NotAcquired> {
-    let begun = boot();
+    let (begun, mut has_timed_out) = (boot(), false);
     loop {
         let tried = block_on(async {
-            soon(connect(servers).lock(name).ttl(ttl).try_take_explained()).await?.release().await;
+            let lock = connect(servers).lock(name).ttl(ttl).identity("try");
+            soon(lock.try_take_explained()).await?.release().await;
             Ok::<_, NotAcquired>(())
         });
-        match tried {
-            Err(NotAcquired { error: Error::Undecided { .. } | Error::VotersMissing { .. }, .. })
-                if since(begun) < PATIENCE => {}
-            tried => return tried,
+        has_timed_out = match tried.as_ref().err().map(|refused| (&refused.error, refused.retry_in)) {
+            Some(
+                (Error::Undecided { .. } | Error::VotersMissing { .. }, _)
+                | (Error::VotersStarted { .. }, None),
+            ) => true,
+            // The try before has ended between its grants and their release.
+            Some((Error::Locked { holder: Some(holder), .. }, _)) => {
+                has_timed_out && holder.identity.as_deref() == Some("try")
+            }
+            _ => false,
+        };
+        if !has_timed_out || since(begun) >= PATIENCE {
+            return tried;
         }
     }
 }

@@ -3,7 +3,7 @@
 use nix::sys::signal::Signal;
 use quorate_local::LocalServer;
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Voters as Servers, eventually};
+use quorate_testkit::candidate::{Voters as Servers, boot, eventually};
 use quorate_testkit::forwarder::Forwarder;
 
 use crate::TTL;
@@ -60,6 +60,8 @@ impl Consumer {
 
     fn serves(&mut self) -> usize {
         for line in self.program.lines.try_iter() {
+            // Shown only if the test fails.
+            println!("{:.1?} {}: {line}", boot(), self.program.process.id());
             if line.starts_with("serving ") {
                 self.serves += 1;
             } else if line.starts_with("stopping ") {

@@ -5,6 +5,8 @@
 //! server and to the model. Requests come from three hosts, whose clocks run as the test says. After every step
 //! the responses and a full observation must agree; only the time left of a key may differ, by what the test took.
 
+mod lists;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -13,8 +15,8 @@ use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
 use quorate_local::{RestartData, ServerOptions};
 use quorate_model::{Caller, Server, VoterModel};
 use quorate_proto::{
-    Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, Memory as Remembered, Mutation,
-    Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, TrustServers,
+    Ballot, ClockId, GrantTerm, HighWater, HostReading, LeaseKey, ListVersion, Memory as Remembered,
+    Mutation, Observation, Operation, PollOptions, RecordLocation, RecordVersion, ServerLife, TrustServers,
     VoterRequest, VoterResponse, group_of,
 };
 use quorate_redis::{Scope, Voter, VoterSettings};
@@ -58,6 +60,8 @@ struct Pair {
     /// Two elections that share the place of their removed records, and one of other voters.
     scopes: [Scope; 2],
     others: Scope,
+    /// The version of the lists in all requests.
+    list: Option<ListVersion>,
     model: VoterModel,
     trust: TrustServers,
     /// Another one only after a restart, and where it becomes a primary or a replica.
@@ -86,6 +90,7 @@ impl Pair {
             wall_clock,
             scopes: [scope("orders"), scope(&neighbour.unwrap())],
             others: Scope::new("quorate", "orders", ["a", "x", "y"], "a"),
+            list: None,
             model: VoterModel::new(Mutation::none()),
             trust,
             run,
@@ -160,7 +165,7 @@ impl Pair {
                 let seen = self.seen[info];
                 let (operation, high_water) = (operation(step, seen), high_water(step, seen));
                 let sent = self.reading(step);
-                self.ask(&scope, VoterRequest { operation, high_water, sent }, false).await;
+                self.ask(&scope, VoterRequest { operation, high_water, sent, list: None }, false).await;
             }
         }
         for scope in self.scopes.clone() {
@@ -184,7 +189,8 @@ impl Pair {
         let options = PollOptions { unchanged: Some(TTLS[0]), ..PollOptions::default() };
         let operation = Operation::Observe { proposal: Some(1), options };
         let high_water = Some(HighWater { instance: seen.instance, version: seen.version });
-        self.ask(&scope, VoterRequest { operation, high_water, sent: self.reading(step) }, false).await;
+        self.ask(&scope, VoterRequest { operation, high_water, sent: self.reading(step), list: None }, false)
+            .await;
     }
 
     /// Some requests have no clocks, and some were overtaken.
@@ -227,24 +233,28 @@ impl Pair {
             let step =
                 Step { kind: 35 + (step.choice.wrapping_add(number * 7)) % 35, ballot: number % 3, ..step };
             let operation = operation(step, self.seen[info]);
-            (self.scopes[info].clone(), VoterRequest { sent: self.reading(step), ..operation.into() })
+            (
+                self.scopes[info].clone(),
+                VoterRequest { sent: self.reading(step), list: self.list, ..operation.into() },
+            )
         };
         let requests: Vec<_> = (0..12).map(request).collect();
         let voter = &self.rig.voter;
         let asked = requests.iter().map(|(scope, request)| voter.ask(scope, request, WHO, PATIENT));
         let replies = futures_util::future::join_all(asked).await;
         for ((scope, request), reply) in requests.iter().zip(replies) {
-            let caller = Caller { electorate: scope.electorate(), voter: "a", election: scope.election() };
+            let caller = Caller { lists: scope.lists().text(), voter: "a", election: scope.election() };
             let modelled = self.model.apply(&self.server(), &caller, request).response;
             assert_eq!(reply.response, modelled, "{request:?}, error {:?}", reply.error);
         }
     }
 
-    async fn ask(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) {
+    async fn ask(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) -> VoterResponse {
+        let request = VoterRequest { list: self.list.filter(|_| *scope != self.others), ..request };
         self.time_us = time_of(&self.rig);
         let reply = self.rig.voter.ask(scope, &request, WHO, PATIENT).await;
         if may_fail && reply.response == VoterResponse::Silent {
-            return;
+            return reply.response;
         }
         if let VoterResponse::Observed(observation) = reply.response {
             // The time at which the script ran is the one that went into a new instance.
@@ -254,7 +264,7 @@ impl Pair {
             }
         }
         self.reached.extend(kinds_of(reply.response));
-        let caller = Caller { electorate: scope.electorate(), voter: "a", election: scope.election() };
+        let caller = Caller { lists: scope.lists().text(), voter: "a", election: scope.election() };
         let modelled = self.model.apply(&self.server(), &caller, &request);
         assert!(
             agree(reply.response, modelled.response),
@@ -264,6 +274,7 @@ impl Pair {
             reply.response,
             modelled.response
         );
+        reply.response
     }
 
     fn server(&self) -> Server {
@@ -349,7 +360,7 @@ const REACHABLE: [&str; 19] = [
 
 fn kinds_of(response: VoterResponse) -> Vec<String> {
     let VoterResponse::Observed(shown) = response else {
-        return vec![format!("{response:?}").split(' ').next().unwrap().to_owned()];
+        return vec![format!("{response:?}").replace("(List", " ").split(' ').next().unwrap().to_owned()];
     };
     let is_pin = shown.location == RecordLocation::Memory && shown.seen.holder.is_none();
     let details = [
@@ -427,24 +438,31 @@ fn run_of(rig: &Rig) -> ServerLife {
     format!("{} {}", field("server", "run_id"), field("replication", "master_replid")).parse().unwrap()
 }
 
-fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
+/// Takes so many sequences of steps, each on a voter without data. Returns the kinds of answer that were compared.
+fn for_sequences(pair: Pair, cases: u32, take: &impl AsyncFn(&mut Pair, Vec<Step>)) -> BTreeSet<String> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let pair = std::cell::RefCell::new(Pair::new(version, trust));
-    let cases = if trust == TrustServers::None { CASES } else { TRUSTING_CASES };
+    let pair = std::cell::RefCell::new(pair);
     let config = Config { cases, failure_persistence: None, ..Config::default() };
     // The same sequences each time, so that what they reach does not depend on chance.
     let random = TestRng::deterministic_rng(RngAlgorithm::ChaCha);
     let outcome = TestRunner::new_with_rng(config, random).run(&steps(), |steps| {
         let mut pair = pair.borrow_mut();
         pair.reset();
-        for step in steps {
-            runtime.block_on(pair.take(step));
-        }
+        runtime.block_on(take(&mut pair, steps));
         Ok(())
     });
     // Its own text shows the shortest sequence.
     assert!(outcome.is_ok(), "{}", outcome.unwrap_err());
-    let reached = &pair.borrow().reached;
+    pair.into_inner().reached
+}
+
+fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
+    let cases = if trust == TrustServers::None { CASES } else { TRUSTING_CASES };
+    let reached = for_sequences(Pair::new(version, trust), cases, &async |pair, steps| {
+        for step in steps {
+            pair.take(step).await;
+        }
+    });
     // With `all` no memory is young, and no mark proves anything.
     let is_of_waiting = |kind: &str| kind.contains("Joining") || kind.contains("a mark");
     let is_expected = |kind: &&&str| match trust {

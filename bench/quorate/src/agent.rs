@@ -1,11 +1,13 @@
 //! One process of `quorate run`, `exec` or `agent`: started, polled over HTTP, signalled, and killed when dropped.
 
+use std::collections::VecDeque;
 use std::env;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -20,6 +22,8 @@ const LINE_LIMIT: Duration = Duration::from_mins(1);
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 /// The first election at empty servers waits for O.
 const LEADER_LIMIT: Duration = Duration::from_mins(1);
+/// How many lines of the log are kept, to explain a failure.
+const LINES_KEPT: usize = 20;
 pub const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// How a process is started.
@@ -54,6 +58,8 @@ pub struct Agent {
     address: SocketAddr,
     /// Its log, if it has work.
     log: Receiver<Value>,
+    /// The end of its log, whatever has been taken from `log`.
+    last_lines: Arc<Mutex<VecDeque<String>>>,
 }
 
 impl Agent {
@@ -80,7 +86,8 @@ impl Agent {
             .context("quorate does not start: `make bench` builds it")?;
         let log = child.stderr.take().context("no stderr")?;
         let (tell, told) = channel();
-        let mut agent = Self { child, address: SocketAddr::from(([127, 0, 0, 1], 0)), log: told };
+        let (address, kept) = (SocketAddr::from(([127, 0, 0, 1], 0)), Arc::default());
+        let mut agent = Self { child, address, log: told, last_lines: Arc::clone(&kept) };
         let mut lines = BufReader::new(log).lines();
         loop {
             let line = lines.next().context("ended without listening")??;
@@ -97,6 +104,7 @@ impl Agent {
                 if is_loud {
                     eprintln!("{line}");
                 }
+                keep(&kept, &line);
                 if has_work && let Ok(line) = serde_json::from_str(&line) {
                     // There may be no receiver any more.
                     let _ = tell.send(line);
@@ -144,8 +152,14 @@ impl Agent {
     /// How it ended, if it has, and the last line of its log.
     pub fn ended(&mut self) -> Result<Option<String>> {
         let Some(status) = self.child.try_wait()? else { return Ok(None) };
-        let last = std::iter::from_fn(|| self.log.recv_timeout(LINE_LIMIT).ok()).last();
-        Ok(Some(format!("{status}; its last words: {}", last.unwrap_or_default())))
+        // Until the log has been read to its end.
+        while self.log.recv_timeout(LINE_LIMIT).is_ok() {}
+        Ok(Some(format!("{status}; its last words: {}", self.last_lines().pop().unwrap_or_default())))
+    }
+
+    /// The last lines of its log that have arrived, the oldest first.
+    pub fn last_lines(&self) -> Vec<String> {
+        self.last_lines.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect()
     }
 
     /// Waits for its end.
@@ -192,6 +206,14 @@ pub fn wait(what: &str, mut is_so: impl FnMut() -> Result<bool>) -> Result<()> {
         thread::sleep(Duration::from_millis(20));
     }
     Ok(())
+}
+
+fn keep(last_lines: &Mutex<VecDeque<String>>, line: &str) {
+    let mut lines = last_lines.lock().unwrap_or_else(PoisonError::into_inner);
+    if lines.len() == LINES_KEPT {
+        lines.pop_front();
+    }
+    lines.push_back(line.to_owned());
 }
 
 fn says(line: &Value, message: &str) -> bool {

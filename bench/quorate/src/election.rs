@@ -105,6 +105,7 @@ impl Bench {
             let scope = Scope::new("quorate", "bench-election", NAMES, &name);
             voters.push((
                 Voter::new(VoterSettings {
+                    listed: quorate_redis::Listed::Present,
                     name,
                     endpoint,
                     credentials,
@@ -191,7 +192,7 @@ fn settings() -> ElectionSettings {
         address: None,
         namespace: None,
         node: None,
-        voters: NAMES.map(Arc::from).into(),
+        voters: quorate_redis::VoterLists::of_names(NAMES),
         ttl: TTL,
         margins: Margins { stop_grace: TTL * 3 / 10, fence_margin: TTL / 20 },
     };

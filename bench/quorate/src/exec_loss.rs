@@ -21,7 +21,7 @@ use serde_json::Value;
 use crate::agent::{Agent, Spec, Work};
 use crate::figure::{Figure, Line, quantile, samples};
 use crate::work::{self, Scratch};
-use crate::{at_once, judge_in, milliseconds, spread};
+use crate::{at_once, judge_in, milliseconds, process, spread};
 
 const TTL: Duration = Duration::from_secs(2);
 /// How many, and how many with `BENCH_QUICK=1`.
@@ -30,6 +30,8 @@ const TRIALS: (usize, usize) = (500, 12);
 const GROUPS: (usize, usize) = (16, 4);
 const VOTERS: usize = 3;
 const LOOK: Duration = Duration::from_millis(2);
+/// A command that has not acted for this long no longer acts.
+const SILENCE: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_mins(1);
 
 /// In milliseconds; positive is safe.
@@ -85,7 +87,8 @@ fn run_group(place: &Path, wanted: usize, begun: &AtomicUsize) -> Result<Vec<Tri
         if round >= wanted {
             return Ok(trials);
         }
-        trials.push(group.trial(round).with_context(|| format!("trial {round}"))?);
+        let trial = group.trial(round);
+        trials.push(trial.with_context(|| format!("trial {round}\n{}", group.describe()))?);
     }
 }
 
@@ -101,6 +104,11 @@ struct Group {
 fn start_agent(urls: &[String], work: &Work) -> Result<Agent> {
     let identity = "one".to_owned();
     Agent::start(&Spec { election: "bench-exec-loss", identity, ttl: Some("2s"), urls, work: Some(work) })
+}
+
+/// Negative if `instant` is after `until`.
+fn ms_before(instant: Duration, until: Duration) -> f64 {
+    milliseconds(until.saturating_sub(instant)) - milliseconds(instant.saturating_sub(until))
 }
 
 impl Group {
@@ -122,18 +130,17 @@ impl Group {
     }
 
     fn trial(&mut self, round: usize) -> Result<Trial> {
-        let term = self.settled()?;
+        let (term, mut until) = self.settled()?;
         thread::sleep(spread(round, TTL / 5));
         let (count, first) = (2 + round % 2, round / 2);
         let stopped = |servers: &[LocalServer], act: fn(&LocalServer) -> Result<()>| {
             (0..count).map(|index| &servers[(first + index) % VOTERS]).try_for_each(act)
         };
-        let mut until = Duration::ZERO;
         stopped(&self.servers, |server| Ok(server.suspend()?))?;
         let began = Instant::now();
         let ended = loop {
             until = self.claim().filter(|claim| claim.0 == term).map_or(until, |claim| until.max(claim.1));
-            if let Some(line) = self.agent.told_already("command ended") {
+            if let Some(line) = self.agent.told_already("command ended").filter(|line| line["term"] == term) {
                 break Some(line);
             }
             if let Some(how) = self.agent.ended()? {
@@ -141,35 +148,61 @@ impl Group {
                 break None;
             }
             if began.elapsed() > PATIENCE {
-                bail!("the command does not end");
+                bail!("no end of the command of term {term} is logged: {}", self.activity(term, until)?);
             }
             thread::sleep(LOOK);
         };
         stopped(&self.servers, |server| Ok(server.resume()?))?;
         let last = work::last_act(&self.beats, term).context("it never acted")?;
-        let before = until.saturating_sub(last);
-        let acted_ms =
-            if before.is_zero() { -milliseconds(last.saturating_sub(until)) } else { milliseconds(before) };
+        let acted_ms = ms_before(last, until);
+        if acted_ms <= 0.0 {
+            let (activity, state) = (self.activity(term, until)?, self.describe());
+            eprintln!("trial {round}, the command of term {term}: {activity}\n{state}");
+        }
         let Some(ended) = ended else {
             self.agent = start_agent(&self.urls, &self.work)?;
             return Ok(Trial { acted_ms, reaped_ms: None });
         };
-        if ended["term"] != term || ended["how"] != "killed" {
+        if ended["how"] != "killed" {
             bail!("another end: {ended}");
         }
         Ok(Trial { acted_ms, reaped_ms: Some(ended["to_until_ms"].as_f64().context("no to_until_ms")?) })
     }
 
-    /// Waits until the command acts and its leader holds all voters.
-    fn settled(&self) -> Result<u64> {
+    /// Whether the command of this term still acts, and when it last did.
+    fn activity(&self, term: u64, until: Duration) -> Result<String> {
+        let last = work::last_act(&self.beats, term).context("it never acted")?;
+        let ago = work::boot()?.saturating_sub(last);
+        let verdict = if ago < SILENCE { "it STILL ACTS" } else { "it no longer acts" };
+        let before_ms = ms_before(last, until);
+        let side = if before_ms > 0.0 { "before" } else { "AFTER" };
+        Ok(format!("{verdict}; its last act was {ago:.1?} ago, {:.1} ms {side} until", before_ms.abs()))
+    }
+
+    /// What is needed to tell a fault of Quorate from one of this program.
+    fn describe(&self) -> String {
+        let file = std::fs::read_to_string(&self.status).unwrap_or_else(|error| error.to_string());
+        let status = self.agent.status().map_or_else(|error| error.to_string(), |status| status.to_string());
+        let (threads, log) = (process::tree(self.agent.pid()), self.agent.last_lines());
+        format!(
+            "status file: {}\n/status: {status}\nthreads:\n{}\nthe last lines of the log:\n{}",
+            file.trim(),
+            threads.join("\n"),
+            log.join("\n")
+        )
+    }
+
+    /// Waits until the command acts and its leader holds all voters. Returns the term and `until`.
+    fn settled(&self) -> Result<(u64, Duration)> {
         let began = Instant::now();
         loop {
             let claim = self.claim().filter(|claim| work::last_act(&self.beats, claim.0).is_some());
-            if let Some((term, _)) = claim {
-                // The file of a killed elector stays until the next one writes its own.
+            if let Some((term, until)) = claim {
+                // The file may be old: on a slow disk, or from a killed elector. And the term of the last trial holds
+                // its voters until `until`, although its command has ended: only the phase tells.
                 let told = self.agent.status()?;
-                if told["term"] == term && told["votersHeld"] == VOTERS {
-                    return Ok(term);
+                if told["term"] == term && told["phase"] == "leading" && told["votersHeld"] == VOTERS {
+                    return Ok((term, until));
                 }
             }
             if began.elapsed() > PATIENCE {

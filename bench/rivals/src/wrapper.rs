@@ -55,8 +55,9 @@ fn quorate(servers: &[String], lock: &str) -> Command {
     let program = env::var("QUORATE_BIN").unwrap_or_else(|_| "target/release/quorate".to_owned());
     let mut command = Command::new(program);
     command.args(["exec", "--listen", "127.0.0.1:0", "--election", lock]);
-    for (index, server) in servers.iter().enumerate() {
-        command.arg("--voter").arg(format!("v{index}=redis://{server}"));
+    // The names of the other parts: the servers remember the list that has used them.
+    for (name, server) in ('a'..).zip(servers) {
+        command.arg("--voter").arg(format!("{name}=redis://{server}"));
     }
     command.arg("--");
     command

@@ -326,6 +326,13 @@
   severity: critical
   summary: A majority of the voters lost their data.
   description: The election {{ $labels.namespace }}/{{ $labels.election }} began a new epoch ({{ $labels.kind }}). Terms still grow, unless wall clocks were set back meanwhile.
+- alert: VoterChangeUnfinished
+  # Not by stage or pod: neither the next stage nor a rollout begins the wait again.
+  expr: max by (namespace, election) (quorate_voter_change{$scope}) == 1
+  for: 1h
+  severity: warning
+  summary: A change of voters has not been completed.
+  description: Candidates of {{ $labels.namespace }}/{{ $labels.election }} still have former voters. `quorate status` shows the stage of the change, and what is left to do.
 - alert: MetricsAbsent
   expr: absent($perPod{$scope})
   for: 5m

@@ -38,6 +38,22 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- .Values.voters | toYaml -}}
 {{- end -}}
 
+{{- define "quorate-sidecar.formerVoters" -}}
+{{- default list .Values.formerVoters | toYaml -}}
+{{- end -}}
+
+{{/* How the installed voters become the former ones. */}}
+{{- define "quorate-sidecar.asFormer" -}}
+keep the installed ones in {{ (first .).Chart.Name }}.formerVoters
+{{- end -}}
+
+{{/* A library has no hook whose success it could look up. */}}
+{{- define "quorate-sidecar.guardFinished" -}}
+{{- if ne (include "quorate-sidecar.toldStage" .) "finished" -}}
+{{- fail (printf "quorate: the voters are being changed, and this chart cannot see whether that is finished: run `quorate change-voters`, then remove the former voters with %s.voterChange.stage=finished" .Chart.Name) -}}
+{{- end -}}
+{{- end -}}
+
 {{- define "quorate-sidecar.commonAuth" -}}
 {{- .Values.auth | toYaml -}}
 {{- end -}}

@@ -107,23 +107,19 @@ priority: {{ . }}
 failback: {{ .Values.failback }}
 {{- end }}
 voters:
-{{- range $index, $voter := include "quorate-sidecar.voters" . | fromYamlArray }}
-  - name: {{ $voter.name | quote }}
-    url: {{ $voter.localUrl | default $voter.url | quote }}
-{{- if or $voter.auth $voter.sentinelAuth }}
-    auth:
+{{- $voters := include "quorate-sidecar.voters" . | fromYamlArray }}
+{{- range $index, $voter := $voters }}
+{{- include "quorate-sidecar.voterEntry" (list $voter $index $secrets) }}
 {{- end }}
-{{- with $voter.auth }}
-      {{- include "quorate-sidecar.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+{{- with $former := include "quorate-sidecar.formerVoters" . | fromYamlArray }}
+formerVoters:
+{{- range $index, $voter := include "quorate-sidecar.allVoters" $ | fromYamlArray }}
+{{- range $former }}
+{{- if eq .name $voter.name }}
+{{- /* A voter of both lists has its settings in `voters`. */}}
+{{- include "quorate-sidecar.voterEntry" (list (lt $index (len $voters) | ternary (pick . "name" "url" "localUrl") .) $index $secrets) }}
 {{- end }}
-{{- with $voter.sentinelAuth }}
-{{- with .username }}
-      sentinelUsername: {{ . | quote }}
 {{- end }}
-      sentinelPasswordFile: {{ $secrets }}/sentinel-{{ $index }}/{{ default "password" .passwordKey }}
-{{- end }}
-{{- with $voter.tls }}
-    tls: {{- include "quorate-sidecar.tlsKeys" (list . (printf "%s/tls-%d" $secrets $index)) | trim | nindent 6 }}
 {{- end }}
 {{- end }}
 {{- if .Values.allowSingleVoter }}
@@ -161,6 +157,30 @@ http: {listen: "[::]:{{ .Values.service.port }}"
 {{- /* Any user may open the socket: nobody outside the pod can reach it. */}}
 {{- if $isAgent }}, socket: {{ include "quorate-sidecar.socket" . }}, socketMode: "0666"{{ end }}}
 log: {{- .Values.log | toYaml | nindent 2 }}
+{{- end -}}
+
+{{/* An entry of a list of voters. Takes the voter, its number, and the directory of all Secrets. */}}
+{{- define "quorate-sidecar.voterEntry" -}}
+{{- $voter := index . 0 -}}
+{{- $index := index . 1 -}}
+{{- $secrets := index . 2 }}
+  - name: {{ $voter.name | quote }}
+    url: {{ $voter.localUrl | default $voter.url | quote }}
+{{- if or $voter.auth $voter.sentinelAuth }}
+    auth:
+{{- end }}
+{{- with $voter.auth }}
+      {{- include "quorate-sidecar.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+{{- end }}
+{{- with $voter.sentinelAuth }}
+{{- with .username }}
+      sentinelUsername: {{ . | quote }}
+{{- end }}
+      sentinelPasswordFile: {{ $secrets }}/sentinel-{{ $index }}/{{ default "password" .passwordKey }}
+{{- end }}
+{{- with $voter.tls }}
+    tls: {{- include "quorate-sidecar.tlsKeys" (list . (printf "%s/tls-%d" $secrets $index)) | trim | nindent 6 }}
+{{- end }}
 {{- end -}}
 
 {{/* Not empty if the container runs `quorate agent`, which only the library chart offers. */}}
@@ -214,11 +234,37 @@ progressDeadlineSeconds: {{ int64 . }}
 
 {{/* What of the voters may not change under a running election: names and addresses, without credentials. */}}
 {{- define "quorate-sidecar.voterSet" -}}
+{{- include "quorate-sidecar.voters" . | include "quorate-sidecar.setOf" -}}
+{{- end -}}
+
+{{/* The same of the former voters; empty unless the voters are being changed. */}}
+{{- define "quorate-sidecar.formerSet" -}}
+{{- include "quorate-sidecar.formerVoters" . | include "quorate-sidecar.setOf" -}}
+{{- end -}}
+
+{{/* What the next upgrade is compared with: `VOTERS`, or `FORMER > VOTERS`. One annotation for both, because Helm 3 never removes one
+that only a failed upgrade has set. */}}
+{{- define "quorate-sidecar.bothSets" -}}
+{{- with include "quorate-sidecar.formerSet" . }}{{ . }} > {{ end }}{{ include "quorate-sidecar.voterSet" . -}}
+{{- end -}}
+
+{{- define "quorate-sidecar.setOf" -}}
 {{- $set := list -}}
-{{- range include "quorate-sidecar.voters" . | fromYamlArray -}}
+{{- range fromYamlArray . -}}
 {{- $set = append $set (printf "%s=%s" .name .url) -}}
 {{- end -}}
 {{- $set | sortAlpha | join " " -}}
+{{- end -}}
+
+{{/* The voters, then those that are only former. A voter's place in this list numbers its Secrets. Returns YAML. */}}
+{{- define "quorate-sidecar.allVoters" -}}
+{{- $all := include "quorate-sidecar.voters" . | fromYamlArray -}}
+{{- $names := dict -}}
+{{- range $all }}{{ $_ := set $names .name true }}{{ end -}}
+{{- range include "quorate-sidecar.formerVoters" . | fromYamlArray -}}
+{{- if not (hasKey $names .name) }}{{ $all = append $all . }}{{ end -}}
+{{- end -}}
+{{- toYaml $all -}}
 {{- end -}}
 
 {{/* `sentinel`, `cluster`, or empty for a single server. */}}
@@ -312,7 +358,7 @@ serverName: {{ . | quote }}
 {{- $secrets := dict -}}
 {{- with $common.existingSecret }}{{ $_ := set $secrets "auth" . }}{{ end -}}
 {{- with .Values.tls.existingSecret }}{{ $_ := set $secrets "tls" . }}{{ end -}}
-{{- range $index, $voter := include "quorate-sidecar.voters" . | fromYamlArray -}}
+{{- range $index, $voter := include "quorate-sidecar.allVoters" . | fromYamlArray -}}
 {{- with ($voter.auth | default dict).existingSecret }}{{ $_ := set $secrets (printf "auth-%d" $index) . }}{{ end -}}
 {{- with ($voter.sentinelAuth | default dict).existingSecret }}{{ $_ := set $secrets (printf "sentinel-%d" $index) . }}{{ end -}}
 {{- with ($voter.tls | default dict).existingSecret }}{{ $_ := set $secrets (printf "tls-%d" $index) . }}{{ end -}}
@@ -380,9 +426,41 @@ to its values. */}}
 {{- else if gt $count 9 -}}
 {{- fail (printf "quorate: voters has %d servers: name 3, 5, 7 or 9" $count) -}}
 {{- end -}}
+{{- include "quorate-sidecar.guardServers" $voters -}}
+{{- with include "quorate-sidecar.formerVoters" . | fromYamlArray -}}
+{{- include "quorate-sidecar.guardServers" . -}}
+{{- include "quorate-sidecar.guardFormer" (list $ $voters .) -}}
+{{- include "quorate-sidecar.guardServers" (include "quorate-sidecar.allVoters" $ | fromYamlArray) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Takes the root, the voters and the former voters. */}}
+{{- define "quorate-sidecar.guardFormer" -}}
+{{- $former := index . 2 -}}
+{{- if or (eq (mod (len $former) 2) 0) (gt (len $former) 9) -}}
+{{- fail (printf "quorate: formerVoters has %d servers: name the whole list that candidates have had, dead servers too" (len $former)) -}}
+{{- end -}}
+{{- $kept := 0 -}}
+{{- range $voter := index . 1 -}}
+{{- range $former -}}
+{{- if and (eq .name $voter.name) (ne .url $voter.url) -}}
+{{- fail (printf "quorate: %s is a voter and a former voter, with two URLs. A name in both lists is one server: give the new server a new name" .name) -}}
+{{- end -}}
+{{- if eq .name $voter.name }}{{ $kept = add1 $kept }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- if and (eq (int $kept) (len $former)) (eq (int $kept) (len (index . 1))) -}}
+{{- fail "quorate: the former voters are the same as the voters, so there is nothing to change: set the new voters, or remove the former ones" -}}
+{{- else if eq (include "quorate-sidecar.toldStage" (first .)) "finished" -}}
+{{- fail "quorate: voterChange.stage=finished is for the upgrade that removes the former voters, and this one has them: clear it" -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Takes a list of voters. */}}
+{{- define "quorate-sidecar.guardServers" -}}
 {{- $names := dict -}}
 {{- $addresses := dict -}}
-{{- range $voter := $voters -}}
+{{- range $voter := . -}}
 {{- if regexMatch "^[a-z+]+://[^/@]*@|[?&](sentinel_)?(user(name)?|pass(word)?)=" .url -}}
 {{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
 {{- end -}}
@@ -408,7 +486,7 @@ to its values. */}}
 
 {{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
 {{- define "quorate-sidecar.guardUpgrade" -}}
-{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
 {{- range .Values.extraArgs -}}
 {{- $flag := splitList "=" . | first -}}
 {{- with get $compared $flag -}}
@@ -422,7 +500,7 @@ to its values. */}}
 {{- define "quorate-sidecar.guardChange" -}}
 {{- $root := index . 0 -}}
 {{- $installed := index . 1 -}}
-{{- $set := include "quorate-sidecar.voterSet" $root -}}
+{{- $set := include "quorate-sidecar.bothSets" $root -}}
 {{- $name := include "quorate-sidecar.led" $root -}}
 {{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
 {{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
@@ -431,16 +509,8 @@ to its values. */}}
 {{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate-sidecar.fullname" $root) $owner $root.Release.Name) -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/voters" -}}
-{{/* No candidate has ever run with a URL that they refuse, so it may be corrected. Older pods may still use the others. */}}
-{{- $allowed := list -}}
-{{- range regexReplaceAll ` ([^ =/]+=)` . "\n${1}" | splitList "\n" -}}
-{{- $voter := splitn "=" 2 . -}}
-{{- $url := $voter._1 | default "" -}}
-{{- $allowed = append $allowed (include "quorate-sidecar.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
-{{- end -}}
-{{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
-{{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" . $set) -}}
+{{- if and (ne . $set) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- include "quorate-sidecar.guardOtherVoters" (list $root .) -}}
 {{- end -}}
 {{- end -}}
 {{- if get $installed "quorate.dev/voters" -}}
@@ -476,15 +546,61 @@ to its values. */}}
 {{- end -}}
 {{- end -}}
 
+{{/* The steps by which the voters may change while candidates run: from OLD to `OLD > NEW`, and when `quorate change-voters` has
+finished, to NEW. Takes the root and the installed lists, which differ from those of the values. */}}
+{{- define "quorate-sidecar.guardOtherVoters" -}}
+{{- $root := first . -}}
+{{- $installed := splitList " > " (last .) -}}
+{{- $set := include "quorate-sidecar.voterSet" $root -}}
+{{- $former := include "quorate-sidecar.formerSet" $root -}}
+{{- $stage := include "quorate-sidecar.toldStage" $root -}}
+{{- $asFormer := include "quorate-sidecar.asFormer" (list $root (last $installed)) -}}
+{{- if gt (len $installed) 1 -}}
+{{- if and (not $former) (eq $set (last $installed)) -}}
+{{- include "quorate-sidecar.guardFinished" $root -}}
+{{- else if ne ($former | default $set) (first $installed) -}}
+{{- fail (printf "quorate: the voters are being changed from %s to %s. Finish that change, and upgrade once without former voters, before you begin another" (first $installed) (last $installed)) -}}
+{{- else if ne $stage "prepared" -}}
+{{- fail (printf "quorate: the voters are being changed from %s to %s, and a change that has begun cannot be undone or altered: upgrade with both of these lists to finish it. If `quorate status` shows the stage prepared and no `quorate change-voters` runs, it has not begun: then add voterChange.stage=prepared" (first $installed) (last $installed)) -}}
+{{- end -}}
+{{- else if $former -}}
+{{- if ne $former (last $installed) -}}
+{{- fail (printf "quorate: the former voters would be %s, and the installed voters are %s. Candidates of both lists could elect a leader: %s" $former (last $installed) $asFormer) -}}
+{{- else if $stage -}}
+{{- fail (printf "quorate: voterChange.stage=%s is left from an earlier change of voters: clear it" $stage) -}}
+{{- end -}}
+{{- else if not (include "quorate-sidecar.isCorrected" (list (last $installed) $set)) -}}
+{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader. To change them while candidates run, %s. Or stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" (last $installed) $set $asFormer) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if the second set only corrects URLs of the first that candidates refuse: none has ever run with those. Older pods may
+still use the others. */}}
+{{- define "quorate-sidecar.isCorrected" -}}
+{{- $allowed := list -}}
+{{- range regexReplaceAll ` ([^ =/]+=)` (first .) "\n${1}" | splitList "\n" -}}
+{{- $voter := splitn "=" 2 . -}}
+{{- $url := $voter._1 | default "" -}}
+{{- $allowed = append $allowed (include "quorate-sidecar.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
+{{- end -}}
+{{- if regexMatch (printf "^%s$" (join " " $allowed)) (last .) }}true{{ end -}}
+{{- end -}}
+
+{{/* The stage of a change, as the user has seen it in `quorate status`; usually empty. */}}
+{{- define "quorate-sidecar.toldStage" -}}
+{{- (.Values.voterChange).stage | default "" -}}
+{{- end -}}
+
 {{/* What may change only while no candidate runs, as an object of its own; nothing unless `renderedOnly`. Without a cluster to ask,
 no template can compare it with what is installed. The API server does, because it refuses another content for an immutable
-object. */}}
+object. During a change of voters it keeps the former list, which so must be the installed one. The new list alone is accepted only
+under another name, by which the user says that the change is finished. */}}
 {{- define "quorate-sidecar.fixed" -}}
 {{- if and .Values.renderedOnly (ne .Values.votersChanged "iStoppedEverything") -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "quorate-sidecar.fullname" . }}-fixed
+  name: {{ include "quorate-sidecar.fullname" . }}-fixed{{ if eq (include "quorate-sidecar.toldStage" .) "finished" }}-finished{{ end }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "quorate-sidecar.labels" . | nindent 4 }}
   annotations:
@@ -493,7 +609,7 @@ metadata:
 immutable: true
 data:
   election: {{ include "quorate-sidecar.led" . | quote }}
-  voters: {{ include "quorate-sidecar.voterSet" . | quote }}
+  voters: {{ include "quorate-sidecar.formerSet" . | default (include "quorate-sidecar.voterSet" .) | quote }}
   {{- with include "quorate-sidecar.trust" . }}
   trustServers: {{ . }}
   {{- end }}

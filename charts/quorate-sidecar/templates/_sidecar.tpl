@@ -12,7 +12,7 @@ metadata:
   annotations:
     # What the next upgrade is compared with.
     quorate.dev/election: {{ include "quorate-sidecar.led" . | quote }}
-    quorate.dev/voters: {{ include "quorate-sidecar.voterSet" . | quote }}
+    quorate.dev/voters: {{ include "quorate-sidecar.bothSets" . | quote }}
     quorate.dev/ttl-ms: {{ include "quorate-sidecar.ttl" . | quote }}
     {{- with include "quorate-sidecar.trust" . }}
     quorate.dev/trust-servers: {{ . }}

@@ -22,23 +22,19 @@ priority: {{ . }}
 failback: {{ .Values.failback }}
 {{- end }}
 voters:
-{{- range $index, $voter := include "quorate.voters" . | fromYamlArray }}
-  - name: {{ $voter.name | quote }}
-    url: {{ $voter.localUrl | default $voter.url | quote }}
-{{- if or $voter.auth $voter.sentinelAuth }}
-    auth:
+{{- $voters := include "quorate.voters" . | fromYamlArray }}
+{{- range $index, $voter := $voters }}
+{{- include "quorate.voterEntry" (list $voter $index $secrets) }}
 {{- end }}
-{{- with $voter.auth }}
-      {{- include "quorate.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+{{- with $former := include "quorate.formerVoters" . | fromYamlArray }}
+formerVoters:
+{{- range $index, $voter := include "quorate.allVoters" $ | fromYamlArray }}
+{{- range $former }}
+{{- if eq .name $voter.name }}
+{{- /* A voter of both lists has its settings in `voters`. */}}
+{{- include "quorate.voterEntry" (list (lt $index (len $voters) | ternary (pick . "name" "url" "localUrl") .) $index $secrets) }}
 {{- end }}
-{{- with $voter.sentinelAuth }}
-{{- with .username }}
-      sentinelUsername: {{ . | quote }}
 {{- end }}
-      sentinelPasswordFile: {{ $secrets }}/sentinel-{{ $index }}/{{ default "password" .passwordKey }}
-{{- end }}
-{{- with $voter.tls }}
-    tls: {{- include "quorate.tlsKeys" (list . (printf "%s/tls-%d" $secrets $index)) | trim | nindent 6 }}
 {{- end }}
 {{- end }}
 {{- if .Values.allowSingleVoter }}
@@ -76,6 +72,30 @@ http: {listen: "[::]:{{ .Values.service.port }}"
 {{- /* Any user may open the socket: nobody outside the pod can reach it. */}}
 {{- if $isAgent }}, socket: {{ include "quorate.socket" . }}, socketMode: "0666"{{ end }}}
 log: {{- .Values.log | toYaml | nindent 2 }}
+{{- end -}}
+
+{{/* An entry of a list of voters. Takes the voter, its number, and the directory of all Secrets. */}}
+{{- define "quorate.voterEntry" -}}
+{{- $voter := index . 0 -}}
+{{- $index := index . 1 -}}
+{{- $secrets := index . 2 }}
+  - name: {{ $voter.name | quote }}
+    url: {{ $voter.localUrl | default $voter.url | quote }}
+{{- if or $voter.auth $voter.sentinelAuth }}
+    auth:
+{{- end }}
+{{- with $voter.auth }}
+      {{- include "quorate.authKeys" (list . (printf "%s/auth-%d" $secrets $index)) | trim | nindent 6 }}
+{{- end }}
+{{- with $voter.sentinelAuth }}
+{{- with .username }}
+      sentinelUsername: {{ . | quote }}
+{{- end }}
+      sentinelPasswordFile: {{ $secrets }}/sentinel-{{ $index }}/{{ default "password" .passwordKey }}
+{{- end }}
+{{- with $voter.tls }}
+    tls: {{- include "quorate.tlsKeys" (list . (printf "%s/tls-%d" $secrets $index)) | trim | nindent 6 }}
+{{- end }}
 {{- end -}}
 
 {{/* Not empty if the container runs `quorate agent`, which only the library chart offers. */}}

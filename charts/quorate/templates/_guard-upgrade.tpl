@@ -1,6 +1,6 @@
 {{/* Compared with the installed release, which only a cluster knows: nothing is refused under `helm template`. */}}
 {{- define "quorate.guardUpgrade" -}}
-{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
+{{- $compared := dict "--election" "election" "--election-file" "elections" "--voter" "voters" "--former-voter" "formerVoters" "--key-prefix" "keyPrefix" "--trust-servers" "trustServers" "--ttl" "timing.ttl" "--preset" "timing.preset" -}}
 {{- range .Values.extraArgs -}}
 {{- $flag := splitList "=" . | first -}}
 {{- with get $compared $flag -}}
@@ -14,7 +14,7 @@
 {{- define "quorate.guardChange" -}}
 {{- $root := index . 0 -}}
 {{- $installed := index . 1 -}}
-{{- $set := include "quorate.voterSet" $root -}}
+{{- $set := include "quorate.bothSets" $root -}}
 {{- $name := include "quorate.led" $root -}}
 {{/* Helm refuses it as well, but only after this guard, which would speak of voters. */}}
 {{- $owner := get $installed "meta.helm.sh/release-name" | default $root.Release.Name -}}
@@ -23,16 +23,8 @@
 {{- fail (printf "quorate: the objects %s belong to the release %s: set fullnameOverride, so that %s has its own" (include "quorate.fullname" $root) $owner $root.Release.Name) -}}
 {{- end -}}
 {{- with get $installed "quorate.dev/voters" -}}
-{{/* No candidate has ever run with a URL that they refuse, so it may be corrected. Older pods may still use the others. */}}
-{{- $allowed := list -}}
-{{- range regexReplaceAll ` ([^ =/]+=)` . "\n${1}" | splitList "\n" -}}
-{{- $voter := splitn "=" 2 . -}}
-{{- $url := $voter._1 | default "" -}}
-{{- $allowed = append $allowed (include "quorate.isUrl" $url | empty | ternary (printf `%s=\S+` (regexQuoteMeta $voter._0)) (regexQuoteMeta .)) -}}
-{{- end -}}
-{{- $isCorrected := regexMatch (printf "^%s$" (join " " $allowed)) $set -}}
-{{- if and (ne . $set) (not $isCorrected) (ne $root.Values.votersChanged "iStoppedEverything") -}}
-{{- fail (printf "quorate: the voters are %s and would become %s. Candidates with the old and the new set could both elect a leader: stop all candidates (replicas=0), injected ones too, run quorate reset, then upgrade with votersChanged=iStoppedEverything. If one voter only moves to an empty server, candidates may go on: stop its old server for good, then upgrade with that value. So they may if a URL gains or loses one Sentinel or node" . $set) -}}
+{{- if and (ne . $set) (ne $root.Values.votersChanged "iStoppedEverything") -}}
+{{- include "quorate.guardOtherVoters" (list $root .) -}}
 {{- end -}}
 {{- end -}}
 {{- if get $installed "quorate.dev/voters" -}}

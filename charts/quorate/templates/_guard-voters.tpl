@@ -9,9 +9,41 @@
 {{- else if gt $count 9 -}}
 {{- fail (printf "quorate: voters has %d servers: name 3, 5, 7 or 9" $count) -}}
 {{- end -}}
+{{- include "quorate.guardServers" $voters -}}
+{{- with include "quorate.formerVoters" . | fromYamlArray -}}
+{{- include "quorate.guardServers" . -}}
+{{- include "quorate.guardFormer" (list $ $voters .) -}}
+{{- include "quorate.guardServers" (include "quorate.allVoters" $ | fromYamlArray) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Takes the root, the voters and the former voters. */}}
+{{- define "quorate.guardFormer" -}}
+{{- $former := index . 2 -}}
+{{- if or (eq (mod (len $former) 2) 0) (gt (len $former) 9) -}}
+{{- fail (printf "quorate: formerVoters has %d servers: name the whole list that candidates have had, dead servers too" (len $former)) -}}
+{{- end -}}
+{{- $kept := 0 -}}
+{{- range $voter := index . 1 -}}
+{{- range $former -}}
+{{- if and (eq .name $voter.name) (ne .url $voter.url) -}}
+{{- fail (printf "quorate: %s is a voter and a former voter, with two URLs. A name in both lists is one server: give the new server a new name" .name) -}}
+{{- end -}}
+{{- if eq .name $voter.name }}{{ $kept = add1 $kept }}{{ end -}}
+{{- end -}}
+{{- end -}}
+{{- if and (eq (int $kept) (len $former)) (eq (int $kept) (len (index . 1))) -}}
+{{- fail "quorate: the former voters are the same as the voters, so there is nothing to change: set the new voters, or remove the former ones" -}}
+{{- else if eq (include "quorate.toldStage" (first .)) "finished" -}}
+{{- fail "quorate: voterChange.stage=finished is for the upgrade that removes the former voters, and this one has them: clear it" -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Takes a list of voters. */}}
+{{- define "quorate.guardServers" -}}
 {{- $names := dict -}}
 {{- $addresses := dict -}}
-{{- range $voter := $voters -}}
+{{- range $voter := . -}}
 {{- if regexMatch "^[a-z+]+://[^/@]*@|[?&](sentinel_)?(user(name)?|pass(word)?)=" .url -}}
 {{- fail (printf "quorate: the URL of voter %s has a user or a password in it, and values are no place for secrets: put the password into a Secret and name it in auth.existingSecret, or for Sentinels in sentinelAuth.existingSecret of the voter" .name) -}}
 {{- end -}}

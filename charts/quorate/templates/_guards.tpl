@@ -6,7 +6,7 @@ could not correct. Other mistakes are left to values.schema.json, to the API ser
 {{- fail "quorate: no voters: name 3, 5, 7 or 9 independent Redis servers in voters, or set bundledVoters.enabled=true" -}}
 {{- else if and $bundled.enabled .Values.voters -}}
 {{- fail "quorate: voters and bundledVoters.enabled are both given: use the bundled voters, or name your own" -}}
-{{- else if and $bundled.enabled .Values.renderedOnly (not $bundled.existingSecret) -}}
+{{- else if and (include "quorate.bundledPods" .) .Values.renderedOnly (not $bundled.existingSecret) -}}
 {{- fail "quorate: renderedOnly=true, and the bundled voters would get new passwords each time the chart is rendered: make a Secret with the keys password and previousPassword, and name it in bundledVoters.existingSecret" -}}
 {{- else if and (eq .Values.readiness "leader") (eq (toString .Values.podDisruptionBudget.enabled) "true") -}}
 {{- fail "quorate: podDisruptionBudget.enabled with readiness=leader: only the leader is ever Ready, so a budget would block every drain of its node: set podDisruptionBudget.enabled=auto or false" -}}
@@ -22,6 +22,7 @@ could not correct. Other mistakes are left to values.schema.json, to the API ser
 {{- end -}}
 {{- include "quorate.guardTiming" . -}}
 {{- include "quorate.guardVoters" . -}}
+{{- include "quorate.guardHooks" . -}}
 {{- include "quorate.guardElections" (list . "") -}}
 {{- include "quorate.guardUpgrade" . -}}
 {{- include "quorate.guardSiblings" . -}}

@@ -2,11 +2,37 @@
 
 {{/* What of the voters may not change under a running election: names and addresses, without credentials. */}}
 {{- define "quorate.voterSet" -}}
+{{- include "quorate.voters" . | include "quorate.setOf" -}}
+{{- end -}}
+
+{{/* The same of the former voters; empty unless the voters are being changed. */}}
+{{- define "quorate.formerSet" -}}
+{{- include "quorate.formerVoters" . | include "quorate.setOf" -}}
+{{- end -}}
+
+{{/* What the next upgrade is compared with: `VOTERS`, or `FORMER > VOTERS`. One annotation for both, because Helm 3 never removes one
+that only a failed upgrade has set. */}}
+{{- define "quorate.bothSets" -}}
+{{- with include "quorate.formerSet" . }}{{ . }} > {{ end }}{{ include "quorate.voterSet" . -}}
+{{- end -}}
+
+{{- define "quorate.setOf" -}}
 {{- $set := list -}}
-{{- range include "quorate.voters" . | fromYamlArray -}}
+{{- range fromYamlArray . -}}
 {{- $set = append $set (printf "%s=%s" .name .url) -}}
 {{- end -}}
 {{- $set | sortAlpha | join " " -}}
+{{- end -}}
+
+{{/* The voters, then those that are only former. A voter's place in this list numbers its Secrets. Returns YAML. */}}
+{{- define "quorate.allVoters" -}}
+{{- $all := include "quorate.voters" . | fromYamlArray -}}
+{{- $names := dict -}}
+{{- range $all }}{{ $_ := set $names .name true }}{{ end -}}
+{{- range include "quorate.formerVoters" . | fromYamlArray -}}
+{{- if not (hasKey $names .name) }}{{ $all = append $all . }}{{ end -}}
+{{- end -}}
+{{- toYaml $all -}}
 {{- end -}}
 
 {{/* `sentinel`, `cluster`, or empty for a single server. */}}
@@ -100,7 +126,7 @@ serverName: {{ . | quote }}
 {{- $secrets := dict -}}
 {{- with $common.existingSecret }}{{ $_ := set $secrets "auth" . }}{{ end -}}
 {{- with .Values.tls.existingSecret }}{{ $_ := set $secrets "tls" . }}{{ end -}}
-{{- range $index, $voter := include "quorate.voters" . | fromYamlArray -}}
+{{- range $index, $voter := include "quorate.allVoters" . | fromYamlArray -}}
 {{- with ($voter.auth | default dict).existingSecret }}{{ $_ := set $secrets (printf "auth-%d" $index) . }}{{ end -}}
 {{- with ($voter.sentinelAuth | default dict).existingSecret }}{{ $_ := set $secrets (printf "sentinel-%d" $index) . }}{{ end -}}
 {{- with ($voter.tls | default dict).existingSecret }}{{ $_ := set $secrets (printf "tls-%d" $index) . }}{{ end -}}

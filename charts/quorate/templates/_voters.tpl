@@ -1,18 +1,48 @@
-{{/* The voters, your own or the bundled ones, as one list. Returns YAML. Upgrades compare `url`. Pods use `localUrl`, which holds in
-whatever namespace the manifests are applied, if they have the cluster's search domains. */}}
+{{/* The voters, your own or the bundled ones, as one list. Returns YAML. */}}
 {{- define "quorate.voters" -}}
 {{- if .Values.bundledVoters.enabled -}}
-{{- range $index := until (int .Values.bundledVoters.replicas) }}
-{{- $host := printf "%s-%d.%s-voters" (include "quorate.voterName" $) $index (include "quorate.fullname" $) }}
-- name: voter-{{ $index }}
-  url: redis://{{ $host }}.{{ $.Release.Namespace }}.svc:6379
-  {{- if not (has $.Values.dnsPolicy (list "None" "Default")) }}
-  localUrl: redis://{{ $host }}:6379
-  {{- end }}
-{{- end }}
+{{- include "quorate.bundledList" (list . .Values.bundledVoters.replicas) -}}
 {{- else -}}
 {{- .Values.voters | toYaml -}}
 {{- end -}}
+{{- end -}}
+
+{{/* The same for the list that a change of voters leaves. */}}
+{{- define "quorate.formerVoters" -}}
+{{- with .Values.bundledVoters.formerReplicas -}}
+{{- include "quorate.bundledList" (list $ .) -}}
+{{- else -}}
+{{- default list .Values.formerVoters | toYaml -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Takes the root and a number of bundled voters. Upgrades compare `url`. Pods use `localUrl`, which holds in whatever namespace the
+manifests are applied, if they have the cluster's search domains. */}}
+{{- define "quorate.bundledList" -}}
+{{- $root := first . -}}
+{{- range $index := until (last . | int) }}
+{{- $host := printf "%s-%d.%s-voters" (include "quorate.voterName" $root) $index (include "quorate.fullname" $root) }}
+- name: voter-{{ $index }}
+  isBundled: true
+  url: redis://{{ $host }}.{{ $root.Release.Namespace }}.svc:6379
+  {{- if not (has $root.Values.dnsPolicy (list "None" "Default")) }}
+  localUrl: redis://{{ $host }}:6379
+  {{- end }}
+  {{- if include "quorate.hasOwnVoters" $root }}
+  auth: {{- include "quorate.bundledAuth" $root | nindent 4 }}
+  {{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* Not empty if a list has servers of your own. `auth` is then theirs. */}}
+{{- define "quorate.hasOwnVoters" -}}
+{{- if or (not .Values.bundledVoters.enabled) .Values.formerVoters }}true{{ end -}}
+{{- end -}}
+
+{{/* How many bundled voters run, for both lists; empty if none does. */}}
+{{- define "quorate.bundledPods" -}}
+{{- $bundled := .Values.bundledVoters -}}
+{{- with max (ternary $bundled.replicas 0 $bundled.enabled) (default 0 $bundled.formerReplicas) }}{{ . }}{{ end -}}
 {{- end -}}
 
 {{/* Which password of the bundled voters it is, the first being 0. Of the chart's own Secret never an earlier one than there
@@ -41,15 +71,20 @@ password: {{ ternary $fresh (default $fresh $password) $isRotated }}
 previousPassword: {{ default (randAlphaNum 32 | b64enc) (ternary $password $previous $isRotated) }}
 {{- end -}}
 
-{{/* The Secret and user of everybody, the bundled voters included. Returns YAML. */}}
-{{- define "quorate.commonAuth" -}}
-{{- if .Values.bundledVoters.enabled -}}
+{{/* The Secret and user of the bundled voters. Returns YAML. */}}
+{{- define "quorate.bundledAuth" -}}
 existingSecret: {{ default (printf "%s-voters" (include "quorate.fullname" .)) .Values.bundledVoters.existingSecret }}
 username: quorate
 passwordKey: password
 previousPasswordKey: previousPassword
-{{- else -}}
+{{- end -}}
+
+{{/* Those of all voters that have none of their own. Returns YAML. */}}
+{{- define "quorate.commonAuth" -}}
+{{- if include "quorate.hasOwnVoters" . -}}
 {{- .Values.auth | toYaml -}}
+{{- else -}}
+{{- include "quorate.bundledAuth" . -}}
 {{- end -}}
 {{- end -}}
 

@@ -8,7 +8,7 @@ metadata:
   annotations:
     # What the next upgrade is compared with.
     quorate.dev/election: {{ include "quorate.led" . | quote }}
-    quorate.dev/voters: {{ include "quorate.voterSet" . | quote }}
+    quorate.dev/voters: {{ include "quorate.bothSets" . | quote }}
     quorate.dev/ttl-ms: {{ include "quorate.ttl" . | quote }}
     {{- with include "quorate.trust" . }}
     quorate.dev/trust-servers: {{ . }}

@@ -24,8 +24,8 @@ data:
   command: {{ printf "quorate inject %s" (join " " $flags) | quote }}
   # Each workload brings its own election, readiness and port.
   quorate.yaml: |
-    {{- pick $all "keyPrefix" "cluster" "priority" "failback" "voters" "allowSingleVoter" "trustServers" "auth" "tls" "timing" "onEpochReset" "log" | toYaml | nindent 4 }}
-{{- if and .Values.bundledVoters.enabled .Values.networkPolicy.enabled }}
+    {{- pick $all "keyPrefix" "cluster" "priority" "failback" "voters" "formerVoters" "allowSingleVoter" "trustServers" "auth" "tls" "timing" "onEpochReset" "log" | toYaml | nindent 4 }}
+{{- if and (include "quorate.bundledPods" .) .Values.networkPolicy.enabled }}
 ---
 # It selects the voters. A policy that selected the injected Pods would cut them off from all that it does not list.
 apiVersion: networking.k8s.io/v1

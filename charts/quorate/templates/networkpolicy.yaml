@@ -1,8 +1,10 @@
 {{- if .Values.networkPolicy.enabled }}
 {{- $ports := dict }}
-{{- range include "quorate.voters" . | fromYamlArray }}
+{{- range include "quorate.allVoters" . | fromYamlArray }}
+{{- if not .isBundled }}
 {{- range include "quorate.hosts" .url | splitList " " | compact }}
 {{- $_ := set $ports (splitList ":" . | last) true }}
+{{- end }}
 {{- end }}
 {{- if include "quorate.kindOfUrl" .url }}
 {{- range dig "announcedPorts" (list 6379) $.Values.networkPolicy }}
@@ -39,15 +41,19 @@ spec:
   egress:
     {{- include "quorate.dnsEgress" . | nindent 4 }}
     # A policy cannot name hosts: the voters by their ports, or by their Pods if they are bundled.
+    {{- if include "quorate.hasOwnVoters" . }}
     - ports:
         {{- range $port, $_ := $ports }}
         - {port: {{ $port }}, protocol: TCP}
         {{- end }}
-      {{- if .Values.bundledVoters.enabled }}
+    {{- end }}
+    {{- if include "quorate.bundledPods" . }}
+    - ports:
+        - {port: 6379, protocol: TCP}
       to:
         - podSelector:
             matchLabels: {{- include "quorate.voter" . | nindent 14 }}
-      {{- end }}
+    {{- end }}
     {{- if include "quorate.hasToken" . }}
     # The API server, which no policy can name.
     - ports:

@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::future::OptionFuture;
 use quorate_config::{Advertise, Config, Loaded, Log};
-use quorate_redis::Voter;
+use quorate_redis::{Voter, VoterLists};
 use quorate_runtime::{
     CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
     Node, Preference,
@@ -159,8 +159,8 @@ async fn run<'a>(
     let directory = server.directory.clone();
     let mut set = {
         let _inside = runtime.enter();
-        let node =
-            Node::new(&config.voters.iter().cloned().map(Voter::new).collect::<Vec<_>>(), &config.key_prefix);
+        let voters: Vec<_> = config.voters.iter().cloned().map(Voter::new).collect();
+        let node = Node::new(&voters, Arc::clone(&settings.candidate_info.voters), &config.key_prefix);
         let preference = Preference { priority: config.priority, failback: config.failback };
         node.join_set(names.clone(), settings, preference, directory.clone())?
     };
@@ -298,7 +298,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
             namespace: config.pod.as_ref().map(|pod| pod.namespace.clone()),
             node: config.pod.as_ref().and_then(|pod| pod.node.clone()),
             address: Some(advertised(&config.advertise, bound.port(), config.http.is_listen_given)),
-            voters: config.voters.iter().map(|voter| voter.name.as_str().into()).collect(),
+            voters: VoterLists::of_settings(&config.voters),
             ttl: timing.core.ttl,
             margins: Margins { stop_grace: timing.stop_grace, fence_margin: timing.fence_margin },
         },

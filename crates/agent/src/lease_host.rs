@@ -80,7 +80,7 @@ pub fn serve_leases<F: Future<Output = ()>>(
         let mut settings = settings(config, port.address);
         settings.candidate_info.election.clone_from(&config.metrics.set_name);
         let voters: Arc<[_]> = config.voters.iter().cloned().map(Voter::new).collect();
-        let node = Node::new(&voters, &config.key_prefix);
+        let node = Node::new(&voters, Arc::clone(&settings.candidate_info.voters), &config.key_prefix);
         let seen = ElectionHandle::new(settings.candidate_info.clone(), clock::now());
         tokio::spawn(watch_voters(node.clone(), seen.clone(), settings.timing));
         let mut server =
@@ -135,7 +135,7 @@ async fn watch_voters(node: Node, seen: ElectionHandle, timing: Timing) {
     let seen = &seen;
     let watch = async |(index, ScopedVoter { voter, scope })| {
         let mut was_reachable = true;
-        loop {
+        while node.lists().asks(index) {
             let reply = voter.ask(&scope, &Operation::observe(None).into(), "", timing.voter_timeout).await;
             let error: Option<Arc<str>> = reply.error.map(|error| error.to_string().into());
             let reachable = error.is_none();

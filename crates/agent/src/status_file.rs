@@ -303,7 +303,10 @@ mod tests {
 
     fn election(name: &str) -> ElectionTask {
         let ttl = Duration::from_secs(10);
-        let info = CandidateInfo { voters: [Arc::from("a")].into(), ..CandidateInfo::example(name, ttl) };
+        let info = CandidateInfo {
+            voters: quorate_redis::VoterLists::of_names(["a"]),
+            ..CandidateInfo::example(name, ttl)
+        };
         ElectionTask::new(ElectionSettings::example(info))
     }
 

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::os::unix::ffi::OsStrExt;
 
-use super::keys::{self, CONFIG_ENVIRONMENT, KEYS, VOTERS};
+use super::keys::{self, CONFIG_ENVIRONMENT, KEYS, VOTER_LISTS};
 use super::masking::is_connection_string;
 use super::problem::{Origin, Problem, Problems};
 use super::values::Values;
@@ -85,13 +85,14 @@ pub(crate) fn read(environment: &Environment, values: &mut Values, problems: &mu
             continue;
         }
         let origin = Origin::Environment { name };
+        let is_list = VOTER_LISTS.contains(&key.path);
         match raw.to_str() {
-            Some(text) if key.path == VOTERS && may_cut_a_password(text) => {
+            Some(text) if is_list && may_cut_a_password(text) => {
                 let rule = "has a comma after a password in a URL's query, and no URL after that";
                 problems.push(Problem::new(key.path, rule, "write a comma in a password as %2C").at(&origin));
             }
-            Some(text) if key.path == VOTERS => {
-                values.set_voters(entries(&on_one_line(text)).iter().map(String::as_str), &origin);
+            Some(text) if is_list => {
+                values.set_voters(key.path, entries(&on_one_line(text)).iter().map(String::as_str), &origin);
             }
             Some(text) => values.set(key.path, text, origin),
             None => {

@@ -4,6 +4,8 @@
 use std::cmp::Ordering;
 use std::time::Duration;
 
+use quorate_redis::Listed;
+
 use super::preference;
 use super::print::{PrintedValue, path, text, voters};
 use super::{Config, Watchdog, duration, reset_policy};
@@ -55,6 +57,10 @@ impl Key {
 
 /// The key of the list of voters.
 pub const VOTERS: &str = "voters";
+/// The key of the list that is being replaced.
+pub const FORMER_VOTERS: &str = "formerVoters";
+/// The keys whose values are lists of voters.
+pub const VOTER_LISTS: [&str; 2] = [VOTERS, FORMER_VOTERS];
 /// The key of the election's name, or of a list of names.
 pub const ELECTION: &str = "election";
 /// The key of what happens if work has not stopped in time.
@@ -81,8 +87,10 @@ pub const KEYS: &[Key] = &[
         "A candidate leads only if [no candidate with a higher priority](operations.md#preferred-candidates) is able to").flag("--priority", "NUMBER"),
     key("failback", "`never`", "`never`, or `after` and a duration from `1s` to `168h`: `after 10m`", |c| c.failback.map(|after| text(preference::written(after))),
         "Whether this candidate takes over from a leader with a lower priority, once it has been able to lead for so long"),
-    key(VOTERS, "none, must be given", "3, 5, 7 or 9; 1 with `allowSingleVoter`", |c| Some(voters(&c.voters)),
+    key(VOTERS, "none, must be given", "3, 5, 7 or 9; 1 with `allowSingleVoter`", |c| voters(&c.voters, Listed::Present),
         "The servers that vote: `redis://HOST:PORT`, `redis+sentinel://HOSTS/NAME`, `redis+cluster://HOSTS`. Repeat the flag for each; it replaces the whole list").flag("--voter", "NAME=URL"),
+    key(FORMER_VOTERS, "none", "1, 3, 5, 7 or 9, written like `voters`", |c| voters(&c.voters, Listed::Former),
+        "The list that `voters` replaces, during a [change of voters](voters.md#change-the-list-of-voters). Repeat the flag for each").flag("--former-voter", "NAME=URL"),
     key("allowSingleVoter", "`false`", "`true`, `false`", |c| Some(PrintedValue::Switch(c.allow_single_voter)),
         "Allow one voter, whose every restart loses the memory of the election ([what that costs](voters.md#one-voter))").flag("--allow-single-voter", "BOOL"),
     key("trustServers", "`none`", "`none`, `data`, `all`", |c| Some(text(c.trust_servers.word())),

@@ -32,11 +32,11 @@ use std::time::Duration;
 
 use advertise::default_advertise;
 use judge::Judge;
-use keys::CONFIG_ENVIRONMENT;
+use keys::{CONFIG_ENVIRONMENT, FORMER_VOTERS, VOTERS};
 use problem::Problems;
 use quorate_host::files;
 use quorate_proto::{ResetPolicy, TrustServers};
-use quorate_redis::{PasswordSource, VoterSettings};
+use quorate_redis::{Listed, PasswordSource, VoterSettings};
 pub use values::LIST;
 use values::Values;
 
@@ -74,7 +74,8 @@ pub struct Config {
     pub cluster: Option<String>,
     /// The address of its HTTP API, for people.
     pub advertise: Advertise,
-    /// An odd number from 1 to 9, with different names and addresses.
+    /// Those of `voters`, then those that are only in `formerVoters`, with different names and addresses. Each list has
+    /// an odd number from 1 to 9.
     pub voters: Vec<VoterSettings>,
     /// Whether a single voter is allowed.
     pub allow_single_voter: bool,
@@ -171,6 +172,8 @@ pub struct Flags {
     pub values: Vec<(&'static keys::Key, String)>,
     /// Each `--voter name=url`. They replace the list of voters, unless there are none.
     pub voters: Vec<String>,
+    /// The same for `--former-voter`. One that is empty stands for an empty list.
+    pub former_voters: Vec<String>,
 }
 
 /// A configuration, and what to log about its sources.
@@ -214,10 +217,10 @@ pub fn load_with(
     problems.into_result()?;
     match config {
         Some(config) => {
-            let has_secret = |voter: &VoterSettings| {
-                matches!(voter.credentials.password, Some(PasswordSource::Literal(_)))
-            };
-            let shows_password = !flags.voters.is_empty() && config.voters.iter().any(has_secret);
+            let shows_password = config.voters.iter().any(|voter| {
+                let given = if voter.listed == Listed::Former { &flags.former_voters } else { &flags.voters };
+                !given.is_empty() && matches!(voter.credentials.password, Some(PasswordSource::Literal(_)))
+            });
             Ok(Loaded { config, file, warnings, shows_password })
         }
         None => Err(Problem::new("the configuration", "could not be judged", "report this as a bug").into()),
@@ -295,7 +298,12 @@ fn read_flags(flags: &Flags, values: &mut Values) {
     }
     if !flags.voters.is_empty() {
         let origin = Origin::Flag { name: "--voter".to_owned() };
-        values.set_voters(flags.voters.iter().map(String::as_str), &origin);
+        values.set_voters(VOTERS, flags.voters.iter().map(String::as_str), &origin);
+    }
+    if !flags.former_voters.is_empty() {
+        let origin = Origin::Flag { name: "--former-voter".to_owned() };
+        let pairs = flags.former_voters.iter().map(String::as_str).filter(|pair| !pair.is_empty());
+        values.set_voters(FORMER_VOTERS, pairs, &origin);
     }
 }
 

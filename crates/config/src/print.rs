@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use quorate_redis::{Credentials, MASK, PasswordSource, TlsSettings, VoterSettings};
+use quorate_redis::{Credentials, Listed, MASK, PasswordSource, TlsSettings, VoterSettings};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::Config;
@@ -74,8 +74,11 @@ pub(super) fn path(value: &Path) -> PrintedValue {
     text(value.display().to_string())
 }
 
-pub(super) fn voters(voters: &[VoterSettings]) -> PrintedValue {
-    PrintedValue::Voters(voters.iter().map(voter).collect())
+/// One of the two lists, unless it is empty.
+pub(super) fn voters(all: &[VoterSettings], list: Listed) -> Option<PrintedValue> {
+    let listed: Vec<_> =
+        all.iter().filter(|one| [list, Listed::Both].contains(&one.listed)).map(voter).collect();
+    (!listed.is_empty()).then_some(PrintedValue::Voters(listed))
 }
 
 /// The file, the variable or the mask that stands for a password.
@@ -89,7 +92,7 @@ fn source(password: Option<&PasswordSource>) -> (Option<&Path>, Option<&String>,
 }
 
 fn voter(voter: &VoterSettings) -> Mapping {
-    let VoterSettings { name, endpoint, credentials, trust: _ } = voter;
+    let VoterSettings { name, endpoint, credentials, trust: _, listed: _ } = voter;
     let Credentials { username, password, previous_password_file, sentinel_username, sentinel_password } =
         credentials;
     let (password_file, password_env, masked) = source(password.as_ref());

@@ -1,6 +1,6 @@
 //! What the sources say, before it is validated: a text for each key, and its origin.
 //!
-//! Sources in the order file, environment, flags: a later one replaces single keys, and the list of voters as a whole.
+//! Sources in the order file, environment, flags: a later one replaces single keys, and a list of voters as a whole.
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ pub(crate) struct WrittenVoter {
     pub(crate) entries: SourcedValues,
 }
 
-/// The list of voters as it was written.
+/// A list of voters as it was written.
 #[derive(Clone, Debug)]
 pub(crate) struct WrittenVoters {
     pub(crate) origin: Origin,
@@ -38,7 +38,8 @@ pub(crate) struct WrittenVoters {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Values {
     pub(crate) entries: SourcedValues,
-    pub(crate) voters: Option<WrittenVoters>,
+    /// By key.
+    pub(crate) lists: BTreeMap<&'static str, WrittenVoters>,
 }
 
 impl Values {
@@ -52,11 +53,16 @@ impl Values {
         self.entries.get(path)
     }
 
-    /// Replaces the list of voters by `name=url` pairs. A text without `=` becomes a voter without a name, which is
+    /// Replaces a list of voters by `name=url` pairs. A text without `=` becomes a voter without a name, which is
     /// refused later, together with all other problems of the list.
-    pub(crate) fn set_voters<'a>(&mut self, pairs: impl IntoIterator<Item = &'a str>, origin: &Origin) {
+    pub(crate) fn set_voters<'a>(
+        &mut self,
+        key: &'static str,
+        pairs: impl IntoIterator<Item = &'a str>,
+        origin: &Origin,
+    ) {
         let voters = pairs.into_iter().map(|pair| WrittenVoter::from_pair(pair, origin)).collect();
-        self.voters = Some(WrittenVoters { origin: origin.clone(), voters });
+        self.lists.insert(key, WrittenVoters { origin: origin.clone(), voters });
     }
 }
 

@@ -1,22 +1,23 @@
-//! The list of voters: an odd number of different servers.
+//! The lists of voters: each an odd number of different servers.
 
 use std::collections::BTreeMap;
 
-use quorate_redis::{Credentials, Endpoint, InvalidText, TlsSettings, VoterSettings, check_voter};
+use quorate_proto::{MOST_VOTERS, TrustServers};
+use quorate_redis::{
+    Credentials, Endpoint, InvalidText, Listed, TlsSettings, VoterSettings, check_voter, with_former_voters,
+};
 
 use super::credentials::{AuthSection, credentials_or, tls_or};
 use super::environment::Environment;
-use super::keys::VOTERS;
+use super::keys::{FORMER_VOTERS, VOTERS};
 use super::masking::masked_url;
 use super::problem::{Origin, Problem, Problems};
-use super::values::{Values, WrittenVoter};
+use super::values::{Values, WrittenVoter, WrittenVoters};
 
-/// More voters make every election slower, and nine tolerate four failures already.
-const MOST_VOTERS: usize = 9;
 const EXAMPLE: &str =
     "`--voter a=redis://host:6379`, QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\" or the key voters";
 
-/// The configured voters. Every problem is noted.
+/// The voters of both lists. Every problem is noted.
 pub(super) fn judge(
     values: &Values,
     environment: &Environment,
@@ -26,7 +27,7 @@ pub(super) fn judge(
 ) -> Option<Vec<VoterSettings>> {
     let place = AuthSection { label: "", entries: &values.entries, environment };
     let (auth, tls) = (place.auth(problems), place.tls(problems));
-    let Some(written) = &values.voters else {
+    let Some(written) = values.lists.get(VOTERS) else {
         problems.push(Problem::new(
             VOTERS,
             "must be given",
@@ -38,13 +39,22 @@ pub(super) fn judge(
     let common = Common { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
     let mut voters = Vec::new();
     for (index, voter) in written.voters.iter().take(MOST_VOTERS).enumerate() {
+        let label = format!("{VOTERS}[{index}].");
         voters
-            .extend(one(voter, index, &common, environment, problems).map(|judged| (judged, &voter.origin)));
+            .extend(one(voter, &label, &common, environment, problems).map(|judged| (judged, &voter.origin)));
+    }
+    check_distinct(&voters, problems);
+    let mut voters: Vec<VoterSettings> = voters.into_iter().map(|(voter, _)| voter).collect();
+    if let Some(former) = values.lists.get(FORMER_VOTERS)
+        && voters.len() == written.voters.len()
+        && let Some(all) = with_former(&voters, former, &common, environment, problems)
+    {
+        voters = all;
     }
     let is_open =
         |voter: &VoterSettings| voter.credentials.username.is_some() && voter.credentials.password.is_none();
     if let Some(username) = values.get("auth.username")
-        && voters.iter().any(|(voter, _)| is_open(voter))
+        && voters.iter().any(is_open)
     {
         let rule = "needs a password";
         let remedy = "give auth.passwordFile (--password-file) or auth.passwordEnv (--password-env)";
@@ -52,14 +62,39 @@ pub(super) fn judge(
             Problem::new("auth.username", rule, remedy).with_value(&username.value).at(&username.origin),
         );
     }
-    check_distinct(&voters, problems);
-    if place.has("tls.") && !voters.is_empty() && !voters.iter().any(|(voter, _)| is_tls(voter)) {
+    if place.has("tls.") && !voters.is_empty() && !voters.iter().any(is_tls) {
         warnings.push(
             "tls is configured, but no voter's URL begins with rediss://, so nothing is encrypted".to_owned(),
         );
     }
     counted?;
-    (auth.is_some() && tls.is_some()).then(|| voters.into_iter().map(|(voter, _)| voter).collect())
+    (auth.is_some() && tls.is_some()).then_some(voters)
+}
+
+/// `voters` together with the former ones. Every problem is noted.
+fn with_former(
+    voters: &[VoterSettings],
+    written: &WrittenVoters,
+    common: &Common,
+    environment: &Environment,
+    problems: &mut Problems,
+) -> Option<Vec<VoterSettings>> {
+    let judged = written.voters.iter().enumerate().map(|(index, former)| {
+        let label = format!("{FORMER_VOTERS}[{index}].");
+        let name = former.entries.get("name").map(|entry| &entry.value);
+        match voters.iter().find(|voter| Some(&voter.name) == name) {
+            // Its credentials need not be repeated.
+            Some(same) => {
+                Some(VoterSettings { endpoint: problems.note(url(former, &label))?.0, ..same.clone() })
+            }
+            None => one(former, &label, common, environment, problems),
+        }
+    });
+    let judged: Vec<Option<VoterSettings>> = judged.collect();
+    let all = with_former_voters(voters.to_vec(), judged.into_iter().collect::<Option<_>>()?);
+    problems.note(all.map_err(|InvalidText { rule, remedy }| {
+        Problem::new(FORMER_VOTERS, rule, remedy).at(&written.origin)
+    }))
 }
 
 fn check_count(count: usize, allow_single: bool, origin: &Origin) -> Result<(), Problem> {
@@ -93,18 +128,17 @@ struct Common {
 
 fn one(
     written: &WrittenVoter,
-    index: usize,
+    label: &str,
     common: &Common,
     environment: &Environment,
     problems: &mut Problems,
 ) -> Option<VoterSettings> {
-    let label = format!("{VOTERS}[{index}].");
-    let place = AuthSection { label: &label, entries: &written.entries, environment };
-    let name = problems.note(name(written, &label));
-    let parsed = problems.note(url(written, &label));
+    let place = AuthSection { label, entries: &written.entries, environment };
+    let name = problems.note(name(written, label));
+    let parsed = problems.note(url(written, label));
     let (auth, tls) = (place.auth(problems), place.tls(problems));
     let (name, (mut endpoint, from_url), own_auth, own_tls) = (name?, parsed?, auth?, tls?);
-    let joined = joined(from_url, own_auth, &common.auth, &label, &written.origin);
+    let joined = joined(from_url, own_auth, &common.auth, label, &written.origin);
     let credentials = problems.note(joined)?;
     if place.has("tls.") && endpoint.address.tls().is_none() {
         let rule = "is given for a voter whose URL is not rediss://";
@@ -115,7 +149,7 @@ fn one(
     problems.note(endpoint.add_tls(&tls_or(own_tls, &common.tls)).map_err(
         |InvalidText { rule, remedy }| Problem::new(format!("{label}url"), rule, remedy).at(&written.origin),
     ))?;
-    Some(VoterSettings { name, endpoint, credentials, trust: quorate_proto::TrustServers::None })
+    Some(VoterSettings { name, endpoint, credentials, trust: TrustServers::None, listed: Listed::Present })
 }
 
 fn name(written: &WrittenVoter, label: &str) -> Result<String, Problem> {

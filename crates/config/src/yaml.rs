@@ -10,7 +10,7 @@ use std::path::Path;
 
 use serde_yaml::granit_parser::{Event, Parser, ScalarStyle, ScanError, Span, StrInput};
 
-use super::keys::{self, ELECTION, KEYS, VOTER_KEYS, VOTERS};
+use super::keys::{self, ELECTION, KEYS, VOTER_KEYS, VOTER_LISTS};
 use super::problem::{ConfigError, Origin, Problem, Problems};
 use super::values::{LIST, SourcedValue, SourcedValues, Values, WrittenVoter, WrittenVoters};
 
@@ -182,8 +182,8 @@ impl<'a> Document<'a> {
 fn read_keys(fields: Vec<Field>, parent: &str, values: &mut Values, problems: &mut Problems) {
     for field in fields {
         let path = join(parent, &field.name);
-        if path == VOTERS {
-            read_voters(field, values, problems);
+        if let Some(key) = VOTER_LISTS.into_iter().find(|key| *key == path) {
+            read_voters(key, field, values, problems);
         } else if let Some(key) = keys::find(&path) {
             match field.node {
                 Node::Nothing => {}
@@ -213,18 +213,19 @@ fn texts(items: Vec<(Node, Origin)>) -> Option<Vec<String>> {
     items.into_iter().map(|(node, _)| if let Node::Scalar(text) = node { Some(text) } else { None }).collect()
 }
 
-fn read_voters(field: Field, values: &mut Values, problems: &mut Problems) {
+fn read_voters(key: &'static str, field: Field, values: &mut Values, problems: &mut Problems) {
     let items = match field.node {
         Node::Nothing => return,
         Node::List(items) => items,
         Node::Scalar(_) | Node::Mapping(_) => {
-            let remedy = "write `voters:` and below it lines of `- {name: a, url: \"redis://host:6379\"}`";
-            return problems.push(Problem::new(VOTERS, "must be a list", remedy).at(&field.node_origin));
+            let remedy =
+                format!("write `{key}:` and below it lines of `- {{name: a, url: \"redis://host:6379\"}}`");
+            return problems.push(Problem::new(key, "must be a list", remedy).at(&field.node_origin));
         }
     };
     let mut voters = Vec::new();
     for (index, (node, origin)) in items.into_iter().enumerate() {
-        let label = format!("{VOTERS}[{index}]");
+        let label = format!("{key}[{index}]");
         let mut entries = SourcedValues::new();
         match node {
             Node::Mapping(fields) => read_voter(fields, &label, "", &mut entries, problems),
@@ -236,7 +237,7 @@ fn read_voters(field: Field, values: &mut Values, problems: &mut Problems) {
         }
         voters.push(WrittenVoter { origin, entries });
     }
-    values.voters = Some(WrittenVoters { origin: field.name_origin, voters });
+    values.lists.insert(key, WrittenVoters { origin: field.name_origin, voters });
 }
 
 fn read_voter(

@@ -6,7 +6,7 @@ mod parts;
 use serde_json::{Value, json};
 
 use crate::fields::{self, items};
-use crate::record::{self, Record};
+use crate::record::{self, Record, WITH_KEY_PREFIX};
 use crate::workload::Workload;
 use crate::{Mode, Readiness, Report, Settings, Voters, health, rollout};
 use parts::Parts;
@@ -115,7 +115,7 @@ fn voters(settings: &Settings) -> String {
     };
     let mut words = settings.options.iter().flat_map(|word| word.splitn(2, '='));
     let prefix = words.find(|word| *word == "--key-prefix").and(words.next());
-    voters + &prefix.map(|prefix| format!(", with the key prefix {prefix}")).unwrap_or_default()
+    voters + &prefix.map(|prefix| format!("{WITH_KEY_PREFIX}{prefix}")).unwrap_or_default()
 }
 
 /// Changes the container of the work, and returns the init container that brings the program.

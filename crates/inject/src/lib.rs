@@ -87,7 +87,13 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
                 ));
             }
         }
-        rollout::warn_of_old_pods(workload, object, former.as_ref(), &record, report);
+        let is_continued = |former: &Record| {
+            (&former.election, former.key_prefix()) == (&record.election, record.key_prefix())
+        };
+        // With former voters, new pods take part in the election of the old ones.
+        if !(settings.has_option("--former-voter") && former.as_ref().is_some_and(is_continued)) {
+            rollout::warn_of_old_pods(workload, object, former.as_ref(), &record, report);
+        }
         if record.is_agent() {
             containers.extend(record.clients.iter().cloned());
         } else {

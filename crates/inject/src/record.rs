@@ -32,7 +32,15 @@ pub(crate) struct Record {
     pub(crate) former_spec: Object,
 }
 
+/// Precedes a key prefix in [`Record::voters`].
+pub(crate) const WITH_KEY_PREFIX: &str = ", with the key prefix ";
+
 impl Record {
+    /// The key prefix, if the options give one.
+    pub(crate) fn key_prefix(&self) -> Option<&str> {
+        self.voters.split_once(WITH_KEY_PREFIX).map(|(_, prefix)| prefix)
+    }
+
     pub(crate) fn store(&self, workload: &Workload, object: &mut Value) -> Result<(), String> {
         let text = serde_json::to_string(self).map_err(|error| error.to_string())?;
         workload.in_template(object, &["metadata", "annotations"])?.insert(ANNOTATION.into(), text.into());

@@ -6,20 +6,20 @@
 
 mod control;
 mod directory;
+mod port;
 mod process;
 
 use std::io;
-use std::net::Ipv4Addr;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::Signal;
-use tokio::net::TcpSocket;
 
 pub use self::control::Control;
 pub use self::directory::TemporaryDirectory;
+pub use self::port::ReservedPort;
 pub use self::process::Process;
 use self::process::no_process;
 
@@ -103,8 +103,7 @@ pub enum LocalError {
 #[derive(Debug)]
 pub struct LocalServer {
     options: ServerOptions,
-    port: u16,
-    _reservation: TcpSocket,
+    port: ReservedPort,
     /// Dropped before the directory that it writes to.
     process: Option<Process>,
     directory: TemporaryDirectory,
@@ -117,10 +116,9 @@ impl LocalServer {
     ///
     /// If the program is missing or ends at once.
     pub fn start(options: ServerOptions) -> Result<Self, LocalError> {
-        let (reservation, port) = reserve_port()
-            .map_err(|source| LocalError::System { what: "cannot find a free port", source })?;
+        let port = ReservedPort::new()?;
         let directory = TemporaryDirectory::new()?;
-        let mut server = Self { options, port, _reservation: reservation, process: None, directory };
+        let mut server = Self { options, port, process: None, directory };
         server.spawn()?;
         Ok(server)
     }
@@ -128,14 +126,14 @@ impl LocalServer {
     /// The port on 127.0.0.1; the same after every restart.
     #[must_use]
     pub fn port(&self) -> u16 {
-        self.port
+        self.port.number()
     }
 
     /// `redis://` or `rediss://` with the port.
     #[must_use]
     pub fn url(&self) -> String {
         let scheme = if self.options.is_tls { "rediss" } else { "redis" };
-        format!("{scheme}://127.0.0.1:{}", self.port)
+        format!("{scheme}://127.0.0.1:{}", self.port())
     }
 
     /// The Unix socket.
@@ -212,7 +210,7 @@ impl LocalServer {
     ///
     /// As [`Self::command`].
     pub fn replicate(&self, primary: Option<&Self>) -> Result<(), LocalError> {
-        let port = primary.map_or_else(|| "ONE".to_owned(), |primary| primary.port.to_string());
+        let port = primary.map_or_else(|| "ONE".to_owned(), |primary| primary.port().to_string());
         let host = if primary.is_some() { "127.0.0.1" } else { "NO" };
         self.command(&["REPLICAOF", host, &port]).map(drop)
     }
@@ -285,7 +283,7 @@ impl LocalServer {
     }
 
     fn config(&self) -> Result<String, LocalError> {
-        let (port, tls_port) = if self.options.is_tls { (0, self.port) } else { (self.port, 0) };
+        let (port, tls_port) = if self.options.is_tls { (0, self.port()) } else { (self.port(), 0) };
         let mut lines = vec![
             format!("port {port}"),
             "bind 127.0.0.1".to_owned(),
@@ -312,16 +310,6 @@ impl LocalServer {
     fn log(&self) -> PathBuf {
         self.directory.path().join("log")
     }
-}
-
-/// A socket that is bound and does not listen. The server can listen on its port, and the kernel gives the port to no
-/// other process, also while the server is down.
-fn reserve_port() -> io::Result<(TcpSocket, u16)> {
-    let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
-    socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
-    let port = socket.local_addr()?.port();
-    Ok((socket, port))
 }
 
 /// From `Redis server v=7.0.15 sha=…`.

@@ -50,10 +50,10 @@ impl VoterModel {
             }
             memory.record_marks.clear();
             memory.records.values_mut().for_each(settle);
-            // Floor and removed terms are read only if there is no record, and the larger one counts.
+            // The larger of floor and removed terms counts, and only if no record has passed it.
             let removed = std::mem::take(&mut memory.removed).into_values().map(|record| record.term).max();
-            let is_read = memory.records.is_empty();
-            memory.floor = memory.floor.max(removed).map(|floor| if is_read { floor } else { 0 });
+            let is_read = |floor| memory.records.values().all(|record| record.term < floor);
+            memory.floor = memory.floor.max(removed).map(|floor| if is_read(floor) { floor } else { 0 });
         }
     }
 

@@ -3,7 +3,7 @@
 //! The script is authoritative. This model lets the simulation run without servers, and a differential test compares
 //! the two. Each call is one atomic operation; the caller provides the server's time, life and role.
 //!
-//! This file has the stored data. The submodules: `operations` has the five operations, `records` writes, pins and
+//! This file has the stored data. The submodules: `operations` has the operations, `records` writes, pins and
 //! removes records, `clearing` clears up, `marks` keeps marks, `lease_key` keeps the lease key, and `faults` loses data.
 //! `trust` has what differs if the server is trusted.
 //! The conversion of records of format 1 is left to the script.
@@ -25,7 +25,7 @@ use quorate_proto::{
     Ballot, HighWater, Instance, Operation, RecordLocation, ServerLife, Term, VoterRequest, VoterResponse,
     group_of,
 };
-use quorate_proto::{Bug, Mutation, TrustServers};
+use quorate_proto::{Bug, ListVersion, Mutation, ShownList, TrustServers};
 use quorate_proto::{LONGEST_TTL, observer_wait};
 
 use self::lease_key::StoredKey;
@@ -57,8 +57,8 @@ impl Server {
 /// What a request says about its caller: names that must agree with the memory, and the election.
 #[derive(Clone, Copy, Debug)]
 pub struct Caller<'a> {
-    /// The sorted names of all voters, as `1 a,b,c`.
-    pub electorate: &'a str,
+    /// The sorted names of its voters, as `d,e,f`; with former voters, as `a,b,c>d,e,f`.
+    pub lists: &'a str,
     /// What the caller calls this voter.
     pub voter: &'a str,
     /// The election.
@@ -143,12 +143,17 @@ impl StoredMemory {
         self.floor.is_some() && (age >= wait || planted.has(Bug::NoQuarantine))
     }
 
+    /// What is left of the removed records of the election's group.
+    fn rest(&self, election: &str) -> Record {
+        self.removed.get(&group_of(election)).copied().unwrap_or(Record::NONE)
+    }
+
     /// The election's record, or what stands for it.
     fn recall(&self, election: &str) -> (RecordLocation, Record) {
         if let Some(&record) = self.records.get(election) {
             return (RecordLocation::Memory, record);
         }
-        let rest = self.removed.get(&group_of(election)).copied().unwrap_or(Record::NONE);
+        let rest = self.rest(election);
         (RecordLocation::Nowhere, Record { term: rest.term.max(self.floor.unwrap_or_default()), ..rest })
     }
 }
@@ -176,6 +181,12 @@ impl VoterModel {
         self.memory.as_ref().is_some_and(|memory| memory.records.contains_key(election))
     }
 
+    /// The memory's `:voters`.
+    #[must_use]
+    pub fn electorate(&self) -> Option<&str> {
+        Some(&self.memory.as_ref()?.binding.as_ref()?.electorate)
+    }
+
     /// How many elections the memory has a record of.
     #[must_use]
     pub fn records(&self) -> usize {
@@ -196,10 +207,22 @@ impl VoterModel {
             return quietly(VoterResponse::Replica);
         }
         let before = self.keys.get(caller.election).copied();
-        let binding = self.memory.as_ref().and_then(|memory| memory.binding.as_ref());
-        if let Some(electorate_differs) = binding.and_then(|binding| binding.differs(caller)) {
-            let has_holder = before.is_some_and(|key| key.holder.is_some());
-            return quietly(VoterResponse::Mismatch { electorate_differs, has_holder });
+        let list = request.list.unwrap_or_else(|| ListVersion::first(caller.lists.contains('>')));
+        let has_holder = before.is_some_and(|key| key.holder.is_some());
+        let only_looks = matches!(request.operation, Operation::Observe { proposal: None, .. });
+        if let Some(binding) = self.memory.as_mut().and_then(|memory| memory.binding.as_mut()) {
+            let is_named = *binding.voter == *caller.voter;
+            match binding.shown_to(caller, list, self.planted) {
+                ShownList::Earlier if is_named && !only_looks => {
+                    binding.electorate = list.text(caller.lists).into();
+                }
+                ShownList::Same | ShownList::Earlier if is_named => {}
+                ShownList::Later(version) if is_named => return quietly(VoterResponse::LaterList(version)),
+                shown => {
+                    let electorate_differs = shown == ShownList::Other;
+                    return quietly(VoterResponse::Mismatch { electorate_differs, has_holder });
+                }
+            }
         }
         if self.has_forgotten(server, caller, request.high_water) {
             let Operation::Observe { proposal: Some(proposal), .. } = request.operation else {
@@ -212,7 +235,11 @@ impl VoterModel {
         let sent = request.sent.filter(|_| !planted.has(Bug::NoMarks));
         let trust = self.trust;
         let mut voter =
-            RequestContext { memory, key: before, server, caller, planted, trust, high_water, sent };
+            RequestContext { memory, key: before, server, caller, list, planted, trust, high_water, sent };
+        // A change marks a voter without a list, too: with `all` it has a floor, and could grant to the former list.
+        if list.number > 1 && !only_looks && !planted.has(Bug::UnusedVoterNotMarked) {
+            voter.bind_voter_list();
+        }
         let reply = voter.response(request.operation);
         match voter.key {
             after if after == before => {}
@@ -273,10 +300,22 @@ impl VoterModel {
 }
 
 impl VoterListBinding {
-    /// `None` if it is the caller's; `Some(true)` if the set of voters differs.
-    fn differs(&self, caller: &Caller<'_>) -> Option<bool> {
-        let electorate_differs = *self.electorate != *caller.electorate;
-        (electorate_differs || *self.voter != *caller.voter).then_some(electorate_differs)
+    fn shown_to(&self, caller: &Caller<'_>, list: ListVersion, planted: Mutation) -> ShownList {
+        match list.compare(&self.electorate, caller.lists) {
+            // Left over from an earlier change.
+            ShownList::Later(_) if planted.has(Bug::LaterListMovedBack) && list.number > 2 => {
+                ShownList::Earlier
+            }
+            ShownList::Other if planted.has(Bug::AnyListMoved) && list.number > 1 => ShownList::Earlier,
+            ShownList::Other
+                if planted.has(Bug::VoterGoesBackToFormer)
+                    && ListVersion::parse(&self.electorate, caller.lists)
+                        .is_some_and(|ours| ours.number < list.number) =>
+            {
+                ShownList::Earlier
+            }
+            shown => shown,
+        }
     }
 }
 
@@ -287,6 +326,7 @@ struct RequestContext<'a> {
     key: Option<StoredKey>,
     server: &'a Server,
     caller: &'a Caller<'a>,
+    list: ListVersion,
     planted: Mutation,
     trust: TrustServers,
     high_water: Option<HighWater>,

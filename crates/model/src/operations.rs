@@ -1,4 +1,4 @@
-//! The five operations.
+//! The operations.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use quorate_proto::PollOptions;
 use quorate_proto::ReleasedRecord;
 use quorate_proto::TrustServers;
 use quorate_proto::{
-    Ballot, GrantTerm, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
-    ServerUse, Term, VoterResponse,
+    Ballot, GrantTerm, Instance, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion,
+    Refusal, ServerUse, Term, VoterResponse,
 };
 
 use super::clearing::Note;
@@ -37,6 +37,7 @@ impl RequestContext<'_> {
             }
             Operation::Confirm { ballot, term, ttl } => self.confirm(record, ballot, term, ttl),
             Operation::Release { ballot } => return self.release(record, ballot),
+            Operation::Raise { instance, floor } => self.raise(instance, floor),
             Operation::Join { instance, .. } if instance != self.memory.instance => {
                 VoterResponse::Refused(Refusal::Changed)
             }
@@ -152,8 +153,14 @@ impl RequestContext<'_> {
         }
         let is_cut = !self.planted.has(Bug::SuggestionNotCut);
         let most = if is_cut { self.server.time_us / 1000 + MOST_AHEAD_MS } else { Term::MAX };
+        let floor =
+            self.memory.floor.filter(|_| !self.planted.has(Bug::RecordHidesFloor)).unwrap_or_default();
         record.term = match term {
-            GrantTerm::Proposed(term) | GrantTerm::Free(term) => term.min(most).max(record.term + 1),
+            GrantTerm::Proposed(term) | GrantTerm::Free(term) => {
+                term.min(most).max(record.term.max(floor) + 1)
+            }
+            // Without the floor, so that new voters show the leader's term.
+            GrantTerm::Adopt(term) if is_blank => term.max(self.memory.rest(self.caller.election).term),
             GrantTerm::Adopt(term) => term.max(record.term),
         };
         self.key = None;
@@ -259,6 +266,17 @@ impl RequestContext<'_> {
             memory.unused_for.get_or_insert(unused_for);
         }
         is_first
+    }
+
+    fn raise(&mut self, instance: Instance, floor: Term) -> VoterResponse {
+        let is_read = instance == self.memory.instance || self.planted.has(Bug::AnyInstanceRaised);
+        if !is_read || self.memory.floor.is_none() && !self.planted.has(Bug::MarkedWithoutFloor) {
+            return VoterResponse::Refused(Refusal::Changed);
+        }
+        self.memory.floor = self.memory.floor.max(Some(floor));
+        self.memory.highest = self.memory.highest.max(floor);
+        self.bind_voter_list();
+        VoterResponse::Joined
     }
 
     /// Returns `false` if there is nothing to add, or another candidate has counted this time.

@@ -8,13 +8,15 @@
 //! `observe`, `notifications` (of releases) and `optimistic_grant` (from other elections of the process). Requests:
 //! `requests`. The two states that hold voters: `attempt`, `leading`; the way back to standby: `resigning`. When not to
 //! ask: `backoff` after a failed attempt, `deferring` to others. Voters that lost their data: `rejoin`; their age:
-//! `aging`. When it is inert: `inert`. Marks: `marking`. What others can read: `queries` and `outlook`.
+//! `aging`. When it is inert: `inert`. A change of voters: `following`.
+//! Marks: `marking`. What others can read: `queries` and `outlook`.
 
 mod aging;
 mod attempt;
 mod backoff;
 mod clock_check;
 mod deferring;
+mod following;
 mod inert;
 mod leading;
 mod marking;
@@ -49,6 +51,7 @@ use super::planted::Bug;
 use super::record::{Ballot, Term, VoterResponse};
 use super::time::{Moment, Now};
 use super::timing::{leader_validity, observer_wait};
+use super::voter_list::VoterList;
 use super::voter_set::VoterSet;
 
 /// What this candidate is doing now.
@@ -66,6 +69,8 @@ pub struct Candidate {
     settings: CandidateSettings,
     randomness: Box<dyn Randomness + Send>,
     state: State,
+    /// The voters, at the version that its requests carry.
+    list: VoterList,
     voters: Vec<VoterTracker>,
     pending_requests: PendingRequests,
     actions: VecDeque<Action>,
@@ -118,11 +123,12 @@ impl Candidate {
     /// A standby that knows nothing about the voters yet.
     #[must_use]
     pub fn new(settings: CandidateSettings, randomness: Box<dyn Randomness + Send>) -> Self {
-        Self {
+        let mut candidate = Self {
             settings,
+            list: settings.voters.planted(settings.planted),
             randomness,
             state: State::Standby,
-            voters: (0..settings.voters).map(|_| VoterTracker::default()).collect(),
+            voters: settings.voters.all().iter().map(|_| VoterTracker::default()).collect(),
             pending_requests: PendingRequests::default(),
             actions: VecDeque::new(),
             dead_ballots: VecDeque::new(),
@@ -150,7 +156,9 @@ impl Candidate {
             knows_a_term: false,
             is_reset_reported: None,
             wake: Wake::at_once(),
-        }
+        };
+        candidate.forget_retired();
+        candidate
     }
 
     /// Handles an event. `now` is read after the event happened.
@@ -216,13 +224,17 @@ impl Candidate {
             }
         }
         match (pending.kind, said) {
+            (_, VoterResponse::LaterList(version)) => self.on_later_list(now.at, &pending, *version),
+            (RequestKind::Observe, _) if pending.list != self.list.version() => {
+                self.voters[pending.voter].landed(now.at, pending.sent);
+            }
             (RequestKind::Observe, VoterResponse::Observed(observation)) => {
                 return self.on_observed(now, &pending, received, observation);
             }
             (RequestKind::Observe, VoterResponse::Unchanged(reading)) => {
                 return self.on_shared_reading(now.at, &pending, reading);
             }
-            (RequestKind::Release, VoterResponse::Released) => return false,
+            (RequestKind::Release(_), VoterResponse::Released) => return false,
             (RequestKind::Observe, _) => self.on_poll_failed(now.at, &pending, said),
             (RequestKind::Grant(ballot), _) => {
                 self.on_grant_response(now.at, &pending, ballot, received, said);
@@ -239,7 +251,7 @@ impl Candidate {
             | (RequestKind::Join | RequestKind::CountWaiting, VoterResponse::Amnesia) => {
                 self.poll(now.at, pending.voter);
             }
-            (RequestKind::Join | RequestKind::CountWaiting | RequestKind::Release, _) => {}
+            (RequestKind::Join | RequestKind::CountWaiting | RequestKind::Release(_), _) => {}
         }
         true
     }
@@ -283,10 +295,8 @@ impl Candidate {
         wake
     }
 
-    /// q = ⌊N/2⌋ + 1.
-    fn quorum(&self) -> usize {
-        let quorum = crate::quorum_of(self.settings.voters);
-        if self.settings.planted.has(Bug::QuorumOfHalf) { (quorum - 1).max(1) } else { quorum }
+    fn voters_that(&self, is_wanted: impl Fn(&VoterTracker) -> bool) -> VoterSet {
+        (0..self.voters.len()).filter(|&voter| is_wanted(&self.voters[voter])).collect()
     }
 
     /// D of this candidate's ttl.

@@ -8,6 +8,7 @@ use super::released::ReleasedRecord;
 use super::time::Moment;
 use super::timing::Timing;
 use super::trust::TrustServers;
+use super::voter_list::VoterList;
 
 /// Which voter, counted in the order of the configuration.
 pub type VoterIndex = usize;
@@ -42,8 +43,8 @@ pub enum ResetPolicy {
 pub struct CandidateSettings {
     /// Intervals and timeouts.
     pub timing: Timing,
-    /// N, the number of voters: odd.
-    pub voters: usize,
+    /// The voters, at the version with which it begins.
+    pub voters: VoterList,
     /// What to do when an epoch reset is due.
     pub on_epoch_reset: ResetPolicy,
     /// It is a lock: its process may end at any moment. So it waits less for silent voters before a reset, leaves marks

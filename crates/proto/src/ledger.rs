@@ -6,6 +6,7 @@
 use super::event::VoterIndex;
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
+use super::voter_list::VoterList;
 
 /// What is known of one voter that acknowledged this ballot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,13 +24,19 @@ pub(super) struct Ledger {
     entries: Vec<Option<Entry>>,
     /// When the request was sent that last removed the voter's entry; acknowledgements of older requests are outdated.
     struck: Vec<Option<Moment>>,
-    quorum: usize,
+    list: VoterList,
     planted: Mutation,
 }
 
 impl Ledger {
-    pub(super) fn new(voters: usize, quorum: usize, planted: Mutation) -> Self {
-        Self { entries: vec![None; voters], struck: vec![None; voters], quorum, planted }
+    pub(super) fn new(list: VoterList, planted: Mutation) -> Self {
+        let voters = list.all().len();
+        Self { entries: vec![None; voters], struck: vec![None; voters], list, planted }
+    }
+
+    /// Counts the same entries by a later version of the lists.
+    pub(super) fn follow(&mut self, list: VoterList) {
+        self.list = list;
     }
 
     pub(super) fn entry(&self, voter: VoterIndex) -> Option<Entry> {
@@ -71,12 +78,13 @@ impl Ledger {
     /// The largest b among the sent times such that q voters have s ≥ b and a ≤ b.
     pub(super) fn renewed_at(&self) -> Option<Moment> {
         let counts = |b: Moment| {
-            let counted = self.entries.iter().flatten().filter(|entry| {
+            let counts = |entry: Entry| {
                 let taken_before =
                     entry.taken.is_at_or_before(b) || self.planted.has(Bug::LedgerWithoutTaken);
                 b.is_at_or_before(entry.sent) && taken_before
-            });
-            counted.count() >= self.quorum
+            };
+            let voters = 0..self.entries.len();
+            self.list.is_quorum(voters.filter(|&voter| self.entries[voter].is_some_and(counts)).collect())
         };
         let candidates = self.entries.iter().flatten().map(|entry| entry.sent).filter(|&b| counts(b));
         candidates.reduce(|best, b| if best.is_at_or_before(b) { b } else { best })

@@ -10,13 +10,17 @@ mod event;
 mod identity;
 pub mod lease;
 mod ledger;
+mod list_version;
 mod mark;
+mod memory;
 mod planted;
 mod record;
 mod released;
 mod time;
 mod timing;
 mod trust;
+mod voter_change;
+mod voter_list;
 mod voter_set;
 mod witnesses;
 mod words;
@@ -26,6 +30,7 @@ pub use event::{
     Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
     ResetPolicy, VoterIndex, VoterView, end_word,
 };
+pub use list_version::{ListStage, ListVersion, ShownList};
 pub use mark::{ClockId, HostReading, PollOptions};
 pub use planted::{Bug, Mutation};
 pub use record::{
@@ -40,5 +45,7 @@ pub use timing::{
     leader_validity, observer_wait, required_ttl,
 };
 pub use trust::{TRUST_REMEDY, TrustServers, trust_of_format};
-pub use voter_set::{MOST_VOTERS, quorum_of};
+pub use voter_change::{ChangeObstacle, ChangeSettings, ChangeStep, VoterChange};
+pub use voter_list::{VoterList, quorum_of};
+pub use voter_set::{MOST_VOTERS, VoterSet};
 pub use witnesses::{Primary, Testimony, Witnesses};

@@ -164,6 +164,38 @@ bugs! {
     LeaseBeyondClaim,
     /// An agent keeps the lease of a silent client.
     LeaseWithoutClient,
+    /// While both lists of voters decide, a majority of the former one is enough.
+    FormerMajorityOnly,
+    /// While both lists of voters decide, a majority of the present one is enough.
+    PresentMajorityOnly,
+    /// While both lists of voters decide, a floor is read from the former one alone.
+    ReseedFromFormerOnly,
+    /// An attempt goes on under a later list of voters.
+    AttemptOutlivesList,
+    /// A voter takes the caller's list of voters although its own has a higher number.
+    LaterListMovedBack,
+    /// A voter takes the caller's list of voters although its own belongs to another change.
+    AnyListMoved,
+    /// A candidate with both lists resets former voters before the present ones have answered.
+    ResetWithoutPresentVoters,
+    /// A change of voters marks majorities, and not all.
+    MajorityMarked,
+    /// A change of voters reads one that has no floor.
+    MarkedWithoutFloor,
+    /// A change of voters raises the floor of a memory that it has not read.
+    AnyInstanceRaised,
+    /// A change of voters raises no floors.
+    FloorsNotRaised,
+    /// A name that has a record is granted with a term below the floor.
+    RecordHidesFloor,
+    /// A change of voters does not wait for leases of the former list.
+    NoWaitForFormerLeases,
+    /// A change of voters leaves no mark at a voter that has no list yet.
+    UnusedVoterNotMarked,
+    /// A candidate that knows the former list by a higher number takes the mark of a change from a voter.
+    VoterGoesBackToFormer,
+    /// A leader goes on leading if it follows from a change back to the former list.
+    LeaderGoesBackToFormer,
 }
 
 /// Which rule is left out: none, in a product build.

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 pub use super::identity::{Ballot, Instance, Malformed, ServerLife};
+use super::list_version::ListVersion;
 use super::mark::{HostReading, PollOptions};
+pub use super::memory::Memory;
 use super::time::Moment;
-use super::timing::{LONGEST_TTL, observer_wait};
+use super::timing::LONGEST_TTL;
 
 /// The number of a leadership and its fencing token; below [`TERM_LIMIT`].
 pub type Term = u64;
@@ -67,65 +69,6 @@ pub enum LeaseKey {
         /// The time until it expires; `None`: it stays until somebody deletes it.
         left: Option<Duration>,
     },
-}
-
-/// A voter's memory: what it stores for all elections of a key prefix.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Memory {
-    /// Its life.
-    pub instance: Instance,
-    /// It has a floor: a term that no leadership stored in an earlier memory exceeds.
-    pub has_floor: bool,
-    /// The largest term stored there, the floor included. Without a floor: that of the memory before, if it survived.
-    pub highest: Term,
-    /// The time that candidates have counted since it began.
-    pub waited: Duration,
-    /// Its least age, by `waited` or by marks.
-    pub age: Duration,
-    /// How long an unused server had been running when the memory began. Only locks add this to the age.
-    pub unused_for: Duration,
-    /// No less than the ttl of any holder that may rely on this voter.
-    pub longest_ttl: Duration,
-    /// The longest ttl of a leader whose record may have been lost here.
-    pub lost_ttl: Duration,
-    /// Grows with each removal of a released record, and is no less than the versions of all that were removed.
-    pub removals: u64,
-}
-
-impl Memory {
-    /// One that has just begun.
-    #[must_use]
-    pub const fn new(instance: Instance) -> Self {
-        Self {
-            instance,
-            has_floor: false,
-            highest: 0,
-            waited: Duration::ZERO,
-            age: Duration::ZERO,
-            unused_for: Duration::ZERO,
-            longest_ttl: Duration::ZERO,
-            lost_ttl: Duration::ZERO,
-            removals: 0,
-        }
-    }
-
-    /// How much older the memory must be before a name without a record is free for a candidate with this ttl. More
-    /// than twice that ttl does not count: it cannot occur in the same election.
-    #[must_use]
-    pub fn missing_age(&self, ttl: Duration) -> Duration {
-        observer_wait(self.lost_ttl.max(ttl).min(2 * ttl)).saturating_sub(self.age)
-    }
-
-    /// Whether the voter may vote, if the election's record is in this place.
-    #[must_use]
-    pub fn standing(&self, location: RecordLocation) -> Standing {
-        let is_old_enough = self.has_floor && self.age >= observer_wait(self.lost_ttl);
-        if location != RecordLocation::Nowhere || is_old_enough {
-            Standing::Member
-        } else {
-            Standing::Joining
-        }
-    }
 }
 
 /// Where a voter keeps the record of an election.
@@ -211,7 +154,7 @@ pub enum GrantTerm {
     Adopt(Term),
 }
 
-/// One of the five operations of the protocol, each one atomic script at the voter.
+/// One of the operations of the protocol, each one atomic script at the voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
     /// Read the record. If the voter has lost its data, begin a new instance from the proposal; without a proposal,
@@ -264,6 +207,13 @@ pub enum Operation {
         /// With a floor: the shortest uptime of all voters, if all were found unused, this one in this instance. Else zero.
         unused_for: Duration,
     },
+    /// For a change of voters: raise the floor, if there is one.
+    Raise {
+        /// Only if it is still this memory.
+        instance: Instance,
+        /// The term that all later ones exceed.
+        floor: Term,
+    },
 }
 
 impl Operation {
@@ -307,7 +257,7 @@ pub enum VoterResponse {
         /// The record's version after the grant.
         version: u64,
     },
-    /// To `grant` and `join`: no.
+    /// To `grant`, `join` and `raise`: no.
     Refused(Refusal),
     /// To `confirm`: renewed, with the term that the voter now stores.
     Confirmed {
@@ -318,7 +268,7 @@ pub enum VoterResponse {
     Lost,
     /// To `release`: done.
     Released,
-    /// To `join`: done.
+    /// To `join` and `raise`: done.
     Joined,
     /// To everything but an `observe` with a proposal: the voter lost its data.
     Amnesia,
@@ -329,6 +279,8 @@ pub enum VoterResponse {
         /// Somebody with the voter's own list has the lease key of this name.
         has_holder: bool,
     },
+    /// To everything: nothing was done, because the voter has a later version of the caller's lists of voters.
+    LaterList(ListVersion),
     /// The server is not a primary. Counts as silence.
     Replica,
     /// No response, or none that can be parsed.
@@ -389,11 +341,13 @@ pub struct VoterRequest {
     pub high_water: Option<HighWater>,
     /// The caller's clocks, read after it saw `high_water`. Without them no mark is read or left.
     pub sent: Option<HostReading>,
+    /// The version of the caller's lists of voters; `None`: the latest that its process knows.
+    pub list: Option<ListVersion>,
 }
 
 /// The request of a caller that knows nothing of the voter, and has no use for marks.
 impl From<Operation> for VoterRequest {
     fn from(operation: Operation) -> Self {
-        Self { operation, high_water: None, sent: None }
+        Self { operation, high_water: None, sent: None, list: None }
     }
 }

@@ -2,53 +2,74 @@
 
 use super::event::VoterIndex;
 
-/// The most voters an election may have.
+/// The most voters that one list may have.
 pub const MOST_VOTERS: usize = 9;
-
-/// q = ⌊N/2⌋ + 1: the smallest majority of so many voters.
-#[must_use]
-pub const fn quorum_of(voters: usize) -> usize {
-    voters / 2 + 1
-}
+/// The most voters that a candidate knows: those of two lists.
+const MOST_KNOWN: usize = 2 * MOST_VOTERS;
 
 /// Some of the voters of one election.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct VoterSet(u16);
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct VoterSet(u32);
 
 impl VoterSet {
-    pub(super) const EMPTY: Self = Self(0);
+    /// No voter.
+    pub const EMPTY: Self = Self(0);
 
-    pub(super) fn insert(&mut self, voter: VoterIndex) {
+    /// Adds a voter.
+    pub fn insert(&mut self, voter: VoterIndex) {
         self.0 |= Self::bit(voter);
     }
 
-    pub(super) fn remove(&mut self, voter: VoterIndex) {
+    /// Removes a voter.
+    pub fn remove(&mut self, voter: VoterIndex) {
         self.0 &= !Self::bit(voter);
     }
 
-    pub(super) fn contains(self, voter: VoterIndex) -> bool {
+    /// Whether it has this voter.
+    #[must_use]
+    pub fn contains(self, voter: VoterIndex) -> bool {
         self.0 & Self::bit(voter) != 0
     }
 
-    pub(super) fn len(self) -> usize {
+    /// How many voters it has.
+    #[must_use]
+    pub fn len(self) -> usize {
         self.0.count_ones() as usize
     }
 
-    pub(super) fn without(self, other: Self) -> Self {
+    /// Whether it has none.
+    #[must_use]
+    pub fn is_empty(self) -> bool {
+        self == Self::EMPTY
+    }
+
+    /// Those that are not in `other`.
+    #[must_use]
+    pub fn without(self, other: Self) -> Self {
         Self(self.0 & !other.0)
     }
 
-    pub(super) fn with(self, other: Self) -> Self {
+    /// Those of both.
+    #[must_use]
+    pub fn with(self, other: Self) -> Self {
         Self(self.0 | other.0)
     }
 
-    pub(super) fn iter(self) -> impl Iterator<Item = VoterIndex> {
-        (0..MOST_VOTERS).filter(move |&voter| self.contains(voter))
+    /// Those that are in `other`, too.
+    #[must_use]
+    pub fn among(self, other: Self) -> Self {
+        Self(self.0 & other.0)
+    }
+
+    /// In the order of the configuration.
+    pub fn iter(self) -> impl Iterator<Item = VoterIndex> + Clone {
+        let end = (u32::BITS - self.0.leading_zeros()) as usize;
+        (0..end).filter(move |&voter| self.contains(voter))
     }
 
     /// A voter beyond the most there can be is in no set.
-    fn bit(voter: VoterIndex) -> u16 {
-        if voter < MOST_VOTERS { 1 << voter } else { 0 }
+    fn bit(voter: VoterIndex) -> u32 {
+        if voter < MOST_KNOWN { 1 << voter } else { 0 }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Which server is a voter's primary, by what its witnesses say: Sentinels, or nodes of a cluster (protocol.md §11).
+//! Which server is a voter's primary, by what its witnesses say: Sentinels, or nodes of a cluster (protocol.md §12).
 //!
 //! A request counts only if a majority names its server in answer to a question that was sent no earlier than the
 //! request. Two majorities share a witness, and a witness only moves forward. So every lease at an old primary counts from

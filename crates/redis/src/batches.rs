@@ -84,7 +84,9 @@ struct QueuedRequest {
 
 impl QueuedRequest {
     fn goes_with(&self, other: &Self) -> bool {
-        self.goes_alone == other.goes_alone && self.asked.scope.goes_with(&other.asked.scope)
+        self.goes_alone == other.goes_alone
+            && self.asked.list == other.asked.list
+            && self.asked.scope.goes_with(&other.asked.scope)
     }
 
     fn is_grant_of(&self, ballots: &[Ballot]) -> bool {

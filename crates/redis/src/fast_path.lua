@@ -109,7 +109,7 @@ local function take_or_release(number)
     local ttl_ms, before, expected, suggested_term = tonumber(ttl), tonumber(rest_version), tonumber(version), tonumber(term)
     -- An adopted voter takes the leader's term as it is.
     local step = reason == 'adopt' and 0 or 1
-    local next_term = math.max(suggested_term, tonumber(rest_term) + step, tonumber(memory[':floor']) + step)
+    local next_term = math.max(suggested_term, tonumber(rest_term) + step, step * (tonumber(memory[':floor']) + 1))
     if ttl_ms < 1000 or ttl_ms > (tonumber(memory[':told']) or 0) or not is_older_than(ttl_ms)
       or expected ~= before and (reason ~= 'free' or expected < before) or is_seen and before < seen_version
       or step == 1 and (suggested_term - 500) * 1000 > tonumber(time_us()) or math.max(next_term, expected) >= 9007199254740992

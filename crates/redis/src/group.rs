@@ -86,7 +86,13 @@ impl Members {
         // A witness runs no script.
         let trust = quorate_proto::TrustServers::None;
         Voter::of_kind(
-            VoterSettings { name, endpoint: Endpoint { address, database: 0 }, credentials, trust },
+            VoterSettings {
+                name,
+                endpoint: Endpoint { address, database: 0 },
+                credentials,
+                trust,
+                listed: crate::Listed::Present,
+            },
             kind,
         )
     }

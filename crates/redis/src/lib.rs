@@ -7,6 +7,7 @@
 mod admin;
 mod batches;
 mod error;
+mod former_voters;
 mod group;
 mod inspection;
 mod kind;
@@ -20,6 +21,7 @@ mod products;
 mod queue;
 mod reading;
 mod redis;
+mod reply;
 mod scope;
 mod secret;
 mod settings;
@@ -29,6 +31,7 @@ mod subscriptions;
 mod tls;
 mod transport;
 mod url;
+mod voter_lists;
 mod warnings;
 mod wire;
 
@@ -40,7 +43,7 @@ use std::time::Duration;
 use futures_util::future::try_join;
 use quorate_host::clock;
 use quorate_proto::{
-    ClockReading, Instance, KnownVoter, Moment, Operation, ServerUse, VoterRequest, VoterResponse,
+    ClockReading, Instance, KnownVoter, ListVersion, Operation, ServerUse, VoterRequest, VoterResponse,
 };
 
 use self::group::Members;
@@ -52,6 +55,7 @@ use self::transport::Route;
 
 pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
+pub use self::former_voters::with_former_voters;
 pub use self::group::{GroupSurvey, MemberAnswer};
 pub use self::inspection::{Inspection, ServerBehind};
 pub use self::naming::{
@@ -62,6 +66,7 @@ pub use self::notes::{
     LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,
 };
 pub use self::queue::{QueuePlace, QueueVisit, Ticket};
+pub use self::reply::{Details, Reply};
 pub use self::scope::{DEFAULT_KEY_PREFIX, Scope};
 pub use self::secret::{MASK, Secret};
 pub use self::settings::{
@@ -69,42 +74,16 @@ pub use self::settings::{
 };
 pub use self::shared_log::{Message, SharedLog};
 pub use self::subscriptions::Notification;
+pub use self::voter_lists::{Listed, VoterLists};
 pub use self::warnings::Warnings;
 
 #[derive(Clone, Debug)]
 struct ScopedRequest {
     scope: Scope,
     request: VoterRequest,
+    list: ListVersion,
     /// The JSON about the holder that a grant stores.
     who: Option<Arc<str>>,
-}
-
-/// A voter's response, or why there is none.
-#[derive(Clone, Debug)]
-pub struct Reply {
-    /// Yes, no, or silence.
-    pub response: VoterResponse,
-    /// Read when the whole response had arrived, or the request had failed.
-    pub received: Moment,
-    /// For an observation or a *mismatch*.
-    pub details: Option<Details>,
-    /// Why the response is silence, *replica* or *mismatch*.
-    pub error: Option<VoterError>,
-}
-
-/// What people are shown about a voter's data; no decision uses it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Details {
-    /// JSON about the holder: identity, cluster, address; empty if the voter has no record of the election.
-    pub who: String,
-    /// The list of voters in the voter's data; absent until a candidate has written one.
-    pub electorate: Option<String>,
-    /// In a *mismatch*, the format of the voter's data if it is not the expected one.
-    pub foreign_format: Option<String>,
-    /// `maxmemory_policy`; empty if the request had a proposal, because reading it costs as much as everything else.
-    pub eviction_policy: String,
-    /// The server's version, as the server reports it.
-    pub server_version: String,
 }
 
 /// One configured server.
@@ -244,6 +223,12 @@ impl Voter {
         self.root.settings.trust
     }
 
+    /// Which lists of the configuration name it.
+    #[must_use]
+    pub fn listed(&self) -> Listed {
+        self.root.settings.listed
+    }
+
     /// The user that logs in at the server.
     #[must_use]
     pub fn username(&self) -> &str {
@@ -274,17 +259,37 @@ impl Voter {
 
     /// Sends one request and waits for the response for at most `timeout`, connecting included. A grant stores `who`.
     /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
-    /// time are sent together.
+    /// time are sent together. A request without a version of the lists is repeated if the voter has a later one.
     ///
     /// Must be called inside a tokio runtime.
     pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
+        loop {
+            let list = request.list.unwrap_or_else(|| scope.lists().list().version());
+            let reply = self.ask_once(scope, request, list, who, timeout).await;
+            let VoterResponse::LaterList(version) = reply.response else { return reply };
+            scope.lists().follow(version);
+            if request.list.is_some() {
+                return reply;
+            }
+        }
+    }
+
+    async fn ask_once(
+        &self,
+        scope: &Scope,
+        request: &VoterRequest,
+        list: ListVersion,
+        who: &str,
+        timeout: Duration,
+    ) -> Reply {
         let (mut used, began) = (None, clock::now().at);
         let asked = tokio::time::timeout(timeout, async {
             let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
             let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
             let (mut request, may_be_unused) = (*request, !lock(&self.shared().known).has_seen_floor);
             let is_used = connection.prepare(&mut request.operation, may_be_unused).await?;
-            let answering = connection.ask(ScopedRequest { scope: scope.clone(), request, who }, timeout);
+            let answering =
+                connection.ask(ScopedRequest { scope: scope.clone(), request, list, who }, timeout);
             let shared = self.shared();
             // A release promises nothing.
             let (response, received) = if shared.kind.members().is_none()
@@ -294,7 +299,7 @@ impl Voter {
             } else {
                 Box::pin(try_join(answering.reply(), shared.witnessed(connection, timeout))).await?.0
             };
-            let mut parsed = wire::parse_response(scope, request.operation, &response);
+            let mut parsed = wire::parse_response(scope, list, request.operation, &response);
             if is_used
                 && let Ok(wire::ParsedResponse { response: VoterResponse::Observed(shown), .. }) = &mut parsed
             {

@@ -61,10 +61,10 @@ impl Scope {
     #[must_use]
     pub fn of_prefix(&self) -> Self {
         let key = |what| self.key("", what);
-        let Keys { electorate, memory, group, .. } = &*self.keys;
+        let Keys { lists, memory, group, .. } = &*self.keys;
         let keys = Keys {
             election: "".into(),
-            electorate: electorate.clone(),
+            lists: Arc::clone(lists),
             memory: memory.clone(),
             group: group.clone(),
             record: key("record"),

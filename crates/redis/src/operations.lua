@@ -1,5 +1,5 @@
 
--- The five operations.
+-- The operations.
 -- How much of an unused server's uptime does not count, in ms.
 local UPTIME_MARGIN = 2000
 
@@ -135,8 +135,9 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
   elseif key == 'holder' and stood_still ~= '1' then
     return 'refused\theld'
   else
-    record.term = is_adopt and math.max(term, record.term)
-      or math.max(math.min(term, math.floor(time_us() / 1000) + MOST_AHEAD), record.term + 1)
+    -- An adopted voter leaves out its floor, so that new voters show the leader's term. The next grant exceeds it all the same.
+    record.term = is_adopt and math.max(term, record.is_kept and record.term or rest_of(request).term)
+      or math.max(math.min(term, math.floor(time_us() / 1000) + MOST_AHEAD), record.term + 1, (memory[':floor'] or -1) + 1)
     if record.term >= NUMBER_LIMIT then
       error('quorate: the next term is no whole number below 2^53', 0)
     end
@@ -229,6 +230,17 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, unuse
   return is_done and 'joined' or 'refused\tchanged'
 end
 
+function operations.raise(_, _, _, instance, floor)
+  floor = number_of(floor, 'the floor')
+  if instance ~= memory[':instance'] or not memory[':floor'] then
+    return 'refused\tchanged'
+  end
+  raise(':floor', floor)
+  raise(':highest', floor)
+  bind_voter_list()
+  return 'joined'
+end
+
 local function answer(number)
   local at = places[number]
   local kind = ARGV[at]
@@ -252,6 +264,10 @@ local function answer(number)
     request.is_lost = true
   end
   local is_read_only = kind == 'observe' and ARGV[at + 6] == ''
+  if memory[':voters'] and memory[':voters'] ~= OUR_VOTERS and not is_read_only then
+    -- It is earlier than the caller's: the voter moves on.
+    put(':voters', OUR_VOTERS)
+  end
   local record = is_read_only and old and old.counts and old
   if request.is_lost and not record then
     if kind ~= 'observe' or is_read_only then
@@ -259,6 +275,10 @@ local function answer(number)
     end
     begin_memory(ARGV[at + 6])
     request.is_lost = false
+  end
+  if not is_read_only and string.sub(OUR_VOTERS, 1, 2) ~= '1 ' then
+    -- A change marks a voter without a list, too: with `all` it has a floor, and could grant to the former list.
+    bind_voter_list()
   end
   if old and not is_read_only then
     convert(request, old)

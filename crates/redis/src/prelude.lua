@@ -5,15 +5,16 @@
 --   fast_path.lua  answers the usual requests without the rules
 --   dispatch.lua   handles the requests in order, then writes the changes
 -- KEYS: the memory; then, for each request, the record of format 1 and the lease key.
--- ARGV: the list of voters, this voter's name and its epoch; then, for each request, its kind, the election, the field of its group,
+-- ARGV: the value of `:voters`, this voter's name, its epoch, and the caller's lists of voters, as `a,b,c` or `a,b,c>d,e,f`;
+-- then, for each request, its kind, the election, the field of its group,
 -- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
 -- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
-local MEMORY, OUR_VOTERS, OUR_VOTER, EPOCH = KEYS[1], ARGV[1], ARGV[2], ARGV[3]
+local MEMORY, OUR_VOTERS, OUR_VOTER, EPOCH, OUR_LISTS = KEYS[1], ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 -- The mode (docs/protocol.md, section 10). A client with another one sends the script with its own word in this line.
 local TRUST = 'none'
 local FORMAT = TRUST == 'none' and '2' or '2-' .. TRUST
 -- How many arguments of its own each kind has.
-local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 6}
+local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 6, raise = 2}
 
 -- Not a primary: write nothing.
 local REPLICATION, HISTORY
@@ -38,7 +39,7 @@ else
 end
 
 local places, wanted = {}, {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
-local next_place, only_renews = 4, true
+local next_place, only_renews = 5, true
 while ARGV[next_place] do
   local kind, election = ARGV[next_place], ARGV[next_place + 1]
   places[#places + 1] = next_place

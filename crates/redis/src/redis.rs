@@ -158,8 +158,8 @@ impl VoterConnection {
     /// Sends requests together as one command, and returns the script's responses in the same order. After an error it
     /// is unknown whether the server executed the requests.
     pub(super) async fn request(&self, asked: &[ScopedRequest]) -> Result<Vec<String>, VoterError> {
-        let Some(ScopedRequest { scope: first, .. }) = asked.first() else { return Ok(Vec::new()) };
-        let mut command = Cmd::with_capacity(6 + 15 * asked.len(), 512 + 512 * asked.len());
+        let Some(ScopedRequest { scope: first, list, .. }) = asked.first() else { return Ok(Vec::new()) };
+        let mut command = Cmd::with_capacity(8 + 15 * asked.len(), 512 + 512 * asked.len());
         command
             .arg("EVALSHA")
             .arg(&self.text_of(&OPERATIONS).hash)
@@ -168,8 +168,9 @@ impl VoterConnection {
         for ScopedRequest { scope, .. } in asked {
             command.arg(&*self.naming.key(&scope.keys.record)).arg(&*self.naming.key(&scope.keys.lease));
         }
-        command.arg(&first.keys.electorate).arg(&*first.voter).arg(self.naming.epoch);
-        for ScopedRequest { scope, request, who } in asked {
+        let lists = first.keys.lists.text();
+        command.arg(list.text(lists)).arg(&*first.voter).arg(self.naming.epoch).arg(lists);
+        for ScopedRequest { scope, request, who, .. } in asked {
             wire::arguments(scope, request, who.as_deref().unwrap_or_default(), |text| {
                 command.arg(text);
             });

@@ -62,8 +62,19 @@ local function fetch(...)
   end
 end
 
+-- Whether a value of `:voters` names one of the caller's lists, or both, with a lower number than the caller has.
+-- A caller with the former list does not undo a change (`ListVersion::would_undo`).
+local function is_earlier(voters)
+  local number, names = string.match(voters, '^([1-9]%d*) (.*)$')
+  local former, present = string.match(OUR_LISTS, '^(.*)>(.*)$')
+  local our_number, our_names = string.match(OUR_VOTERS, '^(%d+) (.*)$')
+  return number and tonumber(number) < tonumber(our_number) and (our_names ~= former or names == former or number == '1')
+    and (names == OUR_LISTS or names == former or names == present)
+end
+
 local function mismatch(request, format, ours, voters, voter)
-  if (format and format ~= ours) or (voters and voters ~= OUR_VOTERS) or (voter and voter ~= OUR_VOTER) then
+  if (format and format ~= ours) or (voters and voters ~= OUR_VOTERS and not is_earlier(voters))
+    or (voter and voter ~= OUR_VOTER) then
     local lease = redis.pcall('GET', request.lease_key)
     local has_holder = type(lease) == 'string' and string.find(lease, '^quorate%d*:')
     return table.concat({'mismatch', has_holder and '1' or '0', ours, format or '', voters or '', voter or ''}, '\t')

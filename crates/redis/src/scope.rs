@@ -4,13 +4,10 @@ use std::sync::Arc;
 
 use quorate_proto::group_of;
 
-use super::naming;
+use super::{VoterLists, naming};
 
 /// The key prefix unless one is configured.
 pub const DEFAULT_KEY_PREFIX: &str = "quorate";
-
-/// The generation of the list of voters; always 1, because voters cannot be changed online.
-const GENERATION: u32 = 1;
 
 /// One election at one voter: names and keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +20,7 @@ pub struct Scope {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Keys {
     pub(super) election: Arc<str>,
-    pub(super) electorate: String,
+    pub(super) lists: Arc<VoterLists>,
     pub(super) memory: String,
     /// The field of the memory for removed records of this election's group.
     pub(super) group: String,
@@ -43,14 +40,18 @@ impl Scope {
         voters: impl IntoIterator<Item = &'a str>,
         voter: &str,
     ) -> Self {
-        let mut names: Vec<_> = voters.into_iter().collect();
-        names.sort_unstable();
+        Self::of_lists(key_prefix, election, VoterLists::of_names(voters), voter)
+    }
+
+    /// The same with lists that other scopes of the key prefix share.
+    #[must_use]
+    pub fn of_lists(key_prefix: &str, election: &str, lists: Arc<VoterLists>, voter: &str) -> Self {
         // The braces are a hash tag: all keys of an election belong together.
         let tag = naming::in_key(election);
         let key = |what| format!("{key_prefix}:{{{tag}}}:{what}");
         let keys = Keys {
             election: election.into(),
-            electorate: format!("{GENERATION} {}", names.join(",")),
+            lists,
             memory: format!("{key_prefix}:memory"),
             group: format!(":rest:{:03x}", group_of(election)),
             record: key("record"),
@@ -69,14 +70,14 @@ impl Scope {
     /// Another election at the same voter.
     #[must_use]
     pub fn of_election(&self, election: &str) -> Self {
-        let voters = self.keys.electorate.split_once(' ').map_or("", |(_, names)| names).split(',');
-        Self::new(self.prefix().strip_suffix(':').unwrap_or_default(), election, voters, &self.voter)
+        let key_prefix = self.prefix().strip_suffix(':').unwrap_or_default();
+        Self::of_lists(key_prefix, election, Arc::clone(&self.keys.lists), &self.voter)
     }
 
     /// Whether one request may have both: they use the same memory with the same list of voters and voter name.
     pub(super) fn goes_with(&self, other: &Self) -> bool {
         let (ours, theirs) = (&self.keys, &other.keys);
-        (&ours.memory, &ours.electorate, &self.voter) == (&theirs.memory, &theirs.electorate, &other.voter)
+        (&ours.memory, &ours.lists, &self.voter) == (&theirs.memory, &theirs.lists, &other.voter)
     }
 
     /// The election's name.
@@ -85,16 +86,10 @@ impl Scope {
         &self.keys.election
     }
 
-    /// The list of voters that the voter's data must name.
+    /// The configured voters.
     #[must_use]
-    pub fn electorate(&self) -> &str {
-        &self.keys.electorate
-    }
-
-    /// The names in a list of voters as [`Self::electorate`] writes it; `None` if it is of another generation.
-    #[must_use]
-    pub fn voters_of(electorate: &str) -> Option<impl Iterator<Item = &str>> {
-        Some(electorate.strip_prefix(&format!("{GENERATION} "))?.split(','))
+    pub fn lists(&self) -> &Arc<VoterLists> {
+        &self.keys.lists
     }
 
     /// The key of the memory, which all elections of the key prefix share.

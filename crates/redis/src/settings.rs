@@ -23,6 +23,8 @@ pub struct VoterSettings {
     pub credentials: Credentials,
     /// What is assumed of the server; the same for all voters of an election.
     pub trust: TrustServers,
+    /// Which lists of the configuration name it.
+    pub listed: crate::Listed,
 }
 
 impl VoterSettings {

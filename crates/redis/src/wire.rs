@@ -5,8 +5,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use quorate_proto::{
-    GrantTerm, LONGEST_TTL, LeaseKey, Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal,
-    SHORTEST_TTL, ServerUse, TERM_LIMIT, TRUST_REMEDY, VoterRequest, VoterResponse, trust_of_format,
+    GrantTerm, LONGEST_TTL, LeaseKey, ListVersion, Memory, Observation, Operation, RecordLocation,
+    RecordVersion, Refusal, SHORTEST_TTL, ServerUse, ShownList, TERM_LIMIT, TRUST_REMEDY, VoterRequest,
+    VoterResponse, trust_of_format,
 };
 
 use super::error::{VoterError, VoterErrorKind};
@@ -67,6 +68,10 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
             args.ms(ttl);
             args.ms(unused_for);
         }
+        Operation::Raise { instance, floor } => {
+            args.show(instance);
+            args.show(floor);
+        }
     }
 }
 
@@ -121,6 +126,7 @@ impl From<VoterResponse> for ParsedResponse {
 /// such response, else the one that the server reported.
 pub(super) fn parse_response(
     scope: &Scope,
+    list: ListVersion,
     operation: Operation,
     response: &str,
 ) -> Result<ParsedResponse, VoterError> {
@@ -137,7 +143,7 @@ pub(super) fn parse_response(
             return Ok(ParsedResponse { response: VoterResponse::Replica, details: None, error: failure });
         }
         ("mismatch", [has_holder, ours, format, electorate, voter], _) => {
-            return Ok(mismatch(scope, *has_holder == "1", ours, [format, electorate, voter]));
+            return Ok(mismatch(scope, list, *has_holder == "1", ours, [format, electorate, voter]));
         }
         ("amnesia", [], _) => VoterResponse::Amnesia,
         ("observed", rest, Operation::Observe { .. }) => {
@@ -153,7 +159,7 @@ pub(super) fn parse_response(
             term: number(term).ok_or_else(malformed)?,
             version: number(version).ok_or_else(malformed)?,
         },
-        ("refused", [why], Operation::Grant { .. } | Operation::Join { .. }) => {
+        ("refused", [why], Operation::Grant { .. } | Operation::Join { .. } | Operation::Raise { .. }) => {
             VoterResponse::Refused(refusal(why).ok_or_else(malformed)?)
         }
         ("confirmed", [term], Operation::Confirm { .. }) => {
@@ -161,7 +167,7 @@ pub(super) fn parse_response(
         }
         ("lost", [], Operation::Confirm { .. }) => VoterResponse::Lost,
         ("released", [], Operation::Release { .. }) => VoterResponse::Released,
-        ("joined", [], Operation::Join { .. }) => VoterResponse::Joined,
+        ("joined", [], Operation::Join { .. } | Operation::Raise { .. }) => VoterResponse::Joined,
         _ => return Err(malformed()),
     };
     Ok(response.into())
@@ -257,6 +263,7 @@ fn observed(fields: &[&str]) -> Option<ParsedResponse> {
 /// A field that is absent has not been written yet, and counts as no difference.
 fn mismatch(
     scope: &Scope,
+    list: ListVersion,
     has_holder: bool,
     ours: &str,
     [format, electorate, voter]: [&str; 3],
@@ -264,13 +271,21 @@ fn mismatch(
     let shown = |text: &str| text.chars().take(200).filter(|c| !c.is_control()).collect::<String>();
     let differs = |theirs: &str, ours: &str| !theirs.is_empty() && theirs != ours;
     let is_foreign = differs(format, ours);
+    let lists = scope.keys.lists.text();
+    let shown_list = list.compare(electorate, lists);
+    if let ShownList::Later(version) = shown_list
+        && !is_foreign
+        && !differs(voter, &scope.voter)
+    {
+        return VoterResponse::LaterList(version).into();
+    }
     // In another format, these fields may mean something else.
     let modes = trust_of_format(format).zip(trust_of_format(ours)).filter(|_| is_foreign);
     let told = if let Some((theirs, ours)) = modes {
         format!("trustServers there: {theirs}, here: {ours}")
     } else if is_foreign {
         format!("format there: {}, here: {ours}", shown(format))
-    } else if electorate == scope.keys.electorate {
+    } else if shown_list != ShownList::Other {
         let (theirs, ours) = (shown(voter), &scope.voter);
         format!(
             "it was written for the voter {theirs}, not {ours}: are their URLs swapped, or both the same server?"
@@ -280,7 +295,7 @@ fn mismatch(
             "there: electorate {}, voter {}; configured: electorate {}, voter {}",
             shown(electorate),
             shown(voter),
-            scope.keys.electorate,
+            list.text(lists),
             scope.voter
         )
     };
@@ -290,7 +305,7 @@ fn mismatch(
     let error = VoterError::with(VoterErrorKind::Mismatch, told);
     ParsedResponse {
         response: VoterResponse::Mismatch {
-            electorate_differs: is_foreign || differs(electorate, &scope.keys.electorate),
+            electorate_differs: is_foreign || !electorate.is_empty() && shown_list == ShownList::Other,
             has_holder,
         },
         details: Some(details),
@@ -316,6 +331,7 @@ const fn name(operation: Operation) -> &'static str {
         Operation::Confirm { .. } => "confirm",
         Operation::Release { .. } => "release",
         Operation::Join { .. } => "join",
+        Operation::Raise { .. } => "raise",
     }
 }
 

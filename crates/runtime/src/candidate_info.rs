@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{Term, quorum_of};
+use quorate_proto::Term;
+use quorate_redis::VoterLists;
 
 use super::claim::Margins;
 use super::events::Leader;
@@ -23,8 +24,8 @@ pub struct CandidateInfo {
     pub node: Option<String>,
     /// The address of its agent, for people.
     pub address: Option<String>,
-    /// The names of the voters, in the order of the core's indices.
-    pub voters: Arc<[Arc<str>]>,
+    /// The voters, which it shares with its node.
+    pub voters: Arc<VoterLists>,
     /// The ttl of its lease (L).
     pub ttl: Duration,
     /// How long before the end of its validity a leadership is given up.
@@ -43,7 +44,7 @@ impl CandidateInfo {
             namespace: None,
             node: None,
             address: None,
-            voters: ["a", "b", "c"].map(Arc::from).into(),
+            voters: VoterLists::of_names(["a", "b", "c"]),
             ttl,
             margins: Margins { stop_grace: Duration::ZERO, fence_margin: Duration::ZERO },
         }
@@ -51,10 +52,10 @@ impl CandidateInfo {
 }
 
 impl CandidateInfo {
-    /// q = ⌊N/2⌋ + 1.
+    /// The size of the smallest quorum, to be shown.
     #[must_use]
     pub fn quorum(&self) -> usize {
-        quorum_of(self.voters.len())
+        self.voters.list().quorum_size()
     }
 
     /// This candidate as the leader of `term`.

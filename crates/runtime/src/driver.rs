@@ -17,10 +17,10 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{
-    Ballot, Candidate, Cooldown, EndReason, Event, Mismatch, Moment, Now, Term, Timing, VoterIndex,
-    VoterResponse, whole_ms,
+    Action, Ballot, Candidate, Cooldown, EndReason, Event, Mismatch, Moment, Now, Term, Timing,
+    VoterResponse, VoterSet, whole_ms,
 };
-use quorate_redis::Notification;
+use quorate_redis::{Notification, Reply};
 use tokio::sync::watch;
 
 pub(super) use self::event_loop::{Running, TaskInputs, run};
@@ -59,7 +59,7 @@ struct LatestAttempt {
     begun: Moment,
     who: Arc<str>,
     /// The voters that have granted its ballot.
-    granted: Vec<VoterIndex>,
+    granted: VoterSet,
 }
 
 /// Why this candidate is inert.
@@ -152,7 +152,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             leading_term: None,
             attempt: None,
             releasing: None,
-            predecessor: Predecessor::new(settings.candidate_info.quorum(), settings.timing.ttl),
+            predecessor: Predecessor::new(Arc::clone(&settings.candidate_info.voters), settings.timing.ttl),
             renewals: Renewals::new(settings.timing.ttl),
             rounds: Rounds::default(),
             inert: None,
@@ -191,12 +191,16 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             self.begin_turn(now);
             let verifies = matches!(event, Event::Verify { .. });
             self.core.handle(now, event);
-            let mut confirms = 0;
+            let mut confirmed = VoterSet::EMPTY;
             while let Some(action) = self.core.poll_action() {
-                confirms += usize::from(self.act(now, &action) == Some(OperationKind::Confirm));
+                if let (Some(OperationKind::Confirm), Action::Ask { voter, .. }) =
+                    (self.act(now, &action), action)
+                {
+                    confirmed.insert(voter);
+                }
             }
             let is_renewal =
-                !verifies && self.leading_term.is_some() && confirms >= self.handle.candidate_info().quorum();
+                !verifies && self.leading_term.is_some() && self.core.list().is_quorum(confirmed);
             if is_renewal && self.renewals.sent(now.at) {
                 self.metrics_sink.note(MetricEvent::RenewalFailed);
             }
@@ -219,6 +223,12 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     fn answered(&mut self, answered: &CompletedRequest) {
+        let (id, Reply { response, received, .. }) = (answered.sent.id, &answered.reply);
+        let event = Event::Response { id, received: *received, response: *response };
+        // After a later list the voter has done and shown nothing, and the core asks again.
+        if matches!(response, VoterResponse::LaterList(_)) || self.may_be_retired(answered) {
+            return self.turn(event);
+        }
         let now = clock::now();
         let renewed = self.voter_health.note(now, answered, &*self.metrics_sink);
         let voter = answered.sent.voter;
@@ -228,11 +238,22 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if let (Some(holder), VoterResponse::Granted { .. }) = (answered.sent.over, answered.reply.response) {
             self.predecessor.taken_over(holder, voter, answered.reply.received);
         }
-        let (request, received, response) =
-            (answered.sent.id, answered.reply.received, answered.reply.response);
-        self.turn(Event::Response { id: request, received, response });
+        self.turn(event);
+        // Before the holder shows: a job on another thread gives up at that, and says when to try again.
+        self.report_wait(now.at);
         self.watch_voter(now, answered);
         self.watch_leader(now, answered, renewed);
+    }
+
+    /// Whether a silent voter is a former one, and the present ones have not denied that it is retired. To report it would
+    /// make people start it again.
+    fn may_be_retired(&self, answered: &CompletedRequest) -> bool {
+        if answered.reply.response != VoterResponse::Silent {
+            return false;
+        }
+        let (voter, list) = (answered.sent.voter, self.handle.candidate_info().voters.list());
+        let is_denied = || list.asked().contains(voter) && self.voter_health.is_complete(list.present());
+        !list.present().contains(voter) && !is_denied()
     }
 
     fn work_stopped(&mut self, reason: EndReason) {
@@ -246,8 +267,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if self.shutdown.is_some() && self.leading_term.is_none() {
             return;
         }
-        let names = &self.handle.candidate_info().voters;
-        let Some(voter) = names.iter().position(|name| **name == *notification.voter) else { return };
+        let Some(voter) = self.handle.candidate_info().voters.index_of(&notification.voter) else { return };
         self.predecessor.notified(clock::now().at);
         self.turn(Event::ReleaseNotification { voter, released: notification.released });
     }

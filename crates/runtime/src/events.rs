@@ -58,7 +58,7 @@ impl PartialEq for Leader {
 
 impl Eq for Leader {}
 
-/// What a holder writes about itself into the record, for people; no decision uses it.
+/// What a holder writes about itself into the record, for people; no rule uses it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HolderInfo {
     /// Its name.
@@ -82,13 +82,16 @@ pub struct HolderInfo {
     /// Which member of a group it is, if it takes part in a set of elections.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub member: Option<u64>,
+    /// Its lists of voters, as `a,b,c>d,e,f`, if it has former ones. A change of voters waits for holders without.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lists: Option<String>,
 }
 
 impl HolderInfo {
     /// Reads the text of a record, and makes it printable. Empty if the text is something else.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        let Self { identity, cluster, namespace, node, address, since, member } =
+        let Self { identity, cluster, namespace, node, address, since, member, lists } =
             serde_json::from_str(text).unwrap_or_default();
         let shown = |text: Option<String>| Some(printable(&text?)).filter(|text| !text.is_empty());
         Self {
@@ -99,13 +102,14 @@ impl HolderInfo {
             address: shown(address),
             since: shown(since),
             member,
+            lists,
         }
     }
 
     /// The same, as a leader with a term.
     #[must_use]
     pub fn leading(self, term: Term) -> Leader {
-        let Self { identity, cluster, namespace, node, address, since: _, member } = self;
+        let Self { identity, cluster, namespace, node, address, since: _, member, lists: _ } = self;
         Leader {
             identity,
             cluster,

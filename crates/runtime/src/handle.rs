@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
-use quorate_proto::{Moment, Now, Term, whole_ms};
+use quorate_proto::{Moment, Now, Term, VoterList, whole_ms};
 use tokio::sync::{broadcast, mpsc, watch};
 
 pub(super) use self::changes::LeaderChange;
@@ -143,8 +143,24 @@ impl ElectionHandle {
     /// The round trip within which a quorum of voters has last responded; `None` if fewer are in reach.
     pub(super) fn quorum_round_trip(&self) -> Option<Duration> {
         let mut round_trips: Vec<_> = self.observations().round_trips().collect();
-        round_trips.sort_unstable();
-        round_trips.get(self.shared.candidate_info.quorum() - 1).copied()
+        round_trips.sort_unstable_by_key(|&(_, round_trip)| round_trip);
+        self.list().at_quorum(round_trips)
+    }
+
+    pub(super) fn list(&self) -> VoterList {
+        self.shared.candidate_info.voters.list()
+    }
+
+    /// Whether a quorum of voters has responded to their last polls.
+    #[must_use]
+    pub fn has_quorum(&self) -> bool {
+        self.list().is_quorum(self.observations().voters_answering())
+    }
+
+    /// Whether a quorum of voters responds and may vote, whatever leases they hold.
+    #[must_use]
+    pub fn has_able_quorum(&self) -> bool {
+        self.list().is_quorum(self.observations().voters_able())
     }
 
     /// What this standby waits for, if the voters show that.
@@ -156,14 +172,14 @@ impl ElectionHandle {
     /// Whether others hold so many voters that nobody can be elected before one of these leases ends.
     #[must_use]
     pub fn is_taken(&self) -> bool {
-        self.observations().voters_taken() >= self.shared.candidate_info.quorum()
+        self.list().blocks(self.observations().voters_taken())
     }
 
     /// The whole status, for people.
     #[must_use]
     pub fn snapshot(&self, now: Now) -> Snapshot {
         let claim = self.claim().filter(|claim| claim.holds(now.at));
-        let info = &self.shared.candidate_info;
+        let (info, list) = (&self.shared.candidate_info, self.list());
         let observations = self.observations();
         let validity = claim.as_ref().map(|claim| claim.remaining(now.at));
         let observed = observations.observed.as_ref().filter(|observed| observed.is_live(now.at));
@@ -181,10 +197,11 @@ impl ElectionHandle {
             lease_remaining_ms: lease.map_or(0, whole_ms),
             ttl_ms: whole_ms(info.ttl),
             quorum: info.quorum(),
-            voters: info.voters.len(),
-            voters_held: observations.voters_held(claim.is_some(), now.at),
+            voters: list.asked().len(),
+            voters_held: observations.voters_held(list, claim.is_some(), now.at),
             leader: self.leader_by(&observations, now.at),
             voter: observations.voter_statuses(&info.voters, claim.is_some(), now.at),
+            voter_change: crate::voter_change(&info.voters),
             last_transitions: observations.transitions(),
             pause: observations.operator_state.pause.clone(),
             history: observations.operator_state.history.clone(),
@@ -197,7 +214,7 @@ impl ElectionHandle {
     #[must_use]
     pub fn new(info: CandidateInfo, now: Now) -> Self {
         let shared = HandleState {
-            observed: Mutex::new(Observations::new(info.voters.len(), now)),
+            observed: Mutex::new(Observations::new(info.voters.names().len(), now)),
             candidate_info: info,
             claim: ArcSwapOption::empty(),
             stepped_boot_ns: AtomicU64::new(now.at.boot_ns()),

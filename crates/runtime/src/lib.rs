@@ -30,6 +30,7 @@ mod status;
 pub mod steering;
 mod turns;
 mod verify;
+mod voter_change;
 mod voter_health;
 mod waiting;
 
@@ -56,11 +57,13 @@ pub use metrics_sink::{
 pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node};
 pub use observed::VoterState;
 pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
+pub use randomness::SystemRandomness;
 pub use resigning::Resigner;
 pub use set_status::SetStatus;
 pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
 pub use steering::{Pause, Preference, Tenure};
 pub use verify::Verifier;
+pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::seconds;
 
 use quorate_host::clock;
@@ -220,7 +223,7 @@ impl ElectionTask {
         let mut candidate = Candidate::new(
             quorate_proto::CandidateSettings {
                 timing: Timing { phase: randomness::phase(), ..self.settings.timing },
-                voters: self.settings.candidate_info.voters.len(),
+                voters: self.settings.candidate_info.voters.list(),
                 on_epoch_reset: self.settings.on_epoch_reset,
                 is_lock: self.settings.is_lock,
                 trust_servers: dependencies.voters.first().map(|voter| voter.trust()).unwrap_or_default(),

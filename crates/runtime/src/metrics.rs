@@ -76,7 +76,7 @@ impl Metrics {
         let now = clock::now();
         self.series.read(elections, now);
         if let Some(handle) = elections.first().or(self.voters_seen.as_ref()) {
-            self.series.read_voters(handle, now);
+            self.series.read_voters(&self.families, handle, now);
         }
         self.elections.lock().unwrap_or_else(PoisonError::into_inner).read(&self.families, elections, now)?;
         Ok(self.registry.gather())

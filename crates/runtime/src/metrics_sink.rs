@@ -104,7 +104,7 @@ impl From<&Operation> for OperationKind {
             Operation::Grant { .. } => Self::Grant,
             Operation::Confirm { .. } => Self::Confirm,
             Operation::Release { .. } => Self::Release,
-            Operation::Join { .. } => Self::Join,
+            Operation::Join { .. } | Operation::Raise { .. } => Self::Join,
         }
     }
 }

@@ -12,7 +12,7 @@ mod releases;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use quorate_redis::{Scope, Voter};
+use quorate_redis::{Scope, Voter, VoterLists};
 use tokio::runtime::{self, Handle};
 
 use self::candidacy::{Candidacy, WeakCandidacy};
@@ -38,6 +38,7 @@ pub struct Node {
 
 struct NodeState {
     voters: Arc<[Voter]>,
+    lists: Arc<VoterLists>,
     key_prefix: String,
     queues: Arc<Queues>,
     /// Each candidacy that announces itself has a clone.
@@ -47,13 +48,19 @@ struct NodeState {
 }
 
 impl Node {
-    /// Connects to no voter yet.
+    /// Connects to no voter yet. The settings of its elections must have the same `lists`.
     #[must_use]
-    pub fn new(voters: &[Voter], key_prefix: &str) -> Self {
+    pub fn new(voters: &[Voter], lists: Arc<VoterLists>, key_prefix: &str) -> Self {
         let voters: Arc<[Voter]> = voters.iter().map(|voter| voter.for_prefix(key_prefix)).collect();
         let (announced, unannounced) = (Arc::default(), Mutex::default());
         let (key_prefix, queues) = (key_prefix.to_owned(), Arc::new(Queues::new(voters.len())));
-        Self { shared: Arc::new(NodeState { voters, key_prefix, queues, announced, unannounced }) }
+        Self { shared: Arc::new(NodeState { voters, lists, key_prefix, queues, announced, unannounced }) }
+    }
+
+    /// Its voters by name, and which of them decide.
+    #[must_use]
+    pub fn lists(&self) -> &Arc<VoterLists> {
+        &self.shared.lists
     }
 
     /// Takes part in the elections with these names, which `directory` lists. `template` has all other settings.
@@ -144,8 +151,8 @@ impl Node {
 
     /// Each voter, with the keys of this election.
     pub fn scoped(&self, election: &str) -> impl Iterator<Item = ScopedVoter> {
-        let NodeState { voters, key_prefix, .. } = &*self.shared;
-        let scope = Scope::new(key_prefix, election, voters.iter().map(Voter::name), "");
+        let NodeState { voters, lists, key_prefix, .. } = &*self.shared;
+        let scope = Scope::of_lists(key_prefix, election, Arc::clone(lists), "");
         voters.iter().map(move |voter| ScopedVoter { voter: voter.clone(), scope: scope.at(voter.name()) })
     }
 }
@@ -173,9 +180,11 @@ mod tests {
                 endpoint,
                 credentials: Credentials::default(),
                 trust: quorate_proto::TrustServers::None,
+                listed: quorate_redis::Listed::Present,
             })
         };
-        let node = Node::new(["a", "b", "c"].map(voter).as_slice(), "quorate");
+        let voters = ["a", "b", "c"].map(voter);
+        let node = Node::new(&voters, VoterLists::of_voters(&voters), "quorate");
         let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));
         // The task ends with the runtime on which it was started.
         let joined =

@@ -4,7 +4,10 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{Ballot, LeaseKey, Moment, Now, Standing, Term, VoterIndex, VoterView, observer_wait};
+use quorate_proto::{
+    Ballot, LeaseKey, Moment, Now, Standing, Term, VoterIndex, VoterList, VoterSet, VoterView, observer_wait,
+};
+use quorate_redis::VoterLists;
 
 use super::claim::Claim;
 use super::events::{ElectionEventKind, Leader, Transition, rfc3339};
@@ -118,14 +121,6 @@ impl Voter {
     }
 }
 
-/// How many voters count.
-pub(super) struct Strength {
-    /// How many respond now. Voters that are one server do not count.
-    pub(super) answering: usize,
-    /// How many are separate servers, as far as is known.
-    pub(super) distinct: usize,
-}
-
 pub(super) struct Observations {
     pub(super) activity: CandidateActivity,
     pub(super) inert_reason: Option<InertReason>,
@@ -195,23 +190,32 @@ impl Observations {
     }
 
     /// The last round trip of each voter that counts.
-    pub(super) fn round_trips(&self) -> impl Iterator<Item = Duration> {
-        self.voters.iter().filter(|voter| voter.counts()).filter_map(|voter| voter.round_trip)
+    pub(super) fn round_trips(&self) -> impl Iterator<Item = (VoterIndex, Duration)> {
+        self.voters_answering().iter().filter_map(|voter| Some((voter, self.voters[voter].round_trip?)))
     }
 
     pub(super) fn transitions(&self) -> Vec<Transition> {
         self.transitions.iter().cloned().collect()
     }
 
-    /// Stores the state of a voter. Returns how many voters count now.
-    pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState) -> Strength {
+    pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState) {
         if let Some(place) = self.voters.get_mut(voter) {
             *place = Voter::new(state);
         }
-        Strength {
-            answering: self.voters.iter().filter(|voter| voter.counts()).count(),
-            distinct: self.voters.iter().filter(|voter| !voter.is_twin).count(),
-        }
+    }
+
+    fn voters_that(&self, is_wanted: impl Fn(&Voter) -> bool) -> VoterSet {
+        (0..self.voters.len()).filter(|&voter| is_wanted(&self.voters[voter])).collect()
+    }
+
+    /// The voters that respond now. Those that are one server do not count.
+    pub(super) fn voters_answering(&self) -> VoterSet {
+        self.voters_that(Voter::counts)
+    }
+
+    /// The voters that are separate servers, as far as is known.
+    pub(super) fn voters_distinct(&self) -> VoterSet {
+        self.voters_that(|voter| !voter.is_twin)
     }
 
     pub(super) fn is_same_leader(&self, observed: Option<&ObservedLeader>) -> bool {
@@ -220,13 +224,13 @@ impl Observations {
     }
 
     /// How many voters hold this leader's lease. A voter whose last acknowledgement has lapsed does not.
-    pub(super) fn voters_held(&self, leads: bool, now: Moment) -> usize {
-        self.voters.iter().filter(|voter| leads && voter.holds_us(now)).count()
+    pub(super) fn voters_held(&self, list: VoterList, leads: bool, now: Moment) -> usize {
+        self.voters_that(|voter| leads && voter.holds_us(now)).among(list.deciding()).len()
     }
 
-    /// How many voters have another candidate's lease that has not expired, or a lock of another kind.
-    pub(super) fn voters_taken(&self) -> usize {
-        let is_taken = |voter: &&Voter| {
+    /// The voters that have another candidate's lease that has not expired, or a lock of another kind.
+    pub(super) fn voters_taken(&self) -> VoterSet {
+        let is_taken = |voter: &Voter| {
             let shown = voter.shown.filter(|_| voter.counts());
             shown.is_some_and(|shown| match shown.key {
                 LeaseKey::Free => false,
@@ -234,21 +238,22 @@ impl Observations {
                 LeaseKey::Foreign { .. } => true,
             })
         };
-        self.voters.iter().filter(is_taken).count()
+        self.voters_that(is_taken)
     }
 
-    /// How many voters can vote, whatever leases they hold.
-    pub(super) fn voters_able(&self) -> usize {
-        let is_member = |voter: &&Voter| {
+    /// The voters that can vote, whatever leases they hold.
+    pub(super) fn voters_able(&self) -> VoterSet {
+        let is_member = |voter: &Voter| {
             voter.counts() && voter.shown.is_some_and(|shown| shown.standing == Standing::Member)
         };
-        self.voters.iter().filter(is_member).count()
+        self.voters_that(is_member)
     }
 
-    pub(super) fn voter_statuses(&self, names: &[Arc<str>], leads: bool, now: Moment) -> Vec<VoterStatus> {
+    pub(super) fn voter_statuses(&self, lists: &VoterLists, leads: bool, now: Moment) -> Vec<VoterStatus> {
         let other = self.observed.as_ref().filter(|observed| !leads && observed.is_live(now));
         let other = other.map(|observed| observed.ballot);
-        names.iter().zip(&self.voters).map(|(name, voter)| voter.status(name, leads, other, now)).collect()
+        let status = |voter: VoterIndex| self.voters[voter].status(&lists.names()[voter], leads, other, now);
+        lists.list().asked().iter().map(status).collect()
     }
 }
 

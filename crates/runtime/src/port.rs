@@ -71,6 +71,21 @@ pub struct ScopedVoter {
     pub scope: Scope,
 }
 
+impl ScopedVoter {
+    /// Whether a change of voters has ended its part, as far as this process knows.
+    #[must_use]
+    pub fn is_retired(&self) -> bool {
+        let lists = self.scope.lists();
+        lists.index_of(self.voter.name()).is_some_and(|voter| !lists.asks(voter))
+    }
+
+    /// The same voter for another election.
+    #[must_use]
+    pub fn of_election(&self, election: &str) -> Self {
+        Self { voter: self.voter.clone(), scope: self.scope.of_election(election) }
+    }
+}
+
 impl VoterPort for ScopedVoter {
     fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let Self { voter, scope } = self.clone();

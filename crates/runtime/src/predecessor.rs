@@ -5,10 +5,12 @@
 //! counts as released if the next election comes too soon for anybody to have waited for the end of the lease, even if
 //! another attempt has overwritten the records; but not if a voter has cleared up the record of a crashed leader.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::{Ballot, Instance, Moment, Observation, RecordLocation, VoterIndex};
+use quorate_proto::{Ballot, Instance, Moment, Observation, RecordLocation, VoterIndex, VoterSet};
+use quorate_redis::VoterLists;
 
 use super::metrics_sink::ElectionReason;
 
@@ -56,7 +58,7 @@ impl PreviousLeader {
 #[derive(Clone, Debug)]
 enum End {
     /// Not known to have ended. These voters show its release, the first one since `released`.
-    Open { released: Option<Moment>, by: BTreeSet<VoterIndex> },
+    Open { released: Option<Moment>, by: VoterSet },
     /// It released the lease, at this time.
     Released(Moment),
     /// It had not released the lease when its validity ended.
@@ -65,7 +67,7 @@ enum End {
 
 impl End {
     fn open() -> Self {
-        Self::Open { released: None, by: BTreeSet::new() }
+        Self::Open { released: None, by: VoterSet::EMPTY }
     }
 }
 
@@ -81,7 +83,7 @@ pub(super) struct ObservedRecord<'a> {
 /// Follows the leader before.
 #[derive(Debug)]
 pub(super) struct Predecessor {
-    quorum: usize,
+    voters: Arc<VoterLists>,
     /// For leaders whose records have no ttl.
     ttl: Duration,
     seen: Option<PreviousLeader>,
@@ -91,8 +93,8 @@ pub(super) struct Predecessor {
 }
 
 impl Predecessor {
-    pub(super) fn new(quorum: usize, ttl: Duration) -> Self {
-        Self { quorum, ttl, seen: None, notified: None, own: VecDeque::new() }
+    pub(super) fn new(voters: Arc<VoterLists>, ttl: Duration) -> Self {
+        Self { voters, ttl, seen: None, notified: None, own: VecDeque::new() }
     }
 
     /// Notes a release notification: if it proves true, the leadership was released now.
@@ -126,7 +128,7 @@ impl Predecessor {
         let End::Open { released, by } = end else { return };
         let since = *released.get_or_insert(self.notified.unwrap_or(received));
         by.insert(voter);
-        if by.len() >= self.quorum {
+        if self.voters.list().is_quorum(*by) {
             *end = End::Released(since);
         }
     }
@@ -237,7 +239,7 @@ mod tests {
 
     /// Of three voters.
     fn predecessor() -> Predecessor {
-        Predecessor::new(2, TTL)
+        Predecessor::new(VoterLists::of_names(["a", "b", "c"]), TTL)
     }
 
     fn observation(place: RecordLocation, version: u64, holder: Ballot, released: bool) -> Observation {

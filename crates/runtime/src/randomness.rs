@@ -15,7 +15,7 @@ pub(super) fn phase() -> Duration {
 }
 
 /// Random bits of the operating system, and a seed in case it refuses later.
-pub(super) struct SystemRandomness {
+pub struct SystemRandomness {
     seed: u64,
     refused: u64,
 }
@@ -24,7 +24,7 @@ impl SystemRandomness {
     /// # Errors
     ///
     /// The operating system gives none.
-    pub(super) fn new() -> Result<Self, getrandom::Error> {
+    pub fn new() -> Result<Self, getrandom::Error> {
         Ok(Self { seed: getrandom::u64()?, refused: 0 })
     }
 }

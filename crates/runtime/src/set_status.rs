@@ -9,6 +9,7 @@ use super::directory::Directory;
 use super::events::{Leader, rfc3339};
 use super::handle::ElectionHandle;
 use super::status::{Phase, Role};
+use super::voter_change::{VoterChangeStatus, voter_change};
 
 /// The `/status` document of a candidate that takes part in several elections. Each election also has a longer one.
 #[derive(Clone, Debug, Serialize)]
@@ -22,6 +23,8 @@ pub struct SetStatus {
     ttl_ms: u64,
     quorum: usize,
     voters: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    voter_change: Option<VoterChangeStatus>,
     elections: Vec<Summary>,
 }
 
@@ -48,7 +51,8 @@ impl SetStatus {
             node: info.node.clone(),
             ttl_ms: whole_ms(info.ttl),
             quorum: info.quorum(),
-            voters: info.voters.len(),
+            voters: info.voters.list().asked().len(),
+            voter_change: voter_change(&info.voters),
             elections: directory.all().iter().map(|entry| entry.handle.summary(now)).collect(),
         }
     }
@@ -71,7 +75,7 @@ impl ElectionHandle {
     /// How many voters count towards this candidate's validity at `now`.
     #[must_use]
     pub fn voters_held(&self, now: Moment) -> usize {
-        self.observations().voters_held(self.holds(now), now)
+        self.observations().voters_held(self.list(), self.holds(now), now)
     }
 
     /// The number of the other member of the group that leads at `now`, as far as it is known.
@@ -96,6 +100,6 @@ impl ElectionHandle {
         let observations = self.observations();
         let is_led =
             self.holds(now) || observations.observed.as_ref().is_some_and(|observed| observed.is_live(now));
-        !is_led && observations.voters_able() >= self.candidate_info().quorum()
+        !is_led && self.list().is_quorum(observations.voters_able())
     }
 }

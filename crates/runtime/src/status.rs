@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::events::{Leader, Transition};
 use super::steering::{Pause, Tenure};
+use super::voter_change::VoterChangeStatus;
 
 /// What a candidate is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -170,8 +171,11 @@ pub struct Snapshot {
     pub voters_held: usize,
     /// Who leads, as far as this candidate knows.
     pub leader: Option<Leader>,
-    /// Each voter.
+    /// Each voter that has not been retired.
     pub voter: Vec<VoterStatus>,
+    /// The change of voters, if this candidate has former ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub voter_change: Option<VoterChangeStatus>,
     /// The latest changes, oldest first; at most 16.
     pub last_transitions: Vec<Transition>,
     /// The present pause, if there is one.

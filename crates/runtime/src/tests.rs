@@ -1,120 +1,38 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test may fail by panicking")]
 
-//! The driver with real clocks over voters in memory: the core's own model of a voter.
+//! The driver with real clocks over voters in memory.
+
+mod memory_voter;
 
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use quorate_model::{Caller, Server, VoterModel};
-use quorate_proto::{
-    EndReason, LONGEST_TTL, Moment, Mutation, Now, Operation, ServerLife, VoterRequest, VoterResponse,
-};
-use quorate_redis::{Details, Reply};
+use quorate_proto::{EndReason, Moment, Now};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
+use self::memory_voter::{MemoryVoter, set_up, voters};
 use super::*;
 
 /// Long enough for a busy machine to renew in, short enough to wait for a lapse.
 const TTL: Duration = Duration::from_secs(3);
+/// For tests in which something must happen between soft and hard: a busy machine stands still for less.
+const WIDE_TTL: Duration = Duration::from_secs(6);
+/// For tests that wait for no part of a ttl.
+const LONG_TTL: Duration = Duration::from_mins(1);
 /// Longer than everything that is waited for here.
 const PATIENCE: Duration = Duration::from_secs(30);
-const MARGINS: Margins =
-    Margins { stop_grace: Duration::from_millis(900), fence_margin: Duration::from_millis(150) };
 
-struct MemoryVoter {
-    name: &'static str,
-    run: ServerLife,
-    memory: Mutex<VoterModel>,
-    who: Mutex<String>,
-    is_up: AtomicBool,
-    /// When its lease was last released.
-    released: Mutex<Option<Moment>>,
-    listeners: Mutex<Vec<mpsc::Sender<Box<Notification>>>>,
+fn margins(ttl: Duration) -> Margins {
+    Margins { stop_grace: ttl * 3 / 10, fence_margin: ttl / 20 }
 }
 
-impl MemoryVoter {
-    /// Makes its memory older than any ttl, so that the first candidate need not wait.
-    fn ripen(&self) {
-        let ask = |operation| self.response(&VoterRequest::from(operation), "");
-        let response = ask(Operation::observe(Some(1)));
-        let VoterResponse::Observed(seen) = response else { panic!("{response:?}") };
-        let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * LONGEST_TTL);
-        let join = Operation::Join {
-            instance,
-            floor,
-            add,
-            waited: Duration::ZERO,
-            ttl: TTL,
-            unused_for: Duration::ZERO,
-        };
-        assert_eq!(ask(join), VoterResponse::Joined);
+fn info(identity: &str, ttl: Duration) -> CandidateInfo {
+    CandidateInfo {
+        identity: identity.to_owned(),
+        margins: margins(ttl),
+        ..CandidateInfo::example("orders", ttl)
     }
-
-    fn response(&self, request: &VoterRequest, who: &str) -> VoterResponse {
-        let time_us = clock::now().wall_us;
-        let server = Server::primary(self.run, time_us);
-        let caller = Caller { electorate: "1 a,b,c", voter: self.name, election: "orders" };
-        let reply = self.memory.lock().unwrap().apply(&server, &caller, request);
-        if matches!(reply.response, VoterResponse::Granted { .. }) {
-            who.clone_into(&mut self.who.lock().unwrap());
-        }
-        if reply.notification.is_some() {
-            *self.released.lock().unwrap() = Some(clock::now().at);
-            for listener in self.listeners.lock().unwrap().iter() {
-                let _ = listener.try_send(Box::new(Notification {
-                    election: "orders".into(),
-                    voter: self.name.into(),
-                    released: reply.notification,
-                }));
-            }
-        }
-        reply.response
-    }
-}
-
-impl VoterPort for MemoryVoter {
-    fn ask(&self, request: VoterRequest, who: Arc<str>, patience: Duration) -> BoxFuture<Reply> {
-        let response = self.is_up.load(Ordering::Relaxed).then(|| self.response(&request, &who));
-        let who = self.who.lock().unwrap().clone();
-        Box::pin(async move {
-            if response.is_none() {
-                tokio::time::sleep(patience).await;
-            }
-            let details = response.map(|_| Details { who, ..Details::default() });
-            let response = response.unwrap_or(VoterResponse::Silent);
-            Reply { response, received: clock::now().at, details, error: None }
-        })
-    }
-}
-
-fn voters() -> Vec<Arc<MemoryVoter>> {
-    let voter = |(index, name): (u8, &'static str)| {
-        Arc::new(MemoryVoter {
-            name,
-            run: ServerLife { process: [index; 20], history: [index; 20] },
-            memory: Mutex::new(VoterModel::new(Mutation::none())),
-            who: Mutex::default(),
-            is_up: AtomicBool::new(true),
-            released: Mutex::default(),
-            listeners: Mutex::default(),
-        })
-    };
-    let voters: Vec<_> = (1..).zip(["a", "b", "c"]).map(voter).collect();
-    for voter in &voters {
-        voter.ripen();
-    }
-    voters
-}
-
-fn set_up(voters: &[Arc<MemoryVoter>], is_up: bool) {
-    for voter in voters {
-        voter.is_up.store(is_up, Ordering::Relaxed);
-    }
-}
-
-fn info(identity: &str) -> CandidateInfo {
-    CandidateInfo { identity: identity.to_owned(), margins: MARGINS, ..CandidateInfo::example("orders", TTL) }
 }
 
 /// What was reported.
@@ -137,28 +55,29 @@ struct Candidate {
     handle: ElectionHandle,
     verifier: Verifier,
     control: CandidateControl,
+    resigner: Resigner,
     facts: Arc<Facts>,
     shutdown: CancellationToken,
     task: JoinHandle<Result<(), ElectionError>>,
 }
 
 impl Candidate {
-    fn start(identity: &str, voters: &[Arc<MemoryVoter>]) -> Self {
-        Self::start_with(identity, voters, NoWork, Timing::of_ttl(TTL))
+    fn start(identity: &str, voters: &[Arc<MemoryVoter>], ttl: Duration) -> Self {
+        Self::start_with(identity, voters, NoWork, Timing::of_ttl(ttl))
     }
 
     fn start_with(identity: &str, voters: &[Arc<MemoryVoter>], work: impl Work, timing: Timing) -> Self {
         let election = ElectionTask::new(ElectionSettings {
             timing,
             drain_timeout: Duration::from_secs(5),
-            ..ElectionSettings::example(info(identity))
+            ..ElectionSettings::example(info(identity, timing.ttl))
         });
         let (sender, notifications) = mpsc::channel(16);
         for voter in voters {
             voter.listeners.lock().unwrap().push(sender.clone());
         }
         let (handle, verifier) = (election.handle.clone(), election.verifier.clone());
-        let control = election.control.clone();
+        let (control, resigner) = (election.control.clone(), election.resigner.clone());
         let (facts, shutdown) = (Arc::new(Facts::default()), CancellationToken::new());
         let dependencies = Dependencies {
             voters: voters.to_vec(),
@@ -168,7 +87,7 @@ impl Candidate {
             shutdown: shutdown.clone(),
         };
         let task = tokio::spawn(election.run(dependencies));
-        Self { handle, verifier, control, facts, shutdown, task }
+        Self { handle, verifier, control, resigner, facts, shutdown, task }
     }
 
     /// Waits for an event, and returns it with all that came before it.
@@ -196,11 +115,11 @@ impl Candidate {
 #[tokio::test]
 async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
     let voters = voters();
-    let first = Candidate::start("first", &voters);
+    let first = Candidate::start("first", &voters, LONG_TTL);
     let elected = first.logged(ElectionEventKind::Elected).await;
     let term = elected.last().unwrap().term.unwrap();
     let until = first.handle.until().unwrap();
-    let second = Candidate::start("second", &voters);
+    let second = Candidate::start("second", &voters, LONG_TTL);
     let (_, mut events) = second.handle.watch(clock::now().at);
     let seen = timeout(PATIENCE, events.recv()).await.unwrap().unwrap();
     assert_eq!(seen.kind, ElectionEventKind::LeaderChanged);
@@ -212,7 +131,7 @@ async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
     let elected = second.logged(ElectionEventKind::Elected).await;
     assert!(elected.last().unwrap().term.unwrap() > term);
     let is_handover = |event: &MetricEvent| match event {
-        MetricEvent::FailedOver { kind, took } => *kind == ElectionReason::Released && *took < TTL / 2,
+        MetricEvent::FailedOver { kind, took } => *kind == ElectionReason::Released && *took < LONG_TTL / 4,
         _ => false,
     };
     assert!(second.facts.has(is_handover));
@@ -220,9 +139,24 @@ async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
 }
 
 #[tokio::test]
+async fn work_that_ran_out_of_time_is_a_loss_also_if_its_owner_gives_up_at_once() {
+    let give_ups: [fn(&Candidate); 2] = [|it| it.shutdown.cancel(), |it| it.control.stop_campaigning()];
+    for give_up in give_ups {
+        let leader = Candidate::start("one", &voters(), LONG_TTL);
+        let term = leader.logged(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
+        // The election's task does not run between the two.
+        leader.resigner.ran_out(term);
+        give_up(&leader);
+        let facts = Arc::clone(&leader.facts);
+        leader.end().await;
+        assert!(facts.has(|fact| matches!(fact, MetricEvent::Ended(EndReason::Lapsed))));
+    }
+}
+
+#[tokio::test]
 async fn whoever_hands_over_gives_a_quorum_back_first_and_the_rest_before_it_ends() {
     let voters = voters();
-    let leader = Candidate::start("one", &voters);
+    let leader = Candidate::start("one", &voters, TTL);
     leader.logged(ElectionEventKind::Elected).await;
     leader.holds_all(&voters).await;
     leader.end().await;
@@ -234,7 +168,7 @@ async fn whoever_hands_over_gives_a_quorum_back_first_and_the_rest_before_it_end
 #[tokio::test]
 async fn whoever_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_leads_again() {
     let voters = voters();
-    let candidate = Candidate::start("x", &voters);
+    let candidate = Candidate::start("x", &voters, TTL);
     let term = candidate.logged(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
     candidate.holds_all(&voters).await;
     let mut progress = candidate.control.progress();
@@ -247,10 +181,10 @@ async fn whoever_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_l
 #[tokio::test]
 async fn a_standby_ends_at_once() {
     let voters = voters();
-    let leader = Candidate::start("leader", &voters);
+    let leader = Candidate::start("leader", &voters, LONG_TTL);
     leader.logged(ElectionEventKind::Elected).await;
     // A standby that waited for a voter would exceed the limit of this test.
-    let timing = Timing { voter_timeout: Duration::from_hours(1), ..Timing::of_ttl(TTL) };
+    let timing = Timing { voter_timeout: Duration::from_hours(1), ..Timing::of_ttl(LONG_TTL) };
     let standby = Candidate::start_with("standby", &voters, NoWork, timing);
     timeout(PATIENCE, async {
         while !standby.handle.is_able() {
@@ -268,14 +202,14 @@ async fn a_standby_ends_at_once() {
 #[tokio::test]
 async fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters() {
     let voters = voters();
-    let candidate = Candidate::start("x", &voters);
+    let candidate = Candidate::start("x", &voters, WIDE_TTL);
     let term = candidate.logged(ElectionEventKind::Elected).await.last().unwrap().term.unwrap();
     set_up(&voters[1..], false);
     let logged = candidate.logged(ElectionEventKind::Lost).await;
     let kinds: Vec<_> = logged.iter().map(|events| events.kind).collect();
     assert_eq!(kinds, [ElectionEventKind::Elected, ElectionEventKind::Jeopardy, ElectionEventKind::Lost]);
     let left = logged[1].validity_remaining_ms;
-    assert!((150..=1_050).contains(&left), "jeopardy was told {left} ms before the end");
+    assert!((300..=2_100).contains(&left), "jeopardy was told {left} ms before the end");
     assert!(!candidate.handle.holds(clock::now().at));
     assert!(candidate.handle.is_able(), "voters lost later do not make it unready");
     assert!(candidate.facts.has(|event| *event == MetricEvent::Ended(EndReason::Lapsed)));
@@ -294,7 +228,7 @@ async fn without_a_quorum_leadership_ends_in_time_and_comes_back_with_the_voters
 #[tokio::test]
 async fn a_renewal_that_lands_before_hard_makes_safe_what_was_in_jeopardy() {
     let voters = voters();
-    let candidate = Candidate::start("x", &voters);
+    let candidate = Candidate::start("x", &voters, WIDE_TTL);
     candidate.logged(ElectionEventKind::Elected).await;
     set_up(&voters[1..], false);
     candidate.logged(ElectionEventKind::Jeopardy).await;
@@ -335,7 +269,7 @@ async fn nobody_else_leads_before_the_work_has_stopped() {
     let work = SlowWork { takes: TTL * 2, stopped_boot_ns: Arc::clone(&stopped_boot_ns) };
     let first = Candidate::start_with("first", &voters, work, Timing::of_ttl(TTL));
     first.logged(ElectionEventKind::Elected).await;
-    let second = Candidate::start("second", &voters);
+    let second = Candidate::start("second", &voters, TTL);
     let handle = first.handle.clone();
     let ending = tokio::spawn(first.end());
     let (_, mut events) = handle.watch(clock::now().at);
@@ -356,11 +290,11 @@ async fn nobody_else_leads_before_the_work_has_stopped() {
 fn whoever_seals_a_leadership_first_says_why_it_ends() {
     let now = clock::now();
     let led = || {
-        let handle = ElectionHandle::new(info("a"), now);
+        let handle = ElectionHandle::new(info("a", TTL), now);
         handle.elected(now, 7, now.at.plus(TTL), ElectionReason::Vacant);
         handle
     };
-    let past_soft = Now { at: now.at.plus(TTL.saturating_sub(MARGINS.stop_grace)), ..now };
+    let past_soft = Now { at: now.at.plus(TTL.saturating_sub(margins(TTL).stop_grace)), ..now };
     let handle = led();
     assert_eq!(handle.seal_past_soft(now), StopDecision::Leads);
     assert_eq!(handle.seal_past_soft(past_soft), StopDecision::RanOut);

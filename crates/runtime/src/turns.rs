@@ -62,7 +62,9 @@ impl Queues {
         let (now, failed) = (clock::now().at, self.failed.lock().unwrap_or_else(PoisonError::into_inner));
         let has_failed =
             |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < AVOID_FOR);
-        let mut all: Vec<_> = (0..voters.len()).filter(|&index| !voters[index].voter.is_silent()).collect();
+        // Before a change of voters begins, processes that lack the new ones may wait, too.
+        let deciding = voters.first().map(|one| one.scope.lists().list().deciding()).unwrap_or_default();
+        let mut all: Vec<_> = deciding.iter().filter(|&index| !voters[index].voter.is_silent()).collect();
         all.sort_by_key(|&index| voters[index].voter.name());
         let (avoided, sound): (Vec<_>, Vec<_>) = all.into_iter().partition(has_failed);
         if sound.is_empty() { avoided.into_iter().take(1).collect() } else { sound }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    Instance, LeaseKey, Moment, Now, Observation, VoterIndex, VoterResponse, VoterView, whole_ms,
+    Instance, LeaseKey, Moment, Now, Observation, VoterIndex, VoterResponse, VoterSet, VoterView, whole_ms,
 };
 use quorate_redis::{Message, SharedLog, VoterError, VoterErrorKind, Warnings};
 
@@ -97,7 +97,7 @@ impl VoterHealth {
     pub(super) fn new(info: &CandidateInfo, logs: impl IntoIterator<Item = Arc<SharedLog>>) -> Self {
         let entry =
             |(name, log): (&Arc<str>, _)| VoterEntry { name: Arc::clone(name), log, ..VoterEntry::default() };
-        let voters = info.voters.iter().zip(logs).map(entry).collect();
+        let voters = info.voters.names().iter().zip(logs).map(entry).collect();
         Self { log_source: LogSource { election: info.election.clone(), ttl: info.ttl }, voters }
     }
 
@@ -128,9 +128,9 @@ impl VoterHealth {
         self.voters.get(voter)?.foreign_format.as_deref()
     }
 
-    /// Whether each voter has responded or failed once.
-    pub(super) fn is_complete(&self) -> bool {
-        self.voters.iter().all(|entry| entry.is_heard)
+    /// Whether each of these voters has responded or failed once.
+    pub(super) fn is_complete(&self, voters: VoterSet) -> bool {
+        voters.iter().all(|voter| self.voters[voter].is_heard)
     }
 
     /// Notes how a request ended. Returns whether an observation showed that the holder had changed the record.

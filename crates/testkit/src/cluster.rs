@@ -37,6 +37,8 @@ impl Cluster {
     pub fn of(options: ServerOptions) -> Self {
         // Nodes ping each other at half of this.
         let options = options.line("cluster-node-timeout 1000").line("cluster-replica-no-failover yes");
+        // Without it, Redis 7.0 crashes at a `MEET` whose sender has hung up, as after a slow handshake.
+        let options = options.line("cluster-announce-ip 127.0.0.1");
         let nodes: Vec<_> = (0..4).map(|_| start_node(&options)).collect();
         let buses = nodes.iter().map(|node| Forwarder::to(node.port() + BUS)).collect();
         let cluster = Self { nodes, buses };

@@ -16,6 +16,7 @@ mod cluster;
 pub mod failover;
 pub mod forwarder;
 pub mod lease_client;
+pub mod lockers;
 pub mod mock;
 pub mod onlookers;
 pub mod process;
@@ -137,7 +138,13 @@ macro_rules! on_every_server {
 
 pub fn settings(url: &str) -> VoterSettings {
     let (endpoint, credentials) = Endpoint::parse(url).unwrap();
-    VoterSettings { name: "a".to_owned(), endpoint, credentials, trust: quorate_proto::TrustServers::None }
+    VoterSettings {
+        name: "a".to_owned(),
+        endpoint,
+        credentials,
+        trust: quorate_proto::TrustServers::None,
+        listed: quorate_redis::Listed::Present,
+    }
 }
 
 pub fn scope() -> Scope {
@@ -176,7 +183,7 @@ impl Rig {
     }
 
     pub async fn put(&self, operation: Operation, high_water: Option<HighWater>) -> Reply {
-        let request = VoterRequest { operation, high_water, sent: None };
+        let request = VoterRequest { high_water, ..operation.into() };
         self.voter.ask(&self.scope, &request, WHO, PATIENT).await
     }
 

@@ -3,8 +3,8 @@
 //! A preloaded library (`wall_clock.c`) makes the step inside the process, because a machine has one wall clock, and a
 //! time namespace moves all clocks but that one.
 
-use std::fs::{self, File};
-use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::fs::File;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
@@ -43,10 +43,11 @@ impl WallClock {
     }
 }
 
-/// Writes an executable script.
+/// Writes an executable script. Another process does that: a child that another test forks would inherit the open file,
+/// and the kernel runs no file that is open for writing.
 pub fn write_program(path: &Path, script: &str) {
-    fs::write(path, script).unwrap();
-    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    let writing = r#"printf %s "$1" >"$0" && chmod 755 "$0""#;
+    assert!(Command::new("/bin/sh").args(["-c", writing]).arg(path).arg(script).status().unwrap().success());
 }
 
 /// Compiled once per process.

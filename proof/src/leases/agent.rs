@@ -96,7 +96,7 @@ impl World {
         }
         let settings = CandidateSettings {
             timing: Timing::of_ttl(started.host.ttl),
-            voters: VOTERS,
+            voters: quorate_proto::VoterList::of(VOTERS),
             on_epoch_reset: ResetPolicy::Continue,
             is_lock: self.rng.happens(300),
             trust_servers: quorate_proto::TrustServers::None,

@@ -58,7 +58,7 @@ impl World {
         let VoterMessage { agent, life, voter, .. } = *message;
         let server = &mut self.servers[voter];
         server.is_unused = false;
-        let caller = Caller { electorate: "1 v0,v1,v2", voter: &server.name, election: "orders" };
+        let caller = Caller { lists: "v0,v1,v2", voter: &server.name, election: "orders" };
         let reply = server.memory.apply(&server.at(self.now_ns), &caller, request);
         if self.agents[agent].host.life == life {
             self.send(agent, voter, &Content::Response(id, reply.response));

@@ -10,7 +10,7 @@ use super::*;
 use crate::documented;
 
 /// Set by `make mutants`: how many simulations of each size to try for each bug. Otherwise only the bugs that simulations catch
-/// soon, as docs/verification.md says, are tried, and nothing is searched (tests/exhaustive.rs does that).
+/// soon, as proof/README.md says, are tried, and nothing is searched (tests/exhaustive.rs does that).
 const SEEDS: &str = "QUORATE_MUTANTS_SEEDS";
 
 /// Bugs that this many simulations catch are tried in every run of the tests.
@@ -78,7 +78,7 @@ fn without_a_planted_bug_the_directed_tests_pass() {
 #[test]
 fn each_planted_bug_is_caught_as_the_documentation_says() {
     let measured = std::env::var(SEEDS).ok().map(|seeds| seeds.parse().unwrap());
-    let (rows, directed) = (documented::rows("planted bugs"), directed());
+    let (rows, directed) = (documented::rule_rows("planted bugs"), directed());
     println!(
         "\n| left out | directed tests that catch it | simulations until caught | exhaustive search |\n|---|---|---|---|"
     );
@@ -99,15 +99,16 @@ fn each_planted_bug_is_caught_as_the_documentation_says() {
         println!("| {} | {} | {simulations} | {steps} |", words.trim(), caught.join("<br>"));
         let named = row.map(|row| row[1].clone());
         if caught.is_empty() || named != Some(caught.join("<br>")) {
-            wrong.push(format!("{bug:?}: caught by {caught:?}, docs/verification.md names {named:?}"));
+            wrong.push(format!("{bug:?}: caught by {caught:?}, proof/README.md names {named:?}"));
         }
         if soon.is_some() && simulations == "—" {
             wrong.push(format!(
-                "{bug:?}: docs/verification.md says that simulations catch it soon, and they do not"
+                "{bug:?}: proof/README.md says that simulations catch it soon, and they do not"
             ));
         }
-        if row.is_some_and(|row| (row[3] == "—") != variant(*bug).is_none()) {
-            wrong.push(format!("{bug:?}: docs/verification.md is wrong about the exhaustive search"));
+        let is_searched = variant(*bug).is_some() || change::bounds_for(*bug).is_some();
+        if row.is_some_and(|row| (row[3] == "—") == is_searched) {
+            wrong.push(format!("{bug:?}: proof/README.md is wrong about the exhaustive search"));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

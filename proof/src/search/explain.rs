@@ -1,19 +1,18 @@
 //! A counterexample for people.
 
-use super::VisitedStates;
 use super::rules::{Rules, Step};
-use super::state::{AttemptState, Bits, Grant, Phase, State, VOTERS};
+use super::state::{AttemptState, Bits, Grant, Packed, Phase, State, VOTERS};
 use super::voters::{RecordState, View};
 use crate::invariants::Invariant;
 
-/// The steps from the beginning to the state with this index, and the one after it that breaks the promise.
+/// The steps through these states, and the one after them that breaks the promise.
 ///
 /// States are stored without the names of voters. So each step is found again: one that leads to the next state,
 /// whatever the names are.
-pub(super) fn path(rules: &mut Rules, known: &VisitedStates, last: usize, promise: Invariant) -> Vec<String> {
+pub(super) fn path(rules: &mut Rules, states: &[Packed], promise: Invariant) -> Vec<String> {
     let mut state = State::initial(&mut rules.voters);
     let mut lines = Vec::new();
-    for wanted in known.ancestry(last).into_iter().skip(1) {
+    for &wanted in states.iter().skip(1) {
         let Some((step, next)) = step_to(rules, &state, |next, _| next.canonical() == wanted) else { break };
         lines.push(line(rules, &state, step, &next));
         state = next;
@@ -125,7 +124,7 @@ fn next_round(attempt: &AttemptState) -> String {
     }
 }
 
-fn letter(attempt: usize) -> char {
+pub(super) fn letter(attempt: usize) -> char {
     ['A', 'B'][attempt]
 }
 

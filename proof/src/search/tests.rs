@@ -3,7 +3,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::invariants::Invariant;
 use crate::rng::Rng;
-use state::{Phase, VOTERS};
+use state::{Packed, Phase, VOTERS};
 
 /// The states that can follow, except for those that are equivalent to this one.
 fn successors(rules: &mut Rules, state: &State) -> BTreeSet<(Packed, Option<Invariant>)> {

@@ -14,8 +14,8 @@ use super::Ttl;
 use super::rules::{AttemptIndex, Term};
 use super::state::{MOST_ATTEMPTS, VOTER_BITS};
 
-const CALLER: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "n" };
-const SERVER: Server =
+const CALLER: Caller<'static> = Caller { lists: "a,b,c", voter: "a", election: "n" };
+pub(super) const SERVER: Server =
     Server::primary(ServerLife { process: [1; 20], history: [1; 20] }, 1_700_000_000_000_000);
 
 /// The number of a memory.
@@ -253,6 +253,6 @@ fn observed(memory: &VoterModel) -> Observation {
 }
 
 /// Terms of a search are small: each attempt adds one, and so does each floor.
-fn small(term: u64) -> Term {
+pub(super) fn small(term: u64) -> Term {
     Term::try_from(term).unwrap_or(Term::MAX)
 }

@@ -5,7 +5,7 @@ use quorate_proto::{
 };
 
 use super::{Fault, Simulation, SimulationEvent, Trace};
-use crate::client::Protocol;
+use crate::client::{Client, Protocol};
 use crate::coverage::Reached;
 use crate::host::{Belief, ObservedAttempt};
 use crate::invariants::Invariant;
@@ -61,6 +61,8 @@ impl Simulation {
             let wall = self.hosts[host].wall;
             self.lied |= wall.off_us > 1_000_000 && term >= wall.read_us(self.now_ns) / 1000;
         }
+        let lacks_floors =
+            matches!(request.operation, Operation::Join { .. }) && self.lacks_floors(host, request);
         let asking = &mut self.hosts[host];
         match request.operation {
             Operation::Grant { ballot, term: GrantTerm::Proposed(_) | GrantTerm::Free(_), .. }
@@ -77,10 +79,7 @@ impl Simulation {
                 asking.attempt.rounds += 1;
                 asking.attempt.round_ns = self.now_ns;
             }
-            Operation::Join { floor: Some(term), ttl, .. }
-                if self.servers.iter().filter(|server| server.is_member).count()
-                    <= self.scenario.voters / 2 =>
-            {
+            Operation::Join { floor: Some(term), ttl, .. } if lacks_floors => {
                 self.watch_floor(term);
                 self.hosts.iter_mut().for_each(|host| host.attempt.is_ttl_forgotten |= host.ttl > ttl);
             }
@@ -97,6 +96,16 @@ impl Simulation {
             }
             _ => {}
         }
+    }
+
+    /// Whether no quorum of the lists of this request has a floor.
+    fn lacks_floors(&self, host: usize, request: &VoterRequest) -> bool {
+        let members = (0..self.servers.len()).filter(|&server| self.servers[server].is_member);
+        let (Some(_), Some(version)) = (&self.change, request.list) else {
+            return members.count() <= self.scenario.voters / 2;
+        };
+        let lists = self.electorates[self.hosts[host].electorate].lists;
+        !lists.list().at(version).is_quorum(lists.voters(members.collect()))
     }
 
     /// For a reset, or a join that is no reseed: after a wrong wall clock the floor may be below earlier terms.
@@ -189,6 +198,7 @@ impl Simulation {
                 format!("c{host} resigned before its work had stopped")
             });
         }
+        self.check_term_is_kept(host);
         self.hosts[host].belief = None;
         self.hosts[host].ballot = None;
         self.stop_work(host);
@@ -208,7 +218,7 @@ impl Simulation {
         }
         let acting = &self.hosts[host];
         let Some(belief) = acting.belief.filter(|_| acting.work_running) else { return };
-        let until = acting.client.as_ref().and_then(super::Client::until);
+        let until = acting.client.as_ref().and_then(Client::until);
         if until.is_some_and(|until| acting.moment(self.now_ns).is_before(until)) {
             let arrival_ns = self.now_ns + self.delay_ns();
             self.event_queue.add(

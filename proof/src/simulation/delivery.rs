@@ -72,10 +72,7 @@ impl Simulation {
         let RequestInTransit { host, voter, .. } = *asked;
         self.coverage.event(self.now_ns, 16 + voter as u64);
         let index = self.addresses[host][voter];
-        // Connections with another list of voters were closed when the faults ended.
-        if self.now_ns < self.servers[index].down_until_ns
-            || self.healed_ns.is_some() && asked.electorate != 0
-        {
+        if self.now_ns < self.servers[index].down_until_ns || self.is_locked_out(asked, index) {
             // A machine whose server is down refuses at once. A request to a machine that is gone is lost.
             if self.rng.happens(500) {
                 self.reply(asked, &VoterResponse::Silent);
@@ -90,7 +87,7 @@ impl Simulation {
         let (sender, server) = (&self.hosts[host], &mut self.servers[index]);
         server.is_unused &= !loads_marker(&asked.request);
         let caller = Caller {
-            electorate: &self.electorates[asked.electorate],
+            lists: &self.electorates[asked.electorate].text,
             voter: &server.name,
             election: &self.elections[sender.election].name,
         };
@@ -277,13 +274,14 @@ pub(super) fn ballot_of(operation: &Operation) -> Option<Ballot> {
         Operation::Grant { ballot, .. }
         | Operation::Confirm { ballot, .. }
         | Operation::Release { ballot } => Some(ballot),
-        Operation::Observe { .. } | Operation::Join { .. } => None,
+        Operation::Observe { .. } | Operation::Join { .. } | Operation::Raise { .. } => None,
     }
 }
 
 /// A request and its response for people: ballots and instances by their first digits.
 fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
     let RequestInTransit { host, voter, .. } = *asked;
+    let list = asked.request.list.map_or(1, |version| version.number);
     let short = |ballot: Ballot| format!("{:04x}", ballot.0 >> 112);
     let asked = match asked.request.operation {
         Operation::Observe { .. } => "observe".into(),
@@ -303,6 +301,7 @@ fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
         }
         Operation::Confirm { ballot, term, .. } => format!("confirm {}, term {term}", short(ballot)),
         Operation::Release { ballot } => format!("release {}", short(ballot)),
+        Operation::Raise { floor, .. } => format!("raise the floor to {floor}"),
         Operation::Join { instance, floor, add, waited, ttl, .. } => {
             format!(
                 "join instance {:04x}, floor {floor:?}, ttl {ttl:?}, {waited:?} + {add:?}",
@@ -331,5 +330,5 @@ fn told(asked: &RequestInTransit, response: VoterResponse) -> String {
         }
         other => format!("{other:?}"),
     };
-    format!("c{host} -> v{voter}: {asked} -> {said}")
+    format!("c{host} -> v{voter}, list {list}: {asked} -> {said}")
 }

@@ -7,6 +7,7 @@ use quorate_proto::{Ballot, Cooldown, Event, Operation, Randomness, ReleasedReco
 use super::{FAULTS_NS, LULL_NS, MS, Simulation, SimulationEvent, Trace};
 use crate::fault_rates::FaultKind;
 use crate::rng::Rng;
+use crate::server::VoterServer;
 
 impl Simulation {
     pub(super) fn on_fault(&mut self) {
@@ -140,7 +141,8 @@ impl Simulation {
         let (name, ahead) = (self.elections[election].name.clone(), u64::from(self.rng.happens(300)));
         for voter in 0..self.scenario.voters {
             self.strike_server(FaultKind::KeyLost, voter, 0);
-            let VoterResponse::Observed(shown) = self.ask_at_once(voter, 0, &name, Operation::observe(None))
+            let VoterResponse::Observed(shown) =
+                self.ask_at_once(voter, self.hosts[0].usual_electorate(), &name, Operation::observe(None))
             else {
                 continue;
             };
@@ -176,8 +178,14 @@ impl Simulation {
         }
     }
 
+    /// Promotes a server, or fails it over.
+    pub(super) fn change_role(&mut self, server: usize, how: fn(&mut VoterServer, &mut Rng)) {
+        self.keeps_mark(server);
+        how(&mut self.servers[server], &mut self.rng);
+    }
+
     fn strike_server(&mut self, fault: FaultKind, index: usize, while_ns: u64) {
-        let now_ns = self.now_ns;
+        let (now_ns, keeps_mark) = (self.now_ns, self.keeps_mark(index));
         let rng = &mut self.rng;
         let server = &mut self.servers[index];
         if rng.happens(300) {
@@ -185,6 +193,7 @@ impl Simulation {
         }
         match fault {
             FaultKind::VoterRestart => server.restart(rng, now_ns),
+            FaultKind::VoterRestartEmpty | FaultKind::Flush | FaultKind::RecordLost if keeps_mark => {}
             FaultKind::VoterRestartEmpty => {
                 server.memory.flush();
                 server.restart(rng, now_ns);
@@ -195,7 +204,10 @@ impl Simulation {
             }
             FaultKind::VoterDown => {
                 server.down_until_ns = server.down_until_ns.max(now_ns + while_ns);
-                if rng.happens(500) && FaultKind::VoterRestartEmpty.is_borne_by(self.scenario.trust) {
+                if rng.happens(500)
+                    && FaultKind::VoterRestartEmpty.is_borne_by(self.scenario.trust)
+                    && !keeps_mark
+                {
                     server.memory.flush();
                 }
                 server.restart(rng, now_ns);

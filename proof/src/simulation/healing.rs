@@ -14,6 +14,9 @@ impl Simulation {
             FaultRates { driver_times_out: self.fault_rates.driver_times_out, ..FaultRates::calm() };
         self.cuts.iter_mut().flatten().for_each(|cut| *cut = [0; 2]);
         self.heal_servers();
+        if self.change.is_some() {
+            return self.heal_change();
+        }
         let must_restart = self.repair_lists();
         if self.ends_with_tries {
             self.tell_clones_apart();
@@ -30,8 +33,11 @@ impl Simulation {
     }
 
     fn heal_servers(&mut self) {
-        let dead = if self.rng.happens(500) { self.rng.index(self.scenario.voters / 2 + 1) } else { 0 };
-        for (index, server) in self.servers.iter_mut().enumerate() {
+        let may_die = self.change.is_none() && self.rng.happens(500);
+        let dead = if may_die { self.rng.index(self.scenario.voters / 2 + 1) } else { 0 };
+        for index in 0..self.servers.len() {
+            self.keeps_mark(index);
+            let server = &mut self.servers[index];
             server.wall.go_on(self.now_ns);
             if server.replica_until_ns > self.now_ns {
                 server.replica_until_ns = 0;
@@ -69,14 +75,14 @@ impl Simulation {
         false
     }
 
-    fn revive(&mut self, host: usize, stays_dead: bool, must_restart: bool) {
+    pub(super) fn revive(&mut self, host: usize, stays_dead: bool, must_restart: bool) {
         let revived = &mut self.hosts[host];
         (revived.paused_until_ns, revived.asleep_until_ns) = (0, 0);
         revived.start_clocks(self.now_ns);
         // The released program keeps no pins, so a busy name can hold it up for ever: it is upgraded.
         revived.sends_no_clocks &= self.busy_name.is_none();
         let changes_kind = revived.tries.take().is_some() || self.ends_with_tries;
-        if stays_dead || must_restart || changes_kind || revived.electorate != 0 {
+        if stays_dead || must_restart || changes_kind || revived.is_stranger() {
             revived.die();
             revived.electorate = 0;
         }

@@ -43,11 +43,15 @@ pub enum Limit {
     ReplacedByUnused,
     /// A voter fails over, and its old primary still answers the leader.
     SplitFailover,
+    /// After a change a majority of the former voters loses its mark, while a candidate has their list alone.
+    FormerVotersForget,
+    /// A candidate has the present list alone before the change.
+    PresentListEarly,
 }
 
 impl Limit {
     /// All of them.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 12] = [
         Self::ClockStops,
         Self::RatesBeyondBound,
         Self::ForgottenWithClocksBack,
@@ -58,6 +62,8 @@ impl Limit {
         Self::CloneAndStep,
         Self::ReplacedByUnused,
         Self::SplitFailover,
+        Self::FormerVotersForget,
+        Self::PresentListEarly,
     ];
 
     /// Which promise breaks.
@@ -83,6 +89,10 @@ impl Limit {
             Self::CloneAndStep => "cloned machines, and the servers' clocks step forward",
             Self::ReplacedByUnused => "all voters replaced by unused servers that were already running",
             Self::SplitFailover => "a voter fails over, and its old primary still answers the leader",
+            Self::FormerVotersForget => {
+                "after 1 to 3 the first voter loses its data, next to an old configuration"
+            }
+            Self::PresentListEarly => "before 1 to 3 a candidate has the new list without `formerVoters`",
         }
     }
 }
@@ -135,10 +145,10 @@ impl Topology {
     }
 
     /// Which server each host finds under each voter's address.
-    pub(super) fn addresses(&self, voters: usize) -> Vec<Vec<usize>> {
+    pub(super) fn addresses(&self, hosts: usize, voters: usize) -> Vec<Vec<usize>> {
         let second_set = |host| self.error == Fault::Beyond(Limit::TwoSets) && host >= 2;
         let first = |host| if second_set(host) { voters } else { 0 };
-        (0..self.all_hosts()).map(|host| (first(host)..first(host) + voters).collect()).collect()
+        (0..hosts).map(|host| (first(host)..first(host) + voters).collect()).collect()
     }
 }
 
@@ -174,6 +184,7 @@ impl Simulation {
             (Limit::CloneAndStep, Some(leader)) => self.step_under_clones(leader),
             (Limit::ReplacedByUnused, Some(0)) => self.replace_by_unused(),
             (Limit::SplitFailover, Some(leader)) if step == 0 => self.split_failover(leader),
+            (Limit::FormerVotersForget, _) => self.forget_the_mark(),
             _ => {}
         }
         let next_ns = self.now_ns + self.rng.between(4 * self.base_ttl_ns, 8 * self.base_ttl_ns);

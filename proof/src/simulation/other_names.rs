@@ -22,8 +22,14 @@ impl Simulation {
         operation: Operation,
     ) -> VoterResponse {
         let server = &mut self.servers[server];
-        let caller = Caller { electorate: &self.electorates[electorate], voter: &server.name, election };
-        server.memory.apply(&server.at(self.now_ns), &caller, &VoterRequest::from(operation)).response
+        let caller = Caller { lists: &self.electorates[electorate].text, voter: &server.name, election };
+        let at = server.at(self.now_ns);
+        let mut ask =
+            |list| server.memory.apply(&at, &caller, &VoterRequest { list, ..operation.into() }).response;
+        match ask(None) {
+            VoterResponse::LaterList(version) => ask(Some(version)),
+            response => response,
+        }
     }
 
     /// Polls most voters, takes a name there and releases it.
@@ -32,7 +38,7 @@ impl Simulation {
         let (ballot, term) = (Ballot(self.rng.bits_128()), GrantTerm::Free(now.wall_us / 1000));
         let (electorate, ttl) = (self.hosts[host].electorate, self.hosts[host].ttl);
         let own = self.elections[self.hosts[host].election].name.clone();
-        for voter in 0..self.scenario.voters {
+        for voter in self.electorates[electorate].lists.servers() {
             let server = self.addresses[host][voter];
             if self.now_ns < self.servers[server].down_until_ns
                 || !self.reaches(host, voter)
@@ -61,7 +67,9 @@ impl Simulation {
     /// and this happens just before each grant arrives: no name can be busier.
     pub(super) fn lock_busy_name(&mut self, server: usize) {
         let Some(name) = self.busy_name else { return };
-        let VoterResponse::Observed(shown) = self.ask_at_once(server, 0, name, Operation::observe(None))
+        let electorate = self.hosts[0].usual_electorate();
+        let VoterResponse::Observed(shown) =
+            self.ask_at_once(server, electorate, name, Operation::observe(None))
         else {
             return;
         };
@@ -69,10 +77,10 @@ impl Simulation {
         let (seen, term) = (shown.seen, GrantTerm::Proposed(shown.term + 1));
         self.ask_at_once(
             server,
-            0,
+            electorate,
             name,
             Operation::Grant { ballot, ttl, seen, key_did_not_expire: false, term },
         );
-        self.ask_at_once(server, 0, name, Operation::Release { ballot });
+        self.ask_at_once(server, electorate, name, Operation::Release { ballot });
     }
 }

@@ -2,8 +2,9 @@
 
 use quorate_proto::{Mutation, TrustServers};
 
-use super::{Limit, WitnessRules};
+use super::{ChangeKind, Limit, WitnessRules};
 use crate::client::Protocol;
+use crate::configuration::Configuration;
 use crate::fault_rates::{FaultKind, PerMille};
 
 /// What goes wrong in a simulation.
@@ -39,12 +40,31 @@ pub enum Trace {
     Everything,
 }
 
+/// The voters that a process is configured with.
+pub(super) struct Electorate {
+    pub(super) lists: Configuration,
+    /// As its requests name them.
+    pub(super) text: String,
+}
+
+impl Electorate {
+    pub(super) fn of(lists: Configuration) -> Self {
+        Self { lists, text: lists.text() }
+    }
+
+    /// The right one, and that of a stranger.
+    pub(super) fn usual(voters: usize) -> Vec<Self> {
+        let lists = Configuration::of((0..voters).collect());
+        vec![Self::of(lists), Self { lists, text: format!("{},other", lists.text()) }]
+    }
+}
+
 /// The parameters of a simulation; the same ones give the same simulation.
 #[derive(Clone, Copy, Debug)]
 pub struct Scenario {
     /// The seed of all random numbers.
     pub seed: u64,
-    /// N.
+    /// N; in a change, how many servers there are.
     pub voters: usize,
     /// Which protocol.
     pub protocol: Protocol,
@@ -60,6 +80,8 @@ pub struct Scenario {
     pub has_orders: bool,
     /// The first voter has witnesses, and fails over while its old primary goes on.
     pub witnesses: Option<WitnessRules>,
+    /// The voters are changed meanwhile.
+    pub change: Option<ChangeKind>,
     /// Whether it ends with the first promise that is broken.
     pub ends_when_broken: bool,
     /// How much the trace shows.
@@ -80,8 +102,23 @@ impl Scenario {
             is_balanced: false,
             has_orders: false,
             witnesses: None,
+            change: None,
             ends_when_broken: true,
             trace: Trace::Nothing,
+        }
+    }
+
+    /// The same while the voters are changed. Of ten seeds one has no faults, one has witnesses, and two trust
+    /// their servers.
+    #[must_use]
+    pub fn changing(kind: ChangeKind, seed: u64) -> Self {
+        let mixed = Self { change: Some(kind), ..Self::mixed(kind.servers(), seed) };
+        match seed % 10 {
+            6 => Self { trust: TrustServers::All, ..mixed },
+            7 => Self { witnesses: Some(WitnessRules::All), ..mixed },
+            8 => Self { trust: TrustServers::Data, ..mixed },
+            9 => Self { fault: Fault::Network { dropped: 0, duplicated: 0, slow: 0 }, ..mixed },
+            _ => mixed,
         }
     }
 }

@@ -101,7 +101,7 @@ impl Simulation {
         self.rng.below(nanos(self.hosts[host].ttl) / 2)
     }
 
-    /// Checks, at the start of a try, that the host has not been trying for longer than docs/verification.md says.
+    /// Checks, at the start of a try, that the host has not been trying for longer than proof/README.md says.
     pub(super) fn check_progress(&mut self, host: usize) {
         let name = self.hosts[host].election;
         if self.healed_ns.is_none() || self.elections[name].has_led_since_healing {

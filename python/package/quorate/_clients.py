@@ -62,6 +62,16 @@ def urls_by_name(servers: object) -> dict[str, str]:
     return {name: url_of(server) for name, server in servers.items()}
 
 
+def former_urls_by_name(servers: object) -> dict[str, str]:
+    """The same for `former_voters`, which may be empty, as from an environment variable that is not set."""
+    if servers is None or (isinstance(servers, (str, list, tuple, Mapping)) and not servers):
+        return {}
+    try:
+        return urls_by_name(servers)
+    except SettingError as error:
+        raise SettingError(f"former_voters: {error}") from None
+
+
 def _is_one_server(settings: Mapping[Any, object]) -> bool:
     """An entry of `CACHES`, or the arguments of redis-py. A voter may be called "host", but then it has a URL."""
     host = settings.get("host")

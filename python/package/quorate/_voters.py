@@ -8,7 +8,7 @@ from os import PathLike
 from typing import Any, Literal, Union
 
 from . import _native
-from ._clients import urls_by_name
+from ._clients import former_urls_by_name, urls_by_name
 from ._deadlocks import Wanted
 from ._decorator import Naming
 from ._election import Election
@@ -52,6 +52,7 @@ class Voters:
         client_certificate: tuple[Path, Path] | None = None,
         server_name: str | None = None,
         trust_servers: Literal["none", "data", "all"] = "none",
+        former_voters: object = None,
     ) -> None:
         """`password_file` may change at any time, and `previous_password_file` tried if the first password is
         refused.
@@ -62,8 +63,11 @@ class Voters:
         `trust_servers` gives up some safety, and must be the same in all programs of a key prefix. `"data"` is for
         services that hide `INFO` from scripts: two may hold a lock after a failover to a lagging replica. `"all"` never
         waits for new servers, and is for tests and locks that only save work: two may hold after any loss of data.
+
+        `former_voters` is what `servers` was before a change of voters; a single server has the name `"a"`. They decide
+        until all programs have both lists and `quorate change-voters` has run.
         """
-        self._servers = urls_by_name(servers)
+        self._servers, self._former = urls_by_name(servers), former_urls_by_name(former_voters)
         optional_texts(username=username, password=password, server_name=server_name)
         if trust_servers not in ("none", "data", "all"):
             raise SettingError(f'trust_servers = {trust_servers!r} must be "none", "data" or "all"')
@@ -87,7 +91,8 @@ class Voters:
             "server_name": server_name,
             "trust_servers": trust_servers,
         }
-        self._native = _native.Voters(list(self._servers.items()), **self._settings)
+        former = list(self._former.items())
+        self._native = _native.Voters(list(self._servers.items()), former_voters=former, **self._settings)
 
     def lock(
         self,
@@ -211,10 +216,11 @@ class Voters:
         return Elections(native, Wanted(self._scope(key_prefix), (), 1, identity))
 
     def __repr__(self) -> str:
-        return f"<Voters {', '.join(self._servers)}>"
+        former = f"; formerly {', '.join(self._former)}" if self._former else ""
+        return f"<Voters {', '.join(self._servers)}{former}>"
 
     def __reduce__(self) -> tuple[object, ...]:
-        return partial(Voters, self._servers, **self._settings), ()
+        return partial(Voters, self._servers, former_voters=self._former, **self._settings), ()
 
 
 def _lock_settings(

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_config::duration;
-use quorate_proto::{Observation, VoterResponse, whole_ms};
+use quorate_proto::{ListStage, Observation, VoterResponse, whole_ms};
 use quorate_redis::VoterErrorKind;
 
 use super::access;
 use super::examine::Examined;
 use super::finding::{Findings, Severity, Topic};
+use crate::cli::status::change::{Part, needed, remedy_for_other_list};
 use crate::cli::status::report::{Condition, Report, State, VoterReport};
 use crate::cli::style::some_of;
 use crate::cli::voters::twins;
@@ -26,10 +27,17 @@ pub(super) fn judge(
     ttl: Duration,
     findings: &mut Findings<'_>,
 ) {
+    let is_awaited = report.part == Part::New && voter.poll.lists.list().version().stage == ListStage::Former;
     match report.state {
         _ if super::trust::judge(voter, report.state, findings) => {}
         // Replicas, duplicates and errors of the connection have findings of their own.
-        Condition::Member | Condition::Duplicate | Condition::Replica => {}
+        Condition::Member | Condition::Duplicate | Condition::Replica | Condition::Retired => {}
+        Condition::Amnesia | Condition::Joining if is_awaited => findings.note(
+            Topic::Standing,
+            "is new, and has not joined yet",
+            "`quorate change-voters` waits until it may vote",
+            "run a candidate with both lists, and wait for about one ttl",
+        ),
         Condition::Silent if access::explains_silence(voter) => {}
         Condition::Silent => {
             let unknown = || ("does not answer about the election".to_owned(), None);
@@ -37,15 +45,7 @@ pub(super) fn judge(
             let remedy = remedy.as_deref().unwrap_or("see what the server's log says");
             findings.failure(Topic::Standing, what, "candidates treat it as unreachable", remedy);
         }
-        Condition::Mismatch => findings.failure(
-            Topic::Electorate,
-            voter.poll.error.clone().unwrap_or_else(|| "stores data of other voters".to_owned()),
-            "it does not vote for this configuration, and no new epoch begins next to it. Candidates are inert while it shows a \
-             holder of their election, or while no majority stores their list of voters",
-            "if both lists of voters are in use: stop all candidates of one list, give them a `keyPrefix` of their own, start \
-             them. If a stray client wrote to this voter alone: stop that client, and restart this voter empty. Else give the \
-             configuration that wrote it; or stop all candidates and run `quorate reset`",
-        ),
+        Condition::Mismatch => mismatch(voter, findings),
         Condition::Joining => findings.add(
             if is_first { Severity::Note } else { Severity::Warning },
             Topic::Standing,
@@ -89,6 +89,21 @@ pub(super) fn judge(
             "nothing, if the two take turns on purpose (docs/redlock.md); else give one of them another name",
         ),
     }
+}
+
+fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
+    let change = remedy_for_other_list(&voter.poll).map_or_else(|| "if".to_owned(), |remedy| remedy + ". If");
+    findings.failure(
+        Topic::Electorate,
+        voter.poll.error.clone().unwrap_or_else(|| "stores data of other voters".to_owned()),
+        "it does not vote for this configuration, and no new epoch begins next to it. Candidates are inert while it shows a \
+         holder of their election, or while no majority stores their list of voters",
+        &format!(
+            "{change} both lists of voters are meant to stay in use: stop all candidates of one list, give them a `keyPrefix` of \
+             their own, start them. If a stray client wrote to this voter alone: stop that client, and restart this voter empty. \
+             Else give the configuration that wrote it; or stop all candidates and run `quorate reset`"
+        ),
+    );
 }
 
 /// Why a voter that is joining cannot be used yet by a candidate with this ttl (protocol.md §4.2).
@@ -175,7 +190,9 @@ pub(super) fn judge_all(
         }
     }
     let findings = &mut Findings::info(None, found);
-    domain(voters, findings);
+    // A new voter may be on the host of the one that it replaces.
+    let present = voters.get(..report.list.present().len()).unwrap_or(voters);
+    domain(present, findings);
     quorum(report, findings);
     leader(report, ttl, findings);
 }
@@ -230,10 +247,10 @@ fn domain(voters: &[Examined], findings: &mut Findings<'_>) {
 }
 
 fn quorum(report: &Report, findings: &mut Findings<'_>) {
-    let Report { voters, quorum, voters_answering: answering, .. } = report;
+    let (Report { voters, voters_answering: answering, .. }, quorum) = (report, needed(report));
     let what =
         format!("{answering} of {voters} voters answer as voters of this election, and {quorum} are needed");
-    if answering < quorum {
+    if !report.has_quorum() {
         findings.failure(Topic::Quorum, what, "nobody can lead", "fix what is reported about the others");
     } else if *voters == 1 {
         findings.note(
@@ -247,7 +264,7 @@ fn quorum(report: &Report, findings: &mut Findings<'_>) {
             },
             "use three or more if that is too much",
         );
-    } else if answering == quorum {
+    } else if answering < voters && report.list.spare(report.answering) == Some(0) {
         findings.warning(
             Topic::Quorum,
             what,

@@ -58,6 +58,8 @@ pub(super) enum Topic {
     Standing,
     /// The list of voters that the stored data belongs to.
     Electorate,
+    /// `formerVoters`: how far the change has come, and what endangers it.
+    VoterChange,
     /// Records of format 1, and programs that write them.
     Format,
     /// Another client's lock in the place of the lease key.

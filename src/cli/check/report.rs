@@ -1,12 +1,14 @@
 //! The report of a check, for people and programs.
 
 use quorate_config::Loaded;
-use quorate_runtime::{ForeignKey, HolderInfo, printable};
+use quorate_runtime::steering::CandidateStatus;
+use quorate_runtime::{ForeignKey, HolderInfo, VoterChangeStatus, printable};
 use serde::Serialize;
 
 use super::examine::Examined;
 use super::finding::{Finding, Findings, Severity, Topic};
-use super::{election, format_1, server};
+use super::{change, election, format_1, server};
+use crate::cli::status::change::Part;
 use crate::cli::status::groups::GroupReport;
 use crate::cli::status::report::{Condition, LeaderReport, Report, State};
 
@@ -14,6 +16,8 @@ use crate::cli::status::report::{Condition, LeaderReport, Report, State};
 #[serde(rename_all = "camelCase")]
 pub(super) struct VoterFacts {
     pub(super) name: String,
+    #[serde(skip)]
+    pub(super) part: Part,
     pub(super) reachable: bool,
     pub(super) state: Condition,
     /// Such as `Redis 7.0.15`.
@@ -50,6 +54,8 @@ pub(super) struct CheckReport {
     pub(super) election: Option<String>,
     pub(super) quorum: usize,
     pub(super) voters: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) voter_change: Option<VoterChangeStatus>,
     pub(super) trust_servers: &'static str,
     pub(super) voters_answering: usize,
     /// As in `quorate status`.
@@ -67,7 +73,7 @@ pub(super) struct CheckReport {
 }
 
 impl CheckReport {
-    pub(super) fn new(loaded: &Loaded, electorate: &str, voters: &[Examined]) -> Self {
+    pub(super) fn new(loaded: &Loaded, voters: &[Examined], candidates: &[CandidateStatus]) -> Self {
         let Loaded { config, file: _, warnings, shows_password: _ } = loaded;
         let polls: Vec<_> = voters.iter().map(|voter| voter.poll.clone()).collect();
         let report = Report::new(&config.election, &polls);
@@ -90,11 +96,19 @@ impl CheckReport {
         let is_first = report.voter.iter().all(|voter| voter.state != Condition::Member);
         for (voter, polled) in voters.iter().zip(&report.voter) {
             let found = &mut Findings::info(Some(&voter.name), &mut findings);
+            if polled.state == Condition::Retired {
+                change::judge_retired(voter, found);
+                continue;
+            }
+            let electorate = &voter.poll.lists.electorate();
             server::judge(voter, &config.timing.core, found);
             election::judge(voter, polled, electorate, is_first, config.timing.core.ttl, found);
             format_1::judge(voter, electorate, found);
         }
-        election::judge_all(voters, &report, config.timing.core.ttl, &mut findings);
+        // Retired voters come last.
+        let asked = voters.get(..report.list.asked().len()).unwrap_or(voters);
+        election::judge_all(asked, &report, config.timing.core.ttl, &mut findings);
+        change::judge_all(voters, candidates, &report, &mut Findings::info(None, &mut findings));
         // The worst first. The sort is stable, so equally bad findings keep their order.
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
         let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();
@@ -102,12 +116,13 @@ impl CheckReport {
             election: config.named_election().map(str::to_owned),
             quorum: report.quorum,
             voters: report.voters,
+            voter_change: report.voter_change.clone(),
             trust_servers: config.trust_servers.word(),
             voters_answering: report.voters_answering,
             state: report.state,
             leader: report.leader.clone(),
             last_holder: report.last_holder.clone(),
-            seen: seen(voters),
+            seen: seen(asked),
             failures: count(Severity::Failure),
             warnings: count(Severity::Warning),
             voter: voters.iter().zip(&report.voter).map(|(voter, polled)| facts(voter, polled)).collect(),
@@ -127,6 +142,7 @@ fn facts(voter: &Examined, polled: &crate::cli::status::report::VoterReport) -> 
     let shown = |name: &str| voter.fact(name).map(printable);
     VoterFacts {
         name: voter.name.clone(),
+        part: polled.part,
         reachable: inspection.is_some(),
         state: polled.state,
         server: server::server(voter).map(|server| printable(&server)),

@@ -6,9 +6,9 @@ use quorate_runtime::printable;
 
 use super::finding::{Finding, Severity};
 use super::report::{CheckReport, RecordedHolder, VoterFacts};
-use crate::cli::status::groups;
 use crate::cli::status::report::Condition;
 use crate::cli::status::table::{holder_name, verdict};
+use crate::cli::status::{change, groups};
 use crate::cli::style::{Mark, Paint};
 
 const HEADINGS: [&str; 9] =
@@ -22,12 +22,13 @@ pub(super) fn table(check: &CheckReport, paint: Paint) -> String {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<10}{}", paint.on(value, mark));
     };
-    let CheckReport { voters, voters_answering: answering, quorum, .. } = check;
+    let CheckReport { voters, voters_answering: answering, report, .. } = check;
     if let Some(election) = &check.election {
         fact("election", election, Mark::Bold);
     }
-    let mark = if answering < quorum { Mark::Bad } else { Mark::None };
-    fact("voters", &format!("{answering} of {voters} answer, quorum {quorum}"), mark);
+    let mark = if report.has_quorum() { Mark::None } else { Mark::Bad };
+    fact("voters", &format!("{answering} of {voters} answer, quorum {}", change::needed(report)), mark);
+    change::line(report, &mut fact);
     let term =
         check.leader.as_ref().map_or_else(String::new, |leader| format!(", term {}", leader.leader.term));
     if check.election.is_some() {
@@ -129,7 +130,7 @@ fn row(voter: &VoterFacts) -> [String; 9] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let ms = |ms: Option<f64>| or_dash(ms.map(|ms| format!("{ms:.2} ms")));
     [
-        voter.name.clone(),
+        voter.part.marked(&voter.name),
         voter.state.word().to_owned(),
         or_dash(
             voter

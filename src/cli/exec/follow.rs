@@ -8,7 +8,6 @@ use std::ffi::OsString;
 use std::io;
 use std::os::unix::net::UnixStream;
 use std::process::Command;
-use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use futures_util::future::OptionFuture;
@@ -112,7 +111,7 @@ impl Follower {
             namespace: None,
             node: None,
             address: None,
-            voters: Arc::default(),
+            voters: quorate_redis::VoterLists::of_names([]),
             ttl,
             margins: Margins { stop_grace: plan.task.stop_grace, fence_margin },
         };

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::Survey;
@@ -40,17 +39,18 @@ pub(super) async fn awaited(client: &AdminClient, all: bool) -> Option<Vec<Await
     let surveying =
         client.voters.ask(async |voter, scope| Some(voter.survey(scope, Some(&none), timeout).await));
     let surveyed = surveying.await;
-    let surveys = surveyed.iter().filter_map(|response| response.result.as_ref().ok());
-    let surveys: Vec<&Survey> = surveys.filter(|survey| survey.is_complete).collect();
-    let records = surveys.iter().flat_map(|survey| survey.records());
+    let surveys = surveyed.iter().filter_map(|one| Some((one.name.as_str(), one.result.as_ref().ok()?)));
+    let surveys: Vec<(&str, &Survey)> = surveys.filter(|(_, survey)| survey.is_complete).collect();
+    let records = surveys.iter().flat_map(|(_, survey)| survey.records());
     let held: BTreeSet<&str> =
         records.filter(|(_, record)| !record.is_released).map(|(election, _)| election).collect();
-    (surveys.len() >= client.note_store.quorum()).then(|| held.into_iter().map(Awaited::new).collect())
+    let is_quorum =
+        client.voters.all().first()?.scope.lists().is_quorum(surveys.iter().map(|(name, _)| *name));
+    is_quorum.then(|| held.into_iter().map(Awaited::new).collect())
 }
 
 /// Returns how long it took until nobody led any; or who still leads, if it takes too long or the pause ends.
 pub(super) async fn nobody_leads(
-    config: &Config,
     client: &AdminClient,
     mut awaited: Vec<Awaited>,
     begun: Moment,
@@ -61,7 +61,7 @@ pub(super) async fn nobody_leads(
     loop {
         let polled = clock::now().at;
         let elections: Vec<&str> = awaited.iter().map(|one| one.election.as_str()).collect();
-        let (reports, is_over) = tokio::join!(client.voters.reports(config, &elections), is_over());
+        let (reports, is_over) = tokio::join!(client.voters.reports(&elections), is_over());
         // A candidate that does not know of the pause yet may take over from one that does, so one poll is not enough.
         let still = awaited.into_iter().zip(&reports).filter_map(|(one, report)| {
             let was_free = !may_be_led(report);

@@ -4,14 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use quorate_proto::{
-    FORMAT, FORMAT_1, LONGEST_TTL, Term, TrustServers, observer_wait, quorum_of, trust_of_format,
-};
-use quorate_redis::{Scope, Survey, VoterError};
+use quorate_proto::{FORMAT, FORMAT_1, LONGEST_TTL, Term, TrustServers, observer_wait, trust_of_format};
+use quorate_redis::{Survey, VoterError, VoterLists};
 use quorate_runtime::printable;
 
+use super::lists::{StoredList, refuse_configured, refuse_hidden_leader, remembered};
 use super::survey::Surveyed;
-use super::text::{self, names};
+use super::text::names;
 use crate::cli::voters::twins;
 
 #[derive(Debug)]
@@ -23,7 +22,7 @@ pub(super) struct Plan {
     /// How long all data must stay unchanged: O of the longest known ttl.
     pub(super) wait: Duration,
     /// The lists of voters in memories and records, and the voters that have them.
-    pub(super) remembered: BTreeMap<Vec<String>, Vec<String>>,
+    pub(super) remembered: BTreeMap<Vec<String>, StoredList>,
     /// The largest term stored anywhere.
     pub(super) largest_term: Term,
     /// The elections that somebody holds, or held and did not release.
@@ -51,7 +50,12 @@ impl fmt::Display for ResetRefusal {
 /// # Errors
 ///
 /// Why nothing may be removed.
-pub(super) fn judge(gone: &[String], own_ttl: Duration, surveys: &[Surveyed]) -> Result<Plan, ResetRefusal> {
+pub(super) fn judge(
+    lists: &VoterLists,
+    gone: &[String],
+    own_ttl: Duration,
+    surveys: &[Surveyed],
+) -> Result<Plan, ResetRefusal> {
     let read: Vec<(&str, &Survey)> = surveys
         .iter()
         .filter_map(|surveyed| Some((surveyed.name.as_str(), surveyed.result.as_ref().ok()?)))
@@ -60,16 +64,13 @@ pub(super) fn judge(gone: &[String], own_ttl: Duration, surveys: &[Surveyed]) ->
         .iter()
         .filter_map(|surveyed| Some((surveyed.name.clone(), surveyed.result.as_ref().err()?.clone())))
         .collect();
-    let quorum = quorum_of(surveys.len());
-    if read.len() < quorum {
-        return Err(ResetRefusal::NoQuorum(text::too_few(read.len(), surveys.len(), quorum, &unread)));
-    }
+    refuse_configured(lists, &read, &unread)?;
     refuse_twins(&read)?;
     refuse_other_formats(&read)?;
     let remembered = remembered(&read)?;
     refuse_wrong_gone(gone, &read, surveys, &remembered)?;
-    for (electorate, at) in &remembered {
-        refuse_hidden_leader(electorate, at, gone, &read)?;
+    for (electorate, stored) in &remembered {
+        refuse_hidden_leader(electorate, stored, gone, &read)?;
     }
     let records = || read.iter().flat_map(|(_, survey)| survey.records());
     let largest_term = read.iter().map(|(_, survey)| largest_term(survey)).max().unwrap_or(0);
@@ -122,33 +123,11 @@ fn refuse_other_formats(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     Ok(())
 }
 
-/// Each list of voters in a memory or a record, and the voters that have it.
-fn remembered(read: &[(&str, &Survey)]) -> Result<BTreeMap<Vec<String>, Vec<String>>, ResetRefusal> {
-    let mut remembered: BTreeMap<Vec<String>, Vec<String>> = BTreeMap::new();
-    for (name, survey) in read {
-        for owner in survey.owners.keys().filter(|owner| !owner.voters.is_empty()) {
-            let Some(list) = Scope::voters_of(&owner.voters) else {
-                return Err(ResetRefusal::Unsafe(format!(
-                    "what {name} stores belongs to the voters {}, written in a way that this version of Quorate does not \
-                     know; reset with the version that wrote it",
-                    printable(&owner.voters)
-                )));
-            };
-            let list = list.map(printable).collect();
-            let at = remembered.entry(list).or_default();
-            if at.last().is_none_or(|last| last != name) {
-                at.push((*name).to_owned());
-            }
-        }
-    }
-    Ok(remembered)
-}
-
 fn refuse_wrong_gone(
     gone: &[String],
     read: &[(&str, &Survey)],
     surveys: &[Surveyed],
-    remembered: &BTreeMap<Vec<String>, Vec<String>>,
+    remembered: &BTreeMap<Vec<String>, StoredList>,
 ) -> Result<(), ResetRefusal> {
     for name in gone {
         if read.iter().any(|(read, _)| read == name) {
@@ -166,37 +145,6 @@ fn refuse_wrong_gone(
         }
     }
     Ok(())
-}
-
-/// A leader needs a quorum of the voters in its own list. So enough of *those* must be read, or be gone for good, that
-/// the others are no quorum.
-fn refuse_hidden_leader(
-    electorate: &[String],
-    at: &[String],
-    gone: &[String],
-    read: &[(&str, &Survey)],
-) -> Result<(), ResetRefusal> {
-    // By the names in the stored data, because a leader with this list of voters uses them.
-    let known_as = |(name, survey): &(&str, &Survey)| {
-        let names: Vec<String> = survey.owners.keys().map(|owner| owner.voter.clone()).collect();
-        let names = names.into_iter().filter(|name| !name.is_empty());
-        if survey.owners.keys().all(|owner| owner.voter.is_empty()) {
-            vec![(*name).to_owned()]
-        } else {
-            names.collect()
-        }
-    };
-    let watched: BTreeSet<String> = read.iter().flat_map(known_as).collect();
-    let hidden: Vec<&str> = electorate
-        .iter()
-        .filter(|name| !watched.contains(*name) && !gone.contains(name))
-        .map(String::as_str)
-        .collect();
-    let quorum = quorum_of(electorate.len());
-    if hidden.len() < quorum {
-        return Ok(());
-    }
-    Err(ResetRefusal::Unsafe(text::hidden_leader(electorate, at, &hidden, read)))
 }
 
 /// How far the floor of a new memory is ahead of the clock with `trustServers: all`.

@@ -6,25 +6,15 @@ use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_proto::Term;
-use quorate_redis::{Listeners, Survey, SurveyedKey, VoterError, VoterErrorKind};
+use quorate_redis::{Listeners, Survey, SurveyedKey, VoterError, VoterErrorKind, VoterLists};
 use quorate_runtime::{HolderInfo, printable};
 
+use super::lists::StoredList;
 use super::plan::Plan;
 use super::survey::Surveyed;
+pub(super) use crate::cli::output::names;
 use crate::cli::status::table::holder_name;
 use crate::cli::voters::Response;
-
-/// `a, b and c`.
-pub(super) fn names<T: AsRef<str>>(list: &[T]) -> String {
-    match list.split_last() {
-        None => String::new(),
-        Some((only, [])) => only.as_ref().to_owned(),
-        Some((end, begin)) => {
-            let begin: Vec<&str> = begin.iter().map(AsRef::as_ref).collect();
-            format!("{} and {}", begin.join(", "), end.as_ref())
-        }
-    }
-}
 
 pub(super) fn nothing_there(key_prefix: &str) -> String {
     format!(
@@ -67,8 +57,8 @@ pub(super) fn plan(
     listening: &[Response<Listeners>],
 ) -> String {
     let mut text = String::new();
-    let mut configured: Vec<&str> = config.voters.iter().map(|voter| voter.name.as_str()).collect();
-    configured.sort_unstable();
+    let lists = VoterLists::of_settings(&config.voters);
+    let (configured, former) = (lists.sorted(lists.list().present()), lists.sorted(lists.list().former()));
     let mut fact = |name: &str, value: &str| {
         // Writing to a string cannot fail.
         let _ = writeln!(text, "{name:<14}{value}");
@@ -77,8 +67,11 @@ pub(super) fn plan(
         fact("election", election);
     }
     fact("configured", &format!("voters {}", configured.join(", ")));
-    for (electorate, at) in &plan.remembered {
-        let is_other = electorate.iter().map(String::as_str).ne(configured.iter().copied());
+    if !former.is_empty() {
+        fact("configured", &format!("formerVoters {}", former.join(", ")));
+    }
+    for (electorate, StoredList { at, .. }) in &plan.remembered {
+        let is_other = *electorate != configured && *electorate != former;
         let other = if is_other { ", other than the configured ones" } else { "" };
         fact("remembered", &format!("voters {} at {}{other}", electorate.join(", "), names(at)));
     }
@@ -103,6 +96,13 @@ pub(super) fn plan(
         names(&plan.removable),
         config.key_prefix
     );
+    if !former.is_empty() {
+        let _ = writeln!(
+            text,
+            "With formerVoters, {} will then decide until `quorate change-voters` has run.",
+            former.join(", ")
+        );
+    }
     let is_incomplete =
         |surveyed: &&Surveyed| surveyed.result.as_ref().is_ok_and(|survey| !survey.is_complete);
     let incomplete: Vec<&str> =
@@ -173,9 +173,8 @@ fn at_one(surveyed: &Surveyed) -> String {
     }
 }
 
-pub(super) fn too_few(read: usize, all: usize, quorum: usize, unread: &[(String, VoterError)]) -> String {
-    let mut text =
-        format!("{read} of {all} voters can be read, and {quorum} are needed to know that nobody leads");
+pub(super) fn too_few(read: usize, all: &str, quorum: usize, unread: &[(String, VoterError)]) -> String {
+    let mut text = format!("{read} of {all} can be read, and {quorum} are needed to know that nobody leads");
     for (name, error) in unread {
         let _ = write!(text, "\n{name}: {error}");
     }
@@ -184,7 +183,7 @@ pub(super) fn too_few(read: usize, all: usize, quorum: usize, unread: &[(String,
 
 pub(super) fn hidden_leader(
     electorate: &[String],
-    at: &[String],
+    StoredList { at, configuration }: &StoredList,
     hidden: &[&str],
     read: &[(&str, &Survey)],
 ) -> String {
@@ -192,7 +191,7 @@ pub(super) fn hidden_leader(
     let flags: Vec<String> = hidden.iter().map(|name| format!("--gone {name}")).collect();
     format!(
         "what {} store belongs to the voters {}, and those that can be read with this configuration are {}; a leader may \
-         live on {}. Reset with the old list of voters first; or, where those servers are gone for good, say so: {}",
+         live on {}. Reset with {configuration} first; or, where those servers are gone for good, say so: {}",
         names(at),
         names(electorate),
         names(&configured),

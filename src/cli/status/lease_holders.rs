@@ -1,33 +1,39 @@
 //! Which ballots hold the members, and the remaining time of their lease keys.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
-use quorate_proto::{Ballot, LeaseKey, RecordLocation, Term, VoterResponse};
+use quorate_proto::{Ballot, LeaseKey, RecordLocation, Term, VoterIndex, VoterList, VoterSet};
 use quorate_runtime::HolderInfo;
 
-use super::report::{Condition, LeaderReport, PollResult};
+use super::report::{LeaderReport, PollResult, State};
 
 /// A ballot, and what it holds.
 pub(super) struct LeaseHolder {
     pub(super) ballot: Ballot,
     pub(super) term: Term,
     pub(super) ttl: Option<Duration>,
-    /// How many voters have it in their record.
-    pub(super) voters: usize,
+    /// The voters that have it in their record.
+    voters: VoterSet,
     /// The remaining time of its lease keys.
-    pub(super) left: Vec<Duration>,
-    /// How many of its voters have another client's key in place of the lease key, which hides whether it holds them.
-    pub(super) hidden: usize,
-    pub(super) is_released: bool,
+    left: Vec<(VoterIndex, Duration)>,
+    /// Its voters that have another client's key in place of the lease key, which hides whether it holds them.
+    pub(super) hidden: VoterSet,
+    is_released: bool,
     who: HolderInfo,
 }
 
 impl LeaseHolder {
-    /// The q-th largest remaining time.
-    pub(super) fn validity(&self, quorum: usize) -> Option<Duration> {
+    /// The voters at which its lease key is alive.
+    pub(super) fn held(&self) -> VoterSet {
+        self.left.iter().map(|(voter, _)| *voter).collect()
+    }
+
+    /// For how long it holds a quorum.
+    pub(super) fn validity(&self, list: VoterList) -> Option<Duration> {
         let mut left = self.left.clone();
-        left.sort_unstable();
-        left.into_iter().rev().nth(quorum.checked_sub(1)?)
+        left.sort_unstable_by_key(|(_, left)| Reverse(*left));
+        list.at_quorum(left)
     }
 
     pub(super) fn leader(&self) -> LeaderReport {
@@ -37,12 +43,10 @@ impl LeaseHolder {
 }
 
 /// The ballots in the members' records.
-pub(super) fn holdings(polls: &[PollResult], conditions: &[Condition]) -> Vec<LeaseHolder> {
+pub(super) fn holdings(polls: &[PollResult], members: VoterSet) -> Vec<LeaseHolder> {
     let mut holdings: Vec<LeaseHolder> = Vec::new();
-    for (poll, condition) in polls.iter().zip(conditions) {
-        let (VoterResponse::Observed(observation), Condition::Member) = (&poll.response, condition) else {
-            continue;
-        };
+    for (voter, poll) in polls.iter().enumerate() {
+        let Some(observation) = poll.observation().filter(|_| members.contains(voter)) else { continue };
         // Without a record, the voter reports the last holder of any name whose record was removed.
         let Some(ballot) =
             observation.seen.holder.filter(|_| observation.location != RecordLocation::Nowhere)
@@ -55,9 +59,9 @@ pub(super) fn holdings(polls: &[PollResult], conditions: &[Condition]) -> Vec<Le
                 ballot,
                 term: Term::MAX,
                 ttl: None,
-                voters: 0,
+                voters: VoterSet::EMPTY,
                 left: vec![],
-                hidden: 0,
+                hidden: VoterSet::EMPTY,
                 is_released: false,
                 who,
             });
@@ -67,12 +71,12 @@ pub(super) fn holdings(polls: &[PollResult], conditions: &[Condition]) -> Vec<Le
         // An adopted voter may store a later term, of a failed attempt. Voters that elected the leader store its term.
         holding.term = holding.term.min(observation.term);
         holding.ttl = holding.ttl.max(observation.ttl);
-        holding.voters += 1;
+        holding.voters.insert(voter);
         holding.is_released |= observation.seen.released;
         match observation.key {
             _ if observation.seen.released => {}
-            LeaseKey::Holders { left } => holding.left.push(left),
-            LeaseKey::Foreign { .. } => holding.hidden += 1,
+            LeaseKey::Holders { left } => holding.left.push((voter, left)),
+            LeaseKey::Foreign { .. } => holding.hidden.insert(voter),
             LeaseKey::Free => {}
         }
         if let (Some(details), None) = (&poll.details, &holding.who.identity) {
@@ -80,4 +84,33 @@ pub(super) fn holdings(polls: &[PollResult], conditions: &[Condition]) -> Vec<Le
         }
     }
     holdings
+}
+
+/// What the strongest holding means. `unread` voters may hold it, too.
+pub(super) fn state(
+    holding: Option<&LeaseHolder>,
+    list: VoterList,
+    answering: VoterSet,
+    unread: VoterSet,
+) -> State {
+    if !list.is_quorum(answering) {
+        return State::NoQuorum;
+    }
+    let Some(holding) = holding else { return State::Vacant };
+    let held = holding.held();
+    let visible = held.with(holding.hidden);
+    if list.is_quorum(held) {
+        State::Leading
+    } else if !visible.is_empty() && !holding.is_released && list.is_quorum(visible.with(unread)) {
+        State::Unclear
+    } else if holding.is_released {
+        State::Released
+    } else if !held.is_empty() {
+        State::Electing
+    } else if list.is_quorum(holding.voters.with(unread)) {
+        State::Expired
+    } else {
+        // A minority that missed a release.
+        State::Vacant
+    }
 }

@@ -2,6 +2,7 @@
 
 use quorate_proto::{LeaseKey, TrustServers, whole_ms};
 
+use super::change::remedy_for_other_list;
 use super::report::{Condition, PollResult, same_server};
 
 /// Each sentence begins with the voter's name.
@@ -9,28 +10,33 @@ pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<Strin
     let notes_of = |(poll, condition): (&PollResult, &Condition)| {
         let mut notes = Vec::new();
         notes.extend(standing(poll, *condition, polls));
-        notes.extend(foreign_key(poll));
-        notes.extend(eviction(poll));
-        notes.extend(single_voter_warning(polls));
+        if *condition != Condition::Retired {
+            notes.extend(remedy_for_other_list(poll));
+            notes.extend(foreign_key(poll));
+            notes.extend(eviction(poll));
+            notes.extend(single_voter_warning(poll));
+        }
         notes.into_iter().map(|note| format!("{}: {note}", poll.name)).collect::<Vec<_>>()
     };
     polls.iter().zip(conditions).flat_map(notes_of).collect()
 }
 
 /// The limits of a single voter, which the configuration has allowed.
-fn single_voter_warning(polls: &[PollResult]) -> Option<String> {
+fn single_voter_warning(poll: &PollResult) -> Option<String> {
     let warning = "is the only voter: nobody leads while it is down, and for about one ttl after it restarts, is \
                 flushed or fails over. Terms still grow if the clocks are right";
-    match polls {
-        [only] if only.trust == TrustServers::None => Some(warning.to_owned()),
-        [_] => Some("is the only voter: nobody leads while it is down".to_owned()),
-        _ => None,
-    }
+    let warning = if poll.trust == TrustServers::None {
+        warning
+    } else {
+        "is the only voter: nobody leads while it is down"
+    };
+    (poll.lists.list().deciding() == poll.lists.set_of([poll.name.as_str()])).then(|| warning.to_owned())
 }
 
 fn standing(poll: &PollResult, condition: Condition, polls: &[PollResult]) -> Option<String> {
     match condition {
         Condition::Member => None,
+        Condition::Retired => poll.round_trip.map(|_| "is retired, but still runs; turn it off".to_owned()),
         Condition::Joining => Some(
             "is new or lost its data; running candidates let it rejoin after about one ttl, and until then it \
              counts for the present leader only"

@@ -7,12 +7,12 @@ use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::TrustServers;
 use quorate_runtime::steering::OperatorRequests;
-use quorate_runtime::{Leader, Pause};
+use quorate_runtime::{Leader, Pause, VoterChangeStatus};
 use serde::Serialize;
 
 use super::groups::GroupReport;
 use super::report::{CandidateReport, Report};
-use super::table;
+use super::{change, table};
 use crate::cli::style::{Mark, Paint, some_of};
 use crate::cli::voters::VoterClients;
 
@@ -38,6 +38,8 @@ pub(in crate::cli) enum StatusReport {
 pub(in crate::cli) struct SetReport {
     #[serde(serialize_with = "super::trust::serialize")]
     trust_servers: TrustServers,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    voter_change: Option<VoterChangeStatus>,
     leaders: Vec<Share>,
     pub(in crate::cli) without_leader: Vec<String>,
     pub(in crate::cli) elections: Vec<Report>,
@@ -86,7 +88,7 @@ impl<'a> ElectionPoller<'a> {
         let others: Vec<&str> = set.names.iter().skip(1).map(String::as_str).collect();
         let notes = notes.of_names(&set.names);
         let (others, candidates, _) =
-            tokio::join!(voters.reports(config, &others), notes.candidates(), notes.read(&mut requests));
+            tokio::join!(voters.reports(&others), notes.candidates(), notes.read(&mut requests));
         let all = config.named_election().map(|_| first).into_iter().chain(others);
         let all: Vec<Report> = all.map(|report| with_pause(report, &requests)).collect();
         let has_quorum = has_quorum && all.iter().all(Report::has_quorum);
@@ -163,6 +165,7 @@ impl SetReport {
         let without_leader = without.map(|report| report.election.clone()).collect();
         Self {
             trust_servers,
+            voter_change: elections.first().and_then(|first| first.voter_change.clone()),
             leaders: shares.into_values().collect(),
             without_leader,
             elections,
@@ -187,6 +190,7 @@ impl SetReport {
         fact("elections", &state, mark);
         if let Some(first) = self.elections.first() {
             fact("voters", &table::voters(first), first.margin.may_fail.map_or(Mark::Bad, |_| Mark::None));
+            change::line(first, &mut fact);
         }
         if !self.candidates.is_empty() {
             let named: Vec<_> = self.candidates.iter().map(CandidateReport::named).collect();
@@ -233,6 +237,11 @@ impl SetReport {
             let state = if self.has_quorum { "without a leader" } else { "unknown" };
             format!("; {} {state}: {}", without.len(), some_of(&without))
         };
-        format!("{} elections: {}{without}", self.elections.len(), shares.collect::<Vec<_>>().join(", "))
+        let change = self.elections.first().map(change::summary).unwrap_or_default();
+        format!(
+            "{} elections: {}{without}{change}",
+            self.elections.len(),
+            shares.collect::<Vec<_>>().join(", ")
+        )
     }
 }

@@ -3,18 +3,20 @@
 //! The document is that of an agent's `GET /status`. Only voters are polled, so what belongs to one agent (identity,
 //! role, phase, transitions) is null, and what only the voters know is added.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, TrustServers, VoterResponse,
-    observer_wait, quorum_of, whole_ms,
+    Ballot, LeaseKey, Observation, RecordLocation, Standing, Term, TrustServers, VoterList, VoterResponse,
+    VoterSet, observer_wait, whole_ms,
 };
-use quorate_redis::Details;
-use quorate_runtime::steering::CandidateStatus;
-use quorate_runtime::{ForeignKey, Leader, Pause, printable};
+use quorate_redis::{Details, VoterLists};
+use quorate_runtime::{ForeignKey, Leader, Pause, VoterChangeStatus, printable, voter_change};
 use serde::Serialize;
 
-use super::lease_holders::{LeaseHolder, holdings};
+pub(in crate::cli) use super::candidate::CandidateReport;
+use super::change::Part;
+use super::lease_holders::{LeaseHolder, holdings, state};
 use super::notes;
 use crate::cli::voters::twins;
 
@@ -22,6 +24,8 @@ use crate::cli::voters::twins;
 #[derive(Clone, Debug)]
 pub(in crate::cli) struct PollResult {
     pub(in crate::cli) name: String,
+    /// The voters that were polled.
+    pub(in crate::cli) lists: Arc<VoterLists>,
     /// The mode in which it was asked.
     pub(in crate::cli) trust: TrustServers,
     pub(in crate::cli) response: VoterResponse,
@@ -80,6 +84,8 @@ pub(in crate::cli) enum Condition {
     Duplicate,
     /// It did not respond.
     Silent,
+    /// It is only a former voter, and the change has finished.
+    Retired,
 }
 
 impl Condition {
@@ -87,7 +93,7 @@ impl Condition {
     pub(in crate::cli) fn is_answering(self) -> bool {
         match self {
             Self::Member | Self::Joining | Self::Amnesia => true,
-            Self::Mismatch | Self::Replica | Self::Duplicate | Self::Silent => false,
+            Self::Mismatch | Self::Replica | Self::Duplicate | Self::Silent | Self::Retired => false,
         }
     }
 
@@ -100,6 +106,7 @@ impl Condition {
             Self::Replica => "replica",
             Self::Duplicate => "duplicate",
             Self::Silent => "silent",
+            Self::Retired => "retired",
         }
     }
 }
@@ -144,6 +151,8 @@ impl MemoryReport {
 #[serde(rename_all = "camelCase")]
 pub(in crate::cli) struct VoterReport {
     pub(in crate::cli) name: String,
+    #[serde(skip)]
+    pub(in crate::cli) part: Part,
     pub(in crate::cli) reachable: bool,
     pub(in crate::cli) standing: Option<&'static str>,
     pub(in crate::cli) state: Condition,
@@ -163,37 +172,6 @@ pub(in crate::cli) struct VoterReport {
     pub(in crate::cli) error: Option<String>,
 }
 
-/// A candidate, as it describes itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(in crate::cli) struct CandidateReport {
-    pub(in crate::cli) identity: String,
-    address: Option<String>,
-    priority: u16,
-    /// Why it could not lead now.
-    unable: Option<String>,
-}
-
-impl From<CandidateStatus> for CandidateReport {
-    fn from(CandidateStatus { identity, address, priority, unable, .. }: CandidateStatus) -> Self {
-        Self { identity, address, priority, unable }
-    }
-}
-
-impl CandidateReport {
-    /// For people.
-    pub(in crate::cli) fn named(&self) -> String {
-        let priority = (self.priority > 0).then(|| format!("priority {}", self.priority));
-        let unable = self.unable.as_ref().map(|why| format!("cannot lead: {why}"));
-        let more: Vec<_> = priority.into_iter().chain(unable).collect();
-        if more.is_empty() {
-            self.identity.clone()
-        } else {
-            format!("{} ({})", self.identity, more.join("; "))
-        }
-    }
-}
-
 /// The whole report, for people and programs.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -208,7 +186,16 @@ pub(in crate::cli) struct Report {
     pub(in crate::cli) validity_remaining_ms: u64,
     pub(in crate::cli) ttl_ms: Option<u64>,
     pub(in crate::cli) quorum: usize,
+    /// Those that decide. No count includes others.
     pub(in crate::cli) voters: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(in crate::cli) voter_change: Option<VoterChangeStatus>,
+    #[serde(skip)]
+    pub(in crate::cli) list: VoterList,
+    #[serde(skip)]
+    pub(in crate::cli) answering: VoterSet,
+    #[serde(skip)]
+    pub(in crate::cli) members: VoterSet,
     #[serde(serialize_with = "super::trust::serialize")]
     pub(in crate::cli) trust_servers: TrustServers,
     pub(in crate::cli) voters_answering: usize,
@@ -230,23 +217,26 @@ pub(in crate::cli) struct Report {
 impl Report {
     /// From the voters' responses, in the order of the configuration.
     pub(in crate::cli) fn new(election: &str, polls: &[PollResult]) -> Self {
-        let quorum = quorum_of(polls.len());
-        let conditions: Vec<_> = polls.iter().map(|poll| condition(poll, polls)).collect();
-        let count = |is: fn(Condition) -> bool| conditions.iter().filter(|&&one| is(one)).count();
-        let answering = count(Condition::is_answering);
-        let members = count(|one| one == Condition::Member);
+        let list = polls.first().map_or(VoterList::of(0), |poll| poll.lists.list());
+        let conditions: Vec<_> = (0..polls.len()).map(|voter| condition(voter, polls, list)).collect();
+        let those = |is: fn(Condition) -> bool| -> VoterSet {
+            list.deciding().iter().filter(|&voter| conditions.get(voter).copied().is_some_and(is)).collect()
+        };
+        let (answering, members) = (those(Condition::is_answering), those(|one| one == Condition::Member));
         // A voter that cannot be read, or has a replica in its place, may still hold the lease.
-        let unread = count(|one| matches!(one, Condition::Silent | Condition::Replica));
-        let holding = holdings(polls, &conditions).into_iter().max_by_key(|holding| {
-            (holding.left.len() >= quorum, holding.term, holding.left.len() + holding.hidden)
+        let unread = those(|one| matches!(one, Condition::Silent | Condition::Replica));
+        let holding = holdings(polls, members).into_iter().max_by_key(|holding| {
+            (list.is_quorum(holding.held()), holding.term, holding.held().with(holding.hidden).len())
         });
-        let state = state(holding.as_ref(), quorum, answering, unread);
+        let state = state(holding.as_ref(), list, answering, unread);
         let is_leading = state == State::Leading;
-        let held = holding.as_ref().map_or(0, |holding| holding.left.len());
-        let last = holding.as_ref().map(LeaseHolder::leader);
-        let leader = last.clone().filter(|_| is_leading);
+        let held = holding.as_ref().map_or(VoterSet::EMPTY, LeaseHolder::held);
+        let strongest = holding.as_ref().map(LeaseHolder::leader);
+        let leader = strongest.clone().filter(|_| is_leading);
         let ballot = holding.as_ref().map(|holding| holding.ballot).filter(|_| is_leading);
-        let voter = polls.iter().zip(&conditions).map(|(poll, &one)| voter(poll, one, ballot)).collect();
+        let judged = polls.iter().zip(&conditions).enumerate();
+        let voter =
+            judged.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
         Self {
             election: election.to_owned(),
             identity: (),
@@ -255,18 +245,19 @@ impl Report {
             state,
             term: leader.as_ref().map(|report| report.leader.term),
             since: leader.as_ref().and_then(|leader| leader.since.clone()),
-            validity_remaining_ms: holding.as_ref().and_then(|one| one.validity(quorum)).map_or(0, whole_ms),
+            validity_remaining_ms: holding.as_ref().and_then(|one| one.validity(list)).map_or(0, whole_ms),
             ttl_ms: holding.as_ref().and_then(|holding| holding.ttl).map(whole_ms),
-            quorum,
-            voters: polls.len(),
+            quorum: list.quorum_size(),
+            voters: list.deciding().len(),
+            voter_change: polls.first().and_then(|poll| voter_change(&poll.lists)),
+            list,
+            answering,
+            members,
             trust_servers: polls.first().map(|poll| poll.trust).unwrap_or_default(),
-            voters_answering: answering,
-            voters_held: held,
-            margin: Margin {
-                may_fail: members.checked_sub(quorum),
-                spare: held.checked_sub(quorum).filter(|_| is_leading),
-            },
-            last_holder: last.filter(|_| !is_leading && state != State::Vacant),
+            voters_answering: answering.len(),
+            voters_held: held.len(),
+            margin: Margin { may_fail: list.spare(members), spare: list.spare(held).filter(|_| is_leading) },
+            last_holder: strongest.filter(|_| !is_leading && state != State::Vacant),
             leader,
             voter,
             notes: notes::notes(polls, &conditions),
@@ -279,7 +270,7 @@ impl Report {
 
     /// Whether a quorum of voters responded.
     pub(in crate::cli) fn has_quorum(&self) -> bool {
-        self.voters_answering >= self.quorum
+        self.list.is_quorum(self.answering)
     }
 
     /// The report without values that change all the time, to see whether anything else has changed.
@@ -303,8 +294,10 @@ impl Report {
     }
 }
 
-fn condition(poll: &PollResult, polls: &[PollResult]) -> Condition {
+fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> Condition {
+    let poll = &polls[voter];
     match &poll.response {
+        _ if !list.asked().contains(voter) => Condition::Retired,
         VoterResponse::Observed(observation) => {
             if !same_server(poll, polls).is_empty() {
                 return Condition::Duplicate;
@@ -323,35 +316,14 @@ fn condition(poll: &PollResult, polls: &[PollResult]) -> Condition {
 
 /// The other voters whose response came from the same server process, as candidates judge it.
 pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
+    let asked = poll.lists.list().asked().iter().filter_map(|voter| polls.get(voter));
     twins(
         &poll.name,
-        polls.iter().map(|other| (other.name.as_str(), other.observation().map(|seen| seen.run.process))),
+        asked.map(|other| (other.name.as_str(), other.observation().map(|seen| seen.run.process))),
     )
 }
 
-fn state(holding: Option<&LeaseHolder>, quorum: usize, answering: usize, unread: usize) -> State {
-    if answering < quorum {
-        return State::NoQuorum;
-    }
-    let Some(LeaseHolder { voters, left, hidden, is_released, .. }) = holding else { return State::Vacant };
-    let (held, visible) = (left.len(), left.len() + hidden);
-    if held >= quorum {
-        State::Leading
-    } else if visible > 0 && !is_released && visible + unread >= quorum {
-        State::Unclear
-    } else if *is_released {
-        State::Released
-    } else if held > 0 {
-        State::Electing
-    } else if voters + unread >= quorum {
-        State::Expired
-    } else {
-        // A minority that missed a release.
-        State::Vacant
-    }
-}
-
-fn voter(poll: &PollResult, condition: Condition, leader: Option<Ballot>) -> VoterReport {
+fn voter(poll: &PollResult, part: Part, condition: Condition, leader: Option<Ballot>) -> VoterReport {
     let PollResult { name, details, error: failure, round_trip, clock_offset_us, .. } = poll;
     let observation = poll.observation();
     let key = observation.map(|observation| observation.key);
@@ -362,6 +334,7 @@ fn voter(poll: &PollResult, condition: Condition, leader: Option<Ballot>) -> Vot
     let given = |text: &String| Some(printable(text)).filter(|text| !text.is_empty());
     VoterReport {
         name: name.clone(),
+        part,
         reachable: round_trip.is_some() && condition != Condition::Duplicate,
         standing: observation.map(|observation| match observation.standing {
             Standing::Member => "member",
@@ -387,7 +360,7 @@ fn voter(poll: &PollResult, condition: Condition, leader: Option<Ballot>) -> Vot
         version: details.as_ref().and_then(|details| given(&details.server_version)),
         eviction_policy: details.as_ref().and_then(|details| given(&details.eviction_policy)),
         foreign_key: key.and_then(ForeignKey::of),
-        error: failure.clone(),
+        error: failure.clone().filter(|_| part != Part::Retired),
     }
 }
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use quorate_proto::TrustServers;
 
+use super::change::{self, needed};
 use super::report::{CandidateReport, Condition, LeaderReport, MemoryReport, Report, State, VoterReport};
 use crate::cli::style::{Mark, Paint};
 
@@ -40,6 +41,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
         let held = report.voters_held;
         fact("margin", &format!("{held} hold the leader, {spare} more than needed"), Mark::None);
     }
+    change::line(report, &mut fact);
     super::trust::line(report.trust_servers, &mut fact);
     text.push('\n');
     text.push_str(&paint.table(HEADINGS, report.voter.iter().map(|voter| (mark(voter), row(voter)))));
@@ -56,10 +58,17 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
 pub(super) fn line(report: &Report, wall_us: u64) -> String {
     let at = timestamp(wall_us);
     let term = report.term.map_or_else(String::new, |term| format!(", term {term}"));
-    let odd = report.voter.iter().filter(|voter| voter.state != Condition::Member);
+    let odd =
+        report.voter.iter().filter(|voter| !matches!(voter.state, Condition::Member | Condition::Retired));
     let odd: Vec<_> = odd.map(|voter| format!(", {} {}", voter.name, voter.state.word())).collect();
     let pause = report.pause.as_ref().map_or_else(String::new, |pause| format!(", {}", pause.sentence()));
-    format!("{at}{}{term}{pause}; {}{}\n", verdict(report), voters(report), odd.concat())
+    format!(
+        "{at}{}{term}{pause}; {}{}{}\n",
+        verdict(report),
+        voters(report),
+        odd.concat(),
+        change::summary(report)
+    )
 }
 
 /// The time at the beginning of a line.
@@ -72,7 +81,8 @@ pub(super) fn timestamp(wall_us: u64) -> String {
 pub(in crate::cli) fn verdict(report: &Report) -> String {
     let last = || report.last_holder.as_ref().map_or_else(|| "somebody".to_owned(), named);
     let last_term = report.last_holder.as_ref().map_or(0, |last| last.leader.term);
-    let Report { voters_held: held, voters, quorum, .. } = report;
+    let Report { voters_held: held, voters, .. } = report;
+    let quorum = needed(report);
     match report.state {
         State::Leading => report.leader.as_ref().map_or_else(String::new, named),
         State::Unclear => format!(
@@ -126,12 +136,11 @@ fn since(leader: &LeaderReport, wall_us: u64) -> String {
 }
 
 pub(super) fn voters(report: &Report) -> String {
-    let members = report.voter.iter().filter(|voter| voter.state == Condition::Member).count();
-    let Report { voters, quorum, .. } = report;
+    let (members, voters, quorum) = (report.members.len(), report.voters, needed(report));
     let margin = match report.margin.may_fail {
         Some(0) => "no more may fail".to_owned(),
         Some(count) => format!("{count} more may fail"),
-        None if report.trust_servers == TrustServers::All && report.voters_answering >= *quorum => {
+        None if report.trust_servers == TrustServers::All && report.has_quorum() => {
             "new ones vote at the first request".to_owned()
         }
         None => "too few to elect".to_owned(),
@@ -142,7 +151,7 @@ pub(super) fn voters(report: &Report) -> String {
 fn row(voter: &VoterReport) -> [String; 9] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     [
-        voter.name.clone(),
+        voter.part.marked(&voter.name),
         voter.state.word().to_owned(),
         if voter.holds_leader { "yes" } else { "-" }.to_owned(),
         match voter.foreign_key {
@@ -171,7 +180,7 @@ fn memory(memory: &MemoryReport) -> String {
 fn mark(voter: &VoterReport) -> Mark {
     match voter.state {
         Condition::Member if voter.holds_leader => Mark::Good,
-        Condition::Member => Mark::None,
+        Condition::Member | Condition::Retired => Mark::None,
         Condition::Joining | Condition::Amnesia => Mark::Bold,
         Condition::Mismatch | Condition::Replica | Condition::Duplicate | Condition::Silent => Mark::Bad,
     }

@@ -7,7 +7,7 @@ use quorate_proto::{
     Ballot, Instance, LeaseKey, Memory, Observation, RecordLocation, RecordVersion, ServerLife, Standing,
     VoterResponse, observer_wait,
 };
-use quorate_redis::Details;
+use quorate_redis::{Details, VoterLists};
 
 use super::report::{Condition, PollResult, Report, State};
 use super::table::{line, table};
@@ -61,6 +61,7 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
     PollResult {
         trust: quorate_proto::TrustServers::None,
         name: name.to_owned(),
+        lists: VoterLists::of_names([name]),
         response,
         details: matches!(response, VoterResponse::Observed(_)).then_some(details),
         error: is_silent.then(|| "no answer in time".to_owned()),
@@ -71,8 +72,10 @@ fn poll(name: &str, response: VoterResponse) -> PollResult {
 }
 
 fn report(responses: &[VoterResponse]) -> Report {
-    let polls: Vec<_> = ["a", "b", "c", "d", "e"].iter().zip(responses).map(|(n, a)| poll(n, *a)).collect();
-    Report::new("orders", &polls)
+    let names = ["a", "b", "c", "d", "e"].into_iter().take(responses.len());
+    let lists = VoterLists::of_names(names.clone());
+    let polls = names.zip(responses).map(|(n, a)| PollResult { lists: lists.clone(), ..poll(n, *a) });
+    Report::new("orders", &polls.collect::<Vec<_>>())
 }
 
 fn observed(observations: &[Observation]) -> Report {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::{join_all, try_join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use quorate_proto::{Ballot, LeaseKey, Operation, VoterResponse, quorum_of};
+use quorate_proto::{Ballot, LeaseKey, Operation, VoterIndex, VoterList, VoterResponse, VoterSet};
 use quorate_redis::Reply;
 use quorate_runtime::{HolderInfo, Leader, ScopedVoter};
 
@@ -18,11 +18,11 @@ use crate::library::error::Error;
 /// What the voters have shown of one name.
 #[derive(Default)]
 struct Tally {
-    /// For each holder, how many voters have its lease.
-    held: Vec<(Ballot, Leader, usize)>,
-    /// How many voters have the key of another kind of Redis lock.
-    foreign: usize,
-    free: usize,
+    /// For each holder, the voters that have its lease.
+    held: Vec<(Ballot, Leader, VoterSet)>,
+    /// The voters that have the key of another kind of Redis lock.
+    foreign: VoterSet,
+    free: VoterSet,
     /// The voters that show nothing, and why.
     missing: BTreeMap<String, String>,
 }
@@ -80,16 +80,16 @@ impl LockBuilder {
         let settings = self.candidate.for_lock(None, slot).lock_settings(&self.voters)?;
         let (lock, timeout) =
             (settings.candidate_info.election, settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY);
-        let poll = |ScopedVoter { voter, scope }| async move {
+        let poll = |(index, ScopedVoter { voter, scope })| async move {
             let reply = voter.ask(&scope, &Operation::observe(None).into(), "", timeout).await;
-            (voter, reply)
+            (index, voter, reply)
         };
-        let mut polls: FuturesUnordered<_> =
-            self.voters.node(self.candidate.prefix()).scoped(&lock).map(poll).collect();
-        let (mut tally, voters) = (Tally::default(), polls.len());
-        while let Some((voter, reply)) = polls.next().await {
-            tally.add(voter.name(), reply);
-            match tally.verdict(voters) {
+        let node = self.voters.node(self.candidate.prefix());
+        let asked = node.scoped(&lock).enumerate().filter(|(_, one)| !one.is_retired());
+        let (mut polls, mut tally): (FuturesUnordered<_>, _) = (asked.map(poll).collect(), Tally::default());
+        while let Some((index, voter, reply)) = polls.next().await {
+            tally.add(index, voter.name(), reply);
+            match tally.verdict(node.lists().list()) {
                 Some(Verdict::Free) => return Ok(None),
                 Some(Verdict::Held(holder)) => return Ok(Some(holder)),
                 Some(Verdict::Foreign) => return Err(Error::Locked { lock, holder: None }),
@@ -101,11 +101,11 @@ impl LockBuilder {
 }
 
 impl Tally {
-    fn add(&mut self, voter: &str, Reply { response, details, error, .. }: Reply) {
+    fn add(&mut self, index: VoterIndex, voter: &str, Reply { response, details, error, .. }: Reply) {
         let shown = match response {
             VoterResponse::Observed(shown) => shown,
             // A server without data, such as a new one.
-            VoterResponse::Amnesia => return self.free += 1,
+            VoterResponse::Amnesia => return self.free.insert(index),
             _ => {
                 let cause = error.map_or_else(|| "no answer".to_owned(), |error| error.to_string());
                 self.missing.insert(voter.to_owned(), cause);
@@ -113,32 +113,31 @@ impl Tally {
             }
         };
         match (shown.key, shown.seen.holder.filter(|_| !shown.seen.released)) {
-            (LeaseKey::Foreign { .. }, _) => self.foreign += 1,
+            (LeaseKey::Foreign { .. }, _) => self.foreign.insert(index),
             (LeaseKey::Holders { .. }, Some(ballot)) => {
                 if let Some((_, holder, voters)) = self.held.iter_mut().find(|(known, ..)| *known == ballot) {
                     // An adopted voter may store a later term. Each quorum has a voter that elected the holder.
                     holder.term = holder.term.min(shown.term);
-                    *voters += 1;
+                    voters.insert(index);
                 } else {
                     let who = HolderInfo::parse(&details.unwrap_or_default().who);
-                    self.held.push((ballot, who.leading(shown.term), 1));
+                    self.held.push((ballot, who.leading(shown.term), [index].into_iter().collect()));
                 }
             }
-            (LeaseKey::Holders { .. } | LeaseKey::Free, _) => self.free += 1,
+            (LeaseKey::Holders { .. } | LeaseKey::Free, _) => self.free.insert(index),
         }
     }
 
     /// `None` while the voters that have shown nothing could complete somebody's quorum.
-    fn verdict(&self, voters: usize) -> Option<Verdict> {
-        let quorum = quorum_of(voters);
-        if let Some((_, holder, _)) = self.held.iter().find(|(.., held)| *held >= quorum) {
+    fn verdict(&self, list: VoterList) -> Option<Verdict> {
+        if let Some((_, holder, _)) = self.held.iter().find(|(.., held)| list.is_quorum(*held)) {
             return Some(Verdict::Held(holder.clone()));
         }
-        if self.foreign >= quorum {
+        if list.blocks(self.foreign) {
             return Some(Verdict::Foreign);
         }
         let shares = || self.held.iter().map(|(.., held)| *held).chain([self.foreign]);
-        let unknown = voters - self.free - shares().sum::<usize>();
-        shares().all(|share| share + unknown < quorum).then_some(Verdict::Free)
+        let unknown = shares().fold(list.all().without(self.free), VoterSet::without);
+        shares().all(|share| !list.is_quorum(share.with(unknown))).then_some(Verdict::Free)
     }
 }

@@ -1,6 +1,6 @@
 //! Faults of voters, candidates and the network between them: drawn from a seed, each with an end.
 //!
-//! Between two calm periods at most two of the five voters lose their data, unless all are reset, and the wall clock of
+//! Between two calm periods at most a minority of each list loses its data, unless all are reset, and the wall clock of
 //! one voter at a time is wrong. More than that is safe only with correct clocks (docs/safety.md), and is simulated.
 
 use std::collections::BTreeMap;
@@ -147,7 +147,7 @@ impl Dice {
     }
 
     /// `SplitMix64`.
-    fn below(&mut self, bound: usize) -> usize {
+    pub fn below(&mut self, bound: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;
         z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -155,9 +155,9 @@ impl Dice {
         usize::try_from((z ^ (z >> 31)) >> 1).unwrap() % bound
     }
 
-    fn fault(&mut self, forgetful: [usize; 2]) -> Fault {
+    fn fault(&mut self, losing_data: [usize; 2]) -> Fault {
         let (candidate, voter) = (self.below(CANDIDATES), self.below(VOTERS));
-        let forgetting = forgetful[self.below(2)];
+        let forgetting = losing_data[self.below(2)];
         let seconds = [-3600, -30, -1, 1, 30, 3600][self.below(6)];
         let (there, back) = [(true, false), (false, true), (true, true)][self.below(3)];
         match self.below(19) {
@@ -192,16 +192,18 @@ pub type Count = BTreeMap<&'static str, usize>;
 /// Lets faults strike for a while, several at a time; then all is as it was.
 pub fn storm(world: &mut World, dice: &mut Dice, lasts: Duration, count: &mut Count) {
     let first = dice.below(VOTERS);
-    let forgetful = [first, (first + 1) % VOTERS];
+    let losing_data = [first, if world.fewest_voters() == VOTERS { (first + 1) % VOTERS } else { first }];
     let over = boot() + lasts;
     let mut going_on: Vec<(Duration, Fault)> = Vec::new();
     let mut next = boot();
     while boot() < over {
         if boot() >= next {
-            let fault = dice.fault(forgetful);
+            let fault = dice.fault(losing_data);
             let ends = boot() + dice.duration(TTL / 20, 2 * TTL);
             next = boot() + dice.duration(TTL / 20, TTL / 2);
-            if going_on.iter().all(|(_, other)| other.victim() != fault.victim()) {
+            // The command of a change is no candidate that a reset would see.
+            let is_allowed = world.former == 0 || !matches!(fault, Fault::ResetTried { .. });
+            if is_allowed && going_on.iter().all(|(_, other)| other.victim() != fault.victim()) {
                 println!("{:>9.3} s  {fault:?}", boot().as_secs_f64());
                 fault.begin(world);
                 *count.entry(fault.kind()).or_default() += 1;

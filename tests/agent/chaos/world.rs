@@ -96,6 +96,10 @@ pub struct World {
     pub voters: Vec<Voter>,
     /// `quorate reset`, while it runs.
     reset: Option<Child>,
+    /// How many voters, from the first one, candidates get as `voters` when they start.
+    pub present: usize,
+    /// The same for `formerVoters`.
+    pub former: usize,
 }
 
 impl World {
@@ -103,7 +107,7 @@ impl World {
     pub fn new() -> Self {
         let voters = (0..VOTERS).map(Voter::new).collect();
         let candidates = (0..CANDIDATES).map(Candidate::new).collect();
-        let mut world = Self { candidates, voters, reset: None };
+        let mut world = Self { candidates, voters, reset: None, present: VOTERS, former: 0 };
         (0..CANDIDATES).for_each(|candidate| world.start(candidate));
         world
     }
@@ -115,11 +119,11 @@ impl World {
     }
 
     pub fn start(&mut self, candidate: usize) {
-        let urls = self.urls();
+        let launch = self.with_former(Launch::new(&self.candidates[candidate].identity, self.urls(), TTL));
         let started = &mut self.candidates[candidate];
         let (enter, [namespace, end]) = started.host.entrance();
         let clock = started.wall_clock.program("env".as_ref());
-        let launch = Launch::new(&started.identity, urls, TTL)
+        let launch = launch
             .listen(&format!("{}:{PORT}", started.host.watched_address()))
             .under(clock.to_str().unwrap(), &[])
             .under(enter, &[&namespace, &end]);
@@ -185,8 +189,26 @@ impl World {
         self.reset.take().map(|child| child.wait_with_output().unwrap())
     }
 
-    fn urls(&self) -> Vec<(&'static str, String)> {
-        LETTERS.into_iter().zip(self.voters.iter().map(|voter| voter.address.url())).collect()
+    pub fn urls(&self) -> Vec<(&'static str, String)> {
+        self.first_urls(self.present).collect()
+    }
+
+    /// As `NAME=URL`.
+    pub fn former_voters(&self) -> impl Iterator<Item = String> {
+        self.first_urls(self.former).map(|(name, url)| format!("{name}={url}"))
+    }
+
+    pub fn with_former(&self, launch: Launch) -> Launch {
+        self.former_voters().fold(launch, |launch, voter| launch.flag("--former-voter", &voter))
+    }
+
+    fn first_urls(&self, count: usize) -> impl Iterator<Item = (&'static str, String)> {
+        LETTERS.into_iter().zip(self.voters.iter().map(|voter| voter.address.url())).take(count)
+    }
+
+    /// How many voters the shorter list has.
+    pub fn fewest_voters(&self) -> usize {
+        if self.former == 0 { self.present } else { self.present.min(self.former) }
     }
 
     pub fn restart(&mut self, voter: usize, memory: RestartData) {
@@ -195,7 +217,7 @@ impl World {
 
     /// Until then a further amnesia might be one of a majority.
     pub fn wait_until_all_remember(&self) {
-        for voter in &self.voters {
+        for voter in &self.voters[..self.present] {
             eventually("every voter is a member again", || voter.remembers());
         }
     }

@@ -1,6 +1,5 @@
 //! Errors of the API server do not affect leadership. They are counted, logged once, and retried.
 
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
@@ -12,7 +11,8 @@ use crate::gates::stand_in::{
 };
 
 const LABEL: [(&str, &str); 1] = [("QUORATE_GATES_POD_LABEL_ENABLED", "true")];
-const TTL: Duration = Duration::from_secs(2);
+/// As long as two requests take to time out.
+const TTL: Duration = Duration::from_secs(4);
 const FAILING: &str = r#"quorate_gate_failing{gate="pod_label"}"#;
 
 fn failures(kind: &str) -> String {
@@ -99,11 +99,10 @@ fn one_that_is_asked_too_much_is_left_alone_for_as_long_as_it_says() {
     let stand_in = StandIn::new(|_| refusal(429, &json!({"retryAfterSeconds": 1})));
     let candidate = stand_in.candidate(&voters, TTL, &LABEL);
     eventually("it was asked again", || candidate.metric(&failures("throttled")) >= 3.0);
-    // A change of what is wanted is no reason to wait.
-    for pair in stand_in.asked().windows(2).skip(1) {
-        let pause = pair[1].at.saturating_sub(pair[0].at);
-        assert!(pause >= Duration::from_secs(1), "asked again after {pause:?}");
-    }
+    let pauses: Vec<_> =
+        stand_in.asked().windows(2).map(|pair| pair[1].at.saturating_sub(pair[0].at)).collect();
+    // The election changes what is wanted, and the first request for that does not wait.
+    assert!(pauses.iter().filter(|pause| **pause < Duration::from_secs(1)).count() <= 1, "{pauses:?}");
     assert_eq!(candidate.end().0, Some(0));
 }
 
@@ -138,21 +137,21 @@ fn nonsense_is_told_in_one_short_line() {
 #[test]
 fn a_token_that_was_replaced_is_read_again_after_one_refusal() {
     let voters = Voters::experienced(3, TTL);
-    let good = Arc::new(Mutex::new("first"));
-    let (mut pod, accepted) = (obedient(), Arc::clone(&good));
+    let (mut pod, mut is_revoked) = (obedient(), false);
     let stand_in = StandIn::new(move |request| {
-        if request.token == *accepted.lock().unwrap() { pod(request) } else { refusal(401, &Value::Null) }
+        // Not earlier: the handover may cancel a request, and its refusal is then never read.
+        is_revoked |= takes_away(request);
+        if is_revoked && request.token == "first" { refusal(401, &Value::Null) } else { pod(request) }
     });
     let candidate = stand_in.candidate(&voters, TTL, &LABEL);
     eventually("the label is there", || is_shown(&stand_in));
     stand_in.write_token("second");
-    *good.lock().unwrap() = "second";
-    let before = stand_in.asked().len();
     // To take the label off it needs the new token. It goes on trying, which a process that ends does not for long.
     candidate.resign(&["--for=1m"]);
     let is_accepted = |write: &Request| write.token == "second" && takes_away(write);
     eventually("the label is gone", || stand_in.writes().iter().any(is_accepted));
-    let tokens: Vec<_> = stand_in.asked().into_iter().skip(before).map(|request| request.token).collect();
+    let since = stand_in.asked().into_iter().skip_while(|request| !takes_away(request));
+    let tokens: Vec<_> = since.map(|request| request.token).collect();
     assert_eq!((tokens[0].as_str(), tokens[1..].contains(&tokens[0])), ("first", false), "{tokens:?}");
 }
 

@@ -17,7 +17,7 @@ use tokio_rustls::TlsAcceptor;
 
 use crate::gates::stand_in::{StandIn, obedient};
 
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(5);
 const FAILURES: &str = r#"quorate_gate_failures_total{gate="pod_label",kind="unreachable"}"#;
 
 /// Speaks TLS before a server that does not, with a certificate of an authority of its own.
@@ -41,7 +41,9 @@ impl Front {
         drop(front.runtime.spawn(async move {
             let listener = tokio::net::TcpListener::from_std(listener).unwrap();
             while let Ok((stream, _)) = listener.accept().await {
-                let acceptor = acceptor.lock().unwrap().clone();
+                // Held until the connection is in the list, so that none outlives its authority.
+                let current = acceptor.lock().unwrap();
+                let acceptor = current.clone();
                 open.lock().unwrap().push(tokio::spawn(async move {
                     let Ok(mut stream) = acceptor.accept(stream).await else { return };
                     let mut behind = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await.unwrap();
@@ -113,6 +115,8 @@ fn an_authority_that_was_replaced_is_read_again() {
 
     std::fs::rename(file("next.crt"), file("ca.crt")).unwrap();
     eventually("the label is there again", || shown() == 2);
+    // The end would cancel a request whose response it has not read yet.
+    candidate.logged("the Kubernetes object is up to date again");
     let (code, log) = candidate.end();
     assert_eq!((code, count(&log, "the Kubernetes object is up to date again")), (Some(0), 1), "{log}");
 }

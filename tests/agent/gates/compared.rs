@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::gates::stand_in::{Answer, Request, StandIn, no_pods, pod, refusal};
 
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(10);
 /// Newer than any term of a test.
 const NEWER: u64 = 9_007_199_254_740_000;
 

@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 
 use crate::gates::stand_in::{Request, StandIn, obedient, refusal};
 
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(10);
 const GATES: [(&str, &str); 2] =
     [("QUORATE_GATES_LEASE_MIRROR_ENABLED", "true"), ("QUORATE_GATES_POD_LABEL_ENABLED", "true")];
 
 #[test]
 fn the_lease_has_a_name_made_from_the_election_s_and_annotations_have_the_whole() {
-    let voters = Voters::new(3);
+    let voters = Voters::experienced(3, TTL);
     for (name, lease) in [("Заказ 7", "7-1fa358e5cb"), ("my_resource_lock", "my-resource-lock-56059b8cfd")]
     {
         let (mut pod, mut kept) = (obedient(), Value::Null);

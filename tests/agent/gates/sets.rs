@@ -36,11 +36,14 @@ fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
             format!("Leads {} with term {};", election["election"].as_str().unwrap(), election["term"]);
         assert!(elected.iter().any(|found| found.starts_with(&note)), "{note} is missing in {elected:?}");
     }
+    let outages = || ["QuorumLost", "QuorumRestored"].map(|reason| events(&stand_in, reason).len());
+    // Voters that are slow at the start are an outage, too.
+    let before = outages();
     voters.stop(0..2);
     eventually("all are lost", || events(&stand_in, "LeaderLost").len() == 3);
     voters.resume(0..2);
     eventually("all are elected again", || events(&stand_in, "LeaderElected").len() == 6);
-    assert_eq!(["QuorumLost", "QuorumRestored"].map(|reason| events(&stand_in, reason).len()), [1, 1]);
+    assert_eq!(outages(), before.map(|count| count + 1));
     assert_eq!(candidate.end().0, Some(0));
     let released = events(&stand_in, "LeaderReleased");
     let named =
@@ -52,7 +55,9 @@ fn each_event_of_a_set_names_its_election_and_an_outage_is_one_event() {
 #[test]
 fn hundreds_of_elections_make_few_events_and_the_rest_is_counted() {
     let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());
-    let launch = Launch::new("a", voters.urls(), TTL * 2).election("shard-{1..200}");
+    // With a short ttl, renewals and repeated requests of so many may be more than a busy machine can do.
+    let launch = Launch::new("a", voters.urls(), Duration::from_mins(1)).election("shard-{1..200}");
+    let launch = launch.environment("QUORATE_TIMING_VOTER_TIMEOUT", "10s");
     let candidate = stand_in.launch(launch, &EVENTS).start();
     let suppressed = || {
         let count =
@@ -102,6 +107,6 @@ fn an_agent_whose_kubernetes_thread_dies_hands_over_and_fails() {
         let launch = stand_in.launch(launch, &EVENTS).environment("PLANTED_PANIC_AT_EVENT", "yes");
         let log = launch.under("timeout", &["30"]).refused(1);
         assert!(log.contains("the thread for Kubernetes has ended"), "{log}");
-        assert!(log.contains(r#""message":"released""#), "{log}");
+        assert!(log.contains(r#""message":"released"#), "{log}");
     }
 }

@@ -153,8 +153,11 @@ fn serve(
         reader.read_exact(&mut body)?;
         let body = serde_json::from_slice(&body).unwrap_or_default();
         let request = Request { at: boot(), method, path, token, body };
-        asked.lock().unwrap().push(request.clone());
-        let response = behaviour.lock().unwrap()(&request);
+        // A request is shown once it has had its effect, and in that order.
+        let mut behaviour = behaviour.lock().unwrap();
+        let response = behaviour(&request);
+        asked.lock().unwrap().push(request);
+        drop(behaviour);
         let Some((code, text)) = response else {
             // Until whoever asked has given up.
             return reader.read_to_end(&mut Vec::new()).map(drop);
@@ -166,11 +169,12 @@ fn serve(
         } else {
             String::new()
         };
-        write!(
-            stream,
+        let response = format!(
             "HTTP/1.1 {code} x\r\n{header}content-type: application/json\r\ncontent-length: {}\r\n\r\n{text}",
             text.len()
-        )?;
+        );
+        // In one piece: further ones would wait for a delayed acknowledgement.
+        stream.write_all(response.as_bytes())?;
     }
 }
 

@@ -11,7 +11,9 @@ use quorate_testkit::candidate::{Agent, Launch, Voters, ask, boot, eventually, s
 
 use crate::hostile::is_unharmed;
 
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(4);
+/// Longer than a leader leads without a renewal.
+const SIEGE: Duration = Duration::from_secs(6);
 const MANY: usize = 2_000;
 
 fn leader(voters: &Voters) -> Agent {
@@ -47,7 +49,7 @@ fn answer_to(agent: &Agent, request: &[u8]) -> String {
 
 #[test]
 fn requests_that_are_too_large_or_none_are_refused() {
-    let voters = Voters::new(3);
+    let voters = Voters::experienced(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();
     let get = |rest: &str| format!("GET /leaderz HTTP/1.1\r\nhost: x\r\n{rest}");
@@ -73,7 +75,7 @@ fn requests_that_are_too_large_or_none_are_refused() {
 #[test]
 fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
     allow_many_descriptors();
-    let voters = Voters::new(3);
+    let voters = Voters::experienced(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();
     let parts = [
@@ -91,7 +93,7 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
         })
         .collect();
     let begun = boot();
-    while since(begun) < 3 * TTL {
+    while since(begun) < SIEGE {
         for client in &mut clients {
             // One byte now and then, as whoever wants to be waited for.
             let _ = client.write_all(b"a");
@@ -105,7 +107,7 @@ fn two_thousand_clients_that_do_not_go_on_cost_the_election_nothing() {
 
 #[test]
 fn clients_that_ask_without_reading_cost_the_election_nothing() {
-    let voters = Voters::new(3);
+    let voters = Voters::experienced(3, TTL);
     let leader = leader(&voters);
     let term = leader.term();
     let requests = "GET /metrics HTTP/1.1\r\nhost: x\r\n\r\n".repeat(200);
@@ -114,7 +116,7 @@ fn clients_that_ask_without_reading_cost_the_election_nothing() {
     for client in &clients {
         client.set_nonblocking(true).unwrap();
     }
-    while since(begun) < 2 * TTL {
+    while since(begun) < SIEGE {
         for mut client in &clients {
             // Until it is full.
             let _ = client.write(requests.as_bytes());

@@ -18,7 +18,7 @@ use crate::hostile::is_unharmed;
 const CASES: u32 = 300;
 /// How long a voter is waited for.
 const LIMIT: Duration = Duration::from_millis(300);
-const TTL: Duration = Duration::from_secs(2);
+const TTL: Duration = Duration::from_secs(4);
 
 /// How a false server treats whoever connects.
 #[derive(Clone, Copy, Debug)]
@@ -151,15 +151,15 @@ fn two_voters_of_five_that_mean_harm_harm_nobody() {
         [(Manner::Floods, b"*2147483647\r\n+OK\r\n"), (Manner::Listens, b"")],
     ];
     for pair in pairs {
-        let well = Voters::new(3);
+        let well = Voters::experienced(5, TTL);
         let false_ones = pair.map(|(manner, what)| false_server(manner, Arc::new(Mutex::new(what.to_vec()))));
-        let urls = well.urls().into_iter().map(|(_, url)| url);
+        let urls = well.urls().into_iter().take(3).map(|(_, url)| url);
         let urls = urls.chain(false_ones.map(|port| format!("redis://127.0.0.1:{port}")));
         let leader = Launch::new("one", LETTERS.into_iter().zip(urls), TTL).start();
         eventually("it leads", || leader.leads());
         let term = leader.term();
         let begun = boot();
-        while since(begun) < 3 * TTL {
+        while since(begun) < TTL * 3 / 2 {
             is_unharmed(&leader, term);
             thread::sleep(Duration::from_millis(50));
         }

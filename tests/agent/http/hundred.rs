@@ -40,14 +40,14 @@ fn hand_over(agents: &[Agent], led: &mut Vec<Led>) {
 }
 
 /// Whether a history is complete. Candidates write leaderships of the same moment in any order, so one of these may go
-/// before an older one.
+/// before an older one, and not the same one at each voter.
 fn is_reported(history: &Value, led: &[Led]) -> bool {
     let history = history.as_array().unwrap();
     let of = |one: &Value| (one["identity"].as_str().unwrap().to_owned(), one["term"].as_u64().unwrap());
     let told: Vec<Led> = history.iter().map(of).collect();
     let (last, ended) = history.split_last().unwrap();
     let is_open = |one: &&Value| one["ended"] != "resigned" || one["from"].as_str() >= one["to"].as_str();
-    told.len() == MOST
+    (MOST..=MOST + UNSEEN).contains(&told.len())
         && told.is_sorted_by_key(|(_, term)| *term)
         && told.iter().filter(|one| !led.contains(one)).count() <= UNSEEN
         && led[led.len() - MOST + CANDIDATES + UNSEEN..].iter().all(|one| told.contains(one))
@@ -70,7 +70,16 @@ fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_ha
         let mut history = quorate(&["history", "--election=orders", "--output=json"], urls.clone());
         serde_json::from_str(&said(&mut history)).unwrap()
     };
-    eventually("all are written down", || is_reported(&history(), &led));
+    let mut shown = Value::Null;
+    eventually("all are written down", || {
+        let history = history();
+        if history != shown {
+            // Only a test that fails shows this.
+            println!("led: {led:?}\nhistory: {history}");
+        }
+        shown = history;
+        is_reported(&shown, &led)
+    });
     let restarted = &mut voters.servers[0];
     restarted.restart(RestartData::Empty).unwrap();
     assert!(is_reported(&history(), &led), "{led:?}: {}", history());

@@ -6,6 +6,7 @@ use std::path::Path;
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process::{quorate, said};
 use serde_json::{Value, json};
+use tokio::net::TcpSocket;
 
 use crate::http::TTL;
 use crate::http::browser::Browser;
@@ -14,9 +15,20 @@ use crate::http::browser::Browser;
 const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
 const LARGEST: u64 = 16 * 1024;
+/// For commands, which ask once.
+const PATIENTLY: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
 
 fn open(agent: &Agent) -> Browser {
     Browser::open(&format!("http://{}/", agent.address))
+}
+
+/// Keeps its port closed while the result lives: the page goes on asking there, and would show the agent of another test.
+fn crash(agent: Agent) -> TcpSocket {
+    let (address, socket) = (agent.address, TcpSocket::new_v4().unwrap());
+    socket.set_reuseaddr(true).unwrap();
+    agent.crash();
+    socket.bind(address).unwrap();
+    socket
 }
 
 #[test]
@@ -57,7 +69,7 @@ fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_
     assert!(size > 0 && size <= LARGEST, "{size}: {loaded:?}");
     assert!(page.complaints.is_empty(), "{:?}", page.complaints);
     let mut status = two.status();
-    two.crash();
+    let _port = crash(two);
     page.shows("No answer since");
     let since = status["since"].clone();
     status["history"] =
@@ -104,7 +116,7 @@ fn the_page_fits_every_window_and_what_others_wrote_stays_text() {
     let name = "<img src=x onerror=document.title=1> orders-7c9f8d6b5-x2x4v";
     let agent = Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", ATTACK).start();
     eventually("it leads", || agent.leads());
-    let command = |words: &[&str]| said(quorate(words, voters.urls()).env("USER", ATTACK));
+    let command = |words: &[&str]| said(quorate(words, voters.urls()).envs([("USER", ATTACK), PATIENTLY]));
     let reason = format!("--reason={ATTACK}");
     command(&["pause", "--election=orders", "--for=1h", &reason]);
     let mut page = open(&agent);
@@ -192,7 +204,7 @@ fn many_elections_are_a_table_to_filter() {
     let agent = Launch::new("orders-1", voters.urls(), TTL).start();
     let mut page = open(&agent);
     page.shows("orders-1 leads");
-    agent.crash();
+    let _port = crash(agent);
     page.shows("No answer since");
     let election = |number: u64| {
         let leader = json!({"identity": format!("orders-{}", number % 3), "cluster": "west", "term": number});
@@ -218,4 +230,50 @@ fn many_elections_are_a_table_to_filter() {
     let paused = json!({"election": "orders", "role": "standby", "phase": "paused", "leader": null});
     page.value(&format!("show({})", json!({"identity": "orders-1", "elections": [paused]})));
     assert!(page.text().contains("Paused: 1 of 1"), "{}", page.text());
+}
+
+/// The voters are marked by hand, because the command stays at no stage for long.
+#[test]
+fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_missed() {
+    let (mut former, present) = (Voters::experienced(3, TTL), Voters::new(3));
+    let urls =
+        || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local::LocalServer::url));
+    let both = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect::<Vec<_>>().join(",");
+    let agent = Launch::new("one", urls(), TTL).environment("QUORATE_FORMER_VOTERS", &both).start();
+    let mut page = open(&agent);
+    page.shows("6 of 6 voters");
+    let term = agent.term();
+    let mut is_at = |stage: &str, words: &str, counts: [u64; 3]| {
+        page.shows(words);
+        let status = agent.status();
+        assert_eq!(
+            status["voterChange"],
+            json!({"stage": stage, "from": ["a", "b", "c"], "to": ["d", "e", "f"]})
+        );
+        assert_eq!(json!([status["voters"], status["quorum"], status["votersHeld"]]), json!(counts));
+        for one in ["prepared", "joint", "finished"] {
+            let value = agent.metric(&format!("quorate_voter_change{{stage=\"{one}\"}}"));
+            assert_eq!(value > 0.0, one == stage, "{one} at {stage}");
+        }
+    };
+    let mark = |value| present.servers[0].command(&["HSET", "quorate:memory", ":voters", value]).unwrap();
+    is_at("prepared", "The former ones decide", [6, 2, 3]);
+    mark("2 a,b,c>d,e,f");
+    is_at("joint", "a majority of each list", [6, 4, 6]);
+    mark("3 d,e,f");
+    is_at("finished", "remove formerVoters", [3, 2, 3]);
+    assert_eq!(agent.term(), term);
+    fits(&mut page, "changed");
+
+    // They keep their ports, which the servers of another test could get otherwise.
+    former.servers.iter_mut().for_each(quorate_local::LocalServer::kill);
+    let metrics = agent.ask("/metrics").1;
+    assert_eq!(metrics.lines().filter(|line| line.starts_with("quorate_voter_up{")).count(), 3, "{metrics}");
+    // A new process begins with the former list.
+    said(
+        quorate(&["pause", "--election=orders", "--for=1h"], urls())
+            .envs([("QUORATE_FORMER_VOTERS", &*both), PATIENTLY]),
+    );
+    page.shows("Paused by");
+    assert!(page.complaints.is_empty(), "{:?}", page.complaints);
 }

@@ -98,8 +98,11 @@ fn without_a_majority_of_voters_the_client_is_stopped_and_none_is_granted() {
     voters.resume(0..2);
     rival.follows(lease.term, lease.times.ends_at());
     // On a busy machine the client may have been too slow before.
-    let failure = if lease.reason.as_deref() == Some("silent") { "expired" } else { "lost" };
-    eventually("the loss is counted", || a.failures(failure) == 1);
+    eventually("the loss is counted", || match lease.reason.as_deref() {
+        Some("silent") => a.failures("expired") == 1,
+        Some(_) => a.failures("lost") == 1,
+        None => a.failures("expired") + a.failures("lost") == 1,
+    });
 }
 
 /// The voters grant the name again at once, so only the agent keeps the two clients apart.

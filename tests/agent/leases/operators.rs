@@ -13,7 +13,9 @@ use super::*;
 const DRAIN: Duration = Duration::from_millis(300);
 
 fn command(words: &[&str], voters: &Voters) -> Command {
-    process::quorate(&[words, &["--election=orders"]].concat(), voters.urls())
+    let mut command = process::quorate(&[words, &["--election=orders", "--ttl=30s"]].concat(), voters.urls());
+    command.env("QUORATE_TIMING_VOTER_TIMEOUT", "4s");
+    command
 }
 
 /// Runs `request`, which ends the lease. Returns what it printed, and when the work had ended.

@@ -5,14 +5,20 @@ use quorate_local::RestartData;
 use quorate_testkit::PATIENT;
 use quorate_testkit::candidate::{Agent, Voters, eventually};
 
-use super::{ANN, LONG_TTL, TTL, candidate, led_by, quorate};
+use super::{ANN, LONG_TTL, TTL, candidate, knows, led_by, quorate};
 
 /// Waits for the present leader to be written down, and ends it.
 fn leads_and(voters: &Voters, agent: &Agent) {
     eventually("it leads", || agent.leads());
     eventually("it is written down", || {
-        let history = quorate("history", voters, &["--output=json"]).json();
-        history.as_array().unwrap().last().is_some_and(|last| last["identity"] == agent.identity)
+        let history = quorate("history", voters, &["--output=json"]);
+        history.code == Some(0)
+            && history
+                .json()
+                .as_array()
+                .unwrap()
+                .last()
+                .is_some_and(|last| last["identity"] == agent.identity)
     });
 }
 
@@ -71,10 +77,12 @@ fn each_leadership_is_told_with_its_end_and_why_it_ended() {
 /// Its leader writes that down when somebody else leads already.
 #[test]
 fn a_planned_handover_is_never_called_an_expired_lease() {
-    let voters = Voters::experienced(3, TTL);
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
     leads_and(&voters, &a);
     for next in ["b", "a", "b"] {
+        // The one that has just handed over may still be noted as doing so.
+        knows(&voters, next);
         assert_eq!(quorate("switchover", &voters, &["--to", next]).code, Some(0));
         let history = quorate("history", &voters, &["--output=json"]).json();
         let [last, ended] = [1, 2].map(|back| &history[history.as_array().unwrap().len() - back]);
@@ -108,6 +116,8 @@ fn a_leader_that_was_suspended_led_until_its_lease_was_over() {
     });
     let table = quorate("history", &voters, &[]).out;
     assert!(table.lines().nth(2).unwrap().contains("  now  "), "{table}");
+    // Else it would lead next.
+    a.crash();
     b.crash();
     eventually("nobody leads", || !quorate("history", &voters, &[]).out.contains(" now "));
 }

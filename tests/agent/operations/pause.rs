@@ -9,10 +9,14 @@ use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
 use quorate_testkit::process;
 
-use super::{ANN, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate, quorate_without};
+use super::{
+    ANN, LONG_TTL, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, line_at, quorate,
+    quorate_without, slow_to_stop,
+};
 
 #[test]
 fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_ends_by_itself() {
+    const TTL: Duration = Duration::from_secs(5);
     const LASTS: Duration = Duration::from_secs(15);
     const REASON: &str = "upgrade of the database";
     let voters = Voters::experienced(3, TTL);
@@ -31,7 +35,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
 
     let begun = boot();
     let paused = quorate("pause", &voters, &["--for=15s", "--reason", REASON]);
-    assert_eq!((paused.code, paused.err.as_str()), (Some(0), ""), "{paused:?}");
+    assert!(paused.is_clean(), "{paused:?}");
     assert!(directory.path().join("stopped").exists(), "the work was asked to stop, and did");
     let status = quorate("status", &voters, &["--output=json"]).json();
     let pause = &status["pause"];
@@ -53,7 +57,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
         assert!((agent.metric("quorate_paused_until_timestamp_seconds") - until).abs() < 0.1);
         assert_eq!(agent.code("/readyz"), 200, "it is able to take part, and will");
         assert!(agent.ask("/leaderz").1.contains(&format!("not leading; paused {details}")));
-        let told = lines(&agent.log(), "paused: nobody leads");
+        let told = agent.logged("paused: nobody leads");
         assert_eq!(told.len(), 1);
         assert!(["by", "reason", "until"].iter().all(|field| told[0][field] == pause[field]), "{told:?}");
     }
@@ -74,8 +78,12 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
 
 /// A job that does not wait: how it ended, and what it logged.
 fn quorate_job(voters: &Voters) -> (Option<i32>, String) {
-    let options = ["--acquire-timeout=0s", "--on-exit=exit", "--listen=127.0.0.1:0", "--ttl=3s"];
-    let output = line("exec", voters, &options).args(["--", "true"]).output().unwrap();
+    let options = ["--acquire-timeout=0s", "--on-exit=exit", "--listen=127.0.0.1:0", "--ttl=5s"];
+    let output = line("exec", voters, &options)
+        .env("QUORATE_TIMING_VOTER_TIMEOUT", "1s")
+        .args(["--", "true"])
+        .output()
+        .unwrap();
     (output.status.code(), String::from_utf8(output.stderr).unwrap())
 }
 
@@ -149,15 +157,13 @@ fn a_leader_shows_a_pause_while_it_waits_and_does_not_stop_for_the_rest_of_a_sho
     assert!(paused.code == Some(75) && paused.err.contains("the pause was over before"), "{paused:?}");
     eventually("the pause is over", || leader.status()["pause"].is_null());
     deaf.signal(Signal::SIGCONT);
-    assert_eq!((leader.leads(), leader.term()), (true, term));
+    leader.still_leads(term);
 }
 
 #[test]
 fn a_pause_that_is_over_before_the_work_has_stopped_says_so() {
-    let voters = Voters::experienced(3, TTL);
-    let work = "trap 'sleep 3; exit 0' TERM; while :; do sleep 0.02; done";
-    let worker = Launch::exec("worker", voters.urls(), TTL, &[], &["sh", "-c", work]).start();
-    eventually("it leads", || worker.leads());
+    let voters = Voters::experienced(3, LONG_TTL);
+    let _worker = slow_to_stop("worker", &voters, LONG_TTL);
     let paused = quorate("pause", &voters, &["--for=1s"]);
     assert!(paused.code == Some(75) && paused.err.contains("the pause was over before"), "{paused:?}");
     assert!(paused.err.contains("If the leader runs an earlier version"), "{paused:?}");
@@ -165,10 +171,8 @@ fn a_pause_that_is_over_before_the_work_has_stopped_says_so() {
 
 #[test]
 fn a_pause_that_somebody_else_ends_meanwhile_says_so() {
-    let voters = Voters::experienced(3, TTL);
-    let work = "trap 'sleep 10; exit 0' TERM; while :; do sleep 0.02; done";
-    let worker = Launch::exec("worker", voters.urls(), TTL, &[], &["sh", "-c", work]).start();
-    eventually("it leads", || worker.leads());
+    let voters = Voters::experienced(3, LONG_TTL);
+    let (worker, _directory) = slow_to_stop("worker", &voters, LONG_TTL);
     let pause = line("pause", &voters, &["--for=1h"]);
     let paused = std::thread::spawn(|| done(pause));
     eventually("it is being stopped", || count(&worker.log(), "handing over") == 1);
@@ -218,7 +222,11 @@ fn candidates_that_have_seen_a_pause_end_heed_the_next_one() {
             eventually("it knows", || agent.status()["phase"] == "paused");
         }
         eventually("the pause has ended", || !voters.servers.iter().any(has_wishes));
-        assert!(agents.iter().all(|agent| lines(&agent.log(), "paused: nobody leads").len() == count));
+        for agent in &agents {
+            let logged = || lines(&agent.log(), "paused: nobody leads").len();
+            eventually("it has logged the pause", || logged() >= count);
+            assert_eq!(logged(), count);
+        }
     }
 }
 
@@ -236,13 +244,13 @@ fn a_voter_that_was_away_when_a_pause_ended_does_not_bring_it_back() {
     voters.resume(2..3);
     let says = |server: &LocalServer| server.command(&["GET", NOTES]).unwrap();
     eventually("a candidate tells it", || says(&voters.servers[2]).contains(r#"\"wish\":null"#));
-    assert_eq!((agent.leads(), agent.term()), (true, term));
+    agent.still_leads(term);
 }
 
 #[test]
 fn what_cannot_be_done_changes_nothing_and_is_told() {
-    let voters = Voters::experienced(3, TTL);
-    let agent = candidate("agent", &voters, TTL);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let agent = candidate("agent", &voters, LONG_TTL);
     eventually("a leader", || agent.leads());
     let term = agent.term();
     let rehearsed = quorate("pause", &voters, &["--for=1h", "--dry-run"]);
@@ -271,9 +279,9 @@ fn what_cannot_be_done_changes_nothing_and_is_told() {
 
 #[test]
 fn a_pause_of_all_elections_ends_with_resume_of_all() {
-    let voters = Voters::experienced(3, TTL);
-    let agents =
-        ["orders", "reports"].map(|name| Launch::new("agent", voters.urls(), TTL).election(name).start());
+    let voters = Voters::experienced(3, LONG_TTL);
+    let agents = ["orders", "reports"]
+        .map(|name| Launch::new("agent", voters.urls(), LONG_TTL).election(name).start());
     for agent in &agents {
         eventually("a leader", || agent.leads());
     }
@@ -283,7 +291,7 @@ fn a_pause_of_all_elections_ends_with_resume_of_all() {
         directory.path().display()
     );
     let worker =
-        Launch::exec("worker", voters.urls(), TTL, &[], &["sh", "-c", &work]).election("slow").start();
+        Launch::exec("worker", voters.urls(), LONG_TTL, &[], &["sh", "-c", &work]).election("slow").start();
     eventually("it works", || directory.path().join("ready").exists());
     let paused = quorate("pause", &voters, &["--for=1h", "--all", "--output=json"]);
     assert!(directory.path().join("stopped").exists(), "it waits for the work of all elections: {paused:?}");
@@ -304,4 +312,27 @@ fn a_pause_of_all_elections_ends_with_resume_of_all() {
     for agent in &agents {
         eventually("it leads again", || agent.leads());
     }
+}
+
+#[test]
+fn a_new_candidate_does_not_ask_retired_voters_whether_there_is_a_pause() {
+    // Empty, so that they do not show that they are retired.
+    let (mut former, present) = (Voters::new(3), Voters::experienced(3, LONG_TTL));
+    for (server, name) in present.servers.iter().zip(["d", "e", "f"]) {
+        server.command(&["HSET", "quorate:memory", ":voters", "3 d,e,f", ":voter", name]).unwrap();
+    }
+    let links =
+        present.servers.iter().map(|server| Forwarder::slow(server.port(), Duration::from_millis(30)));
+    let links: Vec<_> = links.collect();
+    let urls = || ["d", "e", "f"].into_iter().zip(links.iter().map(Forwarder::url)).collect::<Vec<_>>();
+    assert_eq!(done(line_at("pause", urls(), &["--for=1h"])).code, Some(0));
+    former.servers[2].kill();
+    // So the retired voters are the first majority to answer, and a read of all takes long.
+    links[2].cut();
+    let retired: Vec<_> = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect();
+    let agent =
+        Launch::new("one", urls(), LONG_TTL).environment("QUORATE_FORMER_VOTERS", &retired.join(",")).start();
+    eventually("it knows of the pause", || agent.status()["phase"] == "paused");
+    assert_eq!(count(&agent.log(), "elected"), 0, "{}", agent.log());
+    assert!(!agent.log().contains(r#""voter":"c""#), "a retired voter is not missed: {}", agent.log());
 }

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_testkit::candidate::{
-    Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since, throughout,
+    Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, logged_us, since, throughout,
 };
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
@@ -12,6 +12,11 @@ use super::{LONG_TTL, TTL, knows, quorate};
 
 fn preferred(launch: Launch, failback: &str) -> Agent {
     launch.flag("--priority", "100").environment("QUORATE_FAILBACK", failback).start()
+}
+
+/// By its log, which leaves out how long another process takes to end and this one to ask.
+fn elected_after(agent: &Agent, begun_us: u64) -> Duration {
+    Duration::from_micros(logged_us(&agent.logged("elected")[0]).abs_diff(begun_us.cast_signed()))
 }
 
 #[test]
@@ -27,17 +32,19 @@ fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
         knows(&voters, &next.identity);
         // They look once a ttl, and whenever they have something to tell.
         std::thread::sleep(TTL + TTL / 10);
-        let ended = boot();
+        let ended_us = clock::now().wall_us;
         assert_eq!(leader.end().0, Some(0));
         eventually("the next one leads", || next.leads());
-        assert!(since(ended) < TTL / 5, "it waited for nobody: {:?}", since(ended));
+        let gap = elected_after(&next, ended_us);
+        assert!(gap < TTL / 5, "it waited for nobody: {gap:?}");
         leader = next;
     }
     assert_eq!(low.iter().map(|agent| count(&agent.log(), "elected")).sum::<usize>(), 0);
-    let ended = boot();
+    let ended_us = clock::now().wall_us;
     assert_eq!(leader.end().0, Some(0));
     eventually("a lower one leads", || low.iter().any(Agent::leads));
-    assert!(since(ended) < TTL / 5, "nobody waits for one that has said that it stops: {:?}", since(ended));
+    let gap = elected_after(low.iter().find(|agent| agent.leads()).unwrap(), ended_us);
+    assert!(gap < TTL / 5, "nobody waits for one that has said that it stops: {gap:?}");
 }
 
 /// As without `failback`, the default.
@@ -53,7 +60,7 @@ fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
     eventually("the other one leads", || low.leads());
     let (term, back) = (low.term(), high());
     knows(&voters, "high");
-    throughout(3 * TTL, || assert!(low.leads()));
+    throughout(3 * TTL, || low.still_leads(term));
     assert_eq!((low.term(), count(&low.log(), "handing over")), (term, 0));
     assert_eq!(low.end().0, Some(0));
     eventually("the higher one leads", || back.leads());
@@ -82,14 +89,17 @@ fn a_preferred_site_that_comes_and_goes_gets_the_lease_only_once_it_stays() {
         std::thread::sleep(AFTER / 2);
         away();
         std::thread::sleep(TTL / 2);
-        assert_eq!((other.leads(), other.term()), (true, term), "the work was moved");
+        let is_up = |voter: &&str| site.metric(&format!("quorate_voter_up{{voter=\"{voter}\"}}")) > 0.0;
+        eventually("it has noticed that it is away", || !LETTERS[..3].iter().any(is_up));
+        other.still_leads(term);
     }
-    back();
     let begun = boot();
+    back();
     eventually("it takes over", || site.leads());
     assert!(since(begun) + TTL / 2 >= AFTER, "{:?}", since(begun));
+    let term = site.term();
     std::thread::sleep(AFTER);
-    assert!(site.leads());
+    site.still_leads(term);
     assert_eq!((count(&site.log(), "elected"), count(&other.log(), "elected")), (2, 1));
     assert_eq!(lines(&other.log(), "handing over")[0]["cause"], "failback");
     onlookers.finish();
@@ -147,8 +157,9 @@ fn a_leader_that_an_operator_chose_is_not_replaced_by_a_higher_priority() {
     let low = launch("low").start();
     knows(&voters, "low");
     assert_eq!(quorate("switchover", &voters, &["--to=low"]).code, Some(0));
+    eventually("it leads", || low.leads());
     let term = low.term();
-    throughout(3 * TTL, || assert!(low.leads()));
+    throughout(3 * TTL, || low.still_leads(term));
     assert_eq!(low.term(), term);
     assert_eq!(low.end().0, Some(0));
     eventually("the higher one leads", || high.leads());

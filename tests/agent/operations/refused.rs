@@ -5,24 +5,31 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_host::clock;
+use quorate_local::LocalServer;
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, eventually, throughout};
 use quorate_testkit::forwarder::Forwarder;
 use serde_json::{Value, json};
 
 use super::{
-    LONG_TTL, NOTES, TTL, candidate, has_wishes, knows, led_by, quorate, quorate_with, quorate_without,
+    Done, LONG_TTL, NOTES, TTL, candidate, has_wishes, knows, led_by, quorate, quorate_with, quorate_without,
 };
 
 /// Once a dry run gives one of these reasons, a switchover to this candidate is refused, too.
 fn refuses(voters: &Voters, leader: &Agent, to: &str, reasons: &[&str]) {
     let term = leader.term();
-    let is_refused = |more: &[&str]| {
-        let done = quorate("switchover", voters, &[&["--to", to], more].concat());
+    let is_refused = |done: &Done, reasons: &[&str]| {
         done.code == Some(1) && reasons.iter().any(|reason| done.err.contains(reason))
     };
-    eventually(reasons[0], || is_refused(&["--dry-run"]));
-    assert!(is_refused(&[]));
-    assert_eq!((leader.leads(), leader.term()), (true, term));
+    eventually(reasons[0], || {
+        is_refused(&quorate("switchover", voters, &["--to", to, "--dry-run"]), reasons)
+    });
+    let done = quorate("switchover", voters, &["--to", to]);
+    // On a busy machine a voter timeout may have come in between.
+    assert!(
+        is_refused(&done, reasons) || is_refused(&done, &["does not reach a majority of the voters"]),
+        "{done:?}"
+    );
+    leader.still_leads(term);
 }
 
 /// It would lose leases there.
@@ -59,7 +66,7 @@ fn a_candidate_whose_work_is_unhealthy_is_refused_until_it_is_healthy() {
     let directory = tempfile::tempdir().unwrap();
     let ill = directory.path().join("ill");
     let check = format!("--health-cmd=test ! -e {}", ill.display());
-    let eager = [check.as_str(), "--health-interval=100ms", "--health-start-period=0", "--health-backoff=1s"];
+    let eager = [check.as_str(), "--health-interval=100ms", "--health-start-period=0", "--health-backoff=2s"];
     let options = [&["--promote=true", "--demote=true"], &eager[..]].concat();
     let standby = Launch::exec("standby", voters.urls(), LONG_TTL, &options, &["sleep", "1000"]).start();
     knows(&voters, "standby");
@@ -74,8 +81,8 @@ fn a_candidate_whose_work_is_unhealthy_is_refused_until_it_is_healthy() {
 /// It can see who leads, and may change nothing.
 #[test]
 fn a_user_who_may_not_write_to_the_voters_is_refused_and_told_which_right_is_missing() {
-    let voters = Voters::experienced(3, TTL);
-    let [leader, _standby] = led_by(&voters, TTL, ["leader", "standby"]);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [leader, _standby] = led_by(&voters, LONG_TTL, ["leader", "standby"]);
     knows(&voters, "standby");
     let term = leader.term();
     for rights in [&["+@read", "+@connection"][..], &["+@all", "-@write"], &["+@all", "-set"]] {
@@ -86,13 +93,13 @@ fn a_user_who_may_not_write_to_the_voters_is_refused_and_told_which_right_is_mis
         }
     }
     assert!(!voters.servers.iter().any(has_wishes));
-    assert_eq!((leader.leads(), leader.term()), (true, term));
+    leader.still_leads(term);
 }
 
 #[test]
 fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
-    let voters = Voters::experienced(3, TTL);
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
     let term = a.term();
     knows(&voters, "b");
     let refused = |to: &str, told: &str| {
@@ -102,7 +109,7 @@ fn a_candidate_that_could_not_lead_is_refused_and_nothing_changes() {
     refused("x", "no candidate is called x; there are a, b");
     b.resign(&["--for=1m"]);
     refused("b", "b cannot lead now: it was asked to resign, and campaigns again when");
-    assert_eq!((a.leads(), a.term()), (true, term));
+    a.still_leads(term);
     assert_eq!(quorate("pause", &voters, &["--for=1h"]).code, Some(0));
     refused("b", "the election is paused by ann@");
 }
@@ -124,23 +131,24 @@ fn a_candidate_of_an_earlier_version_is_taken_at_its_word() {
 /// What it last said of itself stays at the voters for a while.
 #[test]
 fn a_candidate_that_does_not_respond_is_refused() {
-    let voters = Voters::experienced(3, TTL);
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
     knows(&voters, "b");
     let term = a.term();
     b.signal(Signal::SIGSTOP);
     let done = quorate("switchover", &voters, &["--to=b"]);
     b.signal(Signal::SIGCONT);
     assert!(done.code == Some(1) && done.err.contains("b cannot lead now: it does not respond"), "{done:?}");
-    assert_eq!((a.leads(), a.term()), (true, term));
+    a.still_leads(term);
 }
 
 /// Voters keep a hundred wishes of a key prefix, and drop the oldest first.
 #[test]
 fn a_switchover_that_could_push_out_a_pause_is_refused() {
-    let voters = Voters::experienced(3, TTL);
-    let [a, _b] = led_by(&voters, TTL, ["a", "b"]);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [a, _b] = led_by(&voters, LONG_TTL, ["a", "b"]);
     knows(&voters, "b");
+    let term = a.term();
     let ends_ms = clock::now().wall_us / 1000 + 3_600_000;
     let pause = |number| json!([format!("pause shard-{number}"), r#"{"number":1,"wish":null}"#, ends_ms]);
     let notes = (0..95).map(pause).collect::<Value>().to_string();
@@ -152,7 +160,7 @@ fn a_switchover_that_could_push_out_a_pause_is_refused() {
         refused.code == Some(1) && refused.err.contains("too many switchovers and pauses"),
         "{refused:?}"
     );
-    assert!(a.leads());
+    a.still_leads(term);
     let refused = quorate("pause", &voters, &["--for=1h"]);
     assert!(refused.code == Some(1) && refused.err.contains("give --all"), "{refused:?}");
     assert_eq!(quorate("pause", &voters, &["--for=1h", "--all"]).code, Some(0));
@@ -160,12 +168,21 @@ fn a_switchover_that_could_push_out_a_pause_is_refused() {
 
 #[test]
 fn a_switchover_that_too_few_voters_take_is_taken_back() {
-    let voters = Voters::experienced(3, TTL);
-    let [a, b] = led_by(&voters, TTL, ["a", "b"]);
+    /// The leader must not lapse while it is stopped.
+    const LONG_TTL: Duration = Duration::from_mins(1);
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [a, b] = led_by(&voters, LONG_TTL, ["a", "b"]);
     knows(&voters, "b");
     let term = a.term();
+    // Or it may read the wish at the third voter before that is taken back, and hand over.
+    a.signal(Signal::SIGSTOP);
     let refused = quorate_without((2, "set"), "switchover", &voters, &["--to=b"]);
     assert!(refused.code == Some(69) && refused.err.contains("it was taken back"), "{refused:?}");
+    let is_over = |server: &LocalServer| {
+        !has_wishes(server) || server.command(&["GET", NOTES]).unwrap().contains(r#"\"wish\":null"#)
+    };
+    eventually("no voter has the wish, which b may have copied", || voters.servers.iter().all(is_over));
+    a.signal(Signal::SIGCONT);
     throughout(TTL, || assert!(!b.leads()));
-    assert_eq!((a.leads(), a.term()), (true, term));
+    a.still_leads(term);
 }

@@ -1,12 +1,13 @@
-use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
+use quorate_local::ReservedPort;
 use quorate_testkit::process::Process;
 
 /// examples/roles/signer.py: `exec` kills a promotion that takes too long, and what that has sent may arrive later.
 #[test]
 fn a_signer_refuses_a_promotion_that_arrives_after_its_demotion() {
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let reserved = ReservedPort::new().unwrap();
+    let port = reserved.number();
     let signer = |role: &str| {
         let mut command = Command::new("python3");
         command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/examples/roles/signer.py"));

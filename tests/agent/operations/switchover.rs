@@ -1,5 +1,5 @@
 use std::io::Write;
-use std::net::TcpStream;
+use std::net::{Shutdown, TcpStream};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
@@ -7,34 +7,35 @@ use quorate_local::LocalServer;
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, lines, since, throughout};
 use quorate_testkit::onlookers::Onlookers;
 
-use super::{ANN, LONG_TTL, NOTES, TTL, candidate, done, has_wishes, knows, led_by, line, quorate};
+use super::{ANN, LONG_TTL, NOTES, candidate, done, has_wishes, knows, led_by, line, quorate, slow_to_stop};
 
 #[test]
 fn the_chosen_standby_leads_next_and_people_are_told_how_long_nobody_did() {
     let voters = Voters::experienced(5, LONG_TTL);
     let agents = led_by(&voters, LONG_TTL, ["a", "b", "c", "d"]);
     let onlookers = Onlookers::watch(&agents.each_ref());
+    // An onlooker may miss a short leadership.
+    let mut terms = vec![agents[0].term().unwrap()];
     let mut before = "a".to_owned();
     for next in ["c", "b", "d", "a"] {
         knows(&voters, next);
         let begun = boot();
         let done = quorate("switchover", &voters, &["--to", next]);
         assert!(since(begun) < LONG_TTL / 2, "{:?}", since(begun));
-        assert_eq!((done.code, done.err.as_str()), (Some(0), ""), "{done:?}");
+        assert!(done.is_clean(), "{done:?}");
         let leader = agents.iter().find(|agent| agent.identity == next).unwrap();
-        let told = format!(
-            "election orders: {next} leads term {}, after {before} with term ",
-            leader.term().unwrap()
-        );
+        let term = leader.term().unwrap();
+        terms.push(term);
+        let told = format!("election orders: {next} leads term {term}, after {before} with term ");
         assert!(done.out.starts_with(&told) && done.out.contains("; nobody led for "), "{done:?}");
         next.clone_into(&mut before);
     }
     let seen = onlookers.finish();
-    let mut terms: Vec<_> = seen.iter().filter_map(|yes| yes.term).collect();
+    terms.extend(seen.iter().filter_map(|yes| yes.term));
     terms.sort_unstable();
     terms.dedup();
     assert_eq!(terms.len(), 5, "nobody led in between");
-    let handed_over = lines(&agents[0].log(), "handing over");
+    let handed_over = agents[0].logged("handing over");
     assert_eq!((handed_over.len(), &handed_over[0]["cause"]), (1, &"switchover".into()));
     assert!(handed_over[0]["by"].as_str().unwrap().starts_with(ANN));
 }
@@ -63,10 +64,9 @@ fn programs_are_told_who_led_and_who_leads() {
 /// It was able until the leader had begun to stop its work.
 #[test]
 fn if_the_chosen_one_does_not_take_over_in_time_another_does_and_the_command_says_so() {
+    const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(3, TTL);
-    let work = "trap 'sleep 1; exit 0' TERM; while :; do sleep 0.02; done";
-    let a = Launch::exec("a", voters.urls(), TTL, &[], &["sh", "-c", work]).start();
-    eventually("a leader", || a.leads());
+    let (a, directory) = slow_to_stop("a", &voters, TTL);
     let [b, c] = ["b", "c"].map(|identity| candidate(identity, &voters, TTL));
     knows(&voters, "b");
     knows(&voters, "c");
@@ -75,6 +75,7 @@ fn if_the_chosen_one_does_not_take_over_in_time_another_does_and_the_command_say
     let switching = std::thread::spawn(|| done(switchover));
     eventually("the work is being stopped", || !lines(&a.log(), "handing over").is_empty());
     b.signal(Signal::SIGSTOP);
+    std::fs::write(directory.path().join("stop"), "").unwrap();
     let done = switching.join().unwrap();
     b.signal(Signal::SIGCONT);
     assert!(done.code == Some(75) && done.out.contains("b did not take over in time: "), "{done:?}");
@@ -123,7 +124,8 @@ fn a_switchover_whose_client_has_gone_does_not_begin() {
     b.signal(Signal::SIGSTOP);
     let request = posted(&a, "/switchover?to=b");
     eventually("it waits for the response of b", || !lines(&a.log(), "asked to switch over").is_empty());
-    drop(request);
+    // To drop it would not close it while a child of another test is between fork and exec.
+    request.shutdown(Shutdown::Both).unwrap();
     // The next request is heard after the end of that one.
     assert_eq!(a.code("/healthz"), 200);
     b.signal(Signal::SIGCONT);

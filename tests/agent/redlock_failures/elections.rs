@@ -9,7 +9,7 @@ use quorate_testkit::candidate::{
 };
 use quorate_testkit::onlookers::Onlookers;
 
-use super::{TTL, candidate};
+use super::{LONG_TTL, TTL};
 
 /// A split vote waits out the ttl: with node-redlock 12 of 120 rounds took over 1 s at ttl 3 s.
 #[test]
@@ -45,12 +45,12 @@ fn of_twenty_hand_overs_among_three_standbys_none_waits_for_the_ttl() {
 /// An unconditional write lets two win: kube-leader-election (Rust). Whoever is started at once races here.
 #[test]
 fn of_candidates_that_start_at_once_exactly_one_is_elected() {
-    let voters = Voters::experienced(5, TTL);
+    let voters = Voters::experienced(5, LONG_TTL);
     let urls = voters.urls();
     let agents: Vec<_> = std::thread::scope(|scope| {
         let start = |n: usize| {
             let urls = &urls;
-            scope.spawn(move || candidate(&format!("candidate-{n}"), urls))
+            scope.spawn(move || Launch::new(&format!("candidate-{n}"), urls.clone(), LONG_TTL).start())
         };
         let starting: Vec<_> = (0..4).map(start).collect();
         starting.into_iter().map(|agent| agent.join().unwrap()).collect()
@@ -67,16 +67,18 @@ fn of_candidates_that_start_at_once_exactly_one_is_elected() {
 /// One voter down makes acquisition fail and orphans the keys on the others: redlock-rs, redlock-py.
 #[test]
 fn with_one_voter_down_from_the_start_a_leader_is_elected_and_leaves_no_key_behind() {
-    let mut voters = Voters::experienced(5, TTL);
+    let mut voters = Voters::experienced(5, LONG_TTL);
     voters.servers[0].kill();
-    let only = candidate("only", &voters.urls());
+    let only = Launch::new("only", voters.urls(), LONG_TTL).start();
     eventually("the four others held", || only.holds(4));
     assert!(only.leads());
     assert!(only.metric("quorate_voter_errors_total{voter=\"a\",kind=\"refused\"}") >= 1.0);
     let (code, log) = only.end();
     assert_eq!((code, count(&log, "released")), (Some(0), 1), "{log}");
     for server in &voters.servers[1..] {
-        assert!(!has_lease(server) && !is_held(server), "an orphan");
+        // A release waits for a quorum only. A record does not end by itself.
+        eventually("no orphan", || !is_held(server));
+        assert!(!has_lease(server), "an orphan");
     }
 }
 
@@ -93,16 +95,17 @@ fn renewals_and_observations_cost_what_the_timing_says() {
     const WATCHED: Duration = Duration::from_secs(4);
     let voters = Voters::experienced(5, TTL);
     let [leader, _standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
+    let (term, begun) = (leader.term(), boot());
     let before: Vec<_> = voters.servers.iter().map(scripts_run).collect();
-    let begun = boot();
     std::thread::sleep(WATCHED);
+    let after: Vec<_> = voters.servers.iter().map(scripts_run).collect();
     let watched = (since(begun)).as_secs_f64();
     // Two candidates observe every ttl/20, one renews every ttl/5.
     let expected = watched / TTL.as_secs_f64() * (20.0 + 20.0 + 5.0);
-    for (server, before) in voters.servers.iter().zip(before) {
-        let ran = f64::from(u32::try_from(scripts_run(server) - before).unwrap());
+    for (after, before) in after.into_iter().zip(before) {
+        let ran = f64::from(u32::try_from(after - before).unwrap());
         assert!(ran < expected * 1.5, "{ran} scripts where the timing says {expected}");
         assert!(ran > expected / 4.0, "{ran} scripts where the timing says {expected}");
     }
-    assert!(leader.leads());
+    leader.still_leads(term);
 }

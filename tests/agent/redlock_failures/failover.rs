@@ -38,7 +38,8 @@ fn a_fail_over_to_a_stale_replica_and_back_costs_neither_leader_nor_term() {
 
     let seen = onlookers.finish();
     assert!(seen.iter().all(|yes| yes.identity == "leader" && (yes.term.is_none() || yes.term == term)));
-    assert_eq!((leader.leads(), leader.term(), count(&leader.log(), "lost")), (true, term, 0));
+    leader.still_leads(term);
+    assert_eq!(count(&leader.log(), "lost"), 0);
 }
 
 /// The same process again, with what it knew earlier: its `run_id` alone does not tell, and nobody saw the replica.
@@ -57,7 +58,8 @@ fn a_fail_over_there_and_back_that_nobody_saw_is_an_amnesia_of_that_voter_only()
     world.addresses[0].heal();
     eventually("it is told apart", || leader.metric("quorate_voter_amnesia_total{voter=\"a\"}") >= 1.0);
     eventually("all three held again", || leader.holds(3) && has_lease(primary));
-    assert_eq!((leader.leads(), leader.term(), count(&leader.log(), "lost")), (true, term, 0));
+    leader.still_leads(term);
+    assert_eq!(count(&leader.log(), "lost"), 0);
 }
 
 /// The same with a majority at once: now leadership may be lost, but nobody shares it and terms grow.
@@ -80,17 +82,18 @@ fn a_fail_over_of_a_majority_to_stale_replicas_makes_no_two_leaders_and_no_small
     });
     let agents = [&leader, &standby];
     let knows = |replica, term| record(replica).is_some_and(|(_, known, _)| known >= term);
+    let mut found = None;
     // The agent's own count may be older than the failover; the replicas are not.
     eventually("a leader of all three, whose term the replicas know", || {
         let leading = agents.iter().find(|agent| agent.leads() && agent.holds(3));
-        let term = leading.and_then(|agent| agent.term());
-        term.is_some_and(|term| world.replicas.iter().all(|replica| knows(replica, term)))
+        found = leading.and_then(|agent| Some((&agent.identity, agent.term()?)));
+        found.is_some_and(|(_, term)| world.replicas.iter().all(|replica| knows(replica, term)))
     });
     let seen = onlookers.finish();
-    let last = agents.iter().find_map(|agent| agent.term()).unwrap();
+    let (identity, last) = found.unwrap();
     assert!(last >= term, "{last} after {term}");
     assert!(seen.iter().filter_map(|yes| yes.term).all(|seen| seen >= term));
     if last == term {
-        assert!(leader.leads(), "a term has one leader");
+        assert_eq!(identity, "leader", "a term has one leader");
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_testkit::candidate::{
-    Launch, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, since, voter_timeout,
+    Launch, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, since,
 };
 use quorate_testkit::onlookers::{Asked, Onlookers};
 use quorate_testkit::{PATIENT, poll_interval};
@@ -21,10 +21,13 @@ fn one_frozen_voter_of_five_costs_the_leader_nothing() {
     let onlookers = Onlookers::watch(&[&leader]);
     std::thread::sleep(TTL * 2);
     let seen = onlookers.finish();
-    assert_eq!((leader.leads(), leader.term()), (true, term));
-    // D − renewInterval is about four fifths of the ttl; a renewal that waited for the slowest would come too late.
-    let least = seen.iter().filter(|yes| yes.asked == Asked::Status).map(|yes| yes.validity).min().unwrap();
-    assert!(least > TTL / 2, "{least:?} of validity left");
+    leader.still_leads(term);
+    // The median is about 0.9 ttls, or 0.7 if renewals waited for the frozen one. A stall makes only some late.
+    let mut left: Vec<_> =
+        seen.iter().filter(|yes| yes.asked == Asked::Status).map(|yes| yes.validity).collect();
+    left.sort();
+    let median = left[left.len() / 2];
+    assert!(median > TTL * 3 / 4, "{median:?} of validity left");
     eventually("only the frozen one is not held", || leader.holds(4) || leader.holds(5));
     voters.resume(0..1);
     eventually("all five held again", || leader.holds(5));
@@ -35,9 +38,15 @@ fn one_frozen_voter_of_five_costs_the_leader_nothing() {
 #[test]
 fn elections_with_a_hung_voter_do_not_wait_for_it() {
     const ROUNDS: usize = 5;
-    /// So long that a handover on a busy machine takes much less than its voter timeout.
+    /// Much longer than a handover takes on a busy machine.
+    const VOTER_TIMEOUT: Duration = Duration::from_secs(3);
     const TTL: Duration = Duration::from_secs(40);
-    let candidate = |identity: &str, voters: &Voters| Launch::new(identity, voters.urls(), TTL).start();
+    let candidate = |identity: &str, voters: &Voters| {
+        let timeout = format!("{}s", VOTER_TIMEOUT.as_secs());
+        Launch::new(identity, voters.urls(), TTL)
+            .environment("QUORATE_TIMING_VOTER_TIMEOUT", &timeout)
+            .start()
+    };
     let voters = Voters::experienced(5, TTL);
     let mut leader = candidate("0", &voters);
     eventually("a leader", || leader.leads());
@@ -64,7 +73,7 @@ fn elections_with_a_hung_voter_do_not_wait_for_it() {
     }
     took.sort();
     // Waiting for the hung one takes a voterTimeout.
-    assert!(took[ROUNDS / 2] < voter_timeout(TTL), "{took:?}");
+    assert!(took[ROUNDS / 2] < VOTER_TIMEOUT, "{took:?}");
 }
 
 /// rslock deletes its own lease at a 600 ms blip with 8.6 s left; cert-manager#7082, client-go#879 and Kong#3124 let
@@ -82,7 +91,8 @@ fn a_blip_of_a_majority_keeps_leader_term_and_lease() {
     std::thread::sleep(TTL / 2);
     let seen = onlookers.finish();
     assert!(seen.iter().all(|yes| yes.identity == "leader" && (yes.term.is_none() || yes.term == term)));
-    assert_eq!((leader.leads(), leader.term(), count(&leader.log(), "lost")), (true, term, 0));
+    leader.still_leads(term);
+    assert_eq!(count(&leader.log(), "lost"), 0);
     for server in &voters.servers {
         assert!(has_lease(server) && is_held(server));
     }

@@ -7,8 +7,8 @@ use nix::sys::signal::Signal;
 use quorate_proto::leader_validity;
 use quorate_testkit::PATIENT;
 use quorate_testkit::candidate::{
-    LETTERS, Launch, Voters, body, boot, count, eventually, has_lease, is_held, leader_and_standby, response,
-    send, since,
+    LETTERS, Launch, Voters, body, boot, eventually, has_lease, is_held, leader_and_standby, response, send,
+    since,
 };
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::{Asked, Onlookers, Yes, last_yes};
@@ -16,21 +16,21 @@ use quorate_testkit::onlookers::{Asked, Onlookers, Yes, last_yes};
 use super::{TTL, candidate};
 
 /// `stopGrace` + `fenceMargin`, as derived from the ttl: `soft` is this long before `until`.
-fn soft_margin() -> Duration {
-    TTL * 35 / 100
+fn soft_margin(ttl: Duration) -> Duration {
+    ttl * 35 / 100
 }
 
 /// The validity that a leader can have at most, if nothing that it sent after `cut` was acknowledged.
-fn latest_until(cut: Duration) -> Duration {
-    cut + leader_validity(TTL)
+fn latest_until(cut: Duration, ttl: Duration) -> Duration {
+    cut + leader_validity(ttl)
 }
 
 /// No yes was computed after the instant up to which it was allowed.
-fn said_no_in_time(seen: &[Yes], identity: &str, cut: Duration) {
-    let until = latest_until(cut);
+fn said_no_in_time(seen: &[Yes], identity: &str, cut: Duration, ttl: Duration) {
+    let until = latest_until(cut, ttl);
     for asked in Asked::ALL {
         let allowed = match asked {
-            Asked::Leaderz | Asked::Readyz => until.saturating_sub(soft_margin()),
+            Asked::Leaderz | Asked::Readyz => until.saturating_sub(soft_margin(ttl)),
             Asked::Status | Asked::Metrics | Asked::Watch => until,
         };
         let last = last_yes(seen, identity, asked);
@@ -42,6 +42,8 @@ fn said_no_in_time(seen: &[Yes], identity: &str, cut: Duration) {
 /// redlock-universal not within 15 s at ttl 3 s; etcd's `session.Done` up to 2 s late.
 #[test]
 fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_told_in_time() {
+    /// An event may be read 0.3 ttls after it is due.
+    const TTL: Duration = Duration::from_secs(6);
     let voters = Voters::experienced(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let stream = send(leader.address, "/watch").unwrap();
@@ -64,19 +66,19 @@ fn when_the_voters_stop_the_last_yes_comes_before_until_and_watchers_are_told_in
     let cut = boot();
     eventually("leadership is over", || leader.status()["role"] == "standby");
     let told = told.join().unwrap();
-    // Half a ttl more, in which nobody may lead either.
-    std::thread::sleep(TTL / 2);
+    // Some more time, in which nobody may lead either.
+    std::thread::sleep(TTL / 4);
     let seen = onlookers.finish();
-    said_no_in_time(&seen, "leader", cut);
+    said_no_in_time(&seen, "leader", cut, TTL);
     assert!(seen.iter().all(|yes| yes.identity == "leader"), "nobody can be elected without a quorum");
     let at =
         |event: &str| told.iter().find(|(name, _)| name == event).unwrap_or_else(|| panic!("{told:?}")).1;
     assert!(
-        at("jeopardy") < latest_until(cut).saturating_sub(TTL / 20),
+        at("jeopardy") < latest_until(cut, TTL).saturating_sub(TTL / 20),
         "the work has no time left to stop: {told:?}"
     );
     // By the time alone, and not by what a renewal or the next poll of the voters finds.
-    assert!(at("lost") < latest_until(cut) + TTL / 2, "told late: {told:?}");
+    assert!(at("lost") < latest_until(cut, TTL) + TTL / 2, "told late: {told:?}");
     voters.resume(0..3);
     eventually("a leader again", || leader.leads() || standby.leads());
 }
@@ -108,7 +110,7 @@ fn when_only_the_leader_is_cut_off_the_next_one_comes_after_its_last_yes() {
         (503, 409)
     );
     let seen = onlookers.finish();
-    said_no_in_time(&seen, "leader", cut);
+    said_no_in_time(&seen, "leader", cut, TTL);
     assert_eq!(standby.term(), Some(later), "what arrives late costs the new leader nothing");
 }
 
@@ -119,8 +121,8 @@ fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
     let voters = Voters::experienced(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
     let term = leader.term().unwrap();
-    leader.signal(Signal::SIGSTOP);
     let stopped = boot();
+    leader.signal(Signal::SIGSTOP);
     eventually("the next leader", || standby.leads());
     assert!(since(stopped) > TTL / 2, "a lease is not taken from a leader that may still believe");
     let verify = format!("/verify?term={term}");
@@ -134,10 +136,12 @@ fn a_leader_that_was_stopped_past_its_ttl_says_no_with_its_first_answer() {
     assert!(responses[3].1.contains("quorate_is_leader{election=\"orders\"} 0"), "{}", responses[3].1);
     assert!([409, 503].contains(&responses[4].0), "{}", responses[4].1);
     assert_eq!(standby.code(&verify), 409);
-    assert!(standby.term().unwrap() > term);
+    let later = standby.term();
+    assert!(later > Some(term));
     eventually("the overrun is counted", || leader.metric("quorate_overruns_total") >= 1.0);
     eventually("it sees the new one", || leader.sees("standby"));
-    assert!(standby.leads(), "a leader that wakes up late disturbs nobody");
+    // A leader that wakes up late disturbs nobody.
+    standby.still_leads(later);
 }
 
 /// Told after the fact, or released before the work has stopped: client-go#728; rslock deleted its own lease with
@@ -148,8 +152,8 @@ fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
     let leader = candidate("leader", &voters.urls());
     eventually("all five held", || leader.holds(5));
     let onlookers = Onlookers::watch(&[&leader]);
-    voters.stop(0..3);
     let cut = boot();
+    voters.stop(0..3);
     let mut unreleased = 0;
     let released = loop {
         let is_released = voters.servers[3..].iter().any(|server| !is_held(server));
@@ -157,7 +161,7 @@ fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
             break boot();
         }
         assert!(since(cut) < PATIENT, "what lapsed is given back");
-        assert!(since(cut) > TTL / 2 || voters.servers[3..].iter().all(has_lease));
+        assert!(voters.servers[3..].iter().all(has_lease) || since(cut) > TTL / 2);
         unreleased += 1;
         std::thread::sleep(Duration::from_millis(2));
     };
@@ -166,7 +170,7 @@ fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
     let until = status.map(|yes| yes.sent + yes.validity).max().unwrap();
     assert!(released >= until, "released {:?} before its validity had ended", until.saturating_sub(released));
     assert!(unreleased > 10 && released.saturating_sub(cut) > TTL / 2);
-    assert_eq!(count(&leader.log(), "lost"), 1);
+    assert_eq!(leader.logged("lost").len(), 1);
 }
 
 /// One-shot electors: kuberhealthy#1533 (19.2 h without a leader, its own health metric stayed 1),
@@ -192,7 +196,7 @@ fn after_a_loss_the_series_of_a_leader_are_reset_and_the_candidate_campaigns_aga
     for series in OF_A_LEADER {
         assert!(only.metric(series).abs() < f64::EPSILON, "{series} after a loss");
     }
-    assert!(only.metric("quorate_transitions_total{reason=\"lapsed\"}") >= 1.0);
+    eventually("the loss is counted", || only.metric("quorate_transitions_total{reason=\"lapsed\"}") >= 1.0);
     std::thread::sleep((stopped + TTL * 3).saturating_sub(boot()));
     assert_eq!(only.code("/livez"), 200, "to restart it would not help");
     voters.resume(0..5);

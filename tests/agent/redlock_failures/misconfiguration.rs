@@ -7,7 +7,7 @@ use quorate_testkit::candidate::{Launch, Voters, count, eventually, field, lines
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
 
-use super::{TTL, candidate};
+use super::{LONG_TTL, TTL, candidate};
 
 /// A server listed twice has two votes in every Redlock library tried.
 #[test]
@@ -30,11 +30,13 @@ fn the_same_server_under_two_names_counts_as_none_and_is_told_once() {
     let mut names = [told[0]["voter"].as_str().unwrap(), told[0]["other"].as_str().unwrap()];
     names.sort_unstable();
     assert_eq!(names, ["a", "c"]);
-    assert!(only.status()["voter"][0]["error"].as_str().unwrap().contains("same server"));
+    // A timeout is shown instead, until the next response.
+    eventually("the status tells", || only.status()["voter"][0]["error"].to_string().contains("same server"));
     // Whatever else asks hears the same.
     assert_eq!(only.code("/readyz"), 503);
     let up = |voter| only.metric(&format!("quorate_voter_up{{voter=\"{voter}\"}}")) > 0.0;
-    assert_eq!((up("a"), up("b"), up("c")), (false, true, false));
+    eventually("the other server is up", || up("b"));
+    assert_eq!((up("a"), up("c")), (false, false));
     for voter in ["a", "c"] {
         assert!(
             only.metric(&format!("quorate_voter_errors_total{{voter=\"{voter}\",kind=\"duplicate\"}}")) > 1.0
@@ -58,7 +60,8 @@ fn a_candidate_with_other_voters_is_inert_and_says_both_electorates_once() {
     let misfit = candidate("misfit", &urls);
     eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
     std::thread::sleep(TTL);
-    assert_eq!((leader.leads(), leader.term(), misfit.leads()), (true, term, false));
+    leader.still_leads(term);
+    assert!(!misfit.leads());
     assert_eq!(leader.end().0, Some(0));
     std::thread::sleep(TTL);
     let told = lines(&misfit.log(), "inert");
@@ -83,25 +86,30 @@ fn a_candidate_of_another_format_is_inert_and_says_so() {
     let misfit = candidate("misfit", &voters.urls());
     eventually("it says that it is inert", || count(&misfit.log(), "inert") > 0);
     let told = lines(&misfit.log(), "inert");
-    assert_eq!((told[0]["voter"].as_str(), told[0]["theirs"].as_str()), (Some("b"), Some("3")), "{told:?}");
+    // Whichever of the two responds first.
+    assert!(matches!(told[0]["voter"].as_str(), Some("b" | "c")) && told[0]["theirs"] == "3", "{told:?}");
     let said = told[0]["message"].as_str().unwrap();
     assert!(said.contains("format") && !said.contains("another list of voters"), "{said}");
-    let error = lines(&misfit.log(), "voter error");
-    let said = error[0]["message"].as_str().unwrap();
+    let error = || lines(&misfit.log(), "voter error").into_iter().find(|line| line["kind"] != "timeout");
+    eventually("the voter's error is logged", || error().is_some());
+    let error = error().unwrap();
+    let said = error["message"].as_str().unwrap();
     assert!(said.contains("format there: 3, here: 2") && !said.contains("electorate"), "{said}");
-    let status = misfit.status();
-    let told = status["lastTransitions"].as_array().unwrap().iter().find(|told| told["event"] == "inert");
-    assert_eq!(told.unwrap()["reason"], "format");
+    eventually("the status tells", || {
+        let status = misfit.status();
+        let told = status["lastTransitions"].as_array().unwrap().iter().find(|told| told["event"] == "inert");
+        told.is_some_and(|told| told["reason"] == "format")
+    });
 }
 
 /// protocol.md §3.4: a lock that never ends costs a voter, until somebody deletes it; nobody must have to guess why.
 #[test]
 fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_gets_by_without_that_voter() {
-    let voters = Voters::experienced(3, TTL);
+    let voters = Voters::experienced(3, LONG_TTL);
     let key = "quorate:{orders}:lease";
     let series = "quorate_voter_foreign_key{voter=\"b\"}";
     voters.servers[1].command(&["SET", key, "redlock"]).unwrap();
-    let agent = candidate("one", &voters.urls());
+    let agent = Launch::new("one", voters.urls(), LONG_TTL).start();
     eventually("a leader of the two others", || agent.leads());
     eventually("the metric", || agent.metric(series) > 0.0);
     assert!(agent.metric("quorate_voter_foreign_key{voter=\"a\"}") < 1.0);
@@ -110,6 +118,7 @@ fn a_foreign_key_without_ttl_is_logged_once_per_change_and_counted_and_a_leader_
     eventually("it will end by itself", || agent.metric(series) < 1.0);
     voters.servers[1].command(&["DEL", key]).unwrap();
     eventually("all three held", || agent.holds(3));
+    agent.logged("the lease key without ttl is gone");
     let log = agent.log();
     let told = lines(&log, "the lease key at this voter");
     assert_eq!((told.len(), told[0]["voter"].as_str()), (1, Some("b")), "{log}");
@@ -136,7 +145,7 @@ fn a_candidate_whose_ttl_differs_by_more_than_two_is_inert_while_the_leader_live
     assert!(inert() > 0.0);
     assert_eq!(leader.end().0, Some(0));
     eventually("without that leader it may", || misfit.leads());
-    assert_eq!(count(&misfit.log(), "no longer inert"), 1);
+    assert_eq!(misfit.logged("no longer inert").len(), 1);
     assert!(inert() < 1.0);
     let seen = onlookers.finish();
     assert!(seen.iter().any(|yes| yes.identity == "leader"));

@@ -1,7 +1,8 @@
 //! Voters and candidates that are restarted.
 
+use std::time::Duration;
+
 use quorate_local::{LocalServer, RestartData};
-use quorate_proto::leader_validity;
 use quorate_testkit::candidate::{
     LETTERS, Launch, Voters, boot, count, eventually, has_lease, leader_and_standby, lines, since,
 };
@@ -21,10 +22,9 @@ fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() 
         server.restart(RestartData::Empty).unwrap();
         // Five times renewInterval, which is a fifth of the ttl.
         std::thread::sleep((begun + TTL).saturating_sub(boot()));
-        assert_eq!((leader.leads(), leader.term()), (true, term));
+        leader.still_leads(term);
     }
-    eventually("all five held again", || leader.holds(5));
-    assert!(voters.servers.iter().all(has_lease));
+    eventually("all five held again", || leader.holds(5) && voters.servers.iter().all(has_lease));
     let seen = onlookers.finish();
     assert!(seen.iter().all(|yes| yes.identity == "leader" && (yes.term.is_none() || yes.term == term)));
     assert_eq!(leader.term(), term);
@@ -45,7 +45,7 @@ fn spaced_restarts_with_and_without_memory_are_healed_each_time() {
             let forgot = format!("quorate_voter_amnesia_total{{voter=\"{name}\"}}");
             eventually("the restart is noticed", || leader.metric(&forgot) >= times);
             eventually("the voter holds the lease again", || has_lease(server) && leader.holds(3));
-            assert_eq!((leader.leads(), leader.term()), (true, term), "{memory:?}: {}", leader.log());
+            leader.still_leads(term);
         }
     }
     assert_eq!(count(&leader.log(), "lost"), 0);
@@ -54,18 +54,22 @@ fn spaced_restarts_with_and_without_memory_are_healed_each_time() {
 /// A cached identity is no leadership: client-go's `IsLeader()` compares identities only.
 #[test]
 fn a_candidate_restarted_after_a_crash_under_the_same_name_does_not_inherit_the_lease() {
+    /// The next process starts and is asked within it.
+    const TTL: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(3, TTL);
-    let first = candidate("same", &voters.urls());
+    let start = || Launch::new("same", voters.urls(), TTL).start();
+    let first = start();
     eventually("a leader", || first.leads());
     let term = first.term().unwrap();
-    let crashed = boot();
+    let asked = boot();
+    let validity = Duration::from_millis(first.status()["validityRemainingMs"].as_u64().unwrap());
     first.crash();
-    let second = candidate("same", &voters.urls());
+    let second = start();
     eventually("it sees whom it succeeds", || second.sees("same"));
     assert_eq!((second.code("/leaderz"), second.status()["role"].as_str()), (503, Some("standby")));
     assert_eq!(second.code(&format!("/verify?term={term}")), 503);
     eventually("it leads", || second.leads());
-    assert!(since(crashed) > leader_validity(TTL) * 3 / 4, "before the old lease had ended");
+    assert!(since(asked) > validity, "before the old lease had ended");
     assert!(second.term().unwrap() > term);
 }
 
@@ -84,7 +88,8 @@ fn a_leader_that_returns_does_not_take_leadership_back() {
     let first = start("first");
     eventually("the first sees the second", || first.sees("second"));
     std::thread::sleep(TTL * 2);
-    assert_eq!((second.leads(), second.term(), first.leads()), (true, term, false));
+    second.still_leads(term);
+    assert!(!first.leads());
     assert_eq!(count(&first.log(), "elected"), 0);
 }
 

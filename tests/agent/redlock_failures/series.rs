@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, leader_and_standby};
 
-use super::TTL;
+use super::LONG_TTL;
 
 fn series(agent: &Agent) -> BTreeSet<String> {
     let text = agent.ask("/metrics").1;
@@ -15,8 +15,8 @@ fn series(agent: &Agent) -> BTreeSet<String> {
 /// Standbys export no metrics: escalator#129, vault-db-injector#88.
 #[test]
 fn standbys_export_every_series_that_the_leader_exports() {
-    let voters = Voters::experienced(3, TTL);
-    let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), LONG_TTL));
     let (of_leader, of_standby) = (series(&leader), series(&standby));
     assert!(of_leader.len() > 100, "{of_leader:?}");
     assert_eq!(of_leader, of_standby);

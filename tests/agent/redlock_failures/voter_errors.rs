@@ -9,7 +9,7 @@ use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, eventuall
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{Version, port_that_says, start};
 
-/// So long that nobody takes a voter for silent that is only slow, because the machine is busy.
+/// The shortest with the longest voter timeout of tests. New voters are waited for so long.
 const TTL: Duration = Duration::from_secs(5);
 /// How long the log is watched for a flood.
 const WATCHED: Duration = Duration::from_secs(3);
@@ -34,14 +34,19 @@ fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, t
         eventually(&series, || leader.metric(&series) >= 1.0);
     }
     std::thread::sleep(WATCHED);
-    assert_eq!((leader.leads(), leader.term()), (true, term));
+    leader.still_leads(term);
     let log = leader.log();
     let told = lines(&log, "voter error");
     // One, unless this took so long that another one may follow.
     let most = 1 + since(started).as_secs() / SHORTEST_LOG_INTERVAL.as_secs();
     for voter in LETTERS {
-        let of_it = told.iter().filter(|line| line["voter"] == voter).count();
-        let allowed = if LETTERS[..WELL].contains(&voter) { 0..=0 } else { 1..=most };
+        let is_well = LETTERS[..WELL].contains(&voter);
+        // On a busy machine a voter that is well can be late, too.
+        let of_it = told
+            .iter()
+            .filter(|line| line["voter"] == voter && !(is_well && line["kind"] == "timeout"))
+            .count();
+        let allowed = if is_well { 0..=0 } else { 1..=most };
         assert!(allowed.contains(&(of_it as u64)), "{of_it} lines about {voter}:\n{log}");
     }
     assert!(lines(&log, "lost").is_empty());

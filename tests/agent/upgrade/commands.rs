@@ -8,20 +8,15 @@ use crate::upgrade::harness::{MEMORY, Program, RECORD, Rollout, TTL};
 
 fn shows_the_leader(rollout: &Rollout, reader: Program) {
     let (identity, term) = (rollout.leader().identity.as_str(), rollout.terms.last().copied());
-    // A voter that granted late may have a smaller term until the next renewal.
-    eventually("status shows its term", || rollout.json(reader, "status")["term"].as_u64() == term);
     for command in ["status", "check"] {
-        let shown = rollout.json(reader, command);
-        let leader = &shown["leader"];
-        assert_eq!(
-            (leader["identity"].as_str(), leader["term"].as_u64()),
-            (Some(identity), term),
-            "{shown:#}"
-        );
-        assert!(
-            shown["voter"].as_array().unwrap().iter().all(|voter| voter["state"] == "member"),
-            "{shown:#}"
-        );
+        // A voter may miss the timeout, and one that granted late may have a smaller term until the next renewal.
+        eventually(&format!("{command} shows the leader, its term, and all voters as members"), || {
+            let shown = rollout.json(reader, command);
+            let leader = &shown["leader"];
+            (leader["identity"].as_str(), leader["term"].as_u64()) == (Some(identity), term)
+                && (command != "status" || shown["term"].as_u64() == term)
+                && shown["voter"].as_array().unwrap().iter().all(|voter| voter["state"] == "member")
+        });
     }
 }
 
@@ -30,6 +25,11 @@ fn findings_about_1723ee8(rollout: &Rollout) -> Vec<Value> {
     let checked = rollout.json(Present, "check");
     let findings = checked["findings"].as_array().unwrap().iter();
     findings.filter(|one| one.to_string().contains("1723ee8")).map(|one| one["severity"].clone()).collect()
+}
+
+/// There is no finding about a voter that misses the timeout.
+fn all_voters_have_a_finding(rollout: &Rollout, severity: &str) {
+    eventually(&format!("a {severity} for each voter"), || findings_about_1723ee8(rollout) == [severity; 3]);
 }
 
 fn resets(rollout: &mut Rollout, reader: Program) {
@@ -70,7 +70,7 @@ fn a_leader_of_1723ee8_is_shown_fails_the_check_and_keeps_its_records() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
     shows_the_leader(&rollout, Present);
-    assert_eq!(findings_about_1723ee8(&rollout), ["failure"; 3]);
+    all_voters_have_a_finding(&rollout, "failure");
     assert_eq!(rollout.redis(&["EXISTS", MEMORY]), ["0"; 3]);
     assert_eq!(rollout.records_of_format_1(), 3);
     resets(&mut rollout, Present);
@@ -81,10 +81,10 @@ fn records_of_format_1_are_a_note_when_1723ee8_is_gone() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
     rollout.end_all();
-    assert_eq!(findings_about_1723ee8(&rollout), ["note"; 3]);
+    all_voters_have_a_finding(&rollout, "note");
     rollout.lead(Previous);
     shows_the_leader(&rollout, Present);
-    assert_eq!(findings_about_1723ee8(&rollout), ["note"; 3]);
+    all_voters_have_a_finding(&rollout, "note");
     rollout.end_all();
     rollout.lead(Present);
     assert_eq!(findings_about_1723ee8(&rollout), [""; 0]);

@@ -6,9 +6,10 @@ use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use quorate_host::clock;
 use quorate_testkit::Version;
 use quorate_testkit::candidate::{
-    Agent, Launch, Voters, boot, count, eventually, lines, since, voter_timeout,
+    Agent, Launch, Voters, boot, count, eventually, lines, logged_us, voter_timeout,
 };
 use quorate_testkit::onlookers::Onlookers;
 use serde_json::Value;
@@ -98,7 +99,7 @@ impl Rollout {
     }
 
     pub fn leader(&self) -> &Agent {
-        self.agents.iter().find(|agent| agent.leads()).unwrap()
+        &self.agents[self.leading()]
     }
 
     /// Waits for a new leadership that holds all voters.
@@ -121,8 +122,14 @@ impl Rollout {
         Onlookers::watch(&self.agents.iter().collect::<Vec<_>>())
     }
 
-    fn leading(&self) -> Option<usize> {
-        self.agents.iter().position(Agent::leads)
+    /// Waits, because after a stall of the machine the leader is in jeopardy for a moment, and says no.
+    fn leading(&self) -> usize {
+        let mut leader = None;
+        eventually("one leads", || {
+            leader = self.agents.iter().position(Agent::leads);
+            leader.is_some()
+        });
+        leader.unwrap()
     }
 
     /// Ends a candidate cleanly.
@@ -134,7 +141,7 @@ impl Rollout {
 
     /// Kills the leader. Returns an instant until which it was entitled to lead, on `CLOCK_BOOTTIME`.
     pub fn crash(&mut self) -> Duration {
-        let leader = self.agents.remove(self.leading().unwrap());
+        let leader = self.agents.remove(self.leading());
         let asked = boot();
         let validity = leader.status()["validityRemainingMs"].as_u64().unwrap();
         raised_no_alarm(&leader.log());
@@ -155,13 +162,15 @@ impl Rollout {
         self.start(program);
         let onlookers = self.onlookers();
         let is_replaced = |agent: &Agent| !agent.identity.starts_with(&format!("{program:?}"));
-        let leader = self.leading().filter(|&leader| is_replaced(&self.agents[leader]));
-        let ended = boot();
+        let leader = Some(self.leading()).filter(|&leader| is_replaced(&self.agents[leader]));
+        let ended_us = clock::now().wall_us.cast_signed();
         self.end(leader.or_else(|| self.agents.iter().position(is_replaced)).unwrap());
-        eventually("another one leads", || self.leading().is_some());
-        assert!(since(ended) < self.ttl / 2, "nobody led for {:?}", since(ended));
         if leader.is_some() {
             self.await_leader();
+            // By the successor's log, which leaves out how long a process takes to end and this one to ask.
+            let elected = self.leader().logged("elected");
+            let gap = Duration::from_micros(logged_us(elected.last().unwrap()).abs_diff(ended_us));
+            assert!(gap < self.ttl / 2, "nobody led for {gap:?}");
         }
         self.is_undisturbed();
         onlookers.finish();

@@ -91,8 +91,11 @@ fn records_are_converted_under_a_sitting_leader_of_8712a15() {
     let onlookers = rollout.onlookers();
     eventually("all are converted", || rollout.records_of_format_1() == 0);
     throughout(2 * TTL, || rollout.is_undisturbed());
-    assert!(rollout.agents.iter().all(|agent| agent.sees(&rollout.agents[0].identity)));
-    assert!(rollout.leader().holds(3));
+    eventually("all see the leader", || {
+        rollout.agents.iter().all(|agent| agent.sees(&rollout.agents[0].identity))
+    });
+    eventually("it holds all voters", || rollout.leader().holds(3));
+    rollout.is_undisturbed();
     assert_eq!(rollout.records_of_format_1(), 0);
     onlookers.finish();
     // The standby of 8712a15 has seen the record move, too.
@@ -111,7 +114,8 @@ fn marks_on_a_record_that_8712a15_has_removed_do_not_stay() {
     let until = rollout.crash();
     rollout.await_successor(until);
     rollout.end_all();
-    assert_eq!((has(&rollout, "=orders"), has(&rollout, "~orders")), (false, true));
+    eventually("the last voter has removed the record, too", || !has(&rollout, "=orders"));
+    assert!(has(&rollout, "~orders"));
     // Nobody asks for that name again.
     let launch = Launch::new("other", rollout.voters.urls(), TTL);
     let _other = launch.election("billing").start();

@@ -1,6 +1,7 @@
 //! Pause, switchover and balance with this version and the one before, in both directions.
 
 use std::process::Command;
+use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually, lines};
 use quorate_testkit::process;
@@ -10,8 +11,11 @@ use crate::upgrade::harness::{Program, Rollout, TTL};
 
 #[test]
 fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either() {
+    /// The shortest with the longest voter timeout of tests. A pause may wait for it.
+    const TTL: Duration = Duration::from_secs(5);
     for first in [Previous, Present] {
         let Some(mut rollout) = Rollout::new(TTL) else { return };
+        rollout.voters.educate(TTL);
         rollout.lead(first);
         rollout.start(first.other());
         for (program, next) in [(Present, 1), (Previous, 0), (Previous, 1), (Present, 0)] {
@@ -36,6 +40,8 @@ fn led(agent: &Agent) -> usize {
 }
 
 fn shares_and_pauses_a_set(first: Program) {
+    /// A command asks only once. The default ttl has room for this much.
+    const PATIENCE: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
     if !Program::are_there() {
         return;
     }
@@ -52,10 +58,10 @@ fn shares_and_pauses_a_set(first: Program) {
     eventually("both have logged it", || elected()[0] >= 4 && elected()[1] >= 2);
     let (before, line) = (elected(), process::quorate(&["pause", "--all", "--for=1h"], voters.urls()));
     let mut pause = Command::new(first.path());
-    pause.args(line.get_args()).args(["--election=shard-0", "--ttl=4s"]);
+    pause.args(line.get_args()).arg("--election=shard-0").envs([PATIENCE]);
     process::outcome(pause.output().unwrap()).unwrap();
     assert_eq!((both.each_ref().map(led), elected()), ([0, 0], before), "nobody takes over in the pause");
-    process::said(&mut process::quorate(&["resume", "--all"], voters.urls()));
+    process::said(process::quorate(&["resume", "--all"], voters.urls()).envs([PATIENCE]));
     eventually("all are led", || both.iter().map(led).sum::<usize>() == 4);
 
     let [one, two] = both;

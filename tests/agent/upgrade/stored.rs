@@ -31,7 +31,10 @@ fn is_converted(rollout: &Rollout) {
     assert_eq!(rollout.records_of_format_1(), 0);
     let term = *rollout.terms.last().unwrap();
     for server in &rollout.voters.servers {
-        assert_eq!(record(server).map(|(_, term, is_released)| (term, is_released)), Some((term, false)));
+        // A voter that granted late may have a smaller term until the next renewal.
+        eventually("the record has the term", || {
+            record(server).map(|(_, term, is_released)| (term, is_released)) == Some((term, false))
+        });
         eventually("the memory has a floor", || !field(server, ":floor").is_empty());
         assert!(field(server, ":highest").parse::<u64>().unwrap() >= term);
     }

@@ -109,9 +109,11 @@ fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
 #[test]
 fn a_broken_promise_is_told_with_the_logs_and_ends_with_1() {
     let mut demo = Demo::start();
-    demo.shows("  2  A clean handover");
+    // On a busy machine it takes as long to find them as the second step lasts.
+    demo.shows("  1  An election");
     let servers = demo.place.servers(demo.child.id());
     assert_eq!(servers.len(), 5);
+    demo.shows("  2  A clean handover");
     for server in &servers[..3] {
         let pid = server.file_name().unwrap().to_str().unwrap().parse().unwrap();
         kill(Pid::from_raw(pid), Signal::SIGKILL).unwrap();

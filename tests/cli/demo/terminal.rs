@@ -98,9 +98,14 @@ impl Terminal {
         status
     }
 
-    /// Whether lines, echo and cursor are as they were.
+    /// Whether lines, echo and cursor are as they were, once its last output has been read.
     pub fn is_restored(&self) -> bool {
-        !self.screen.lock().unwrap().screen().hide_cursor() && modes(self.master.as_ref()) == self.modes
+        let (deadline, is_hidden) =
+            (Instant::now() + LIMIT, || self.screen.lock().unwrap().screen().hide_cursor());
+        while is_hidden() && Instant::now() < deadline {
+            std::thread::sleep(LOOK_INTERVAL);
+        }
+        !is_hidden() && modes(self.master.as_ref()) == self.modes
     }
 }
 

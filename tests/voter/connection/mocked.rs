@@ -1,7 +1,7 @@
 //! Tests that need a server that responds late, or one that is not available here: a mock takes its place.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Duration;
 
 use quorate_proto::{
     Ballot, GrantTerm, Instance, Operation, RecordVersion, ServerLife, VoterRequest, VoterResponse,
@@ -11,7 +11,12 @@ use quorate_testkit::mock::{Mock, bulk, like_redis};
 use quorate_testkit::{PATIENT, WHO, eventually, grant, scope, settings};
 use tokio::sync::mpsc;
 
-use super::{SHORT, error, look};
+use super::{SHORT, error, look, repeat_until};
+
+/// For tests that wait for the limit of a subscription, which a patient request would raise.
+async fn reach_within(voter: &Voter, timeout: Duration) {
+    repeat_until("an answer", async || look(voter, timeout).await.response == VoterResponse::Amnesia).await;
+}
 
 /// The answers are those of the products' sources and documentation; none of them runs here.
 #[tokio::test]
@@ -61,7 +66,7 @@ async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_
     let (tell, _hints) = mpsc::channel(1);
     voter.listen(&scope(), tell);
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
-    assert_eq!(look(&voter, SHORT).await.response, VoterResponse::Amnesia);
+    reach_within(&voter, SHORT).await;
     eventually("the first connection is closed", || mock.open() == 1).await;
     assert_eq!(voter.warnings(&scope()), Warnings::default());
 }
@@ -69,15 +74,17 @@ async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_
 /// As behind a firewall that has forgotten a connection: a real server would leave all of them without an answer.
 #[tokio::test]
 async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_other() {
-    let (subscribed, is_hanging) = (Arc::new(Mutex::new(Vec::new())), Arc::new(AtomicBool::new(false)));
-    let (noted, hangs) = (Arc::clone(&subscribed), Arc::clone(&is_hanging));
+    let (subscribed, hanging) = (Arc::new(Mutex::new(Vec::new())), Arc::new(OnceLock::new()));
+    let (noted, hangs) = (Arc::clone(&subscribed), Arc::clone(&hanging));
     let mock = Mock::new(move |connection, words| {
-        if connection == 0 && (words[0] == "UNSUBSCRIBE" || hangs.load(Ordering::SeqCst)) {
-            hangs.store(true, Ordering::SeqCst);
+        if words[0] == "UNSUBSCRIBE" {
+            hangs.get_or_init(|| connection);
+        }
+        if hangs.get() == Some(&connection) {
             return None;
         }
         if words[0] == "SUBSCRIBE" {
-            noted.lock().unwrap().extend(words[1..].iter().map(|channel| (connection, channel.clone())));
+            noted.lock().unwrap().extend_from_slice(&words[1..]);
         }
         if words[0] == "EVALSHA" { Some(bulk("amnesia")) } else { like_redis(words, &[], "") }
     });
@@ -87,19 +94,17 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
     voter.listen(&stays, tell.clone());
     voter.listen(&ends, tell.clone());
     // Opening a connection, and confirming a subscription on it, may take twice as long.
-    assert_eq!(look(&voter, SHORT * 5).await.response, VoterResponse::Amnesia);
-    let is_subscribed = |connection, scope: &Scope| {
-        let channel = (connection, scope.hint_channel().to_owned());
-        subscribed.lock().unwrap().contains(&channel)
-    };
-    eventually("both are subscribed", || is_subscribed(0, &stays) && is_subscribed(0, &ends)).await;
+    reach_within(&voter, SHORT * 5).await;
+    let is_subscribed = |scope: &Scope| subscribed.lock().unwrap().contains(&scope.hint_channel().to_owned());
+    eventually("both are subscribed", || is_subscribed(&stays) && is_subscribed(&ends)).await;
     voter.stop_listening(&ends, &tell);
-    eventually("it hangs", || is_hanging.load(Ordering::SeqCst)).await;
+    eventually("it hangs", || hanging.get().is_some()).await;
+    subscribed.lock().unwrap().clear();
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
     assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Amnesia);
-    eventually("the other one is subscribed again", || is_subscribed(1, &stays)).await;
+    eventually("the other one is subscribed again", || is_subscribed(&stays)).await;
     eventually("nobody waits for the first connection any more", || mock.open() == 1).await;
-    assert!(!is_subscribed(1, &ends));
+    assert!(!is_subscribed(&ends));
     assert_eq!(voter.warnings(&stays), Warnings::default());
 }
 

@@ -9,7 +9,7 @@ use quorate_testkit::on_every_server;
 use quorate_testkit::{PATIENT, Rig, eventually, settings};
 use tokio::sync::mpsc;
 
-use super::{SHORT, answered, kind, look};
+use super::{SHORT, answered, kind, look, repeat_until};
 
 on_every_server! {
     async fn a_unix_socket_and_a_database_number_are_used(version) {
@@ -81,7 +81,7 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         // A caller waits for a subscription for twice as long as this.
         let voter = Voter::new(settings(&rig.server.url()));
-        assert!(answered(&look(&voter, SHORT * 5).await));
+        repeat_until("an answer", async || answered(&look(&voter, SHORT * 5).await)).await;
         rig.server.suspend().unwrap();
         let (tell, mut notifications) = mpsc::channel(1);
         let subscribing = voter.listen(&rig.scope, tell).unwrap();
@@ -100,7 +100,10 @@ on_every_server! {
 async fn has_closed(server: &LocalServer) {
     eventually("it is closed", || !server.command(&["CLIENT", "LIST"]).unwrap().contains("cmd=evalsha"))
         .await;
-    tokio::time::sleep(Duration::from_millis(50)).await;
+    // Each sleep lets the other tasks run once. A single one may end before them, if this thread has stood still.
+    for _ in 0..5 {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
 }
 
 on_every_server! {

@@ -2,7 +2,6 @@
 
 use std::io::{Read as _, Write as _};
 use std::os::unix::net::UnixStream;
-use std::time::Duration;
 
 use quorate_local::RestartData;
 use quorate_proto::{GrantTerm, VoterResponse};
@@ -57,10 +56,10 @@ on_every_server! {
 
 on_every_server! {
     async fn a_server_that_loads_its_data_is_told_as_such(version) {
-        // It answers after every 2 MiB loaded.
-        let options = version.options().line("key-load-delay 50").line("rdbcompression no");
+        // It answers once for every 2 MiB loaded: here 16 times in six seconds.
+        let options = version.options().line("key-load-delay 400000").line("rdbcompression no");
         let mut server = start(options);
-        server.command(&["DEBUG", "POPULATE", "10000", "key", "1024"]).unwrap();
+        server.command(&["DEBUG", "POPULATE", "16", "key", "2097152"]).unwrap();
         server.restart(RestartData::Saved).unwrap();
         let voter = Voter::new(settings(&server.url()));
         assert_eq!(kind(&voter).await, VoterErrorKind::Loading);
@@ -154,7 +153,7 @@ async fn what_does_not_speak_the_protocol_is_told_as_such() {
     ] {
         let port = port_that_says(what.clone(), is_endless);
         let voter = Voter::new(settings(&format!("redis://127.0.0.1:{port}")));
-        let reply = look(&voter, Duration::from_secs(2)).await;
+        let reply = look(&voter, PATIENT).await;
         let error = reply.error.unwrap();
         let shown = String::from_utf8_lossy(&what[..what.len().min(40)]).into_owned();
         assert_eq!((reply.response, error.kind), (VoterResponse::Silent, expected), "{shown:?}: {error}");

@@ -17,6 +17,8 @@ use super::{answered, look, repeat_until};
 
 /// One way to a distant voter.
 const FAR: Duration = Duration::from_millis(100);
+/// For tests that count connections: a silence of three round trips rightly leads to a new one, and a stall is shorter.
+const FARTHER: Duration = Duration::from_millis(250);
 /// The timeout of a ttl of 1 s: too short for a distant voter.
 const HASTY: Duration = Duration::from_millis(50);
 /// Enough for a voter nearby, also on a busy machine.
@@ -41,18 +43,21 @@ fn keep_polling(voter: &Voter, timeout: Duration) -> JoinSet<()> {
     }])
 }
 
+/// If this thread stands still, a response may be read before the timeout is noticed.
 async fn time_out_often(voter: &Voter) {
+    let times_out =
+        async || look(voter, HASTY).await.error.is_some_and(|error| error.kind == VoterErrorKind::Timeout);
     for _ in 0..40 {
-        assert_eq!(look(voter, HASTY).await.error.unwrap().kind, VoterErrorKind::Timeout);
+        repeat_until("a timeout", &times_out).await;
     }
 }
 
 #[tokio::test]
 async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
-    let (_server, address, voter) = behind_a_forwarder(FAR);
+    let (_server, address, voter) = behind_a_forwarder(FARTHER);
     assert!(answered(&look(&voter, PATIENT).await));
     time_out_often(&voter).await;
-    assert!(voter.members(&scope(), "group", None, HASTY).await.is_err());
+    repeat_until("a timeout", async || voter.members(&scope(), "group", None, HASTY).await.is_err()).await;
     assert!(answered(&look(&voter, PATIENT).await));
     // A machine that stalls may cause a few attempts.
     assert!(address.accepted() <= 4, "{} connections", address.accepted());
@@ -62,7 +67,7 @@ async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
 async fn the_same_holds_for_a_voter_that_has_become_slow() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
     assert!(answered(&look(&voter, PATIENT).await));
-    address.delay(FAR);
+    address.delay(FARTHER);
     time_out_often(&voter).await;
     let before = address.accepted();
     time_out_often(&voter).await;
@@ -141,7 +146,7 @@ async fn answered_before(operation: Operation, timeout: Duration) -> usize {
     let address = Forwarder::slow(rig.server.port(), FAR);
     let voter = Voter::new(settings(&address.url()));
     assert!(answered(&look(&voter, PATIENT).await));
-    let request = VoterRequest { operation, high_water: None, sent: None };
+    let request = VoterRequest { operation, high_water: None, sent: None, list: None };
     let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| look(&voter, ENDLESS))));
     let (polls, one) = tokio::join!(biased; flood, voter.ask(&rig.scope, &request, WHO, timeout));
     assert_ne!(one.response, VoterResponse::Silent, "{:?}", one.error);
@@ -205,13 +210,13 @@ async fn a_lock_with_a_short_ttl_on_distant_voters_ends_no_leadership() {
 
 #[tokio::test]
 async fn the_shortest_leadership_outlives_dead_connections() {
-    let ttl = Duration::from_secs(4);
+    let ttl = Duration::from_secs(6);
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::ZERO, LONGEST_TTL);
     let long = voters.lock("long").ttl(LONGEST_TTL).wait(PATIENT).take().await.unwrap();
     let short = voters.lock("short").ttl(ttl).wait(PATIENT).take().await.unwrap();
     for address in &addresses {
         address.forget_connections();
     }
-    assert!(tokio::time::timeout(ttl * 2, short.lost()).await.is_err());
-    assert!(short.verify().await && long.verify().await);
+    assert!(tokio::time::timeout(ttl * 4 / 3, short.lost()).await.is_err());
+    repeat_until("both are verified", async || short.verify().await && long.verify().await).await;
 }

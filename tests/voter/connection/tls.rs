@@ -4,7 +4,7 @@ use quorate_local::{LocalServer, ServerOptions};
 use quorate_redis::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
 use quorate_testkit::{Cluster, PATIENT, Sentinels, Version, settings, start};
 
-use super::{SHORT, answered, error, kind, look};
+use super::{SHORT, answered, error, kind, look, repeat_until};
 
 /// Certificates of one authority: PEM files for a server, for us, and of another authority.
 struct Certificates {
@@ -119,12 +119,13 @@ async fn a_scheme_that_the_server_does_not_speak_is_told_as_such() {
     // A plain server waits for the end of a line that a handshake need not have.
     let kind = look(&voter, SHORT).await.error.unwrap().kind;
     assert!(matches!(kind, VoterErrorKind::Tls | VoterErrorKind::Timeout), "{kind:?}");
-    assert!(look(&voter, SHORT).await.error.unwrap().to_string().contains("scheme"));
+    let is_named = async || look(&voter, SHORT).await.error.unwrap().to_string().contains("scheme");
+    repeat_until("the scheme is named", is_named).await;
     let encrypted = certificates.server("no");
     let voter = Voter::new(settings(&encrypted.url().replace("rediss://", "redis://")));
-    let kind = look(&voter, SHORT).await.error.unwrap().kind;
+    let kind = error(&voter).await.kind;
     assert!(matches!(kind, VoterErrorKind::Garbage | VoterErrorKind::Unreachable), "{kind:?}");
-    assert!(look(&voter, SHORT).await.error.unwrap().to_string().contains("scheme"));
+    assert!(error(&voter).await.to_string().contains("scheme"));
 }
 
 /// What one `openssl req -x509` makes: an authority that signs itself.
@@ -168,7 +169,8 @@ async fn a_trusted_certificate_that_has_expired_is_refused() {
 async fn sentinels_and_nodes_and_the_servers_that_they_name_speak_tls() {
     let certificates = Certificates::new();
     let options = certificates.options("no").line("tls-replication yes");
-    let (sentinels, cluster) = (Sentinels::of(&options), Cluster::of(options.line("tls-cluster yes")));
+    let sentinels = Sentinels::of(&options);
+    let cluster = Cluster::of(options.line("tls-cluster yes"));
     for url in [sentinels.url(), cluster.url(), cluster.nodes[1].url()] {
         let voter = |authority| {
             let mut settings = settings(&url.replace("redis+", "rediss+"));

@@ -25,7 +25,7 @@ on_every_server! {
         let (script, [instance, voters, voter]) = (without_rules(), [":instance", ":voters", ":voter"].map(memory));
         let words = |kind: &'static str| {
             let keys = ["quorate:memory", "quorate:{new}:record", "quorate:{new}:lease"];
-            let info = [&voters, &voter, "0", kind, "new", ":rest:7", "", "", "00000000000000aa,00000000001000,00000000001000"];
+            let info = [&voters, &voter, "0", "a,b,c", kind, "new", ":rest:7", "", "", "00000000000000aa,00000000001000,00000000001000"];
             [&["EVAL", &script, "3"], &keys[..], &info].concat()
         };
         let ask = |kind, own: &[&str]| rig.redis(&[&words(kind)[..], own].concat());
@@ -61,7 +61,7 @@ on_every_server! {
         rig.redis(&["ACL", "SETUSER", "default", "-hdel"]);
         let mut words: Vec<&str> = vec!["EVAL", script.as_str(), "5", "quorate:memory"];
         words.extend(["quorate:{x}:record", "quorate:{x}:lease", "quorate:{y}:record", "quorate:{y}:lease"]);
-        words.extend([voters.as_str(), voter.as_str(), "0"]);
+        words.extend([voters.as_str(), voter.as_str(), "0", "a,b,c"]);
         for name in ["x", "y"] {
             words.extend(["release", name, ":rest:7", "", "", "", ballot.as_str(), "quorate:{x}:hint"]);
         }

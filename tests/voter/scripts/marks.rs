@@ -44,8 +44,12 @@ impl Stepped {
         seen: Option<RecordVersion>,
     ) -> VoterResponse {
         let sent = Some(HostReading { clock: ClockId(host), boot_ms: second * 1000, raw_ms: second * 1000 });
-        let request =
-            VoterRequest { operation, high_water: seen.map(|seen| above(seen.instance, seen.version)), sent };
+        let request = VoterRequest {
+            operation,
+            high_water: seen.map(|seen| above(seen.instance, seen.version)),
+            sent,
+            list: None,
+        };
         let reply =
             self.rig.voter.ask(&Scope::new("quorate", election, NAMES, "a"), &request, WHO, PATIENT).await;
         assert!(reply.error.is_none(), "{:?}", reply.error);

@@ -276,3 +276,14 @@ on_every_server! {
         assert!(term.parse::<u64>().unwrap() >= 300, "{rest}");
     }
 }
+
+on_every_server! {
+    async fn a_release_does_not_overtake_an_adoption_that_loads_the_marker(version) {
+        let rig = Rig::new(version);
+        let seen = rig.propose(1).await.seen;
+        let adopting = rig.ask(grant(1, GrantTerm::Adopt(900), seen));
+        let (adopted, _) = futures_util::future::join(adopting, rig.release(1)).await;
+        assert!(matches!(adopted, VoterResponse::Granted { .. }), "{adopted:?}");
+        assert!(rig.observe().await.seen.released);
+    }
+}

@@ -1,4 +1,4 @@
-{{- if .Values.bundledVoters.enabled }}
+{{- if include "quorate.bundledPods" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:

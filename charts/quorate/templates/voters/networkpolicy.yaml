@@ -1,4 +1,4 @@
-{{- if and .Values.bundledVoters.enabled .Values.networkPolicy.enabled }}
+{{- if and (include "quorate.bundledPods" .) .Values.networkPolicy.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

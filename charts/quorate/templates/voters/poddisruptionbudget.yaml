@@ -1,4 +1,4 @@
-{{- if .Values.bundledVoters.enabled }}
+{{- if include "quorate.bundledPods" . }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

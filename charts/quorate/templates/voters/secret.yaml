@@ -1,4 +1,4 @@
-{{- if and .Values.bundledVoters.enabled (not .Values.bundledVoters.existingSecret) }}
+{{- if and (include "quorate.bundledPods" .) (not .Values.bundledVoters.existingSecret) }}
 {{- $name := printf "%s-voters" (include "quorate.fullname" .) }}
 apiVersion: v1
 kind: Secret

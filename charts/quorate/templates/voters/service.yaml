@@ -1,4 +1,4 @@
-{{- if .Values.bundledVoters.enabled }}
+{{- if include "quorate.bundledPods" . }}
 # A name for each voter. Found also while it may not vote yet: candidates are who lets it in.
 apiVersion: v1
 kind: Service

@@ -1,4 +1,4 @@
-{{- if .Values.bundledVoters.enabled }}
+{{- if include "quorate.bundledPods" . }}
 {{- $voters := .Values.bundledVoters }}
 {{- $full := include "quorate.fullname" . }}
 {{- $name := include "quorate.voterName" . }}
@@ -6,7 +6,8 @@
 {{- /* A voter that rejoins needs a ttl and the time of its start. */}}
 {{- $patience := mul 2 $forgottenAfter }}
 {{- $servers := list }}
-{{- range until (int $voters.replicas) }}{{ $servers = append $servers (printf "%s-%d.%s-voters:6379" $name . $full) }}{{ end }}
+{{- /* The former list until it is removed: another one would restart the voters in the middle of the change. */}}
+{{- range until ($voters.formerReplicas | default $voters.replicas | int) }}{{ $servers = append $servers (printf "%s-%d.%s-voters:6379" $name . $full) }}{{ end }}
 {{- $environment := dict "PROGRAM" $voters.image.program "SECRETS" "/etc/quorate-secrets" "KEY_PREFIX" .Values.keyPrefix "PORT" "6379"
     "FORGOTTEN_AFTER" $forgottenAfter "PATIENCE" $patience "VOTERS" (join " " $servers) }}
 # Independent servers, each a primary of its own without replicas: a voter forgets with its Pod, and is let in again.
@@ -18,7 +19,7 @@ metadata:
   labels: {{- include "quorate.labels" . | nindent 4 }}
     app.kubernetes.io/component: voter
 spec:
-  replicas: {{ $voters.replicas }}
+  replicas: {{ include "quorate.bundledPods" . }}
   serviceName: {{ $full }}-voters
   # At the first start nobody waits for anybody; an update goes one by one all the same, and waits until each may vote.
   podManagementPolicy: Parallel
@@ -87,7 +88,7 @@ spec:
         - name: scripts
           configMap: {name: {{ $full }}-voters}
         - name: secrets
-          secret: {secretName: {{ (include "quorate.commonAuth" . | fromYaml).existingSecret }}, defaultMode: {{ include "quorate.secretMode" (dict "Values" $voters) }}}
+          secret: {secretName: {{ (include "quorate.bundledAuth" . | fromYaml).existingSecret }}, defaultMode: {{ include "quorate.secretMode" (dict "Values" $voters) }}}
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 8Mi}
       # Preferred, not required: a voter that shares a node is better than one that stays Pending.

@@ -154,7 +154,7 @@ async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, sec
         Some(term) => (format!("term {term} is"), "its"),
         None => (format!("{} elections are", led.len()), "their"),
     };
-    let endings = led.into_iter().map(async |(entry, term)| ending(&entry, term).await);
+    let endings = led.into_iter().map(|(entry, term)| async move { ending(&entry, term).await });
     match tokio::time::timeout(PATIENCE, join_all(endings)).await {
         Ok(endings) if endings.contains(&Ending::Expired) => {
             let sentence = format!(

@@ -74,6 +74,9 @@ fn it_warns_whenever_old_pods_would_work_next_to_the_new_leader() {
     assert!(!warns(&once, &for_leader()));
     assert!(warns(&once, &Settings { election: Some("other".into()), ..settings() }));
     assert!(warns(&once, &Settings { options: vec!["--key-prefix=other".into()], ..settings() }));
+    let own = Settings { voters: crate::Voters::Own(vec!["x=redis://x".into()]), ..settings() };
+    assert!(warns(&once, &own));
+    assert!(!warns(&once, &Settings { options: vec!["--former-voter=a=redis://a".into()], ..own }));
     before["spec"]["strategy"] = json!({"type": "Recreate"});
     assert!(!warns(&before, &settings()));
 }

@@ -59,9 +59,10 @@ impl Candidate {
     /// that has just restarted may have had a holder, whose other voters were replaced.
     pub(super) fn unused_for(&self) -> Duration {
         let uses = self
-            .voters
+            .list
+            .asked()
             .iter()
-            .map(|tracked| tracked.incarnation.and_then(|incarnation| incarnation.server_use));
+            .map(|voter| self.voters[voter].incarnation.and_then(|incarnation| incarnation.server_use));
         let counted = if self.settings.planted.has(Bug::SomeUnusedTrusted) { uses.max() } else { uses.min() };
         match counted.flatten() {
             Some(ServerUse::Unused(uptime)) => uptime,
@@ -116,6 +117,10 @@ impl Candidate {
     /// Adds to the age of the voter's memory. If several candidates add the same time, the voter accepts only one.
     pub(super) fn count_waiting(&mut self, now: Moment, voter: VoterIndex) {
         let Some((incarnation, step)) = self.waiting_to_count(&self.voters[voter]) else { return };
+        // A count would write the former list there, which may have been retired before all new voters lost their data.
+        if !self.list.deciding().contains(voter) && self.voters[voter].lacks_floor() {
+            return;
+        }
         let add = now.observer_elapsed(incarnation.waited_since);
         let has_just_failed = self.voters[voter].counted.is_some_and(|counted| {
             incarnation.waited_since.is_at_or_before(counted)

@@ -75,7 +75,7 @@ pub(super) struct Attempt {
     denied: VoterSet,
     /// A voter has refused: another candidate may hold it.
     has_rivals: bool,
-    /// In the order of their arrival; the first q are W.
+    /// In the order of their arrival; the first that make a quorum are W.
     granted: Vec<Grant>,
     /// W, once it is complete.
     electors: VoterSet,
@@ -180,7 +180,7 @@ impl Candidate {
         if !matches!(attempt.step, Step::Granting) {
             return;
         }
-        if attempt.granted.len() < self.quorum() {
+        if !self.list.is_quorum(attempt.granted_voters()) {
             self.ask_for_grants(now);
         } else if !attempt.is_paused(now) {
             self.on_quorum_granted(now);
@@ -242,12 +242,11 @@ impl Candidate {
 
     /// W is complete; M is its largest term.
     fn on_quorum_granted(&mut self, now: Moment) {
-        let quorum = self.quorum();
         let State::Electing(attempt) = &mut self.state else { return };
-        let first = || attempt.granted.iter().take(quorum);
+        attempt.electors = self.list.needed(VoterSet::EMPTY, attempt.granted.iter().map(|grant| grant.voter));
+        let first = || attempt.granted.iter().filter(|grant| attempt.electors.contains(grant.voter));
         let term = first().map(|grant| grant.term).max().unwrap_or_default();
         let agreed = first().all(|grant| grant.term == term);
-        attempt.electors = first().map(|grant| grant.voter).collect();
         if agreed && self.settings.planted.has(Bug::NoVerify) {
             let begun = attempt.begun;
             self.become_leader(now, term, begun);
@@ -314,7 +313,7 @@ impl Candidate {
             return;
         }
         let (ballot, asked) = (attempt.ballot, attempt.asked.with(attempt.spared));
-        let mut leadership = OwnLease::new(ballot, term, &self.settings, self.quorum(), now);
+        let mut leadership = OwnLease::new(ballot, term, &self.settings, self.list, now);
         for grant in &attempt.granted {
             if attempt.electors.contains(grant.voter) {
                 leadership.verified(grant.voter, verified);

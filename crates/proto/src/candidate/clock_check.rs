@@ -11,10 +11,9 @@ pub(super) const CLOCK_TRIP: Duration = Duration::from_millis(250);
 impl Candidate {
     /// Whether the median of the voters' clocks has run ahead of this leader's clocks since the last round of polls.
     pub(super) fn voters_clocks_ran_ahead(&self) -> bool {
-        let answered = self.voters.iter().filter_map(|tracked| tracked.time_excess);
-        let (ahead, all) =
-            answered.fold((0, 0), |(ahead, all), excess| (ahead + usize::from(excess > CLOCK_TRIP), all + 1));
-        all >= self.quorum() && ahead * 2 > all
+        let answered = self.voters_that(|tracked| tracked.time_excess.is_some());
+        let ahead = self.voters_that(|tracked| tracked.time_excess.is_some_and(|excess| excess > CLOCK_TRIP));
+        self.list.is_quorum(answered) && ahead.len() * 2 > answered.len()
     }
 }
 

@@ -40,10 +40,10 @@ impl Candidate {
     /// Whether no majority can show a floor for this candidate's list of voters. Only `handle` changes this.
     #[must_use]
     pub fn is_outvoted(&self) -> bool {
-        let may_be_ours = |tracked: &&VoterTracker| {
+        let may_be_ours = |tracked: &VoterTracker| {
             tracked.is_unheard() || tracked.record.is_some() && !tracked.lacks_floor()
         };
-        self.voters.iter().filter(may_be_ours).count() < self.quorum()
+        !self.list.is_quorum(self.voters_that(may_be_ours))
     }
 
     pub(super) fn update_mismatch(&mut self, now: Moment) {

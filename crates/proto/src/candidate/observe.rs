@@ -60,21 +60,24 @@ impl Candidate {
     pub(super) fn poll(&mut self, now: Moment, voter: VoterIndex) {
         let longest_gap = self.longest_gap_of_polls();
         let tracked = &mut self.voters[voter];
-        if tracked.in_flight.len() >= MOST_POLLS_IN_FLIGHT {
-            tracked.poll_again = true;
-            tracked.poll_at = None;
+        tracked.poll_at = None;
+        if !self.list.asked().contains(voter) {
             return;
         }
-        tracked.poll_at = None;
+        if tracked.in_flight.len() >= MOST_POLLS_IN_FLIGHT {
+            tracked.poll_again = true;
+            return;
+        }
         tracked.note_poll(now, longest_gap);
         self.observe(now, voter);
     }
 
     /// The q-th quickest voter's round trip.
     pub(super) fn round_trip(&self) -> Duration {
-        let mut known: Vec<_> = self.voters.iter().filter_map(VoterTracker::usual_round_trip).collect();
-        known.sort_unstable();
-        known.get(self.quorum() - 1).copied().unwrap_or(ASSUMED_ROUND_TRIP)
+        let of_voter = |voter: VoterIndex| Some((voter, self.voters[voter].usual_round_trip()?));
+        let mut known: Vec<_> = (0..self.voters.len()).filter_map(of_voter).collect();
+        known.sort_unstable_by_key(|&(_, round_trip)| round_trip);
+        self.list.at_quorum(known).unwrap_or(ASSUMED_ROUND_TRIP)
     }
 
     /// Returns `false` if the observation changes nothing for any rule.
@@ -177,7 +180,7 @@ impl Candidate {
     }
 
     /// Finds voters that show the same server process: together they count as none.
-    fn note_same_servers(&mut self) {
+    pub(super) fn note_same_servers(&mut self) {
         let process =
             |tracked: &VoterTracker| tracked.record.as_ref().map(|watch| watch.observation.run.process);
         for voter in 0..self.voters.len() {
@@ -264,9 +267,9 @@ impl Candidate {
         let eligible: VoterSet =
             (0..self.voters.len()).filter(|&voter| self.eligible(voter, now).is_some()).collect();
         let without_silent = eligible.without(self.recently_silent);
-        let (voters, given_back) = if without_silent.len() >= self.quorum() {
+        let (voters, given_back) = if self.list.is_quorum(without_silent) {
             (without_silent, None)
-        } else if eligible.len() >= self.quorum() {
+        } else if self.list.is_quorum(eligible) {
             (eligible, None)
         } else if let Some(given_back) = self.ongoing_release(now) {
             (VoterSet::EMPTY, Some(given_back))

@@ -9,6 +9,7 @@ use std::time::Duration;
 use super::voter_memory::Incarnation;
 use super::{Candidate, State};
 use crate::event::VoterIndex;
+use crate::list_version::ListStage;
 use crate::record::{
     ClockReading, GrantTerm, HighWater, Memory, Observation, Operation, RecordVersion, ServerLife, Standing,
     VoterResponse,
@@ -90,7 +91,7 @@ impl Candidate {
     /// Expects that nobody holds the name, and asks for grants without a poll. To be called before the first
     /// [`Candidate::handle`]. If voters refuse, or fewer than a quorum can be free, it polls them.
     pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
-        let known = known.iter().enumerate().filter_map(|(voter, known)| Some((voter, known.as_ref()?)));
+        let known = self.list.asked().iter().filter_map(|voter| Some((voter, known.get(voter)?.as_ref()?)));
         for (voter, known) in known.clone() {
             let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
             self.voters[voter].incarnation =
@@ -99,7 +100,7 @@ impl Candidate {
             self.shares_waiting = true;
         }
         let free: Vec<_> = known.filter(|(_, known)| self.is_free(&known.memory)).collect();
-        if free.len() < self.quorum() {
+        if !self.list.is_quorum(free.iter().map(|(voter, _)| *voter).collect()) {
             return;
         }
         for (voter, known) in free {
@@ -121,8 +122,10 @@ impl Candidate {
 
     pub(super) fn postpone_grants(&mut self, now: Moment, voters: VoterSet) {
         let grants = voters.iter().filter_map(|voter| Some((voter, self.grantable(voter, now)?))).collect();
+        // A change of voters may begin at any moment, and then the lease needs the new ones.
+        let due = if self.list.version().stage == ListStage::Former { now } else { now.plus(REST_AFTER) };
         if let State::Leading(lease) = &mut self.state {
-            lease.postponed = Some(Box::new(PostponedGrants { due: now.plus(REST_AFTER), grants }));
+            lease.postponed = Some(Box::new(PostponedGrants { due, grants }));
         }
     }
 

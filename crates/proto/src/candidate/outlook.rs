@@ -18,7 +18,7 @@ pub struct Outlook {
     pub is_held: bool,
     /// That voter, if the holder has a record there. Else the holder is another kind of Redis lock.
     pub held_at: Option<VoterIndex>,
-    /// That holder has not renewed for half its ttl, so it may have crashed.
+    /// That holder has not renewed for half its ttl, and nobody has at another voter: it may have crashed.
     pub is_overdue: bool,
     /// How long ago that holder last renewed, by the voter's clock; `None` if the voter does not know.
     pub renewed_ago: Option<Duration>,
@@ -34,14 +34,16 @@ impl Candidate {
     /// quorum of voters respond.
     #[must_use]
     pub fn outlook(&self, now: Moment) -> Option<Outlook> {
-        let answering = self.voters.iter().filter(|tracked| tracked.reachable).count();
-        if !matches!(self.state, State::Standby) || answering < self.quorum() {
+        let answering = self.voters_that(|tracked| tracked.reachable);
+        if !matches!(self.state, State::Standby) || !self.list.is_quorum(answering) {
             return None;
         }
         let mut all: Vec<_> =
-            (0..self.voters.len()).filter_map(|voter| self.outlook_at(now, voter)).collect();
-        all.sort_unstable_by_key(|outlook| outlook.wait);
-        all.get(self.quorum() - 1).copied().filter(|outlook| !outlook.wait.is_zero())
+            (0..self.voters.len()).filter_map(|voter| Some((voter, self.outlook_at(now, voter)?))).collect();
+        all.sort_unstable_by_key(|(_, outlook)| outlook.wait);
+        let is_renewed = all.iter().any(|(_, outlook)| outlook.held_at.is_some() && !outlook.is_overdue);
+        let outlook = self.list.at_quorum(all).filter(|outlook| !outlook.wait.is_zero())?;
+        Some(Outlook { is_overdue: outlook.is_overdue && !is_renewed, ..outlook })
     }
 
     /// `None` if waiting does not help at this voter.
@@ -82,8 +84,8 @@ impl Candidate {
     /// Zero if a reseed or a double collect is under way. `None` if only a person can help.
     fn time_to_floor(&self, now: Moment, voter: VoterIndex) -> Option<Duration> {
         let may_show_floor =
-            |tracked: &&VoterTracker| tracked.is_unheard() || tracked.reachable && !tracked.lacks_floor();
-        if self.voters.iter().filter(may_show_floor).count() >= self.quorum() {
+            |tracked: &VoterTracker| tracked.is_unheard() || tracked.reachable && !tracked.lacks_floor();
+        if self.list.is_quorum(self.voters_that(may_show_floor)) {
             return Some(Duration::ZERO);
         }
         let wait = if self.is_reset_due() { Duration::ZERO } else { self.time_to_unreadable(now, voter) };

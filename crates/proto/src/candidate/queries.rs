@@ -64,10 +64,15 @@ impl Candidate {
         let live = |voter: VoterIndex| self.live_holder(voter, now);
         (0..self.voters.len()).find_map(|voter| {
             let (ballot, _) = live(voter)?;
-            let held = || (0..self.voters.len()).filter_map(live).filter(|(holder, _)| *holder == ballot);
-            let terms = || held().map(|(_, term)| term);
-            let is_reached = |term: &Term| terms().filter(|other| other >= term).count() >= self.quorum();
-            Some((ballot, terms().filter(is_reached).max()?, voter))
+            let held = || {
+                (0..self.voters.len())
+                    .filter_map(|other| Some((other, live(other).filter(|(holder, _)| *holder == ballot)?.1)))
+            };
+            let is_reached = |term: &Term| {
+                self.list
+                    .is_quorum(held().filter(|(_, theirs)| theirs >= term).map(|(other, _)| other).collect())
+            };
+            Some((ballot, held().map(|(_, term)| term).filter(is_reached).max()?, voter))
         })
     }
 

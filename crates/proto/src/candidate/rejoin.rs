@@ -7,6 +7,7 @@ use super::voter_memory::{Incarnation, VoterTracker};
 use super::{Candidate, Wake};
 use crate::LONGEST_TTL;
 use crate::event::{Action, ResetKind, ResetPolicy, VoterIndex};
+use crate::list_version::{ListStage, ListVersion};
 use crate::planted::Bug;
 use crate::record::{TERM_LIMIT, Term};
 use crate::time::{Moment, Now};
@@ -47,7 +48,7 @@ impl Candidate {
             self.reset(now, forgotten, kind);
             return;
         }
-        if !self.knows_a_term && joining.len() >= self.quorum() {
+        if !self.knows_a_term && self.list.blocks(joining) {
             // The voters seem to start for the first time, one after the other: the double collect will soon find them.
             return;
         }
@@ -90,8 +91,7 @@ impl Candidate {
 
     /// Whether a majority lacks a floor. Nobody attempts then: the term would look like that of a lost epoch.
     pub(super) fn is_reset_due(&self) -> bool {
-        self.voters.iter().filter(|tracked| tracked.reachable && tracked.lacks_floor()).count()
-            >= self.quorum()
+        self.list.blocks(self.voters_that(|tracked| tracked.reachable && tracked.lacks_floor()))
     }
 
     /// Whether a voter may yet show another list of voters, or that it is unused.
@@ -153,10 +153,14 @@ impl Candidate {
             let counts = observation.memory.has_floor && member.same_server.is_none();
             let of_one_election = self.settings.planted.has(Bug::FloorOfOneElection);
             let highest = if of_one_election { observation.term } else { observation.memory.highest };
-            (read_after && counts).then_some(highest)
+            (read_after && counts).then_some((other, highest))
         });
-        let (count, largest) = terms.fold((0, 0), |(count, largest), term| (count + 1, term.max(largest)));
-        if count >= self.quorum() {
+        let read: VoterSet = terms.clone().map(|(other, _)| other).collect();
+        let is_enough = self.list.is_quorum(read)
+            || self.settings.planted.has(Bug::ReseedFromFormerOnly)
+                && self.list.version().stage == ListStage::Both
+                && self.list.at(ListVersion::first(true)).is_quorum(read);
+        if let Some(largest) = terms.map(|(_, highest)| highest).max().filter(|_| is_enough) {
             self.join_once(now, voter, largest, self.longest_ttl_told());
         }
     }
@@ -195,7 +199,7 @@ impl Candidate {
                     first && last_seen(voter).is_some_and(|sent| latest.since.is_before(sent))
                 })
                 .collect();
-            (at_once.len() >= self.quorum()).then_some((at_once, latest.since))
+            self.list.blocks(at_once).then_some((at_once, latest.since))
         });
         collects.max_by_key(|(at_once, _)| at_once.len())
     }
@@ -214,13 +218,13 @@ impl Candidate {
         // Counted up to a poll that was answered, so that this process was running at its end.
         let end = self.voters[voter].answered.unwrap_or_default();
         // A voter that has just come up may be part of a first epoch that another candidate is beginning.
-        let responds = |tracked: &&VoterTracker| {
+        let responds = |tracked: &VoterTracker| {
             let is_settled = tracked
                 .incarnation
                 .is_some_and(|incarnation| end.observer_elapsed(incarnation.since) >= self.patience());
             tracked.reachable && tracked.same_server.is_none() && is_settled
         };
-        let answering = self.voters.iter().filter(responds).count();
+        let answering = self.voters_that(responds);
         let is_hasty = self.settings.is_lock && !planted.has(Bug::LockWaitsForUnreadable);
         let needed = if is_hasty { self.patience() } else { self.quarantine() };
         let readable = (0..self.voters.len()).filter(|&other| other != voter).filter(|&other| {
@@ -229,10 +233,17 @@ impl Candidate {
             });
             !long_silent
         });
-        answering >= self.quorum() && readable.count() < self.quorum()
+        self.list.is_quorum(answering) && !self.list.is_quorum(readable.collect())
     }
 
     fn reset(&mut self, now: Now, voters: VoterSet, kind: ResetKind) {
+        if !voters
+            .iter()
+            .filter_map(|voter| self.seen_joining(voter))
+            .all(|lost| self.may_begin_epoch(lost.since))
+        {
+            return;
+        }
         // A late voter, or a repeated join, belongs to the reset that has begun.
         let has_begun =
             self.is_reset_reported.is_some_and(|told| now.at.observer_elapsed(told) < self.quarantine());

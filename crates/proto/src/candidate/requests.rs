@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use super::Candidate;
 use crate::event::{Action, RequestId, VoterIndex};
+use crate::list_version::ListVersion;
 use crate::mark::HostReading;
 use crate::record::{Ballot, GrantTerm, Instance, Operation, RecordVersion, Term, VoterRequest};
 use crate::time::{Moment, Now};
 use crate::timing::LONGEST_TTL;
 
 /// The most requests from the oldest that waits for a response to the newest; beyond that the oldest is dropped. At the
-/// defaults a candidate sends each of at most 9 voters about 25 requests per ttl, and drops them after two.
+/// defaults a candidate sends each of at most 18 voters about 25 requests per ttl, and drops them after two.
 const MOST_PENDING: usize = 1024;
 
 /// What was requested, as far as the response has to be matched with it.
@@ -21,7 +22,7 @@ pub(super) enum RequestKind {
     Grant(Ballot),
     Confirm(Ballot),
     Adopt(Ballot),
-    Release,
+    Release(Ballot),
     Join,
     CountWaiting,
 }
@@ -33,6 +34,7 @@ pub(super) struct PendingRequest {
     /// Read before the request was handed out, so never later than it was really sent.
     pub(super) sent: Moment,
     pub(super) kind: RequestKind,
+    pub(super) list: ListVersion,
 }
 
 /// All requests that wait. Ids grow by one each, so the first entry is the oldest; it always waits.
@@ -127,7 +129,7 @@ impl Candidate {
     }
 
     pub(super) fn release(&mut self, now: Moment, voter: VoterIndex, ballot: Ballot) {
-        self.ask(now, voter, RequestKind::Release, Operation::Release { ballot });
+        self.ask(now, voter, RequestKind::Release(ballot), Operation::Release { ballot });
     }
 
     /// Gives a voter's memory a floor, and the longest ttl that a leader may have.
@@ -164,9 +166,14 @@ impl Candidate {
     }
 
     fn ask(&mut self, now: Moment, voter: VoterIndex, asked: RequestKind, operation: Operation) {
-        let id = self.pending_requests.add(PendingRequest { voter, sent: now, kind: asked });
+        if !self.list.asked().contains(voter) {
+            return;
+        }
+        let list = self.list.version();
+        let id = self.pending_requests.add(PendingRequest { voter, sent: now, kind: asked, list });
         let sent = Some(HostReading::from(Now { at: now, clock: self.clock, ..Now::default() }));
-        let request = VoterRequest { operation, high_water: self.voters[voter].high_water, sent };
+        let request =
+            VoterRequest { operation, high_water: self.voters[voter].high_water, sent, list: Some(list) };
         self.actions.push_back(Action::Ask { id, voter, request });
     }
 }

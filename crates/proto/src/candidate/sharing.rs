@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use super::clock_check::CLOCK_TRIP;
 use super::requests::PendingRequest;
+use super::voter_memory::VoterTracker;
 use super::{Candidate, State};
 use crate::event::VoterIndex;
-use crate::record::{ClockReading, Instance};
+use crate::list_version::ListStage;
+use crate::record::{ClockReading, Instance, Standing};
 use crate::time::Moment;
 
 /// What all elections of a process know about their polls of one voter.
@@ -51,7 +53,12 @@ impl Candidate {
         let is_ours = leadership.counts(voter) && !leadership.is_unconfirmed(voter);
         let is_settled = tracked.reachable && tracked.same_server.is_none() && is_ours;
         let all_vote = self.voters.iter().all(|tracked| !tracked.lacks_floor());
-        (is_settled && all_vote).then_some(incarnation.instance)
+        // Rule C4 needs polls of its own.
+        let is_joining = |tracked: &VoterTracker| {
+            tracked.record.as_ref().is_some_and(|watch| watch.observation.standing == Standing::Joining)
+        };
+        let may_reset = self.list.version().stage == ListStage::Former && self.voters.iter().any(is_joining);
+        (is_settled && all_vote && !may_reset).then_some(incarnation.instance)
     }
 
     /// `true` if the reading makes this leader distrust its clocks.

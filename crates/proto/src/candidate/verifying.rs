@@ -25,13 +25,11 @@ impl Candidate {
 
     /// Rule 12: needs q confirms that were sent after the request.
     pub(super) fn answer_verifications(&mut self, now: Moment) {
-        let (quorum, limit) = (self.quorum(), self.settings.timing.voter_timeout);
+        let limit = self.settings.timing.voter_timeout;
         let State::Leading(leadership) = &mut self.state else { return };
         let term = leadership.term();
         for (request, asked) in std::mem::take(&mut leadership.verifications) {
-            let confirmed =
-                leadership.acknowledged.iter().flatten().filter(|sent| asked.is_at_or_before(**sent));
-            if confirmed.count() >= quorum {
+            if self.list.is_quorum(leadership.confirmed_if(|sent| asked.is_at_or_before(sent))) {
                 self.actions.push_back(Action::Verified { request, term: Some(term) });
             } else if asked.plus(limit).is_at_or_before(now) {
                 self.actions.push_back(Action::Verified { request, term: None });

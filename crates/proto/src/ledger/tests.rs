@@ -10,7 +10,7 @@ fn elected_at(ms: u64) -> Ledger {
 
 fn elected_without(ms: u64, planted: Mutation) -> Ledger {
     let planted = planted.or_named(std::env::var("QUORATE_PLANTED").ok().as_deref());
-    let mut ledger = Ledger::new(5, 3, planted);
+    let mut ledger = Ledger::new(VoterList::of(5), planted);
     (0..3).for_each(|voter| ledger.taken(voter, at(ms), at(ms)));
     ledger
 }

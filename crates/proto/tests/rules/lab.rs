@@ -61,7 +61,7 @@ impl Lab {
         let planted = super::planted(planted);
         let settings = CandidateSettings {
             timing: Timing::of_ttl(TTL),
-            voters,
+            voters: quorate_proto::VoterList::of(voters),
             on_epoch_reset: ResetPolicy::Continue,
             is_lock: false,
             trust_servers: quorate_proto::TrustServers::None,

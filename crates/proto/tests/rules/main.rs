@@ -23,6 +23,7 @@ fn only_without(bug: Bug, holds: impl Fn(Mutation) -> bool) {
     only_with(bug, |planted| !holds(planted));
 }
 
+mod changing_voters;
 mod clocks;
 mod deferring;
 mod electing;
@@ -40,12 +41,14 @@ mod outcomes;
 mod patience;
 mod quorum_first;
 mod rejoining;
+mod remembered_list;
 mod removing;
 mod resetting;
 mod short_tries;
 mod starting;
 mod terms;
 mod trust;
+mod two_lists;
 mod unused;
 mod voter;
 mod waiting_together;

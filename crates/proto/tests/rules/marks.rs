@@ -18,7 +18,7 @@ const ONE_TRY: Duration = Duration::from_millis(3);
 fn request(lab: &mut Lab, participant: usize, operation: Operation) -> VoterRequest {
     let seen = lab.observe(0).seen;
     let high_water = Some(HighWater { instance: seen.instance, version: seen.version });
-    VoterRequest { operation, high_water, sent: Some(lab.reading(participant).into()) }
+    VoterRequest { operation, high_water, sent: Some(lab.reading(participant).into()), list: None }
 }
 
 /// What voter 0 shows to a new process on this host.
@@ -26,7 +26,7 @@ fn first_poll(lab: &mut Lab, sent: HostReading) -> quorate_proto::Observation {
     let options = PollOptions { asks_marks: true, ..PollOptions::default() };
     let operation = Operation::Observe { proposal: Some(1), options };
     match lab
-        .apply(ELECTION, 0, &VoterRequest { operation, high_water: None, sent: Some(sent) }, None)
+        .apply(ELECTION, 0, &VoterRequest { operation, high_water: None, sent: Some(sent), list: None }, None)
         .response
     {
         VoterResponse::Observed(shown) => shown,

@@ -168,9 +168,9 @@ impl Lab {
         electorate: Option<&str>,
     ) -> ModelReply {
         let names: Vec<_> = (0..self.voters.len()).map(|voter| voter.to_string()).collect();
-        let electorate = electorate.map_or_else(|| format!("1 {}", names.join(",")), str::to_owned);
+        let electorate = electorate.map_or_else(|| names.join(","), str::to_owned);
         let server = self.server(voter);
-        let caller = Caller { electorate: &electorate, voter: &names[voter], election };
+        let caller = Caller { lists: &electorate, voter: &names[voter], election };
         // A candidate loads the marker before it gives a floor.
         self.servers[voter].is_unused &= !matches!(request.operation, Operation::Join { floor: Some(_), .. });
         self.voters[voter].apply(&server, &caller, request)

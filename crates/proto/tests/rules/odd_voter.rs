@@ -13,8 +13,8 @@ fn with_stray(election: &'static str, planted: Mutation) -> Lab {
     lab.cut_for_all([0], Link::Cut);
     lab.restart_empty(0);
     lab.cut(2, [0], Link::Up);
-    (lab.participants[2].electorate, lab.participants[2].election) = (Some("1 0"), election);
-    lab.start_with(2, CandidateSettings { voters: 1, ..lab.settings() });
+    (lab.participants[2].electorate, lab.participants[2].election) = (Some("0"), election);
+    lab.start_with(2, CandidateSettings { voters: quorate_proto::VoterList::of(1), ..lab.settings() });
     lab.pass_until(2 * TTL, |lab| lab.leads(2));
     lab.cut_for_all([0], Link::Up);
     lab.pass(TTL);
@@ -63,7 +63,7 @@ fn rolled_over(planted: Mutation) -> Lab {
     hand_over(&mut lab);
     lab.crash(0);
     (1..3).for_each(|voter| lab.restart_empty(voter));
-    lab.participants[1].electorate = Some("1 0,d,e");
+    lab.participants[1].electorate = Some("0,d,e");
     lab.cut(1, [0], Link::AnswersHeld);
     lab.start(1);
     lab.pass(TTL / 25);

@@ -9,7 +9,7 @@ use quorate_proto::{
 
 use super::lab::{Lab, ONE_WAY, Participant, TTL};
 
-struct Counter(u64);
+pub struct Counter(pub u64);
 
 impl Randomness for Counter {
     fn bits(&mut self) -> u64 {

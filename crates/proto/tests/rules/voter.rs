@@ -11,7 +11,7 @@ use super::only_without;
 use std::time::Duration;
 
 const TTL: Duration = Duration::from_secs(10);
-const OURS: Caller<'static> = Caller { electorate: "1 a,b,c", voter: "a", election: "e" };
+const OURS: Caller<'static> = Caller { lists: "a,b,c", voter: "a", election: "e" };
 
 fn joining(instance: Instance, floor: Option<Term>, waited: Duration, add: Duration) -> Operation {
     Operation::Join { instance, floor, add, waited, ttl: TTL, unused_for: Duration::ZERO }
@@ -168,7 +168,7 @@ fn a_record_binds_its_electorate_even_through_amnesia() {
         let mut bench = Bench::joined(planted);
         bench.server.run.history = [2; 20];
         bench.observe();
-        let others = Caller { electorate: "1 a,x,y", ..OURS };
+        let others = Caller { lists: "a,x,y", ..OURS };
         bench.ask_as(&others, Operation::observe(Some(2))).response
             == VoterResponse::Mismatch { electorate_differs: true, has_holder: false }
     });
@@ -177,7 +177,7 @@ fn a_record_binds_its_electorate_even_through_amnesia() {
 #[test]
 fn one_memory_has_one_list_of_voters_for_all_elections() {
     let mut bench = Bench::joined(Mutation::none());
-    let others = Caller { electorate: "1 a,x,y", election: "new", ..OURS };
+    let others = Caller { lists: "a,x,y", election: "new", ..OURS };
     let response = bench.ask_as(&others, Operation::observe(Some(2))).response;
     assert_eq!(response, VoterResponse::Mismatch { electorate_differs: true, has_holder: false });
 }

@@ -157,7 +157,11 @@ fn a_candidate_with_other_voters_is_inert_once_it_has_read_one_record() {
     }
     lab.links.iter_mut().for_each(|links| links.resize(5, Link::Up));
     lab.crash(0);
-    let settings = CandidateSettings { voters: 5, timing: Timing::of_ttl(TTL), ..lab.settings() };
+    let settings = CandidateSettings {
+        voters: quorate_proto::VoterList::of(5),
+        timing: Timing::of_ttl(TTL),
+        ..lab.settings()
+    };
     lab.start_with(1, settings);
     lab.pass(10 * TTL);
     assert!(!lab.leads(1));
@@ -266,4 +270,19 @@ fn a_candidate_that_is_elected_when_it_starts_looks_once() {
             |who, of, op: &Operation| (who, of) == (1, voter) && matches!(op, Operation::Observe { .. });
         assert_eq!(lab.count_asked(since, looked), 1);
     }
+}
+
+#[test]
+fn a_record_that_was_left_at_one_voter_is_no_crash_while_another_voter_is_renewed() {
+    let mut lab = Lab::with_leader(3, 2, Mutation::none());
+    lab.cut(0, [2], Link::Cut);
+    lab.start_lock(1, TTL);
+    lab.pass(TTL * 6 / 10);
+    // One voter is free, so the record that nobody renews is the one that a quorum waits for.
+    lab.cut(0, [0], Link::Cut);
+    let ballot = lab.observe(0).seen.holder.unwrap();
+    lab.ask_directly(0, Operation::Release { ballot });
+    lab.pass(TTL / 10);
+    let outlook = lab.participants[1].candidate.as_ref().unwrap().outlook(lab.moment(1)).unwrap();
+    assert_eq!((outlook.held_at, outlook.is_overdue), (Some(2), false));
 }

@@ -49,6 +49,8 @@ impl VoterConnection {
                     *marked = Some(*instance);
                 }
             }
+            // It must not overtake an adopt that waits for the marker: the voter would stay held for a ttl.
+            Operation::Release { .. } => drop(self.marked.lock().await),
             _ => {}
         }
         Ok(false)

@@ -7,7 +7,7 @@ use std::time::Duration;
 use quorate_proto::{
     Action, Ballot, Cooldown, EndReason, Event, FORMAT, Mismatch, Moment, Now, Operation, RecordLocation,
     RecordVersion, RequestId, ResetKind, TRUST_REMEDY, Term, VoterIndex, VoterRequest, VoterResponse,
-    trust_of_format, whole_ms,
+    VoterSet, trust_of_format, whole_ms,
 };
 
 use crate::control::ForeignRecord;
@@ -76,7 +76,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             && self.attempt.as_ref().is_none_or(|attempt| attempt.ballot != ballot)
         {
             let who = self.describe(now);
-            self.attempt = Some(LatestAttempt { ballot, begun: now.at, who, granted: Vec::new() });
+            self.attempt = Some(LatestAttempt { ballot, begun: now.at, who, granted: VoterSet::EMPTY });
             self.predecessor.attempted(ballot);
             if self.leading_term.is_none() {
                 self.handle.set_activity(CandidateActivity::Electing);
@@ -105,6 +105,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             address: info.address.clone(),
             since: Some(rfc3339(now.wall_us)),
             member: self.member,
+            lists: Some(info.voters.text())
+                .filter(|_| !info.voters.list().former().is_empty())
+                .map(str::to_owned),
         };
         serde_json::to_string(&who).map_or_else(|_| Arc::from("{}"), Arc::from)
     }
@@ -213,7 +216,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     fn epoch_reset(&mut self, now: Now, kind: ResetKind, floor: Term) {
-        let mut shown = (0..self.handle.candidate_info().voters.len())
+        let mut shown = (0..self.handle.candidate_info().voters.names().len())
             .filter_map(|voter| self.core.voter(voter).observation);
         if kind == ResetKind::First && shown.any(|shown| shown.location == RecordLocation::Memory) {
             tracing::info!(election = %self.handle.candidate_info().election, floor,
@@ -292,12 +295,13 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return;
         }
         let theirs = self.voter_health.electorate(voter).unwrap_or("unreadable");
-        let ours = electorate(&self.handle.candidate_info().voters);
+        let ours = self.handle.candidate_info().voters.electorate();
         self.found(Some(ForeignRecord::Voters(theirs.to_owned())));
         self.log_rarely(("lock", "electorate"), now.at, || {
             tracing::error!(%election, voter = name, theirs, ours,
-                "inert: this voter's record belongs to another list of voters; configure that list, or stop the \
-                 candidates that use it and run `quorate reset` with the configured one");
+                "inert: this voter's record belongs to another list of voters; `quorate status` with this \
+                 configuration says which list to configure, also in a change of voters. To discard that list, stop its \
+                 candidates and run `quorate reset` with the configured one");
         });
     }
 
@@ -347,13 +351,6 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                 "waiting: the leader does not renew its lease, and may have crashed; nobody else can lead before the lease ends");
         }
     }
-}
-
-/// The electorate as records show it: the generation and the sorted names.
-fn electorate(voters: &[Arc<str>]) -> String {
-    let mut names = voters.to_vec();
-    names.sort();
-    format!("1 {}", names.join(","))
 }
 
 /// For people, rounded to a microsecond.

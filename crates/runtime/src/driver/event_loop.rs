@@ -5,6 +5,7 @@
 //! alive.
 
 use std::future::{pending, poll_fn};
+use std::iter::from_fn;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -147,6 +148,14 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             () = let_others_run(), if awake.is_some() => if now.is_before(wake) { continue } else { Woken::Alarm },
         };
         drop(awake);
+        // Work that ran out of time may be why the owner gives up. That is a loss, and no handover.
+        let is_owners = matches!(woken, Woken::Desired(_) | Woken::Shutdown);
+        let queued = from_fn(|| resignations.0.as_mut().filter(|_| is_owners)?.try_recv().ok());
+        let (ran_out, asked): (Vec<_>, Vec<_>) =
+            queued.partition(|one| matches!(one, Resignation::RanOut(_)));
+        for resignation in ran_out {
+            driver.resign(resignation);
+        }
         match woken {
             Woken::Answered(answered) => driver.answered(&answered),
             Woken::WorkStopped(reason) => driver.work_stopped(reason),
@@ -163,6 +172,9 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
                 driver.metrics_sink.note(MetricEvent::LoopDelay(late));
                 driver.turn(Event::Wake);
             }
+        }
+        for resignation in asked {
+            driver.resign(resignation);
         }
     }
 }

@@ -27,7 +27,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         {
             turns.leave()
         } else if turns.is_awaited() {
-            let shown = (0..self.handle.candidate_info().voters.len())
+            let shown = (0..self.handle.candidate_info().voters.names().len())
                 .filter_map(|voter| self.core.voter(voter).observation);
             let term = shown.map(|shown| shown.term).max().filter(|_| !self.handle.is_taken());
             // So long that a further poll has confirmed it.

@@ -53,11 +53,15 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             self.is_halted = false;
             self.handle.set_inert_reason(None);
         }
-        if !self.quorum_log.is_due(now.at, is_quorate, self.voter_health.is_complete()) {
+        if !self.quorum_log.is_due(
+            now.at,
+            is_quorate,
+            self.voter_health.is_complete(self.core.list().asked()),
+        ) {
             return;
         }
         let info = self.handle.candidate_info();
-        let (election, quorum, voters) = (&info.election, info.quorum(), info.voters.len());
+        let (election, quorum, voters) = (&info.election, info.quorum(), self.core.list().deciding().len());
         match is_quorate {
             true if self.voter_health.is_first(("quorum", ""), now.at) => {
                 tracing::info!(%election, quorum, voters, "a quorum of voters answers");
@@ -73,7 +77,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
 
     /// Whether a voter had lost its data at its last response, and had no floor yet. Always false for a leader.
     fn lacks_terms(&self) -> bool {
-        let voters = 0..self.handle.candidate_info().voters.len();
+        let voters = 0..self.handle.candidate_info().voters.names().len();
         let mut seen = voters.filter_map(|voter| self.core.voter(voter).observation);
         self.leading_term.is_none() && seen.any(|seen| !seen.memory.has_floor)
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{
     Ballot, LeaseKey, Observation, Operation, RecordVersion, Standing, Term, VoterIndex, VoterRequest,
-    VoterResponse, VoterView,
+    VoterResponse, VoterSet, VoterView,
 };
 
 use crate::driver::Driver;
@@ -20,13 +20,13 @@ pub(super) const REST_WAITS: Duration = Duration::from_millis(5);
 pub(super) struct Releasing {
     term: Term,
     ballot: Ballot,
-    asked: Vec<VoterIndex>,
-    heard: Vec<VoterIndex>,
+    asked: VoterSet,
+    heard: VoterSet,
 }
 
 impl Releasing {
     pub(super) fn new(term: Term, ballot: Ballot) -> Self {
-        Self { term, ballot, asked: Vec::new(), heard: Vec::new() }
+        Self { term, ballot, asked: VoterSet::EMPTY, heard: VoterSet::EMPTY }
     }
 
     /// Notes the end of a request.
@@ -34,9 +34,9 @@ impl Releasing {
         let voter = answered.sent.voter;
         // A voter that lost its data holds nothing any more. A voter may be asked twice.
         let is_heard = matches!(answered.reply.response, VoterResponse::Released | VoterResponse::Amnesia);
-        let is_ours = answered.sent.operation == OperationKind::Release && self.asked.contains(&voter);
-        if is_ours && is_heard && !self.heard.contains(&voter) {
-            self.heard.push(voter);
+        let is_ours = answered.sent.operation == OperationKind::Release && self.asked.contains(voter);
+        if is_ours && is_heard {
+            self.heard.insert(voter);
         }
     }
 }
@@ -55,16 +55,16 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if !matches!(request.operation, Operation::Release { ballot } if ballot == releasing.ballot) {
             return None;
         }
-        if !releasing.asked.contains(&voter) {
-            releasing.asked.push(voter);
-        }
+        releasing.asked.insert(voter);
         let ballot = releasing.ballot;
-        let is_of_use = |&&asked: &&VoterIndex| {
+        let is_of_use = |&asked: &VoterIndex| {
             let VoterView { reachable, observation, .. } = self.core.voter(asked);
             reachable && observation.is_some_and(|shown| can_vote_without(ballot, &shown))
         };
-        let of_use = releasing.asked.iter().filter(is_of_use).count();
-        (!self.is_lock && of_use > self.handle.candidate_info().quorum()).then_some(REST_WAITS)
+        let (list, mut of_use): (_, VoterSet) =
+            (self.core.list(), releasing.asked.iter().filter(is_of_use).collect());
+        of_use.remove(voter);
+        (!self.is_lock && list.is_quorum(of_use)).then_some(REST_WAITS)
     }
 
     /// Notes the end of a request. It may be the release after which another candidate can be elected.
@@ -74,17 +74,13 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     pub(super) fn note_release(&mut self, answered: &CompletedRequest) {
         let Some(attempt) = &mut self.attempt else { return };
         let is_grant = matches!(answered.reply.response, VoterResponse::Granted { .. });
-        if is_grant
-            && !answered.sent.at.is_before(attempt.begun)
-            && !attempt.granted.contains(&answered.sent.voter)
-        {
-            attempt.granted.push(answered.sent.voter);
+        if is_grant && !answered.sent.at.is_before(attempt.begun) {
+            attempt.granted.insert(answered.sent.voter);
         }
         let Some(releasing) = &mut self.releasing else { return };
         releasing.note(answered);
-        let (term, free) =
-            (releasing.term, releasing.heard.iter().filter(|voter| attempt.granted.contains(voter)).count());
-        if free >= self.handle.candidate_info().quorum() {
+        let term = releasing.term;
+        if self.core.list().is_quorum(releasing.heard.among(attempt.granted)) {
             self.progress
                 .send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
         }
@@ -94,7 +90,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     pub(super) fn log_release(&mut self) {
         let Some(Releasing { term, ballot: _, asked, heard }) = self.releasing.take() else { return };
         let election = &self.handle.candidate_info().election;
-        let silent: Vec<_> = asked.iter().filter(|voter| !heard.contains(voter)).collect();
+        let silent = asked.without(heard);
         if heard.is_empty() {
             tracing::warn!(%election, term,
                 "no voter acknowledged the release: nobody can lead until the lease expires");
@@ -102,7 +98,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             tracing::info!(%election, term, "released");
         } else {
             let (heard, asked) = (heard.len(), asked.len());
-            let silent: Vec<_> = silent.into_iter().map(|&voter| self.voter_health.name(voter)).collect();
+            let silent: Vec<_> = silent.iter().map(|voter| self.voter_health.name(voter)).collect();
             tracing::warn!(%election, term, silent = silent.join(","),
                 "released at {heard} of {asked} voters: at the others the lease has to expire");
         }

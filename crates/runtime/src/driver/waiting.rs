@@ -26,14 +26,20 @@ pub(super) struct LoggedWaits {
 }
 
 impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
-    /// Reports to the owner what keeps this candidate from being elected.
-    pub(super) fn report_obstacles(&mut self, now: Moment) {
+    /// Reports to the owner how long this candidate has to wait.
+    pub(super) fn report_wait(&mut self, now: Moment) -> Option<Outlook> {
         let outlook = self.core.outlook(now);
-        let is_hopeless = outlook.is_some_and(|outlook| self.is_hopeless(&outlook));
         if std::mem::replace(&mut self.waits, outlook.is_some()) || self.waits {
-            let wait = outlook.map(|outlook| self.wait(now, &outlook, is_hopeless));
+            let wait = outlook.map(|outlook| self.wait(now, &outlook));
             self.handle.set_wait(wait);
         }
+        outlook
+    }
+
+    /// Reports to the owner what keeps this candidate from being elected.
+    pub(super) fn report_obstacles(&mut self, now: Moment) {
+        let outlook = self.report_wait(now);
+        let is_hopeless = outlook.is_some_and(|outlook| self.is_hopeless(&outlook));
         match outlook {
             Some(outlook) => self.log_wait(now, &outlook),
             None if self.leading_term.is_some() => self.logged_waits = LoggedWaits::default(),
@@ -64,8 +70,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         outlook.wait > margin && outlook.renewed_ago.is_none_or(|ago| ago >= self.timing.voter_timeout)
     }
 
-    fn wait(&self, now: Moment, outlook: &Outlook, is_hopeless: bool) -> Wait {
-        let is_unnamed = is_hopeless && self.handle.leader(now).is_none();
+    fn wait(&self, now: Moment, outlook: &Outlook) -> Wait {
+        let is_unnamed = self.is_hopeless(outlook) && self.handle.leader(now).is_none();
         Wait {
             ends: now.plus(outlook.wait),
             renewed: outlook.renewed_ago.map(|ago| now.minus(ago)),
@@ -142,7 +148,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if !self.is_lock {
             return;
         }
-        let voters = (0..self.handle.candidate_info().voters.len()).map(|voter| self.core.voter(voter));
+        let voters =
+            (0..self.handle.candidate_info().voters.names().len()).map(|voter| self.core.voter(voter));
         let slowest = voters.filter(|voter| voter.reachable).filter_map(|voter| voter.round_trip).max();
         let limit = (PARTING + 2 * slowest.unwrap_or_default()).min(self.timing.voter_timeout);
         self.parting_ends = Some(now.plus(limit));

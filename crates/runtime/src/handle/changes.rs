@@ -10,7 +10,7 @@ use crate::claim::Claim;
 use crate::claim::StopDecision;
 use crate::events::{ElectionEventKind, Leader};
 use crate::metrics_sink::{ElectionReason, end_word};
-use crate::observed::{CandidateActivity, Observations, ObservedLeader, Strength, VoterState};
+use crate::observed::{CandidateActivity, Observations, ObservedLeader, VoterState};
 use crate::status::InertReason;
 use crate::waiting::Wait;
 
@@ -122,16 +122,16 @@ impl ElectionHandle {
     /// Stores what is known about a voter. Returns whether a quorum of voters responds.
     #[expect(clippy::must_use_candidate, reason = "it is called for its effect")]
     pub fn set_voter(&self, voter: VoterIndex, state: VoterState) -> bool {
-        let info = &self.shared.candidate_info;
-        let Strength { answering, distinct } = self.observations().set_voter(voter, state);
-        let quorum = info.quorum();
-        if answering >= quorum {
+        let (list, mut observations) = (self.list(), self.observations());
+        observations.set_voter(voter, state);
+        let is_quorate = list.is_quorum(observations.voters_answering());
+        if is_quorate {
             self.shared.able.store(true, Ordering::Relaxed);
-        } else if distinct < quorum {
+        } else if !list.is_quorum(observations.voters_distinct()) {
             // They never were a quorum, which shows only once both names of one server have responded.
             self.shared.able.store(false, Ordering::Relaxed);
         }
-        answering >= quorum
+        is_quorate
     }
 
     /// Stores which other candidate leads, according to the voters.

@@ -63,6 +63,7 @@ families! {
     failover: HistogramVec = histogram("failover_seconds", "From the release, or the last sign of life, of the former leader to the election of this candidate", &["kind"], FAILOVER_SECONDS);
     voters: GaugeVec = gauge("voters", "The number of voters", &[]);
     quorum: GaugeVec = gauge("quorum", "The number of voters that a leader needs", &[]);
+    voter_change: GaugeVec = gauge("voter_change", "1 while this candidate has formerVoters and the change of voters is at this stage, else 0", &["stage"]);
     voters_held: GaugeVec = gauge("voters_held", "The number of voters that count towards this candidate's validity; 0 on a standby", &[]);
     voter_up: GaugeVec = gauge("voter_up", "1 if the voter answered the last poll, and is not the same server as another voter; else 0", &["voter"]);
     voter_request_duration: HistogramVec = histogram("voter_request_duration_seconds", "From sending a request to a voter to its response; requests without a response are not counted", &["voter", "operation"], ROUND_TRIP_SECONDS);

@@ -9,11 +9,13 @@ use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
 use super::families::Families;
 use crate::{
     AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
-    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, StandingWord, VoterErrorKind, WorkEnd,
-    end_word, reset_word,
+    InertReason, MetricEvent, MetricsSink, OperationKind, Pause, StandingWord, VoterChangeStage,
+    VoterErrorKind, WorkEnd, end_word, reset_word, voter_change,
 };
 
 const RESETS: [ResetKind; 3] = [ResetKind::First, ResetKind::Forgotten, ResetKind::Unreadable];
+const STAGES: [VoterChangeStage; 3] =
+    [VoterChangeStage::Prepared, VoterChangeStage::Joint, VoterChangeStage::Finished];
 
 pub(super) type MetricResult<T> = Result<T, prometheus::Error>;
 
@@ -21,6 +23,10 @@ pub(super) type MetricResult<T> = Result<T, prometheus::Error>;
 type Each<K, T> = Vec<(K, T)>;
 
 pub(super) struct Series {
+    info: CandidateInfo,
+    voter_count: Gauge,
+    quorum: Gauge,
+    voter_change: Each<VoterChangeStage, Gauge>,
     validity_remaining: Gauge,
     inert: Each<InertReason, Gauge>,
     paused: Gauge,
@@ -73,9 +79,13 @@ impl Series {
             |family: &IntCounterVec, value: &str| family.get_metric_with_label_values(&[election, value]);
         gauge(&families.ttl)?.set(info.ttl.as_secs_f64());
         gauge(&families.start)?.set(Duration::from_micros(clock::now().wall_us).as_secs_f64());
-        gauge(&families.voters)?.set(small(info.voters.len()));
-        gauge(&families.quorum)?.set(small(info.quorum()));
         Ok(Self {
+            info: info.clone(),
+            voter_count: gauge(&families.voters)?,
+            quorum: gauge(&families.quorum)?,
+            voter_change: each(&STAGES, |stage| {
+                families.voter_change.get_metric_with_label_values(&[election, stage.word()])
+            })?,
             validity_remaining: gauge(&families.validity_remaining)?,
             inert: each(InertReason::ALL, |why| {
                 families.inert.get_metric_with_label_values(&[election, why.word()])
@@ -99,6 +109,7 @@ impl Series {
             })?,
             voters: info
                 .voters
+                .names()
                 .iter()
                 .map(|voter| VoterSeries::new(families, election, voter))
                 .collect::<MetricResult<_>>()?,
@@ -114,6 +125,10 @@ impl Series {
 
     /// Sets the series that are no counters; for several elections, to the worst value.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
+        self.voter_count.set(small(self.info.voters.list().asked().len()));
+        self.quorum.set(small(self.info.quorum()));
+        let present = voter_change(&self.info.voters).map(|change| change.stage);
+        self.voter_change.iter().for_each(|(stage, series)| series.set(truth(present == Some(*stage))));
         let led = || elections.iter().filter(|handle| handle.holds(now.at));
         let validity = led().map(|handle| handle.remaining(now.at)).min();
         self.validity_remaining.set(validity.unwrap_or_default().as_secs_f64());
@@ -127,8 +142,17 @@ impl Series {
     }
 
     /// The same for the voters, which all elections have in common.
-    pub(super) fn read_voters(&self, handle: &ElectionHandle, now: Now) {
-        for (series, voter) in self.voters.iter().zip(&handle.snapshot(now).voter) {
+    pub(super) fn read_voters(&self, families: &Families, handle: &ElectionHandle, now: Now) {
+        let shown = handle.snapshot(now).voter;
+        // Retired voters come last. Nobody asks them, so no alert should take them for down.
+        for retired in self.info.voters.names().iter().skip(shown.len()) {
+            let Families { voter_up, voter_joining, voter_foreign_key, voter_clock_offset, .. } = families;
+            for family in [voter_up, voter_joining, voter_foreign_key, voter_clock_offset] {
+                // An error means that there is no such series.
+                let _ = family.remove_label_values(&[self.info.election.as_str(), retired]);
+            }
+        }
+        for (series, voter) in self.voters.iter().zip(&shown) {
             series.up.set(truth(voter.reachable));
             series.joining.set(truth(voter.standing == Some(StandingWord::Joining)));
             series.foreign_key.set(truth(voter.foreign_key.is_some_and(ForeignKey::is_endless)));
@@ -239,7 +263,7 @@ pub(super) fn truth(value: bool) -> f64 {
     f64::from(u8::from(value))
 }
 
-/// For numbers of voters, which are at most 9.
+/// For numbers of voters, which are at most 18.
 fn small(number: usize) -> f64 {
     u32::try_from(number).map_or(f64::NAN, f64::from)
 }

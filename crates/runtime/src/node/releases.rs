@@ -37,7 +37,7 @@ impl ReleaseListener {
     /// Subscribes to release notifications.
     pub(super) fn subscribe(&self) {
         self.is_subscribed.store(true, Ordering::Relaxed);
-        for ScopedVoter { voter, scope } in self.voters.iter() {
+        for ScopedVoter { voter, scope } in self.asked() {
             voter.listen(scope, self.notification.clone());
         }
     }
@@ -50,12 +50,17 @@ impl ReleaseListener {
         }
         let listen =
             |ScopedVoter { voter, scope }: &ScopedVoter| voter.listen(scope, self.notification.clone());
-        let subscribing: FuturesUnordered<_> = self.voters.iter().filter_map(listen).collect();
+        let subscribing: FuturesUnordered<_> = self.asked().filter_map(listen).collect();
         // The candidate may have ended on another thread, and nothing else would end these subscriptions.
         if self.notification.is_closed() {
             return self.unsubscribe();
         }
-        subscribing.take(quorate_proto::quorum_of(self.voters.len())).count().await;
+        let quorum = self.voters.first().map_or(0, |one| one.scope.lists().list().quorum_size());
+        subscribing.take(quorum).count().await;
+    }
+
+    fn asked(&self) -> impl Iterator<Item = &ScopedVoter> {
+        self.voters.iter().filter(|one| !one.is_retired())
     }
 
     /// Ends the subscriptions.

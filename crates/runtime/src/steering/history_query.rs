@@ -16,7 +16,7 @@ pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<
         stream::iter(buckets).map(|bucket| note_store.history(bucket, &[])).buffered(BUCKETS_AT_ONCE);
     let mut all = Vec::new();
     while let Some(responses) = reading.next().await {
-        if responses.len() < note_store.quorum() {
+        if !note_store.is_quorum(&responses) {
             return None;
         }
         all.extend(responses.into_iter().map(|(_, notes)| notes));

@@ -68,6 +68,7 @@ impl LocalCandidate {
                 identity,
                 address,
                 priority,
+                has_former_voters: !info.voters.list().former().is_empty(),
                 ..CandidateStatus::default()
             },
             failback,
@@ -177,7 +178,7 @@ mod tests {
 
     /// A candidate that has one voter.
     fn alone(begun: Now) -> ElectionHandle {
-        let voters = [std::sync::Arc::from("a")].into();
+        let voters = quorate_redis::VoterLists::of_names(["a"]);
         ElectionHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, begun)
     }
 

@@ -1,17 +1,22 @@
 //! Notes at the voters: each voter has a copy of every note, and the newest counts.
 
+mod reading;
+
 use std::collections::BTreeSet;
 use std::slice;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use futures_util::stream::{FuturesUnordered, Stream, StreamExt};
+use futures_util::stream::{FuturesUnordered, Stream};
 use quorate_host::clock;
-use quorate_proto::quorum_of;
-use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError, VoterErrorKind};
+use quorate_proto::VoterList;
+use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError, VoterLists};
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
+pub(super) use self::reading::NotesRead;
+use self::reading::Reading;
 use super::local_candidate;
 use super::operator_requests::OperatorRequests;
 use super::roster::{CandidateStatus, Roster};
@@ -66,22 +71,6 @@ pub struct NoteStore {
     timeout: Duration,
 }
 
-/// Requests to all voters for their notes about candidates and operator requests.
-pub(super) struct Reading<A> {
-    responses: A,
-    read: NotesRead,
-}
-
-/// The notes of each voter that responded.
-#[derive(Debug, Default)]
-pub(super) struct NotesRead {
-    pub(super) candidates: Vec<Vec<Note>>,
-    /// By the number of the voter.
-    pub(super) requests: Vec<(usize, Vec<Note>)>,
-    /// The errors of the other voters.
-    errors: Vec<VoterError>,
-}
-
 /// One voter's notes, kind by kind.
 type Kinds = Result<Vec<Vec<Note>>, VoterError>;
 
@@ -131,21 +120,36 @@ impl NoteStore {
         self.timeout
     }
 
-    /// How many voters there are (N).
-    #[must_use]
-    pub fn voters(&self) -> usize {
-        self.places.len()
+    fn lists(&self) -> Arc<VoterLists> {
+        self.places.first().map_or_else(|| VoterLists::of_names([]), |place| Arc::clone(place.scope.lists()))
     }
 
-    /// q = ⌊N/2⌋ + 1.
+    /// The voters, and which of them decide.
+    fn list(&self) -> VoterList {
+        self.lists().list()
+    }
+
+    /// The voters that have not been retired, by their numbers.
+    fn asked(&self) -> impl Iterator<Item = (usize, &ScopedVoter)> {
+        self.list().asked().iter().filter_map(|number| Some((number, self.places.get(number)?)))
+    }
+
+    /// Whether the voters that have responded with these notes are a quorum.
+    pub(super) fn is_quorum(&self, responses: &[(usize, Vec<Note>)]) -> bool {
+        self.list().is_quorum(responses.iter().map(|(number, _)| *number).collect())
+    }
+
+    /// Whether a quorum is left without the voters that [`Self::publish`] has returned.
     #[must_use]
-    pub fn quorum(&self) -> usize {
-        quorum_of(self.places.len())
+    pub fn is_written(&self, failed: &[(String, VoterError)]) -> bool {
+        let has_taken =
+            |(_, place): &(usize, &ScopedVoter)| failed.iter().all(|(name, _)| name != place.voter.name());
+        self.list().is_quorum(self.asked().filter(has_taken).map(|(number, _)| number).collect())
     }
 
     /// Subscribes to notifications of operator requests. If the listener is full, it is about to read the notes anyway.
     pub(super) fn listen(&self, listener: &mpsc::Sender<Box<Notification>>) {
-        for place in &self.places {
+        for (_, place) in self.asked() {
             place.voter.listen(&place.changes(), listener.clone());
         }
     }
@@ -164,18 +168,21 @@ impl NoteStore {
         own: &[Note],
         calls: bool,
     ) -> Reading<impl Stream<Item = (usize, Kinds)> + Unpin> {
-        let asked = self.places.iter().enumerate().map(move |(number, place)| async move {
+        let asked = self.asked().map(move |(number, place)| async move {
             (number, self.exchange_at(place, &[NoteKind::Candidates, NoteKind::Requests], own, calls).await)
         });
-        Reading { responses: asked.collect::<FuturesUnordered<_>>(), read: NotesRead::default() }
+        Reading::new(asked.collect::<FuturesUnordered<_>>(), self.lists())
     }
 
     /// Reads the operator requests alone, and writes nothing. Returns whether a quorum of voters could be read.
     pub async fn read(&self, requests: &mut OperatorRequests) -> bool {
         let responses = self.exchange(&[NoteKind::Requests], &[]).await;
         let now = clock::now().at;
-        let read = responses.iter().flatten().filter_map(|kinds| kinds.first());
-        read.inspect(|notes| requests.learn(now, notes)).count() >= self.quorum()
+        let read = first_kinds(responses);
+        for (_, notes) in &read {
+            requests.learn(now, notes);
+        }
+        self.is_quorum(&read)
     }
 
     /// The candidates that have responded lately, the highest priority first.
@@ -204,6 +211,16 @@ impl NoteStore {
     pub(super) async fn spread(&self, requests: &OperatorRequests, responses: &[(usize, Vec<Note>)]) {
         let now = clock::now().at;
         self.spread_lacking(NoteKind::Requests, responses, |notes| requests.lacking(now, notes)).await;
+    }
+
+    /// Reads the operator requests, and writes them to the voters that lack them, as a running candidate would.
+    pub async fn spread_requests(&self) {
+        let responses = first_kinds(self.exchange(&[NoteKind::Requests], &[]).await);
+        let (mut requests, now) = (OperatorRequests::default(), clock::now().at);
+        for (_, notes) in &responses {
+            requests.learn(now, notes);
+        }
+        self.spread(&requests, &responses).await;
     }
 
     /// The same for the history. `lacking` returns what is missing in the notes of a voter.
@@ -238,7 +255,7 @@ impl NoteStore {
     pub async fn publish(&self, note: &Note) -> Vec<(String, VoterError)> {
         let notes = slice::from_ref(note);
         let writing =
-            self.places.iter().map(|place| self.exchange_at(place, &[NoteKind::Requests], notes, true));
+            self.asked().map(|(_, place)| self.exchange_at(place, &[NoteKind::Requests], notes, true));
         let names = self.places.iter().map(|place| place.voter.name().to_owned());
         let written = names.zip(join_all(writing).await);
         written.filter_map(|(name, written)| Some((name, written.err()?))).collect()
@@ -264,18 +281,18 @@ impl NoteStore {
         let at = async |place: &ScopedVoter| {
             place.voter.members(&place.scope, &self.set, Some(note), self.timeout).await
         };
-        join_all(self.places.iter().map(at)).await
+        join_all(self.asked().map(|(_, place)| at(place))).await
     }
 
     /// Writes these notes, and returns the bucket of each voter that responds, by the number of the voter.
     pub(super) async fn history(&self, bucket: Bucket, notes: &[Note]) -> Vec<(usize, Vec<Note>)> {
-        let responses = self.exchange(&[NoteKind::History(bucket)], notes).await.into_iter().enumerate();
-        responses.filter_map(|(place, response)| Some((place, response.ok()?.pop()?))).collect()
+        first_kinds(self.exchange(&[NoteKind::History(bucket)], notes).await)
     }
 
-    /// Writes notes of the first kind, and returns all notes of each kind, voter by voter.
+    /// Writes notes of the first kind, and returns all notes of each kind, voter by voter. Retired voters come
+    /// last, so to leave them out changes no number.
     async fn exchange(&self, kinds: &[NoteKind], notes: &[Note]) -> Vec<Kinds> {
-        join_all(self.places.iter().map(|place| self.exchange_at(place, kinds, notes, false))).await
+        join_all(self.asked().map(|(_, place)| self.exchange_at(place, kinds, notes, false))).await
     }
 
     /// The same at one voter. If it `calls`, all candidates of the key prefix are notified.
@@ -301,45 +318,10 @@ impl NoteStore {
     }
 }
 
-impl<A: Stream<Item = (usize, Kinds)> + Unpin> Reading<A> {
-    /// Waits until `enough` voters have responded, or all others have timed out. Returns all notes so far.
-    pub(super) async fn until(&mut self, enough: usize) -> &NotesRead {
-        while self.read.responses() < enough
-            && let Some((place, response)) = self.responses.next().await
-        {
-            match response.map(<[Vec<Note>; 2]>::try_from) {
-                Ok(Ok([candidates, requests])) => {
-                    self.read.candidates.push(candidates);
-                    self.read.requests.push((place, requests));
-                }
-                Ok(Err(_)) => {}
-                Err(error) => self.read.errors.push(error),
-            }
-        }
-        &self.read
-    }
-}
-
-impl NotesRead {
-    /// How many voters have responded, if only to refuse.
-    pub(super) fn responses(&self) -> usize {
-        self.requests.len() + self.refusals().count()
-    }
-
-    /// The errors of voters that responded, but refused the request.
-    pub(super) fn refusals(&self) -> impl Iterator<Item = &VoterError> {
-        let is_refusal = |error: &&VoterError| {
-            !matches!(
-                error.kind,
-                VoterErrorKind::Timeout
-                    | VoterErrorKind::Refused
-                    | VoterErrorKind::Unreachable
-                    | VoterErrorKind::Dns
-                    | VoterErrorKind::Loading
-            )
-        };
-        self.errors.iter().filter(is_refusal)
-    }
+/// The notes of the first kind from each voter that has responded, by its number.
+fn first_kinds(responses: Vec<Kinds>) -> Vec<(usize, Vec<Note>)> {
+    let first = |(place, response): (usize, Kinds)| Some((place, response.ok()?.into_iter().next()?));
+    responses.into_iter().enumerate().filter_map(first).collect()
 }
 
 impl ScopedVoter {

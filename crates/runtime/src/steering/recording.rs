@@ -202,13 +202,13 @@ impl BucketRecorder {
         self.changed();
     }
 
-    /// Changes of other elections do not put off what is about to be written.
+    /// Only a read of a single election is put off without limit: else nothing would be written while leaders churn.
     fn changed(&mut self) {
-        let now = clock::now().at;
+        let only_reads = self.unwritten.is_empty();
         let due =
-            now.plus(if self.unwritten.is_empty() { READ_DELAY + self.further_delay } else { WRITE_DELAY });
-        self.due =
-            Some(self.due.filter(|_| self.elections.len() > 1).map_or(due, |before| before.earliest(due)));
+            clock::now().at.plus(if only_reads { READ_DELAY + self.further_delay } else { WRITE_DELAY });
+        let before = self.due.filter(|_| !only_reads || self.elections.len() > 1);
+        self.due = Some(before.map_or(due, |before| before.earliest(due)));
         self.reads = 0;
     }
 
@@ -225,7 +225,7 @@ impl BucketRecorder {
     async fn write(&mut self, note_store: &NoteStore, bucket: Bucket) {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
         let responses = note_store.history(bucket, &notes).await;
-        if responses.len() < note_store.quorum() {
+        if !note_store.is_quorum(&responses) {
             self.due = Some(clock::now().at.plus(RETRY));
             return;
         }
@@ -339,6 +339,15 @@ mod tests {
             record.queue(Tenure { term, to: Some(String::new()), ..Tenure::default() });
         }
         assert_eq!((record.unwritten.len(), record.unwritten[0].term), (MOST_NOTES, 51));
+    }
+
+    #[test]
+    fn further_changes_do_not_put_off_a_write() {
+        let due = Some(clock::now().at);
+        let mut record = BucketRecorder { due, ..BucketRecorder::default() };
+        record.queue(Tenure::default());
+        record.changed();
+        assert_eq!(record.due, due);
     }
 
     #[test]

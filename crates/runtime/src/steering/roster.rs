@@ -36,6 +36,9 @@ pub struct CandidateStatus {
     /// an earlier version, which does not count them.
     #[serde(default)]
     pub heartbeat: u64,
+    /// It has `formerVoters`, and so goes on during a change of voters.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_former_voters: bool,
 }
 
 impl CandidateStatus {
@@ -61,7 +64,7 @@ impl CandidateStatus {
     }
 
     fn read(note: &Note) -> Option<Self> {
-        let Self { id: _, identity, address, priority, unable, wants_back, heartbeat } =
+        let Self { id: _, identity, address, priority, unable, wants_back, heartbeat, has_former_voters } =
             serde_json::from_str(&note.text).ok()?;
         Some(Self {
             id: note.name.clone(),
@@ -71,6 +74,7 @@ impl CandidateStatus {
             unable: unable.as_deref().map(printable),
             wants_back,
             heartbeat,
+            has_former_voters,
         })
     }
 }

@@ -192,8 +192,8 @@ async fn prepare(
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
     let (mut requests, mut roster) = (OperatorRequests::default(), Roster::default());
     let mut reading = note_store.read_all(&[], false);
-    let read = reading.until(note_store.voters()).await;
-    if read.requests.len() < note_store.quorum() {
+    let read = reading.all().await;
+    if !note_store.is_quorum(&read.requests) {
         return Err(SwitchoverError::NoQuorum);
     }
     let now = clock::now().at;
@@ -227,7 +227,7 @@ async fn publish(
         let switchover = Switchover { to, identity, term: from.term, by };
         let request = requests.to_switch(clock::now(), election, &switchover, LASTS);
         let unwritten = note_store.publish(&request).await;
-        if note_store.voters() - unwritten.len() < note_store.quorum() {
+        if !note_store.is_written(&unwritten) {
             note_store.publish(&OperatorRequests::to_undo(&request)).await;
             let why = unwritten.first().map(|(name, error)| format!("{name}: {error}"));
             return Err(SwitchoverError::TakenBack(why.unwrap_or_default()));
@@ -242,7 +242,7 @@ async fn response(note_store: &NoteStore, before: &CandidateStatus, patience: Du
     while clock::now().at.observer_elapsed(called) < patience {
         let mut roster = Roster::default();
         let mut reading = note_store.read_all(&[], std::mem::take(&mut calls));
-        roster.learn(called, &reading.until(note_store.quorum()).await.candidates);
+        roster.learn(called, &reading.quorum().await.candidates);
         let later = |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
         if let Some(candidate) = roster.present(called).find(later) {
             return candidate.clone();

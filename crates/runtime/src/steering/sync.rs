@@ -266,7 +266,7 @@ impl Steering {
         let own: Vec<Note> = self.is_announced.then(|| self.local.note(lasts)).into_iter().collect();
         let mut reading = note_store.read_all(&own, std::mem::take(&mut self.outlook.calls));
         // Silent voters must not delay what a quorum shows.
-        let is_informed = self.take_in(reading.until(note_store.quorum()).await);
+        let is_informed = self.take_in(reading.quorum().await);
         self.decide();
         let wants_share = self.local.wants_share();
         let sharing = async {
@@ -274,8 +274,7 @@ impl Steering {
                 rebalancer.renew(&note_store, wants_share).await;
             }
         };
-        let (read, (), ()) =
-            tokio::join!(reading.until(note_store.voters()), sharing, note_store.list_set(lasts));
+        let (read, (), ()) = tokio::join!(reading.all(), sharing, note_store.list_set(lasts));
         if let Some(rebalancer) = &self.rebalancer {
             self.record(Recorded::Members(rebalancer.members()));
         }
@@ -302,7 +301,7 @@ impl Steering {
         }
         self.roster.learn(now, &read.candidates);
         self.directory.set_roster(self.roster.clone());
-        let is_informed = read.responses() >= self.note_store.borrow().quorum();
+        let is_informed = read.is_informed;
         self.uninformed_until.take_if(|until| is_informed || until.is_at_or_before(now));
         is_informed
     }

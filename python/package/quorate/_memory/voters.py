@@ -17,7 +17,7 @@ class MemoryVoters:
     def __init__(self) -> None:
         self.state = State()
         # Never connected: it only says which names and settings the real voters would refuse.
-        self._real = _native.Voters([("a", "unix:///dev/null")], None, None, None, None, None, None, None, None)
+        self._real = _native.Voters([("a", "unix:///dev/null")], None, None, None, None, None, None, None, None, [])
 
     def lock(self, names: tuple[str, ...], settings: LockSettings) -> Pending[Lease]:
         self._real.check_lock(names, settings)

@@ -85,6 +85,26 @@ const showPause = (pause) => {
   put(find('pause'), pause ? `Paused by ${pause.by} until ${time(pause.until)}${why}` : '');
 };
 
+const showChange = (change) => {
+  const [from, to] = [change?.from.join(', '), change?.to.join(', ')];
+  put(find('change'), {
+    prepared: `The voters are to change from ${from} to ${to}. The former ones decide until you run quorate change-voters.`,
+    joint: `The voters are changing from ${from} to ${to}. A leader needs a majority of each list.`,
+    finished: `The voters have changed from ${from} to ${to}. Turn off the retired ones, then remove formerVoters.`,
+  }[change?.stage] ?? '');
+};
+
+// Says what is missing if too few voters of a list that decides answer.
+const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
+  const all = voters.map((voter) => voter.name);
+  const lists = { prepared: [change?.from], joint: [change?.from, change?.to] }[change?.stage] ?? [all];
+  return lists.map((names) => {
+    const answering = voters.filter((voter) => voter.reachable && names.includes(voter.name)).length;
+    const [needed, which] = [Math.floor(names.length / 2) + 1, change ? ` (${names.join(', ')})` : ''];
+    return answering < needed ? `${answering} of ${names.length} voters${which} answer, and a leader needs ${needed}` : '';
+  }).find(Boolean) ?? '';
+};
+
 // `leading` says what a candidate leads, if anything.
 const showCandidates = ({ identity, candidates = [] }, leading) => {
   const sorted = [...candidates].sort((a, b) => order.compare(a.identity, b.identity));
@@ -110,9 +130,7 @@ const showOne = (status) => {
   const { leader, voter: voters } = status;
   headline(leader ? `${called(leader)} leads` : 'Nobody leads', status.election);
   put(find('candidate'), `as ${status.identity} sees it, ${status.role === 'leader' ? 'the leader' : 'a standby'}`);
-  const answering = voters.filter((voter) => voter.reachable).length;
-  const needs = `${answering} of ${voters.length} voters answer, and a leader needs ${status.quorum}`;
-  put(find('problem'), answering < status.quorum ? needs : '');
+  put(find('problem'), lackOfQuorum(status));
   showPause(status.pause);
   const left = status.leaseRemainingMs;
   list(leader ? [
@@ -182,6 +200,7 @@ const showSet = (status) => {
 let latest;
 const show = (status) => {
   latest = status;
+  showChange(status.voterChange);
   if (status.elections) showSet(status);
   else showOne(status);
 };

@@ -7,6 +7,7 @@ use crate::candidate::{Candidate, State};
 use crate::event::VoterIndex;
 use crate::record::{Ballot, GrantTerm, Term};
 use crate::time::Moment;
+use crate::voter_list::VoterList;
 use crate::voter_set::VoterSet;
 
 /// For this many round trips an attempt asks only as many voters as make a quorum: fewer voters have to refuse other
@@ -66,17 +67,16 @@ impl Attempt {
         self.asked.without(self.not_granted)
     }
 
-    /// How many more voters to ask while responses are quick.
-    fn wanted(&self, quorum: usize) -> usize {
-        let (open, granted) = (self.open().len(), self.granted.len());
-        if self.is_contested() {
-            let enough = if granted == 0 { 1 } else { quorum };
-            enough.saturating_sub(open)
-        } else if open > granted {
+    /// Which of the `fresh` voters to ask while responses are quick.
+    fn wanted(&self, list: VoterList, fresh: impl Iterator<Item = VoterIndex>) -> VoterSet {
+        let open = self.open();
+        if self.is_contested() && self.granted.is_empty() {
+            fresh.take(usize::from(open.is_empty())).collect()
+        } else if !self.is_contested() && open.len() > self.granted.len() {
             // Wait for responses under way: the candidate that was first at one voter mostly was at the others, too.
-            0
+            VoterSet::EMPTY
         } else {
-            quorum.saturating_sub(open)
+            list.needed(open, fresh)
         }
     }
 }
@@ -86,16 +86,15 @@ impl Candidate {
     /// takes long. After a release notification it asks the first voter alone, and the others once that has granted and
     /// they are known to be released. Fails the attempt if too few voters are left.
     pub(super) fn ask_for_grants(&mut self, now: Moment) {
-        let quorum = self.quorum();
         let State::Electing(attempt) = &self.state else { return };
         let (ballot, proposed) = (attempt.ballot, attempt.proposed_term);
         // A voter that refused is asked again once it is known to be free.
         let tried = attempt.asked.without(attempt.denied).with(attempt.spared);
-        let fresh = self.grantable_voters(now).without(tried);
+        let fresh = self.grantable_voters(now).among(self.list.deciding()).without(tried);
         let has_waited = attempt.waits_until(self.round_trip()).is_some_and(|end| end.is_at_or_before(now));
         let hoped_for =
             if has_waited { attempt.granted_voters() } else { attempt.open().with(attempt.awaited()) };
-        if hoped_for.with(fresh).len() < quorum || attempt.has_lost_the_contest() {
+        if !self.list.is_quorum(hoped_for.with(fresh)) || attempt.has_lost_the_contest() {
             if !attempt.is_paused(now) {
                 self.fail_attempt(now);
             }
@@ -103,7 +102,6 @@ impl Candidate {
         }
         let limit = self.settings.timing.voter_timeout;
         let is_late = attempt.hedge_at(self.round_trip(), limit).is_at_or_before(now);
-        let wanted = if is_late { fresh.len() } else { attempt.wanted(quorum) };
         let is_back = |&voter: &VoterIndex| {
             attempt
                 .ongoing_release
@@ -111,7 +109,8 @@ impl Candidate {
                 .is_none_or(|given_back| self.is_known_released(given_back, voter, now))
         };
         let fresh = fresh.iter().filter(is_back).collect();
-        for voter in self.quick_ones_first(fresh).take(wanted).collect::<Vec<_>>() {
+        let wanted = if is_late { fresh } else { attempt.wanted(self.list, self.quick_ones_first(fresh)) };
+        for voter in self.quick_ones_first(wanted) {
             self.ask_for_grant(now, voter, ballot, proposed);
         }
     }

@@ -30,11 +30,12 @@ impl Candidate {
             {
                 continue;
             }
-            let fresh = leadership.confirmed_after(watch.since) >= self.quorum()
+            let fresh = self.list.is_quorum(leadership.confirmed_if(|sent| watch.since.is_before(sent)))
                 || self.settings.planted.has(Bug::AdoptWithoutConfirms);
             let waited = now.at.leader_elapsed(watch.since);
-            let impossible =
-                waited >= self.settings.timing.ttl / FLOOR_ADOPTION_OF_TTL && !self.has_odd_voter();
+            let impossible = waited >= self.settings.timing.ttl / FLOOR_ADOPTION_OF_TTL
+                && !self.has_odd_voter()
+                && self.may_begin_epoch(watch.since);
             match (watch.observation.standing, fresh) {
                 (_, true) if self.has_just_sent_adopt(voter, now.at) => {}
                 (Standing::Member, true) => {
@@ -63,8 +64,8 @@ impl Candidate {
             !self.is_asking(other, now, |asked| matches!(asked, RequestKind::Confirm(_)))
         };
         let State::Leading(leadership) = &self.state else { return };
-        let ready = (0..self.voters.len()).filter(|&other| leadership.counts(other)).filter(is_idle).count();
-        if ready < self.quorum() {
+        let ready = (0..self.voters.len()).filter(|&other| leadership.counts(other)).filter(is_idle);
+        if !self.list.is_quorum(ready.collect()) {
             // Confirms are under way. Each response leads here again.
             return;
         }

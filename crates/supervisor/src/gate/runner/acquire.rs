@@ -94,7 +94,7 @@ fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> boo
     let is_decided = is_taken
         || has_waited
         || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
-        || is_patient && answering(&snapshot) < snapshot.quorum;
+        || is_patient && !handle.has_quorum();
     is_standing && is_decided
 }
 
@@ -111,7 +111,7 @@ fn explain(handle: &ElectionHandle, begun_wall_us: u64, hold: Duration) -> Obsta
             "this run may be skipped on every host: the lease seems to be held for an earlier run; --hold-at-least and \
             the job itself must be shorter than the time between two runs");
     }
-    if answering(&snapshot) < snapshot.quorum { Obstacle::NoQuorum } else { obstacle }
+    if handle.has_quorum() { obstacle } else { Obstacle::NoQuorum }
 }
 
 /// How long before this process the leader was elected, if that is too long for the same run of a job.
@@ -121,10 +121,6 @@ fn explain(handle: &ElectionHandle, begun_wall_us: u64, hold: Duration) -> Obsta
 fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
     (!hold.is_zero() && age > (hold / 2).min(OLDEST_OF_THIS_RUN)).then_some(age)
-}
-
-fn answering(snapshot: &Snapshot) -> usize {
-    snapshot.voter.iter().filter(|voter| voter.reachable).count()
 }
 
 fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> String {
@@ -140,7 +136,7 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, now: Now) -> Obsta
     let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
     if let Some(inert_reason) = handle.inert_reason() {
         tracing::warn!(%election, "not elected: {}", inert_reason.sentence());
-    } else if answering(snapshot) < snapshot.quorum {
+    } else if !handle.has_quorum() {
         let silent = names(snapshot, |voter| !voter.reachable);
         tracing::warn!(%election, silent, quorum = snapshot.quorum,
             "not elected: fewer than a quorum of voters answer");

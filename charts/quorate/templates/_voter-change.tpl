@@ -1,0 +1,86 @@
+{{/* What only this chart knows of a change of voters: its bundled voters, its hooks and its Pods. */}}
+
+{{/* How the installed voters become the former ones. Takes the root and their set. */}}
+{{- define "quorate.asFormer" -}}
+{{- $count := splitList " " (last .) | len -}}
+{{- if eq (last .) (include "quorate.bundledList" (list (first .) $count) | include "quorate.setOf") -}}
+set bundledVoters.formerReplicas={{ $count }}
+{{- else -}}
+keep the installed ones in formerVoters
+{{- end -}}
+{{- end -}}
+
+{{/* Refuses values with which a hook could only fail, or former voters would be deleted. */}}
+{{- define "quorate.guardHooks" -}}
+{{- $bundled := .Values.bundledVoters -}}
+{{- $isChanging := include "quorate.formerSet" . -}}
+{{- if and $bundled.formerReplicas .Values.formerVoters -}}
+{{- fail "quorate: formerVoters and bundledVoters.formerReplicas are both given: the former voters are your own, or the bundled ones" -}}
+{{- else if and .Values.resetVoters (ne (include "quorate.replicas" .) "0") -}}
+{{- fail "quorate: resetVoters=true needs all candidates stopped: set replicas=0, or after the reset resetVoters=false" -}}
+{{- else if and .Values.resetVoters $isChanging -}}
+{{- fail "quorate: resetVoters=true with former voters: after a reset there is nothing to change from. Remove one of the two" -}}
+{{- end -}}
+{{- range .Values.formerVoters -}}
+{{- if contains (printf "//%s-0.%s-voters" (include "quorate.voterName" $) (include "quorate.fullname" $)) .url -}}
+{{- fail (printf "quorate: formerVoters names the bundled voters, whose Pods would not be kept for it: set bundledVoters.formerReplicas=%d instead" (len $.Values.formerVoters)) -}}
+{{- end -}}
+{{- end -}}
+{{- if $isChanging -}}
+{{- $retired := include "quorate.retired" . | splitList " " -}}
+{{- range (.Values.voterChange).gone -}}
+{{- if not (has . $retired) -}}
+{{- fail (printf "quorate: voterChange.gone has %s, which is not among the former voters that the new list leaves out: remove it" .) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* The names of the voters that are only former, between blanks. */}}
+{{- define "quorate.retired" -}}
+{{- $names := list -}}
+{{- range slice (include "quorate.allVoters" . | fromYamlArray) (include "quorate.voters" . | fromYamlArray | len) -}}
+{{- $names = append $names .name -}}
+{{- end -}}
+{{- join " " $names -}}
+{{- end -}}
+
+{{/* Not empty if a hook runs `quorate change-voters`. */}}
+{{- define "quorate.hasChangeHook" -}}
+{{- if and (include "quorate.formerSet" .) (ne (toString (.Values.voterChange).hook) "false") }}true{{ end -}}
+{{- end -}}
+
+{{/* For the upgrade that removes the former voters. */}}
+{{- define "quorate.guardFinished" -}}
+{{- $full := include "quorate.fullname" . -}}
+{{- $space := .Release.Namespace -}}
+{{- $seen := dict "map" (lookup "v1" "ConfigMap" $space (printf "%s-injected" $full)) "pods" (lookup "v1" "Pod" $space "").items -}}
+{{- $_ := set $seen "job" (lookup "batch/v1" "Job" $space (printf "%s-change-voters" $full)) -}}
+{{- include "quorate.guardSeen" (list . $seen) -}}
+{{- end -}}
+
+{{/* Takes the root and what was found: the `map` with the configuration of injected Pods, the hook's `job`, and all `pods`. What is
+older than that configuration belongs to the time before the change. All times are the API server's, in UTC, so they compare as text. */}}
+{{- define "quorate.guardSeen" -}}
+{{- $root := first . -}}
+{{- $seen := last . -}}
+{{- $since := "" -}}
+{{- range dig "metadata" "managedFields" list $seen.map -}}
+{{- if and (hasKey (default dict .fieldsV1) "f:data") (gt (toString .time) $since) }}{{ $since = toString .time }}{{ end -}}
+{{- end -}}
+{{- $hasSucceeded := and (dig "status" "succeeded" 0 $seen.job) (ge (dig "metadata" "creationTimestamp" "" $seen.job) $since) -}}
+{{- if not (or $hasSucceeded (eq (include "quorate.toldStage" $root) "finished")) -}}
+{{- fail (printf "quorate: the former voters would be removed, and the Job %s-change-voters has not finished the change: read its log, and repeat the upgrade with both lists. If the command ran elsewhere and `quorate status` shows the stage finished, add voterChange.stage=finished" (include "quorate.fullname" $root)) -}}
+{{- end -}}
+{{- $candidate := include "quorate.candidate" $root | fromYaml -}}
+{{- $older := list -}}
+{{- range $seen.pods -}}
+{{- $labels := default dict .metadata.labels -}}
+{{- $isOurs := or (eq (get $labels "quorate.dev/release") $root.Release.Name) (deepEqual $candidate (pick $labels "app.kubernetes.io/name" "app.kubernetes.io/instance" "app.kubernetes.io/component")) -}}
+{{- $runs := not (or .metadata.deletionTimestamp (has (.status).phase (list "Succeeded" "Failed"))) -}}
+{{- if and $isOurs $runs (lt .metadata.creationTimestamp $since) }}{{ $older = append $older .metadata.name }}{{ end -}}
+{{- end -}}
+{{- with $older -}}
+{{- fail (printf "quorate: these Pods are older than the release's configuration, and may know only the former voters: %s. If those voters restart empty, such a Pod can lead next to the real leader: restart the Pods first" (join ", " .)) -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,45 @@
+//! A port for a program that is told where to listen.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr};
+
+use tokio::net::TcpSocket;
+
+use super::LocalError;
+
+/// A socket that is bound and does not listen, so connections are refused. A server that sets `SO_REUSEADDR` can listen on
+/// its port, and the kernel gives the port to no other process, also while that server is down.
+#[derive(Debug)]
+pub struct ReservedPort {
+    address: SocketAddr,
+    _socket: TcpSocket,
+}
+
+impl ReservedPort {
+    /// Reserves a port on 127.0.0.1 that the kernel chooses.
+    ///
+    /// # Errors
+    ///
+    /// If there is none.
+    pub fn new() -> Result<Self, LocalError> {
+        let reserve = || -> io::Result<Self> {
+            let socket = TcpSocket::new_v4()?;
+            socket.set_reuseaddr(true)?;
+            socket.bind((Ipv4Addr::LOCALHOST, 0).into())?;
+            Ok(Self { address: socket.local_addr()?, _socket: socket })
+        };
+        reserve().map_err(|source| LocalError::System { what: "cannot find a free port", source })
+    }
+
+    /// 127.0.0.1 and the port.
+    #[must_use]
+    pub fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// The port alone.
+    #[must_use]
+    pub fn number(&self) -> u16 {
+        self.address.port()
+    }
+}

@@ -1,0 +1,190 @@
+//! Which voters decide, and whether some of them are a quorum (protocol.md §11, rule C1).
+
+use super::event::VoterIndex;
+use super::list_version::{ListStage, ListVersion};
+use super::planted::{Bug, Mutation};
+use super::voter_set::VoterSet;
+
+/// q = ⌊N/2⌋ + 1: the smallest majority of so many voters.
+#[must_use]
+pub const fn quorum_of(voters: usize) -> usize {
+    voters / 2 + 1
+}
+
+/// The configured voters, the former ones if there are any, and which of the two lists decide.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct VoterList {
+    former: VoterSet,
+    present: VoterSet,
+    version: ListVersion,
+    planted: Mutation,
+}
+
+impl VoterList {
+    /// So many voters, and no former ones.
+    #[must_use]
+    pub fn of(voters: usize) -> Self {
+        Self::new(VoterSet::EMPTY, (0..voters).collect())
+    }
+
+    /// As a process starts: the `former` voters decide, unless there are none. Together the two must leave out no index.
+    #[must_use]
+    pub fn new(former: VoterSet, present: VoterSet) -> Self {
+        Self { former, present, version: ListVersion::first(!former.is_empty()), planted: Mutation::none() }
+    }
+
+    /// The same voters at another version.
+    #[must_use]
+    pub fn at(self, version: ListVersion) -> Self {
+        Self { version, ..self }
+    }
+
+    /// The same, with a rule left out if a test says so.
+    #[must_use]
+    pub fn planted(self, planted: Mutation) -> Self {
+        Self { planted, ..self }
+    }
+
+    /// Its version.
+    #[must_use]
+    pub fn version(self) -> ListVersion {
+        self.version
+    }
+
+    /// The configured `voters`.
+    #[must_use]
+    pub fn present(self) -> VoterSet {
+        self.present
+    }
+
+    /// The configured `formerVoters`.
+    #[must_use]
+    pub fn former(self) -> VoterSet {
+        self.former
+    }
+
+    /// The voters of both lists.
+    #[must_use]
+    pub fn all(self) -> VoterSet {
+        self.former.with(self.present)
+    }
+
+    /// The voters that get requests: new ones before they count, and retired ones no more.
+    #[must_use]
+    pub fn asked(self) -> VoterSet {
+        if self.version.stage == ListStage::Present { self.present } else { self.all() }
+    }
+
+    /// The voters that count.
+    #[must_use]
+    pub fn deciding(self) -> VoterSet {
+        let [one, other] = self.lists();
+        one.with(other)
+    }
+
+    /// Whether these voters are a majority of each list that decides.
+    #[must_use]
+    pub fn is_quorum(self, voters: VoterSet) -> bool {
+        self.lists().into_iter().all(|list| self.is_majority(voters, list))
+    }
+
+    /// Whether there is no quorum without these voters: they are a majority of a list that decides.
+    #[must_use]
+    pub fn blocks(self, voters: VoterSet) -> bool {
+        self.lists().into_iter().any(|list| self.is_majority(voters, list))
+    }
+
+    /// The size of the smallest quorum. To be shown: under two lists, not any so many voters are one.
+    #[must_use]
+    pub fn quorum_size(self) -> usize {
+        let [one, other] = self.lists();
+        let (first, second) = (self.majority(one), self.majority(other));
+        first + second - one.among(other).len().min(first).min(second)
+    }
+
+    /// How many of these voters may fail, whichever they are, before the rest is no quorum; `None` if they are none.
+    #[must_use]
+    pub fn spare(self, voters: VoterSet) -> Option<usize> {
+        let [one, other] = self.lists().map(|list| voters.among(list).len().checked_sub(self.majority(list)));
+        one.min(other)
+    }
+
+    /// The first voters of `more` that bring `voters` nearer to a quorum, until it is one.
+    #[must_use]
+    pub fn needed(self, voters: VoterSet, more: impl IntoIterator<Item = VoterIndex>) -> VoterSet {
+        let mut all = voters;
+        for voter in more {
+            if self.lists().into_iter().any(|list| list.contains(voter) && !self.is_majority(all, list)) {
+                all.insert(voter);
+            }
+        }
+        all.without(voters)
+    }
+
+    /// The value of the voter with which those before it become a quorum.
+    pub fn at_quorum<T>(self, values: impl IntoIterator<Item = (VoterIndex, T)>) -> Option<T> {
+        let mut voters = VoterSet::EMPTY;
+        values.into_iter().find_map(|(voter, value)| {
+            voters.insert(voter);
+            self.is_quorum(voters).then_some(value)
+        })
+    }
+
+    /// The lists that decide; the same one twice if there is only one.
+    fn lists(self) -> [VoterSet; 2] {
+        match self.version.stage {
+            ListStage::Former => [self.former; 2],
+            ListStage::Both if self.planted.has(Bug::FormerMajorityOnly) => [self.former; 2],
+            ListStage::Both if self.planted.has(Bug::PresentMajorityOnly) => [self.present; 2],
+            ListStage::Both => [self.former, self.present],
+            ListStage::Present => [self.present; 2],
+        }
+    }
+
+    fn majority(self, list: VoterSet) -> usize {
+        let majority = quorum_of(list.len());
+        if self.planted.has(Bug::QuorumOfHalf) { (majority - 1).max(1) } else { majority }
+    }
+
+    fn is_majority(self, voters: VoterSet, list: VoterSet) -> bool {
+        voters.among(list).len() >= self.majority(list)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn set(bits: u32) -> VoterSet {
+        (0..6).filter(|voter| bits >> voter & 1 == 1).collect()
+    }
+
+    /// 1 to 3, 3 to 5, 5 to 3, one replaced, and three others.
+    const CHANGES: [(u32, u32); 5] = [(1, 7), (7, 31), (31, 7), (7, 11), (7, 56)];
+
+    #[test]
+    fn quorums_of_neighbouring_versions_share_a_voter() {
+        for (former, present) in CHANGES {
+            let first = VoterList::new(set(former), set(present));
+            let both = first.at(first.version().next());
+            let last = both.at(both.version().next());
+            let quorums = |list: VoterList| (0..64).map(set).filter(move |&voters| list.is_quorum(voters));
+            for (one, other) in [(first, both), (both, both), (both, last)] {
+                assert!(quorums(one).all(|ours| quorums(other).all(|theirs| !ours.among(theirs).is_empty())));
+            }
+            for list in [first, both, last] {
+                assert_eq!(quorums(list).map(VoterSet::len).min(), Some(list.quorum_size()));
+                for voters in (0..64).map(set) {
+                    assert_eq!(list.blocks(voters), !list.is_quorum(list.all().without(voters)));
+                    let failed = (0..64).map(set).filter(|&failed| !list.is_quorum(voters.without(failed)));
+                    assert_eq!(
+                        list.spare(voters),
+                        failed.map(VoterSet::len).min().and_then(|n| n.checked_sub(1))
+                    );
+                    assert!(list.is_quorum(voters.with(list.needed(voters, 0..6))));
+                    assert_eq!(list.needed(voters, 0..6).is_empty(), list.is_quorum(voters));
+                }
+            }
+        }
+    }
+}

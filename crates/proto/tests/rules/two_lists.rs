@@ -1,0 +1,134 @@
+//! Two lists of voters in the laboratory: candidates that have both, and the command, whose rounds take no time.
+
+use std::time::Duration;
+
+use quorate_proto::{
+    Ballot, CandidateSettings, ChangeSettings, ChangeStep, GrantTerm, ListVersion, Moment, Mutation,
+    Operation, Term, VoterChange, VoterList, VoterRequest, VoterResponse, VoterSet, nanos, observer_wait,
+};
+
+use super::lab::{ELECTION, Lab, TTL};
+use super::starting::Counter;
+
+/// A term that no clock of the laboratory reaches: only the voters' data can make the next one larger.
+pub const FAR_AHEAD: Term = 1 << 45;
+/// The time between two rounds of the command.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// The voters of a configuration such as `0,1,2>0`, or `0`.
+fn list_of(lists: &str) -> VoterList {
+    let set = |names: &str| names.split_terminator(',').map(|name| name.parse().unwrap()).collect();
+    let (former, present) = lists.split_once('>').unwrap_or(("", lists));
+    VoterList::new(set(former), set(present))
+}
+
+/// One run of `quorate change-voters` that begins without asking.
+pub struct Command {
+    pub change: VoterChange,
+    lists: &'static str,
+    rounds: u64,
+    /// The voters that it reaches.
+    pub reached: VoterSet,
+}
+
+impl Lab {
+    /// Candidate 0 has both lists, leads and holds every voter. The former list decides.
+    pub fn prepared(lists: &'static str, candidates: usize, planted: Mutation) -> Self {
+        let mut lab = Self::new(list_of(lists).all().len(), candidates, planted);
+        lab.start_with_lists(0, lists);
+        lab.pass(observer_wait(TTL) + TTL / 2);
+        assert!(lab.leads(0) && lab.held_by(0) == lab.voters.len(), "{:?}", lab.participants[0].told);
+        lab
+    }
+
+    /// The same after candidate 0 has released the name and ended.
+    pub fn prepared_and_free(lists: &'static str, candidates: usize, planted: Mutation) -> Self {
+        let mut lab = Self::prepared(lists, candidates, planted);
+        lab.resign(0, quorate_proto::Cooldown::ForGood);
+        lab.pass(TTL / 100);
+        lab.crash(0);
+        lab
+    }
+
+    pub fn start_with_lists(&mut self, participant: usize, lists: &'static str) {
+        self.participants[participant].electorate = Some(lists);
+        self.start_with(participant, CandidateSettings { voters: list_of(lists), ..self.settings() });
+    }
+
+    /// A command that reaches all voters but the `gone` ones.
+    pub fn command(&self, lists: &'static str, gone: &[usize]) -> Command {
+        let (voters, gone) = (list_of(lists), gone.iter().copied().collect());
+        let first = voters.former().without(gone).iter().next().unwrap();
+        let settings = ChangeSettings { voters, gone, first, ttl: TTL, planted: self.settings().planted };
+        Command { change: VoterChange::new(settings), lists, rounds: 0, reached: voters.all().without(gone) }
+    }
+
+    pub fn round(&mut self, command: &mut Command) {
+        self.round_without_beginning(command);
+        command.change.begin();
+    }
+
+    pub fn round_without_beginning(&mut self, command: &mut Command) {
+        let now = Moment::from_nanos(nanos(self.now()), nanos(self.now()));
+        let (mut responses, mut random) = (Vec::new(), Counter(command.rounds));
+        command.rounds += 1;
+        for (voter, request) in command.change.requests(now, &mut random) {
+            let reply =
+                command.reached.contains(voter).then(|| self.apply("", voter, &request, Some(command.lists)));
+            responses.push((voter, reply.map_or(VoterResponse::Silent, |reply| reply.response)));
+        }
+        command.change.on_round(now, &responses);
+    }
+
+    /// Rounds without a pause, until the command waits for the leases of the former list.
+    pub fn mark(&mut self, command: &mut Command) {
+        (0..8).for_each(|_| self.round(command));
+        assert!(!matches!(command.change.step(), ChangeStep::Marking | ChangeStep::Raising));
+    }
+
+    /// Rounds without a pause, until the command has read all voters.
+    pub fn read(&mut self, command: &mut Command) {
+        (0..3).for_each(|_| self.round(command));
+        assert_eq!(command.change.step(), ChangeStep::Raising);
+    }
+
+    /// Runs the command until it is done, but for no longer than `limit`. Returns whether it is done.
+    pub fn run(&mut self, command: &mut Command, limit: Duration) -> bool {
+        let end = self.now() + limit;
+        while command.change.step() != ChangeStep::Done && self.now() < end {
+            self.round(command);
+            self.pass(PAUSE);
+        }
+        command.change.step() == ChangeStep::Done
+    }
+
+    /// A whole change.
+    pub fn change(&mut self, lists: &'static str) {
+        assert!(self.run(&mut self.command(lists, &[]), 2 * TTL));
+    }
+
+    /// Leaves at these voters what an earlier leader with the term [`FAR_AHEAD`] would have left.
+    pub fn store_far_term(&mut self, voters: &[usize]) {
+        for &voter in voters {
+            let value = self.voters[voter].electorate().unwrap().to_owned();
+            let lists = ListVersion::split(&value).unwrap().1;
+            let list = ListVersion::parse(&value, lists);
+            let mut ask = |operation: Operation| {
+                self.apply(ELECTION, voter, &VoterRequest { list, ..operation.into() }, Some(lists)).response
+            };
+            let VoterResponse::Observed(shown) = ask(Operation::observe(None)) else { panic!("no memory") };
+            let (ballot, term) = (Ballot(1), GrantTerm::Adopt(FAR_AHEAD));
+            let grant =
+                Operation::Grant { ballot, ttl: TTL, seen: shown.seen, key_did_not_expire: true, term };
+            assert!(matches!(ask(grant), VoterResponse::Granted { term: FAR_AHEAD, .. }));
+            ask(Operation::Release { ballot });
+        }
+    }
+
+    /// Starts a candidate, and returns its first term.
+    pub fn next_term(&mut self, participant: usize, lists: &'static str) -> Term {
+        self.start_with_lists(participant, lists);
+        self.pass_until(4 * TTL, |lab| lab.leads(participant));
+        self.terms(participant)[0]
+    }
+}

@@ -1,0 +1,151 @@
+//! The configured voters of a key prefix by name, and which of them decide as far as this process knows.
+
+use std::sync::{Arc, Mutex};
+
+use quorate_proto::{ListStage, ListVersion, VoterIndex, VoterList, VoterSet};
+
+use super::{Voter, VoterSettings, lock};
+
+/// Which lists of a configuration name a voter.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Listed {
+    /// `voters` alone.
+    #[default]
+    Present,
+    /// `formerVoters` alone.
+    Former,
+    /// Both.
+    Both,
+}
+
+/// The names of `voters` and `formerVoters`. All elections of a process share one for each key prefix, so that a new
+/// one begins with the version that earlier ones have followed.
+#[derive(Debug)]
+pub struct VoterLists {
+    names: Box<[Arc<str>]>,
+    text: String,
+    latest: Mutex<VoterList>,
+}
+
+impl VoterLists {
+    /// The voters of both lists, each once, in the order of the core's indices.
+    #[must_use]
+    pub fn new<'a>(voters: impl IntoIterator<Item = (&'a str, Listed)>) -> Arc<Self> {
+        let (names, listed): (Vec<Arc<str>>, Vec<Listed>) =
+            voters.into_iter().map(|(name, listed)| (Arc::from(name), listed)).unzip();
+        let all_but = |other: Listed| (0..names.len()).filter(|&voter| listed[voter] != other).collect();
+        let list = VoterList::new(all_but(Listed::Present), all_but(Listed::Former));
+        let (former, present) =
+            (sorted(&names, list.former()).join(","), sorted(&names, list.present()).join(","));
+        let text = if former.is_empty() { present } else { format!("{former}>{present}") };
+        Arc::new(Self { names: names.into(), text, latest: Mutex::new(list) })
+    }
+
+    /// One list with these names.
+    #[must_use]
+    pub fn of_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Arc<Self> {
+        Self::new(names.into_iter().map(|name| (name, Listed::Present)))
+    }
+
+    /// The lists of a configuration.
+    #[must_use]
+    pub fn of_settings(voters: &[VoterSettings]) -> Arc<Self> {
+        Self::new(voters.iter().map(|voter| (voter.name.as_str(), voter.listed)))
+    }
+
+    /// The lists of these voters.
+    #[must_use]
+    pub fn of_voters(voters: &[Voter]) -> Arc<Self> {
+        Self::new(voters.iter().map(|voter| (voter.name(), voter.listed())))
+    }
+
+    /// The names of both lists, by index.
+    #[must_use]
+    pub fn names(&self) -> &[Arc<str>] {
+        &self.names
+    }
+
+    /// The index of the voter with this name.
+    #[must_use]
+    pub fn index_of(&self, name: &str) -> Option<VoterIndex> {
+        self.names.iter().position(|known| **known == *name)
+    }
+
+    /// The voters with these names.
+    #[must_use]
+    pub fn set_of<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> VoterSet {
+        names.into_iter().filter_map(|name| self.index_of(name)).collect()
+    }
+
+    /// Whether the voters with these names are a quorum, by the latest version.
+    #[must_use]
+    pub fn is_quorum<'a>(&self, names: impl IntoIterator<Item = &'a str>) -> bool {
+        self.list().is_quorum(self.set_of(names))
+    }
+
+    /// The sorted names of these voters.
+    #[must_use]
+    pub fn sorted(&self, voters: VoterSet) -> Vec<&str> {
+        sorted(&self.names, voters)
+    }
+
+    /// Whether this voter gets requests: it has not been retired.
+    #[must_use]
+    pub fn asks(&self, voter: VoterIndex) -> bool {
+        self.list().asked().contains(voter)
+    }
+
+    /// The sorted names: `d,e,f`, or with former voters `a,b,c>d,e,f`.
+    #[must_use]
+    pub fn text(&self) -> &str {
+        &self.text
+    }
+
+    /// The lists at the latest version that a voter has shown to this process.
+    #[must_use]
+    pub fn list(&self) -> VoterList {
+        *lock(&self.latest)
+    }
+
+    /// That version as voters store it.
+    #[must_use]
+    pub fn electorate(&self) -> String {
+        self.list().version().text(&self.text)
+    }
+
+    pub(super) fn follow(&self, version: ListVersion) {
+        let mut latest = lock(&self.latest);
+        if version.number <= latest.version().number {
+            return;
+        }
+        *latest = latest.at(version);
+        let has_former = !latest.former().is_empty();
+        drop(latest);
+        let voters = version.text(&self.text);
+        match version.stage {
+            ListStage::Both => tracing::info!(voters, "the voters are being changed: both lists decide"),
+            ListStage::Present if has_former => {
+                tracing::info!(
+                    voters,
+                    "the voters have been changed: turn off the retired ones, then remove formerVoters"
+                );
+            }
+            ListStage::Former | ListStage::Present => {}
+        }
+    }
+}
+
+fn sorted(names: &[Arc<str>], voters: VoterSet) -> Vec<&str> {
+    let mut sorted: Vec<&str> = voters.iter().map(|voter| &*names[voter]).collect();
+    sorted.sort_unstable();
+    sorted
+}
+
+/// The same configuration, whatever each has followed.
+impl PartialEq for VoterLists {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+impl Eq for VoterLists {}

@@ -1,0 +1,197 @@
+//! A running candidate.
+
+use std::io::{BufRead, BufReader};
+use std::net::SocketAddr;
+use std::process::{Child, Command};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use serde_json::Value;
+
+use super::{ask, body, boot, eventually, lines, since};
+use crate::process::{Process, said};
+use crate::{PATIENT, poll_interval};
+
+/// A candidate process, killed when dropped.
+pub struct Agent {
+    pub identity: String,
+    pub address: SocketAddr,
+    child: Process,
+    log: Arc<Mutex<String>>,
+    reader: Option<std::thread::JoinHandle<()>>,
+}
+
+impl Agent {
+    /// Waits until the process listens, and keeps reading its log.
+    pub(super) fn listening(identity: String, mut child: Child) -> Self {
+        let mut lines = BufReader::new(child.stderr.take().unwrap());
+        let mut told = String::new();
+        let address = loop {
+            let mut line = String::new();
+            assert!(lines.read_line(&mut line).unwrap() > 0, "ended without listening:\n{told}");
+            told.push_str(&line);
+            let line: Value = serde_json::from_str(&line).unwrap();
+            if line["message"] == "listening" {
+                break line["address"].as_str().unwrap().parse().unwrap();
+            }
+        };
+        let told = Arc::new(Mutex::new(told));
+        let log = Arc::clone(&told);
+        // Read to the end, so that the process never waits for a full pipe.
+        let reader = std::thread::spawn(move || {
+            for line in lines.lines().map_while(Result::ok) {
+                let mut told = told.lock().unwrap();
+                told.push_str(&line);
+                told.push('\n');
+            }
+        });
+        Self { identity, child: Process(child), address, log, reader: Some(reader) }
+    }
+
+    /// The status code, and the whole response with its head.
+    pub fn ask(&self, path: &str) -> (u16, String) {
+        ask(self.address, path).unwrap()
+    }
+
+    pub fn code(&self, path: &str) -> u16 {
+        self.ask(path).0
+    }
+
+    pub fn status(&self) -> Value {
+        body(&self.ask("/status").1)
+    }
+
+    pub fn leads(&self) -> bool {
+        self.code("/leaderz") == 200
+    }
+
+    /// The term that it leads.
+    pub fn term(&self) -> Option<u64> {
+        self.status()["term"].as_u64()
+    }
+
+    /// Checks that its term goes on. After a stall of the machine it is in jeopardy for a moment, and `/leaderz` says no.
+    pub fn still_leads(&self, term: Option<u64>) {
+        eventually("it still leads", || {
+            let leads = self.leads();
+            assert_eq!(self.term(), term, "the term of {}", self.identity);
+            leads
+        });
+    }
+
+    pub fn sees(&self, leader: &str) -> bool {
+        self.status()["leader"]["identity"] == leader
+    }
+
+    pub fn holds(&self, voters: usize) -> bool {
+        self.status()["votersHeld"] == voters
+    }
+
+    /// The value of a series, given as `name` or `name{label="value"}` without the election.
+    pub fn metric(&self, series: &str) -> f64 {
+        let (name, labels) = series.split_once('{').unwrap_or((series, "}"));
+        let labels = labels.trim_end_matches('}');
+        let text = self.ask("/metrics").1;
+        let is_it = |line: &&str| {
+            let rest = line.strip_prefix(name).and_then(|rest| rest.strip_prefix('{'));
+            rest.is_some_and(|rest| {
+                let own = rest.split('}').next().unwrap_or_default();
+                labels.split(',').all(|label| own.contains(label))
+            })
+        };
+        let line = text.lines().find(is_it).unwrap_or_else(|| panic!("no {series} in {text}"));
+        line.rsplit(' ').next().unwrap().parse().unwrap()
+    }
+
+    /// Runs `quorate resign` for it, which must succeed, and returns what that prints.
+    pub fn resign(&self, more: &[&str]) -> String {
+        let address = format!("--address={}", self.address);
+        said(Command::new(crate::program()).env_clear().args(["resign", &address]).args(more))
+    }
+
+    /// The process that was started.
+    pub fn pid(&self) -> Pid {
+        self.child.pid()
+    }
+
+    pub fn signal(&self, signal: Signal) {
+        self.child.signal(signal);
+    }
+
+    /// What has arrived of its log. A line may arrive well after its event shows in a status, a file or a voter.
+    pub fn log(&self) -> String {
+        self.log.lock().unwrap().clone()
+    }
+
+    /// Waits for a message that begins like this, and returns all such lines.
+    pub fn logged(&self, message: &str) -> Vec<Value> {
+        let found = || lines(&self.log(), message);
+        eventually(&format!("{} logs: {message}", self.identity), || !found().is_empty());
+        found()
+    }
+
+    /// Kills it at once and reaps it.
+    pub fn crash(mut self) {
+        self.child.kill().unwrap();
+        self.child.wait().unwrap();
+    }
+
+    /// Waits for its end, and returns the exit code and its log.
+    pub fn ended(mut self) -> (Option<i32>, String) {
+        let begun = boot();
+        let status = loop {
+            if let Some(status) = self.child.try_wait().unwrap() {
+                break status;
+            }
+            assert!(since(begun) < PATIENT, "it does not end");
+            std::thread::sleep(poll_interval(since(begun)));
+        };
+        if let Some(reader) = self.reader.take() {
+            reader.join().unwrap();
+        }
+        (status.code(), self.log())
+    }
+
+    pub fn end(self) -> (Option<i32>, String) {
+        self.signal(Signal::SIGTERM);
+        self.ended()
+    }
+}
+
+impl Drop for Agent {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            let log = self.log();
+            let last: Vec<_> = log.lines().skip(log.lines().count().saturating_sub(20)).collect();
+            println!("the last that {} logged:\n{}", self.identity, last.join("\n"));
+        }
+        // After its elector has ended, a running guardian ends everything that the elector had started.
+        let children =
+            if matches!(self.child.try_wait(), Ok(None)) { children(self.pid()) } else { Vec::new() };
+        for child in &children {
+            let _ = kill(*child, Signal::SIGKILL);
+        }
+        if !children.is_empty() {
+            let _ = kill(self.pid(), Signal::SIGCONT);
+            let begun = boot();
+            while matches!(self.child.try_wait(), Ok(None)) && since(begun) < PATIENT {
+                std::thread::sleep(Duration::from_millis(2));
+            }
+        }
+    }
+}
+
+/// The children of a process, from `/proc`.
+pub fn children(parent: Pid) -> Vec<Pid> {
+    let entries = std::fs::read_dir("/proc").unwrap().flatten();
+    let pids = entries.filter_map(|entry| entry.file_name().to_str()?.parse::<i32>().ok());
+    let is_child = |pid: &i32| {
+        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+        // After the name in brackets: the state, then the parent.
+        let parent_of = stat.rsplit_once(") ").and_then(|(_, rest)| rest.split(' ').nth(1)?.parse().ok());
+        parent_of == Some(parent.as_raw())
+    };
+    pids.filter(is_child).map(Pid::from_raw).collect()
+}

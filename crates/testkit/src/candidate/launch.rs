@@ -1,0 +1,153 @@
+//! The command line of a candidate.
+
+use std::fmt::Display;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use super::{Agent, eventually};
+
+/// More than a voter takes on a busy machine, as far as the ttl has room for it next to the other durations.
+pub fn voter_timeout(ttl: Duration) -> Duration {
+    (ttl / 5).min(Duration::from_secs(1)).max(ttl / 20)
+}
+
+/// A candidate to start.
+pub struct Launch {
+    identity: String,
+    command: Command,
+}
+
+impl Launch {
+    pub fn new<N: Display, U: Display>(
+        identity: &str,
+        voters: impl IntoIterator<Item = (N, U)>,
+        ttl: Duration,
+    ) -> Self {
+        Self::of("run", identity, voters, ttl)
+    }
+
+    /// `quorate agent`.
+    pub fn agent<N: Display, U: Display>(
+        identity: &str,
+        voters: impl IntoIterator<Item = (N, U)>,
+        ttl: Duration,
+    ) -> Self {
+        Self::of("agent", identity, voters, ttl).without("--election=orders")
+    }
+
+    /// `quorate exec` of a command.
+    pub fn exec<N: Display, U: Display>(
+        identity: &str,
+        voters: impl IntoIterator<Item = (N, U)>,
+        ttl: Duration,
+        options: &[&str],
+        work: &[&str],
+    ) -> Self {
+        let mut launch = Self::of("exec", identity, voters, ttl);
+        launch.command.args(options).arg("--").args(work).stdin(Stdio::null());
+        launch
+    }
+
+    fn of<N: Display, U: Display>(
+        how: &str,
+        identity: &str,
+        voters: impl IntoIterator<Item = (N, U)>,
+        ttl: Duration,
+    ) -> Self {
+        let mut command = Command::new(crate::program());
+        command.args([how, "--election=orders", "--identity", identity]);
+        command.arg("--ttl").arg(format!("{}ms", ttl.as_millis()));
+        command.env("QUORATE_TIMING_VOTER_TIMEOUT", format!("{}ms", voter_timeout(ttl).as_millis()));
+        command.args(["--listen", "127.0.0.1:0", "--log-format", "json", "--log-level", "info"]);
+        for (name, url) in voters {
+            command.arg("--voter").arg(format!("{name}={url}"));
+        }
+        Self { identity: identity.to_owned(), command }
+    }
+
+    pub fn environment(mut self, name: &str, value: &str) -> Self {
+        self.command.env(name, value);
+        self
+    }
+
+    /// Runs it by another program, for instance as PID 1 of a namespace. The command line follows the given arguments.
+    pub fn under(mut self, program: &str, arguments: &[&str]) -> Self {
+        let mut command = Command::new(program);
+        command.args(arguments).arg(self.command.get_program()).args(self.command.get_args());
+        command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        self.command = command;
+        self
+    }
+
+    /// The same command line with another program, such as a released one.
+    pub fn by(mut self, program: &Path) -> Self {
+        let mut command = Command::new(program);
+        command.args(self.command.get_args());
+        command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        self.command = command;
+        self
+    }
+
+    /// Listens on this address, and not on loopback.
+    pub fn listen(self, address: &str) -> Self {
+        self.instead_of("127.0.0.1:0", address)
+    }
+
+    pub fn election(self, name: &str) -> Self {
+        self.instead_of("--election=orders", &format!("--election={name}"))
+    }
+
+    pub fn without(self, argument: &str) -> Self {
+        self.replaced(argument, None)
+    }
+
+    /// With one argument replaced.
+    fn instead_of(self, before: &str, after: &str) -> Self {
+        self.replaced(before, Some(after))
+    }
+
+    fn replaced(mut self, before: &str, after: Option<&str>) -> Self {
+        let replaced = |argument: &std::ffi::OsStr| {
+            if argument == before { after.map(Into::into) } else { Some(argument.to_owned()) }
+        };
+        let mut command = Command::new(self.command.get_program());
+        command.args(self.command.get_args().filter_map(replaced));
+        command.envs(self.command.get_envs().filter_map(|(name, value)| Some((name, value?))));
+        self.command = command;
+        self
+    }
+
+    pub fn flag(mut self, flag: &str, value: &str) -> Self {
+        self.command.args([flag, value]);
+        self
+    }
+
+    /// Checks that it ends with this code before it does anything, and returns its error output.
+    pub fn refused(mut self, code: i32) -> String {
+        let output = self.command.output().unwrap();
+        assert_eq!(output.status.code(), Some(code));
+        String::from_utf8(output.stderr).unwrap()
+    }
+
+    /// Starts it without waiting until it listens.
+    pub fn spawn(mut self) -> Child {
+        self.command.stderr(Stdio::null()).spawn().unwrap()
+    }
+
+    pub fn start(mut self) -> Agent {
+        Agent::listening(self.identity, self.command.stderr(Stdio::piped()).spawn().unwrap())
+    }
+}
+
+/// A leader that holds all its voters, and a standby that sees it.
+pub fn leader_and_standby(launch: impl Fn(&str) -> Launch) -> [Agent; 2] {
+    let leader = launch("leader").start();
+    eventually("all voters held", || {
+        let status = leader.status();
+        status["votersHeld"] == status["voter"].as_array().unwrap().len()
+    });
+    let standby = launch("standby").start();
+    eventually("the standby sees it", || standby.sees("leader"));
+    [leader, standby]
+}

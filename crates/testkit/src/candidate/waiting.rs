@@ -1,0 +1,35 @@
+//! Time in tests, and waiting for a condition.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+
+use crate::{PATIENT, poll_interval};
+
+/// `CLOCK_BOOTTIME`, which all processes of this host share.
+pub fn boot() -> Duration {
+    Duration::from_nanos(clock::now().at.boot_ns())
+}
+
+/// The time since `begun`.
+pub fn since(begun: Duration) -> Duration {
+    boot().saturating_sub(begun)
+}
+
+/// Waits for a condition, within twice [`PATIENT`].
+pub fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
+    let begun = boot();
+    while !condition() {
+        assert!(since(begun) < PATIENT * 2, "never: {what}");
+        std::thread::sleep(poll_interval(since(begun)));
+    }
+}
+
+/// Runs a check again and again for so long. Without a pause it would take a whole processor.
+pub fn throughout(duration: Duration, mut check: impl FnMut()) {
+    let begun = boot();
+    while since(begun) < duration {
+        check();
+        std::thread::sleep(Duration::from_millis(10));
+    }
+}

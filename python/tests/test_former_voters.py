@@ -1,0 +1,48 @@
+"""`former_voters`: a program with both lists, on real servers."""
+
+from __future__ import annotations
+
+import pickle
+from collections.abc import Callable
+
+import pytest
+import quorate
+from conftest import PATIENCE, Servers, eventually
+
+
+def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_servers: Callable[..., Servers]) -> None:
+    old, new = new_servers(1), new_servers(3, is_new=True)
+    urls = {name: server.url for name, server in zip("xyz", new)}
+    both = pickle.loads(pickle.dumps(quorate.Voters(urls, former_voters=old[0].client)))
+    assert repr(both) == "<Voters x, y, z; formerly a>"
+    with both.lock("invoice", ttl=3, wait=PATIENCE) as lease:
+        first = lease.term
+        assert old.voters().lock("invoice", ttl=3).locked()
+        eventually("new voters have a floor", lambda: all(one.client.hget("quorate:memory", ":floor") for one in new))
+    # As `quorate change-voters` leaves them.
+    for server in new:
+        server.client.hset("quorate:memory", mapping={":voters": "3 x,y,z", ":floor": first})
+    old[0].end()
+    with both.lock("invoice", ttl=3, wait=PATIENCE) as lease:
+        assert lease.term > first
+
+
+@pytest.mark.parametrize("empty", [None, "", {}, []])
+def test_empty_former_voters_are_none(empty: object) -> None:
+    assert repr(quorate.Voters("unix:///dev/null", former_voters=empty)) == "<Voters a>"
+
+
+@pytest.mark.parametrize(
+    ("former", "told"),
+    [
+        ("redis://one", "former_voters must differ from voters"),
+        ("redis://:hunter2@two", "give a new server a new name"),
+        ({"x": "redis://x", "y": "redis://y"}, "2 are given"),
+        (["redis://x", "redis://y", "redis://z"], "former_voters: the servers must be one, or several by name"),
+        (7, "former_voters: a server must be a URL"),
+    ],
+)
+def test_former_voters_that_do_not_fit_are_refused(former: object, told: str) -> None:
+    with pytest.raises(quorate.SettingError, match=told) as refused:
+        quorate.Voters("redis://one", former_voters=former)
+    assert "hunter2" not in str(refused.value)

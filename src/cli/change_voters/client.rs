@@ -1,0 +1,214 @@
+//! The requests of a change to the voters, and their latest responses.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_proto::{
+    ChangeObstacle, ChangeSettings, ChangeStep, ListStage, Mutation, ShownList, VoterChange, VoterIndex,
+    VoterList, VoterSet,
+};
+use quorate_redis::{Reply, Survey, VoterError, VoterErrorKind, VoterLists};
+use quorate_runtime::steering::NoteStore;
+use quorate_runtime::{ScopedVoter, SystemRandomness};
+
+use super::refusal::{self, ChangeError};
+use crate::cli::voters::VoterClients;
+
+/// The name in requests if none is configured. Nobody asks for its lease, so it leaves no record.
+const ELECTION: &str = "quorate-change-voters";
+/// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
+const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
+
+pub(super) struct ChangeClient {
+    clients: VoterClients,
+    pub(super) lists: Arc<VoterLists>,
+    pub(super) gone: VoterSet,
+    pub(super) timeout: Duration,
+    ttl: Duration,
+    change: VoterChange,
+    randomness: SystemRandomness,
+    /// By voter.
+    pub(super) seen: Vec<SeenVoter>,
+}
+
+/// What a voter has shown last.
+#[derive(Default)]
+pub(super) struct SeenVoter {
+    /// To the core's request.
+    pub(super) reply: Option<Reply>,
+    /// What it stores, as of the last look.
+    pub(super) survey: Option<Result<Survey, VoterError>>,
+    /// Its elections of format 1. Read once, because that lists all keys of the server.
+    old: Option<BTreeSet<String>>,
+    /// The user lacks the right to list them.
+    pub(super) hides_keys: bool,
+}
+
+impl ChangeClient {
+    /// Connects to no voter.
+    ///
+    /// # Errors
+    ///
+    /// Without former voters, and if `gone` does not fit the lists.
+    pub(super) fn new(config: &Config, gone: &[String]) -> Result<Self, ChangeError> {
+        let clients = VoterClients::new(config).of(config.named_election().unwrap_or(ELECTION));
+        let lists = clients.all().first().map(|one| Arc::clone(one.scope.lists()));
+        let lists = lists.ok_or(ChangeError::NoFormerVoters)?;
+        let (voters, gone) = (lists.list(), refusal::of_gone(&lists, gone)?);
+        let first = voters.former().without(gone).iter().min_by_key(|&voter| &lists.names()[voter]);
+        let (first, ttl) = (first.ok_or(ChangeError::NoFormerVoters)?, config.timing.core.ttl);
+        Ok(Self {
+            timeout: clients.timeout.max(SHORTEST_TIMEOUT),
+            change: VoterChange::new(ChangeSettings { voters, gone, first, ttl, planted: Mutation::none() }),
+            randomness: SystemRandomness::new().map_err(|error| ChangeError::System(error.into()))?,
+            seen: clients.all().iter().map(|_| SeenVoter::default()).collect(),
+            clients,
+            lists,
+            gone,
+            ttl,
+        })
+    }
+
+    pub(super) async fn look_up(&self) {
+        self.clients.look_up().await;
+    }
+
+    /// Reads the voters, and writes nothing. Only before [`Self::begin`].
+    ///
+    /// # Errors
+    ///
+    /// If what they store forbids the change.
+    pub(super) async fn look(&mut self) -> Result<(), ChangeError> {
+        // Each repetition follows a higher number.
+        loop {
+            let version = self.list().version();
+            self.round().await;
+            if self.list().version() == version {
+                break;
+            }
+        }
+        let surveys = self.seen.iter_mut().zip(self.clients.all());
+        join_all(surveys.map(|(seen, voter)| seen.read(voter, self.timeout))).await;
+        refusal::of_surveys(self)?;
+        refusal::of_round(self)
+    }
+
+    /// Sends the requests of the core's present step, and passes it the responses.
+    pub(super) async fn round(&mut self) {
+        let requests = self.change.requests(clock::now().at, &mut self.randomness);
+        let replies = join_all(requests.iter().map(async |(index, request)| {
+            let ScopedVoter { voter, scope } = &self.clients.all()[*index];
+            (*index, voter.ask(scope, request, "", self.timeout).await)
+        }))
+        .await;
+        let responses: Vec<_> = replies.iter().map(|(voter, reply)| (*voter, reply.response)).collect();
+        self.change.on_round(clock::now().at, &responses);
+        for (voter, reply) in replies {
+            self.seen[voter].reply = Some(reply);
+        }
+    }
+
+    /// Copies pauses and switchovers to the new voters: there may be no candidate that does.
+    pub(super) async fn spread_requests(&self) {
+        self.note_store().spread_requests().await;
+    }
+
+    pub(super) fn note_store(&self) -> NoteStore {
+        NoteStore::new(self.voters().to_vec(), self.timeout)
+    }
+
+    pub(super) fn begin(&mut self) {
+        self.change.begin();
+    }
+
+    pub(super) fn step(&self) -> ChangeStep {
+        self.change.step()
+    }
+
+    pub(super) fn list(&self) -> VoterList {
+        self.change.list()
+    }
+
+    pub(super) fn stage(&self) -> ListStage {
+        self.list().version().stage
+    }
+
+    pub(super) fn obstacles(&self) -> impl Iterator<Item = (VoterIndex, ChangeObstacle)> {
+        self.change.obstacles()
+    }
+
+    /// The voters with this obstacle.
+    pub(super) fn hindered_by(&self, wanted: ChangeObstacle) -> VoterSet {
+        self.obstacles().filter(|(_, obstacle)| *obstacle == wanted).map(|(voter, _)| voter).collect()
+    }
+
+    pub(super) fn voters(&self) -> &[ScopedVoter] {
+        self.clients.all()
+    }
+
+    pub(super) fn name(&self, voter: VoterIndex) -> &str {
+        &self.lists.names()[voter]
+    }
+
+    /// The voters that could be read at the last look.
+    pub(super) fn surveys(&self) -> impl Iterator<Item = (VoterIndex, &Survey)> + Clone {
+        self.seen
+            .iter()
+            .enumerate()
+            .filter_map(|(voter, seen)| Some((voter, seen.survey.as_ref()?.as_ref().ok()?)))
+    }
+
+    /// The voters whose value of `:voters` passes this test, at the last look.
+    pub(super) fn storing(&self, test: impl Fn(&str) -> bool) -> VoterSet {
+        let passes = |survey: &Survey| survey.owners.keys().any(|owner| test(&owner.voters));
+        self.surveys().filter(|(_, survey)| passes(survey)).map(|(voter, _)| voter).collect()
+    }
+
+    /// Whether the new list decides, and no voter that was read has an earlier value.
+    pub(super) fn is_done(&self) -> bool {
+        let version = self.list().version();
+        let behind = self.storing(|value| version.compare(value, self.lists.text()) == ShownList::Earlier);
+        version.stage == ListStage::Present && behind.without(self.gone).is_empty()
+    }
+
+    /// The longest ttl that the configuration or a voter knows.
+    pub(super) fn longest_ttl(&self) -> Duration {
+        self.surveys().filter_map(|(_, survey)| survey.longest_ttl).fold(self.ttl, Duration::max)
+    }
+}
+
+impl SeenVoter {
+    async fn read(&mut self, ScopedVoter { voter, scope }: &ScopedVoter, timeout: Duration) {
+        if self.old.is_none() {
+            self.old = match voter.elections_of_format_1(scope, timeout).await {
+                Ok(old) => Some(old),
+                Err(error) if is_forbidden(&error) => {
+                    self.hides_keys = true;
+                    Some(BTreeSet::new())
+                }
+                Err(error) => return self.survey = Some(Err(error)),
+            };
+        }
+        self.survey = Some(voter.survey(scope, self.old.as_ref(), timeout).await);
+    }
+
+    /// Why it could not be read at the last look, unless only a right to list is missing.
+    pub(super) fn survey_error(&self) -> Option<&VoterError> {
+        self.survey.as_ref()?.as_ref().err().filter(|error| !is_forbidden(error))
+    }
+
+    /// Whether the user lacks the right to list the names in its memory.
+    pub(super) fn hides_names(&self) -> bool {
+        self.survey
+            .as_ref()
+            .is_some_and(|read| read.as_ref().map_or_else(is_forbidden, |all| !all.is_complete))
+    }
+}
+
+fn is_forbidden(error: &VoterError) -> bool {
+    error.kind == VoterErrorKind::NoPerm || error.is_disabled_command()
+}

@@ -1,0 +1,143 @@
+//! Which holders of elections and locks would lose their leases if the change began now.
+//!
+//! A holder lives while a quorum of the former voters has its lease key, so a crashed one ends with its ttl. This only
+//! protects leaders: no rule of safety rests on it.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_proto::{
+    Ballot, ChangeObstacle, LeaseKey, Moment, Operation, VoterIndex, VoterRequest, VoterResponse, VoterSet,
+};
+use quorate_redis::Reply;
+use quorate_redis::VoterErrorKind::{Refused, Timeout, Unreachable};
+use quorate_runtime::{HolderInfo, ScopedVoter};
+
+use super::client::ChangeClient;
+use super::progress::Wait;
+use super::text;
+use crate::cli::status::table::holder_name;
+use crate::cli::voters::AT_ONCE;
+
+/// For so long a holder without both lists still counts after it was seen. Its program may be between two locks, or
+/// hand over to another one without them.
+const AFTER_LAST_SEEN: Duration = Duration::from_secs(2);
+/// A holder that came when all voters were ready counts once it has lacked the new ones for so long. Short locks come
+/// and go, and there may be no moment without one.
+const HOLDS_FOR_LONG: Duration = Duration::from_millis(500);
+
+pub(super) struct Holders {
+    /// Read even if the user may not list names.
+    configured: BTreeSet<String>,
+    /// Holders without both lists: a name that each had, and when it was last seen.
+    outdated: BTreeMap<String, (String, Moment)>,
+    /// Holders without a majority of the new list, and from when each counts.
+    lacking: HashMap<Ballot, Moment>,
+    /// How many looks in a row have found no obstacle at the voters.
+    ready_looks: usize,
+    count: usize,
+}
+
+struct Holder {
+    name: String,
+    who: HolderInfo,
+    voters: VoterSet,
+}
+
+impl Holders {
+    pub(super) fn new(config: &Config) -> Self {
+        let of_set = config.election_set.iter().flat_map(|set| set.names.iter().cloned());
+        let configured = of_set.chain(config.named_election().map(str::to_owned)).collect();
+        Self { configured, outdated: BTreeMap::new(), lacking: HashMap::new(), ready_looks: 0, count: 0 }
+    }
+
+    /// Reads the holders of the names that the client's last look has found, and returns those to wait for.
+    pub(super) async fn waits(&mut self, client: &ChangeClient) -> Vec<Wait> {
+        let (holders, unread) = self.read(client).await;
+        let (now, list) = (clock::now().at, client.list());
+        let counts_from = if self.ready_looks == 0 { now } else { now.plus(HOLDS_FOR_LONG) };
+        self.ready_looks = if client.obstacles().next().is_none() { self.ready_looks + 1 } else { 0 };
+        self.count = holders.len();
+        let (before, mut lacking) = (std::mem::take(&mut self.lacking), BTreeMap::new());
+        for (ballot, Holder { name, who, voters }) in holders {
+            let holder =
+                holder_name(who.identity.as_deref(), [who.cluster.as_deref(), who.address.as_deref()]);
+            if who.lists.as_deref() != Some(client.lists.text()) {
+                self.outdated.insert(holder, (name, now));
+            } else if !list.at(list.version().next()).is_quorum(voters) {
+                let from = before.get(&ballot).copied().unwrap_or(counts_from);
+                self.lacking.insert(ballot, from);
+                // Until the voters are ready, the cause is theirs.
+                if from.is_at_or_before(now) && self.ready_looks > 0 {
+                    lacking.insert(holder, name);
+                }
+            }
+        }
+        self.outdated.retain(|_, (_, seen)| now.observer_elapsed(*seen) < AFTER_LAST_SEEN);
+        let outdated = self.outdated.iter().map(|(holder, (name, _))| text::outdated_holder(holder, name));
+        let lacking = lacking.iter().map(|(holder, name)| text::lacking_holder(client, holder, name));
+        let unread = unread.without(client.hindered_by(ChangeObstacle::Silent)).iter();
+        outdated.chain(lacking).chain(unread.map(|voter| text::unread_holders(client, voter))).collect()
+    }
+
+    /// Whether the last two looks have found the voters ready.
+    pub(super) fn has_looked_twice(&self) -> bool {
+        self.ready_looks >= 2
+    }
+
+    /// How many names were held at the last look.
+    pub(super) fn count(&self) -> usize {
+        self.count
+    }
+
+    /// The live holders, and the voters that have not answered about all names.
+    async fn read(&self, client: &ChangeClient) -> (HashMap<Ballot, Holder>, VoterSet) {
+        let records = client.surveys().flat_map(|(_, survey)| survey.records());
+        let held = records.filter(|(_, record)| !record.is_released).map(|(name, _)| name);
+        let names: BTreeSet<&str> = held.chain(self.configured.iter().map(String::as_str)).collect();
+        let names: Vec<&str> = names.into_iter().collect();
+        let asked = client.list().all().without(client.gone).iter();
+        let replies = join_all(asked.map(async |voter| (voter, poll(client, voter, &names).await))).await;
+        let unread = replies.iter().filter(|(_, replies)| replies.len() < names.len());
+        let (mut holders, unread) = (HashMap::new(), unread.map(|(voter, _)| *voter).collect());
+        for (voter, replies) in replies {
+            for (name, Reply { response, details, .. }) in names.iter().zip(replies) {
+                if let VoterResponse::Observed(shown) = response
+                    && let (Some(ballot), LeaseKey::Holders { .. }) = (shown.seen.holder, shown.key)
+                {
+                    let holder = holders.entry(ballot).or_insert_with(|| Holder {
+                        name: (*name).to_owned(),
+                        who: HolderInfo::parse(&details.unwrap_or_default().who),
+                        voters: VoterSet::EMPTY,
+                    });
+                    holder.voters.insert(voter);
+                }
+            }
+        }
+        holders.retain(|_, holder| client.list().is_quorum(holder.voters));
+        (holders, unread)
+    }
+}
+
+/// The voter's replies in the order of `names`, up to a batch with a request that did not get through.
+async fn poll(client: &ChangeClient, voter: VoterIndex, names: &[&str]) -> Vec<Reply> {
+    let request = VoterRequest { list: Some(client.list().version()), ..Operation::observe(None).into() };
+    let ask = async |name: &&str| {
+        let ScopedVoter { voter, scope } = client.voters()[voter].of_election(name);
+        voter.ask(&scope, &request, "", client.timeout).await
+    };
+    let mut replies = Vec::with_capacity(names.len());
+    for batch in names.chunks(AT_ONCE) {
+        let batch = join_all(batch.iter().map(ask)).await;
+        // An error about one name, such as a damaged record, would not pass by waiting.
+        let mut errors = batch.iter().filter_map(|reply| reply.error.as_ref());
+        if errors.any(|error| matches!(error.kind, Timeout | Refused | Unreachable)) {
+            break;
+        }
+        replies.extend(batch);
+    }
+    replies
+}

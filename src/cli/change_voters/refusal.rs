@@ -1,0 +1,230 @@
+//! Why a change does not begin, or does not go on.
+
+use std::io;
+
+use quorate_proto::{ChangeObstacle, ListStage, ListVersion, VoterIndex, VoterResponse, VoterSet};
+use quorate_redis::{Details, Reply, VoterErrorKind, VoterLists};
+use quorate_runtime::printable;
+
+use super::client::ChangeClient;
+use super::text::{self, listed};
+use crate::cli::Exit;
+use crate::cli::voters::twins;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ChangeError {
+    #[error(
+        "there is no formerVoters in the configuration: give the new list as voters, and the list that decides now as \
+         formerVoters (--former-voter NAME=URL); see \"Change the list of voters\" in docs/voters.md"
+    )]
+    NoFormerVoters,
+    #[error("change-voters asks before it changes anything, and there is no terminal to ask at; give --yes")]
+    NoTerminal,
+    #[error("nothing was changed")]
+    Declined,
+    /// Cause and remedy, after what has become of the change.
+    #[error("{0}")]
+    Refused(String),
+    #[error("{sentence}")]
+    GaveUp { sentence: String, has_quorum: bool },
+    #[error(
+        "meanwhile this change was finished, and the voters were changed back; run it again if you still want it"
+    )]
+    ChangedBack,
+    #[error(transparent)]
+    Output(#[from] io::Error),
+    #[error("{0:#}")]
+    System(anyhow::Error),
+}
+
+impl ChangeError {
+    pub(super) fn exit(&self) -> Exit {
+        match self {
+            Self::NoFormerVoters => Exit::Configuration,
+            Self::NoTerminal => Exit::Usage,
+            Self::GaveUp { has_quorum: false, .. } => Exit::NoQuorum,
+            _ => Exit::Failed,
+        }
+    }
+}
+
+/// The voters that `--gone` names.
+pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, ChangeError> {
+    let (list, refused) =
+        (lists.list(), |why| Err(ChangeError::Refused(format!("nothing was changed: {why}"))));
+    if list.former().is_empty() {
+        return Err(ChangeError::NoFormerVoters);
+    }
+    for name in names {
+        match lists.index_of(name) {
+            None => {
+                let (name, former) = (printable(name), listed(lists, list.former()));
+                return refused(format!("--gone {name}: there is no such voter; formerVoters has {former}"));
+            }
+            Some(voter) if list.present().contains(voter) => {
+                return refused(format!(
+                    "--gone {name}: it is in the new list, whose voters must all answer; start its server, empty if need \
+                     be, or take it out of voters"
+                ));
+            }
+            Some(_) => {}
+        }
+    }
+    let gone = lists.set_of(names.iter().map(String::as_str));
+    if list.blocks(gone) {
+        return refused(format!(
+            "--gone is for a minority of formerVoters, and without {} no majority is left; start an empty server in the \
+             place of each, or stop all candidates and use `quorate reset`",
+            listed(lists, gone)
+        ));
+    }
+    Ok(gone)
+}
+
+/// Judges what the voters store.
+pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
+    let why = same_server(client)
+        .or_else(|| gone_answers(client))
+        .or_else(|| format_1(client))
+        .or_else(|| second_installation(client))
+        .or_else(|| nothing_stored(client));
+    why.map_or(Ok(()), |why| Err(refused(client, &why)))
+}
+
+/// Judges the obstacles that no waiting removes.
+pub(super) fn of_round(client: &ChangeClient) -> Result<(), ChangeError> {
+    let why = client.obstacles().find_map(|(voter, obstacle)| match obstacle {
+        ChangeObstacle::Odd => Some(odd(client, voter)),
+        ChangeObstacle::SameServer(other) => Some(one_server(client.name(voter), client.name(other))),
+        ChangeObstacle::Silent | ChangeObstacle::NoFloor | ChangeObstacle::Young(_) => None,
+    });
+    why.map_or(Ok(()), |why| Err(refused(client, &why)))
+}
+
+fn refused(client: &ChangeClient, why: &str) -> ChangeError {
+    ChangeError::Refused(format!("{}: {why}", text::outcome(client)))
+}
+
+fn same_server(client: &ChangeClient) -> Option<String> {
+    let all = client.surveys().map(|(voter, survey)| (client.name(voter), Some(survey.run.process)));
+    all.clone().find_map(|(name, _)| Some(one_server(name, twins(name, all.clone()).first()?)))
+}
+
+fn one_server(name: &str, other: &str) -> String {
+    format!(
+        "{name} and {other} are the same server; give each voter a server of its own, and a server that stays the same \
+         name in both lists"
+    )
+}
+
+/// A server that is left out and runs keeps the old list, and helps old candidates to a majority.
+fn gone_answers(client: &ChangeClient) -> Option<String> {
+    use VoterErrorKind::{
+        Busy, Loading, MaxClients, Misconf, NoAuth, NoPerm, Protected, ReadOnly, Replica, WrongPass,
+    };
+    let answers = |&voter: &VoterIndex| match &client.seen[voter].survey {
+        Some(Err(error)) => {
+            [Busy, Loading, MaxClients, Misconf, NoAuth, NoPerm, Protected, ReadOnly, Replica, WrongPass]
+                .contains(&error.kind)
+        }
+        survey => survey.is_some(),
+    };
+    let name =
+        client.name(client.gone.iter().find(answers).filter(|_| client.stage() != ListStage::Present)?);
+    Some(format!(
+        "--gone {name}: its server still answers; run the command without that, or turn the server off"
+    ))
+}
+
+/// Programs of format 1 never read the mark.
+fn format_1(client: &ChangeClient) -> Option<String> {
+    let needed = client.surveys().filter(|(voter, _)| client.list().asked().contains(*voter));
+    let mut old =
+        needed.filter_map(|(voter, survey)| Some((voter, survey.owners.values().flatten().next()?)));
+    let (voter, election) = old.next()?;
+    let key = client.voters()[voter].scope.of_election(election).record_key().to_owned();
+    Some(format!(
+        "{} has a record of format 1 of the election {}, and programs of that format would not notice the change. \
+         Upgrade its candidates, which converts the record (docs/upgrading.md); if nobody runs that election any more, \
+         delete the key {} at all voters",
+        client.name(voter),
+        printable(election),
+        printable(&key)
+    ))
+}
+
+/// A majority of the list that does not decide stores that list as if it did. The core would move these
+/// voters on, or not ask them at all.
+fn second_installation(client: &ChangeClient) -> Option<String> {
+    let (list, lists) = (client.list(), &client.lists);
+    let stage = if client.stage() == ListStage::Present { ListStage::Former } else { ListStage::Present };
+    let is_other = |value: &str| {
+        ListVersion::parse(value, lists.text())
+            .is_some_and(|theirs| theirs.stage == stage && theirs.number <= list.version().number)
+    };
+    let voters = client.storing(is_other);
+    if !list.at(ListVersion { stage, ..list.version() }).is_quorum(voters) {
+        return None;
+    }
+    let at = listed(lists, voters);
+    Some(if stage == ListStage::Present {
+        format!(
+            "the list that you gave as voters already decides at {at}: are voters and formerVoters swapped? If not, the \
+             data at {at} belongs to another installation with the same names of voters; {START_EMPTY}"
+        )
+    } else {
+        format!(
+            "a new voter shows that the new list decides, but the old list is still stored at {at}, so each list may \
+             have a leader. If the change was finished before, stop the candidates that have only the old list, and \
+             turn the retired voters off. If not, the new voters hold the data of another installation; {START_EMPTY}"
+        )
+    })
+}
+
+/// With a wrong key prefix the change would succeed, and the user would turn off voters that are in use.
+fn nothing_stored(client: &ChangeClient) -> Option<String> {
+    let empty = client.surveys().filter(|(_, survey)| survey.owners.is_empty()).map(|(voter, _)| voter);
+    let others = client.list().former().without(client.gone).without(empty.collect());
+    (client.stage() == ListStage::Former && others.is_empty()).then(|| {
+        "the former voters store nothing for this key prefix: give the keyPrefix and the databases that the candidates \
+         have. If these are right and no candidate runs, there is nothing to move: remove formerVoters"
+            .to_owned()
+    })
+}
+
+const START_EMPTY: &str = "new voters must be empty for this key prefix: use other servers or another database, or \
+                           remove that data with `quorate reset` and the configuration that wrote it";
+
+fn odd(client: &ChangeClient, voter: VoterIndex) -> String {
+    let (name, list) = (client.name(voter), client.list());
+    match &client.seen[voter].reply {
+        Some(Reply {
+            response: VoterResponse::Mismatch { electorate_differs: true, .. },
+            details: Some(Details { electorate: Some(value), foreign_format: None, .. }),
+            ..
+        }) => {
+            let theirs = printable(ListVersion::split(value).map_or(value, |(_, lists)| lists));
+            match (list.former().contains(voter), theirs.split_once('>'), client.stage()) {
+                (false, ..) => {
+                    format!(
+                        "the new voter {name} holds the data of another installation (voters {theirs}); {START_EMPTY}"
+                    )
+                }
+                (true, Some((from, to)), ListStage::Former) => format!(
+                    "another change is under way at {name}, from {from} to {to}; finish it with its configuration, and \
+                     then change from {to}"
+                ),
+                (true, Some((from, to)), _) => format!(
+                    "another change, from {from} to {to}, has taken {name}; stop all candidates, run `quorate reset`, and \
+                     start them with one list"
+                ),
+                (true, None, _) => format!(
+                    "the data at {name} belongs to the voters {theirs}; formerVoters must be the list that decides now. \
+                     If only this voter differs, restart it empty"
+                ),
+            }
+        }
+        Some(Reply { error: Some(error), .. }) => format!("{name}: {error}"),
+        _ => format!("the data at {name} belongs to another configuration; see `quorate check`"),
+    }
+}

@@ -1,0 +1,164 @@
+//! Findings about a change of voters. Two of its limits give two leaders (docs/safety.md): former voters that have lost
+//! the mark of the change, and candidates that have only one of the lists.
+
+use std::collections::BTreeSet;
+
+use quorate_config::Config;
+use quorate_proto::{LeaseKey, ListStage, ListVersion, VoterResponse};
+use quorate_runtime::steering::{CandidateStatus, NoteStore};
+use quorate_runtime::{HolderInfo, VoterChangeStage, printable};
+
+use super::examine::Examined;
+use super::finding::{Findings, Topic};
+use crate::cli::status::change::from_to;
+use crate::cli::status::report::{Condition, Report};
+use crate::cli::style::some_of;
+
+const TURN_OFF: &str = "turn it off, or take away the login that former configurations have";
+
+/// The candidates of the configured elections that have responded lately.
+pub(in crate::cli) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
+    match &config.election_set {
+        Some(set) => notes.of_names(&set.names).candidates().await,
+        None => notes.candidates().await,
+    }
+}
+
+/// Whether a retired voter can still be used.
+fn runs(voter: &Examined) -> bool {
+    voter.poll.round_trip.is_some()
+}
+
+/// The value of `:voters` at this voter, if it names the configured lists.
+fn stored(voter: &Examined) -> Option<ListVersion> {
+    let VoterResponse::Observed(_) = voter.poll.response else { return None };
+    ListVersion::parse(voter.poll.details.as_ref()?.electorate.as_ref()?, voter.poll.lists.text())
+}
+
+/// The only finding about a retired voter: nothing else matters any more.
+pub(super) fn judge_retired(voter: &Examined, findings: &mut Findings<'_>) {
+    if stored(voter).is_some_and(|version| version.stage == ListStage::Former) {
+        findings.failure(
+            Topic::VoterChange,
+            "is retired, but still runs and stores the former list",
+            "it lacks the mark of the change, so candidates with only the former list can use it. With a majority of that \
+             list they lead next to the real leader",
+            &format!("{TURN_OFF}; give all candidates the new list"),
+        );
+    } else if runs(voter) {
+        findings.warning(
+            Topic::VoterChange,
+            "is retired, but still runs",
+            "once a majority of the former voters have lost their data, a candidate with only the former list can lead \
+             next to the real leader",
+            TURN_OFF,
+        );
+    }
+}
+
+/// Findings about the change as a whole.
+pub(super) fn judge_all(
+    voters: &[Examined],
+    candidates: &[CandidateStatus],
+    report: &Report,
+    findings: &mut Findings<'_>,
+) {
+    let Some(change) = &report.voter_change else { return };
+    let what = |stage: &str| format!("the change {} {stage}", from_to(change));
+    match change.stage {
+        VoterChangeStage::Prepared => findings.note(
+            Topic::VoterChange,
+            what("is prepared"),
+            "the former voters still decide",
+            "give all candidates both lists, then run `quorate change-voters`, with --gone for a former voter that is dead. \
+             If the former voters were retired before, and the new ones have lost their data, remove `formerVoters`",
+        ),
+        VoterChangeStage::Joint => findings.warning(
+            Topic::VoterChange,
+            what("is under way"),
+            "a leader needs a majority of each list, so fewer failures are tolerated",
+            "wait for `quorate change-voters`; if it has ended, run it again",
+        ),
+        VoterChangeStage::Finished => return finished(voters, report, &what("has finished"), findings),
+    }
+    without_both_lists(voters, candidates, findings);
+}
+
+/// Says whether `formerVoters` can be removed.
+fn finished(voters: &[Examined], report: &Report, what: &str, findings: &mut Findings<'_>) {
+    let list = report.list;
+    let names = |is_it: &dyn Fn(&Examined, Condition) -> bool| -> Vec<&str> {
+        let all = voters.iter().zip(&report.voter);
+        all.filter(|(voter, polled)| is_it(voter, polled.state))
+            .map(|(voter, _)| voter.name.as_str())
+            .collect()
+    };
+    // An empty voter takes any list.
+    let behind = names(&|voter, state| {
+        !matches!(state, Condition::Retired | Condition::Amnesia) && stored(voter) != Some(list.version())
+    });
+    let running = names(&|voter, state| state == Condition::Retired && runs(voter));
+    let staying = list.former().among(list.present());
+    if !behind.is_empty() {
+        findings.warning(
+            Topic::VoterChange,
+            format!("{what}, but that cannot be seen at {}", behind.join(", ")),
+            "a voter that has missed the end of the change does not vote for candidates without `formerVoters`",
+            "keep `formerVoters`, and run `quorate change-voters` again when all voters answer",
+        );
+    } else if !running.is_empty() {
+        findings.note(
+            Topic::VoterChange,
+            what,
+            "without `formerVoters` this check no longer sees the retired voters",
+            &format!("turn off {}, then remove `formerVoters`", running.join(", ")),
+        );
+    } else if list.at(ListVersion::first(true)).is_quorum(staying) {
+        findings.note(
+            Topic::VoterChange,
+            format!("{what}: `formerVoters` can be removed"),
+            "the voters that stay are a majority of the former list. If they lose their data, a candidate with only that \
+             list can lead next to the real leader",
+            "make sure that no candidate with the former list can start, or change the password of the voters that stay; \
+             then remove `formerVoters` at all candidates",
+        );
+    } else {
+        findings.note(
+            Topic::VoterChange,
+            format!("{what}: `formerVoters` can be removed"),
+            "all voters store the new list, and no retired voter answers",
+            "remove it at all candidates, one by one, and keep the retired voters off",
+        );
+    }
+}
+
+fn without_both_lists(voters: &[Examined], candidates: &[CandidateStatus], findings: &mut Findings<'_>) {
+    let mut warn = |what: &str, names: BTreeSet<String>| {
+        if !names.is_empty() {
+            findings.warning(
+                Topic::VoterChange,
+                format!("{what}: {}", some_of(&names.iter().map(String::as_str).collect::<Vec<_>>())),
+                "with only the former list a process is inert once the change begins, and may lead next to the real leader \
+                 if former voters lose their data later. With only the new list it may do so now",
+                "restart them with `voters` and `formerVoters` as here. A process that has ended is listed for a few ttls",
+            );
+        }
+    };
+    warn("holders without both lists", voters.iter().flat_map(holders_without_both_lists).collect());
+    let without = candidates.iter().filter(|candidate| !candidate.has_former_voters);
+    warn("candidates without both lists", without.map(|candidate| printable(&candidate.identity)).collect());
+}
+
+/// Of all elections and locks of the key prefix, as far as the user may list them.
+fn holders_without_both_lists(voter: &Examined) -> impl Iterator<Item = String> {
+    let survey = voter.survey.as_ref().ok().or(voter.narrow_survey.as_ref());
+    let records = survey.into_iter().flat_map(|survey| survey.records().map(|(_, record)| record));
+    let held =
+        records.filter(|record| !record.is_released && !record.holder.is_empty()).map(|record| record.who);
+    let is_held = matches!(voter.poll.response, VoterResponse::Observed(seen) if matches!(seen.key, LeaseKey::Holders { .. }));
+    let polled = voter.poll.details.as_ref().filter(|_| is_held).map(|details| details.who.clone());
+    let holders = held.chain(polled).map(|who| HolderInfo::parse(&who));
+    holders
+        .filter(|holder| holder.lists.as_deref() != Some(voter.poll.lists.text()))
+        .map(|holder| holder.identity.unwrap_or_else(|| "(without a name)".to_owned()))
+}

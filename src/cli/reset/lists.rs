@@ -1,0 +1,132 @@
+//! The lists of voters that a reset meets, configured or stored, and whether one of them may hide a leader. Pure.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use quorate_proto::{ListStage, ListVersion, VoterList};
+use quorate_redis::{Survey, VoterError, VoterLists};
+use quorate_runtime::printable;
+
+use super::plan::ResetRefusal;
+use super::text::{self, names};
+
+/// A list of voters that may have a leader, and where it is stored.
+#[derive(Debug, Default)]
+pub(super) struct StoredList {
+    /// The voters that store it.
+    pub(super) at: Vec<String>,
+    /// The configuration that reads its voters, for people.
+    pub(super) configuration: String,
+}
+
+/// Each value of `:voters` in a memory or a record, with the voter that has it.
+fn stored<'a>(read: &'a [(&'a str, &'a Survey)]) -> impl Iterator<Item = (&'a str, &'a str)> {
+    let values =
+        read.iter().flat_map(|(name, survey)| survey.owners.keys().map(|owner| (*name, &*owner.voters)));
+    values.filter(|(_, value)| !value.is_empty())
+}
+
+/// After a reset the former voters decide. So with `formerVoters` a majority of each list must be read, and the change must
+/// not have finished: candidates that have dropped `formerVoters` already would elect a leader of their own.
+pub(super) fn refuse_configured(
+    lists: &VoterLists,
+    read: &[(&str, &Survey)],
+    unread: &[(String, VoterError)],
+) -> Result<(), ResetRefusal> {
+    let (list, readable) = (lists.list(), lists.set_of(read.iter().map(|(name, _)| *name)));
+    let too_few = |what: &str, list: VoterList| {
+        let (all, quorum) = (list.deciding(), list.quorum_size());
+        text::too_few(readable.among(all).len(), &format!("{} {what}", all.len()), quorum, unread)
+    };
+    let present = list.at(ListVersion::first(false));
+    if !present.is_quorum(readable) {
+        return Err(ResetRefusal::NoQuorum(too_few("voters", present)));
+    }
+    if list.former().is_empty() {
+        return Ok(());
+    }
+    let versions = stored(read).filter_map(|(_, value)| ListVersion::parse(value, lists.text()));
+    let latest = versions.max_by_key(|version| version.number);
+    if latest.is_some_and(|version| version.stage == ListStage::Present && version.number > 1) {
+        return Err(ResetRefusal::Unsafe(format!(
+            "the change to {} has finished, and with formerVoters a reset would let the former voters decide again; remove \
+             formerVoters from all configurations, and reset again",
+            names(&lists.sorted(list.present()))
+        )));
+    }
+    let former = list.at(ListVersion::first(true));
+    if !former.is_quorum(readable) {
+        return Err(ResetRefusal::NoQuorum(format!(
+            "{}\nIf they are gone for good, remove formerVoters from all configurations, and reset again",
+            too_few("former voters", former)
+        )));
+    }
+    Ok(())
+}
+
+/// The lists in memories and records, by their names. A change that is under way has two, and each may have a leader.
+pub(super) fn remembered(
+    read: &[(&str, &Survey)],
+) -> Result<BTreeMap<Vec<String>, StoredList>, ResetRefusal> {
+    let values: BTreeSet<(u32, &str)> =
+        stored(read).filter_map(|(_, value)| ListVersion::split(value)).collect();
+    let mut remembered: BTreeMap<Vec<String>, StoredList> = BTreeMap::new();
+    for (name, value) in stored(read) {
+        let Some((number, lists)) = ListVersion::split(value) else {
+            return Err(ResetRefusal::Unsafe(format!(
+                "what {name} stores belongs to the voters {}, written in a way that this version of Quorate does not \
+                 know; reset with the version that wrote it",
+                printable(value)
+            )));
+        };
+        let (lists, configuration) = match lists.split_once('>') {
+            // Another voter has seen the end of that change.
+            Some((_, to)) if values.contains(&(number + 1, to)) => {
+                (vec![to], "that list of voters".to_owned())
+            }
+            Some((from, to)) => (
+                vec![from, to],
+                format!("both lists (voters {}; formerVoters {})", printable(to), printable(from)),
+            ),
+            None if number > 1 => (vec![lists], "that list of voters".to_owned()),
+            None => (vec![lists], "the old list of voters".to_owned()),
+        };
+        for list in lists {
+            let stored = remembered.entry(list.split(',').map(printable).collect()).or_default();
+            stored.configuration.clone_from(&configuration);
+            if stored.at.last().is_none_or(|last| last != name) {
+                stored.at.push(name.to_owned());
+            }
+        }
+    }
+    Ok(remembered)
+}
+
+/// A leader needs a quorum of the voters in its own list. So enough of *those* must be read, or be gone for good, that
+/// the others are no quorum.
+pub(super) fn refuse_hidden_leader(
+    electorate: &[String],
+    stored: &StoredList,
+    gone: &[String],
+    read: &[(&str, &Survey)],
+) -> Result<(), ResetRefusal> {
+    // By the names in the stored data, because a leader with this list of voters uses them.
+    let known_as = |(name, survey): &(&str, &Survey)| {
+        let names: Vec<String> = survey.owners.keys().map(|owner| owner.voter.clone()).collect();
+        let names = names.into_iter().filter(|name| !name.is_empty());
+        if survey.owners.keys().all(|owner| owner.voter.is_empty()) {
+            vec![(*name).to_owned()]
+        } else {
+            names.collect()
+        }
+    };
+    let watched: BTreeSet<String> = read.iter().flat_map(known_as).collect();
+    let hidden: Vec<&str> = electorate
+        .iter()
+        .filter(|name| !watched.contains(*name) && !gone.contains(name))
+        .map(String::as_str)
+        .collect();
+    if hidden.len() < quorate_proto::quorum_of(electorate.len()) {
+        return Ok(());
+    }
+    Err(ResetRefusal::Unsafe(text::hidden_leader(electorate, stored, &hidden, read)))
+}

@@ -1,0 +1,106 @@
+//! How `status` and `check` describe a change of voters, and voters that store another list.
+
+use quorate_proto::{ListStage, ListVersion, VoterIndex, VoterList, VoterResponse, quorum_of};
+use quorate_runtime::{VoterChangeStage, VoterChangeStatus, printable};
+
+use super::report::{PollResult, Report};
+use crate::cli::style::Mark;
+
+/// The part that a voter has in a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::cli) enum Part {
+    /// It is in both lists, or there is no change.
+    Stays,
+    /// It is not among the former voters.
+    New,
+    /// It is only a former voter, and still counts.
+    Retiring,
+    /// It is only a former voter, and the change has finished.
+    Retired,
+}
+
+impl Part {
+    pub(super) fn of(voter: VoterIndex, list: VoterList) -> Self {
+        match (list.former().contains(voter), list.present().contains(voter)) {
+            (false, _) if !list.former().is_empty() => Self::New,
+            (true, false) if list.version().stage == ListStage::Present => Self::Retired,
+            (true, false) => Self::Retiring,
+            _ => Self::Stays,
+        }
+    }
+
+    /// A voter's name for a table. That it is retired shows as its standing.
+    pub(in crate::cli) fn marked(self, name: &str) -> String {
+        match self {
+            Self::New => format!("{name} (new)"),
+            Self::Retiring => format!("{name} (retiring)"),
+            Self::Stays | Self::Retired => name.to_owned(),
+        }
+    }
+}
+
+/// `from a,b,c to d,e,f`.
+pub(in crate::cli) fn from_to(change: &VoterChangeStatus) -> String {
+    format!("from {} to {}", change.from.join(","), change.to.join(","))
+}
+
+/// Passes the line about the change to `fact`, if there is one.
+pub(in crate::cli) fn line(report: &Report, fact: &mut impl FnMut(&str, &str, Mark)) {
+    let Some(change) = &report.voter_change else { return };
+    let (stage, mark) = match change.stage {
+        VoterChangeStage::Prepared => {
+            ("prepared; the former voters decide until `quorate change-voters`", Mark::None)
+        }
+        VoterChangeStage::Joint => {
+            ("under way; both lists decide until `quorate change-voters` ends", Mark::Warn)
+        }
+        VoterChangeStage::Finished => {
+            ("finished; `quorate check` says when to remove formerVoters", Mark::None)
+        }
+    };
+    fact("change", &format!("{}: {stage}", from_to(change)), mark);
+}
+
+/// For a line of `--watch`.
+pub(super) fn summary(report: &Report) -> String {
+    let summary =
+        |change: &VoterChangeStatus| format!("; change {}: {}", from_to(change), change.stage.word());
+    report.voter_change.as_ref().map(summary).unwrap_or_default()
+}
+
+/// The voters that a quorum needs: `2`, or `2 of a,b,c plus 2 of d,e,f`.
+pub(in crate::cli) fn needed(report: &Report) -> String {
+    let of = |list: &[String]| format!("{} of {}", quorum_of(list.len()), list.join(","));
+    match &report.voter_change {
+        Some(change) if change.stage == VoterChangeStage::Joint => {
+            format!("{} plus {}", of(&change.from), of(&change.to))
+        }
+        _ => report.quorum.to_string(),
+    }
+}
+
+/// What `formerVoters` can do about this voter, if it stores another list than the configured ones.
+pub(in crate::cli) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
+    let VoterResponse::Mismatch { electorate_differs: true, .. } = poll.response else { return None };
+    let details = poll.details.as_ref().filter(|details| details.foreign_format.is_none())?;
+    let stored = printable(details.electorate.as_ref()?);
+    let (number, theirs) = ListVersion::split(&stored)?;
+    let is_new_list = poll.lists.text().split_once('>').is_some_and(|(_, new)| new == theirs);
+    Some(match theirs.split_once('>') {
+        Some((from, to)) => format!(
+            "a change of voters is under way: give {to} as `voters` and {from} as `formerVoters`, and finish it with \
+             `quorate change-voters`"
+        ),
+        None if is_new_list => "are `voters` and `formerVoters` swapped? If not, a candidate with only the new list has used it, and may lead next to the real leader: give \
+            that candidate `formerVoters`, then restart this voter empty. If nobody uses the former voters any more, remove \
+            `formerVoters`"
+            .to_owned(),
+        None if number > 1 => format!(
+            "the voters have been changed to {theirs}: give these as `voters`. To change them again, give them as \
+             `formerVoters` and run `quorate change-voters`"
+        ),
+        None => format!(
+            "to change the voters while candidates run, give {theirs} as `formerVoters` and run `quorate change-voters`"
+        ),
+    })
+}

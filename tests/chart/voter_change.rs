@@ -1,0 +1,256 @@
+//! A change of voters: what both upgrades render, the hooks, and which steps are refused.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::configuration::{assert_mounted, assert_taken};
+use super::harness::{
+    HELMS, assert_restricted, chart, containers, in_the_box, object, objects, template, validate, values,
+};
+use super::sidecar::Consumer;
+use super::upgrades::{parent, refused};
+
+fn own(names: &str) -> Value {
+    names.chars().map(|name| json!({"name": name, "url": format!("redis://{name}:7000")})).collect()
+}
+
+fn render(helm: &str, values: &Value, more: &[&str]) -> Result<String, String> {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, values.to_string()).unwrap();
+    template(helm, &chart(), &[more, &["--values", file.path().to_str().unwrap()]].concat())
+}
+
+fn with(values: &Value) -> Vec<Value> {
+    objects(&render("helm-4", values, &[]).unwrap())
+}
+
+fn configuration<'a>(all: &'a [Value], ending: &str) -> &'a str {
+    object(all, "ConfigMap", ending)["data"]["quorate.yaml"].as_str().unwrap()
+}
+
+fn names(list: &Value) -> String {
+    let names: Vec<_> = list.as_array().unwrap().iter().map(|it| it["name"].as_str().unwrap()).collect();
+    names.join(" ").replace("voter-", "")
+}
+
+fn bundled(from: u8, to: u8) -> Value {
+    json!({"bundledVoters": {"enabled": true, "formerReplicas": from, "replicas": to}})
+}
+
+#[test]
+fn candidates_injected_pods_and_the_hook_get_both_lists_and_their_secrets() {
+    let auth = json!({"existingSecret": "mine"});
+    let mut secured = own("xbc");
+    secured[0]["auth"] = json!({"existingSecret": "of-x"});
+    secured[0]["url"] = json!("rediss://x");
+    secured[0]["tls"] = json!({"existingSecret": "tls-of-x"});
+    for (values, from, to) in [
+        (bundled(3, 5), "0 1 2", "0 1 2 3 4"),
+        (bundled(5, 3), "0 1 2 3 4", "0 1 2"),
+        (
+            json!({"bundledVoters": {"formerReplicas": 3}, "voters": own("abc"), "auth": auth}),
+            "0 1 2",
+            "a b c",
+        ),
+        (json!({"bundledVoters": {"enabled": true}, "formerVoters": own("a"), "auth": auth}), "a", "0 1 2"),
+        (json!({"formerVoters": secured, "voters": own("bcd"), "auth": auth}), "b c x", "b c d"),
+    ] {
+        let text = render(HELMS[0], &values, &[]).unwrap();
+        validate(&text, &[]).unwrap();
+        let all = objects(&text);
+        for ending in ["release-quorate", "-injected"] {
+            let read: Value = serde_yaml::from_str(configuration(&all, ending)).unwrap();
+            assert_eq!((&*names(&read["formerVoters"]), &*names(&read["voters"])), (from, to));
+        }
+        let text = configuration(&all, "release-quorate");
+        assert_taken(from, text);
+        for kind in ["Deployment", "Job"] {
+            let pod = &object(&all, kind, "")["spec"]["template"]["spec"];
+            assert_mounted(text, &pod["containers"][0], pod);
+            assert_restricted(kind, pod, &[]);
+        }
+    }
+}
+
+#[test]
+fn retired_pods_stay_and_no_voter_restarts_during_the_change() {
+    let to_own = json!({"bundledVoters": {"formerReplicas": 3}, "voters": own("abc")});
+    for (values, before, pods) in [(bundled(3, 5), 3, 5), (bundled(5, 3), 5, 5), (to_own, 3, 3)] {
+        let (before, during) = (with(&bundled(0, before)), with(&values));
+        let [earlier, now] = [&before, &during].map(|all| &object(all, "StatefulSet", "")["spec"]);
+        assert_eq!((&now["replicas"], &now["template"]), (&json!(pods), &earlier["template"]));
+        for one in &before {
+            let is_it =
+                |it: &Value| it["kind"] == one["kind"] && it["metadata"]["name"] == one["metadata"]["name"];
+            assert!(during.iter().any(is_it), "{} is gone", one["metadata"]);
+        }
+    }
+}
+
+#[test]
+fn bundled_and_own_voters_each_get_their_own_password_and_are_both_reached() {
+    let all = with(&json!({"bundledVoters": {"formerReplicas": 3}, "voters": own("abc"),
+        "auth": {"existingSecret": "mine"}}));
+    let read: Value = serde_yaml::from_str(configuration(&all, "release-quorate")).unwrap();
+    assert_eq!(read["auth"], json!({"passwordFile": "/etc/quorate-secrets/auth/password"}));
+    assert_eq!(read["formerVoters"][0]["auth"]["passwordFile"], "/etc/quorate-secrets/auth-3/password");
+    let command = object(&all, "ConfigMap", "-injected")["data"]["command"].as_str().unwrap();
+    assert!(command.contains("--secret auth=mine --secret auth-3=release-quorate-voters"), "{command}");
+
+    let hook = &object(&all, "Job", "")["spec"]["template"]["metadata"]["labels"];
+    let selects = |selector: &Value| {
+        let components = selector["matchExpressions"][0]["values"].as_array().unwrap();
+        selector["matchLabels"].as_object().unwrap().iter().all(|(key, value)| hook[key] == *value)
+            && components.contains(&hook["app.kubernetes.io/component"])
+    };
+    let outward = &object(&all, "NetworkPolicy", "release-quorate")["spec"];
+    assert!(selects(&outward["podSelector"]));
+    assert_eq!(outward["egress"][1], json!({"ports": [{"port": 7000, "protocol": "TCP"}]}));
+    assert_eq!(outward["egress"][2]["ports"][0]["port"], 6379);
+    assert!(selects(
+        &object(&all, "NetworkPolicy", "-voters")["spec"]["ingress"][0]["from"][0]["podSelector"]
+    ));
+}
+
+#[test]
+fn the_hooks_run_their_commands_only_when_asked() {
+    let arguments = |values: &Value| {
+        let all = with(values);
+        let job = all.iter().find(|one| one["kind"] == "Job")?;
+        assert_eq!(job["metadata"]["annotations"]["helm.sh/hook"], "post-install,post-upgrade");
+        Some(job["spec"]["template"]["spec"]["containers"][0]["args"].clone())
+    };
+    assert_eq!(arguments(&bundled(0, 3)), None);
+    let mut change = json!({"formerVoters": own("abc"), "voters": own("abd")});
+    assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=4m"])));
+    change["voterChange"] = json!({"gone": ["c"], "timeout": "20m"});
+    assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=20m", "--gone=c"])));
+    change["voterChange"] = json!({"hook": false});
+    assert_eq!(arguments(&change), None);
+    let reset =
+        json!({"voters": own("abd"), "replicas": 0, "resetVoters": true, "voterChange": {"gone": ["c"]}});
+    assert_eq!(arguments(&reset), Some(json!(["reset", "--yes", "--gone=c"])));
+}
+
+#[test]
+fn the_hook_has_credentials_of_the_extra_values_but_no_volume_that_a_candidate_may_hold() {
+    let change = json!({"formerVoters": own("xyz"),
+        "extraVolumes": [{"name": "vault", "csi": {"driver": "vault"}}, {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}],
+        "extraVolumeMounts": [{"name": "vault", "mountPath": "/vault"}, {"name": "data", "mountPath": "/data"}]});
+    let text = render("helm-4", &change, &["--values", values("own-voters").to_str().unwrap()]).unwrap();
+    let all = objects(&text);
+    let pod = &object(&all, "Job", "")["spec"]["template"]["spec"];
+    assert_eq!(names(&pod["volumes"]), "configuration auth auth-4 tls vault");
+    assert_eq!(names(&pod["containers"][0]["volumeMounts"]), names(&pod["volumes"]));
+    assert_eq!(names(&pod["containers"][0]["env"]), "RUST_BACKTRACE");
+    assert_eq!(pod["tolerations"][0]["key"], "dedicated");
+}
+
+#[test]
+fn lists_and_hooks_that_cannot_work_are_refused() {
+    let moved = json!([{"name": "a", "url": "redis://elsewhere"}]);
+    let renamed = json!([{"name": "x", "url": "redis://a:7000"}]);
+    let copied = json!([{"name": "x", "url": "redis://release-quorate-voter-0.release-quorate-voters:6379"}]);
+    for (mut values, words) in [
+        (json!({"formerVoters": own("cab")}), "nothing to change"),
+        (json!({"formerVoters": own("ab")}), "dead servers too"),
+        (json!({"formerVoters": moved}), "give the new server a new name"),
+        (json!({"formerVoters": renamed}), "would vote twice"),
+        (json!({"formerVoters": copied}), "set bundledVoters.formerReplicas"),
+        (json!({"formerVoters": own("a"), "bundledVoters": {"formerReplicas": 3}}), "are both given"),
+        (json!({"formerVoters": own("abd"), "voterChange": {"gone": ["a"]}}), "voterChange.gone has a"),
+        (json!({"formerVoters": own("a"), "voterChange": {"stage": "finished"}}), "clear it"),
+        (json!({"resetVoters": true}), "set replicas=0"),
+        (json!({"resetVoters": true, "replicas": 0, "formerVoters": own("a")}), "nothing to change from"),
+        (json!({"renderedOnly": true, "bundledVoters": {"formerReplicas": 3}}), "would get new passwords"),
+    ] {
+        values["voters"] = own("abc");
+        let refusal = render("helm-4", &values, &[]).unwrap_err();
+        assert!(refusal.contains(words), "{values}: {refusal}");
+    }
+}
+
+#[test]
+fn an_upgrade_takes_only_the_next_step_of_a_change() {
+    let set = |from: u8, to: u8, stage: &str| {
+        let bundled = "quorate.bundledVoters";
+        format!(
+            "--set={bundled}.formerReplicas={from},{bundled}.replicas={to},quorate.voterChange.stage={stage}"
+        )
+    };
+    let (three, changing) = (set(0, 3, ""), set(3, 5, ""));
+    for (installed, wanted, words) in [
+        (&three, set(3, 5, ""), None),
+        (&three, set(0, 5, ""), Some("set bundledVoters.formerReplicas=3")),
+        (&three, set(0, 5, "finished"), Some("could both elect a leader")),
+        (&three, set(5, 3, ""), Some("the former voters would be")),
+        (&three, set(3, 5, "prepared"), Some("left from an earlier change")),
+        (&changing, set(3, 5, ""), None),
+        (&changing, set(0, 5, ""), Some("has not finished the change")),
+        (&changing, set(0, 5, "finished"), None),
+        (&changing, set(0, 3, ""), Some("cannot be undone")),
+        (&changing, set(0, 3, "prepared"), None),
+        (&changing, set(5, 3, "prepared"), Some("before you begin another")),
+    ] {
+        let refusal = refused(&[installed], &[&wanted]);
+        assert_eq!(refusal.is_some(), words.is_some(), "{wanted}: {refusal:?}");
+        assert!(refusal.as_ref().zip(words).is_none_or(|(it, words)| it.contains(words)), "{refusal:?}");
+    }
+}
+
+/// The guard gets what only a cluster could look up.
+#[test]
+fn former_voters_stay_until_the_hook_of_this_change_has_succeeded_and_older_pods_are_gone() {
+    let folder = tempfile::tempdir().unwrap();
+    parent(folder.path(), "{{ include \"quorate.guardSeen\" (list .Subcharts.quorate .Values.seen) }}\n");
+    let (before, at, after) = ("2026-01-01T09:00:00Z", "2026-01-01T10:00:00Z", "2026-01-01T11:00:00Z");
+    let refusal = |job: &Value, pod: Value| {
+        let written = json!([{"time": at, "fieldsV1": {"f:data": {}}}, {"time": after, "fieldsV1": {"f:metadata": {}}}]);
+        let seen =
+            json!({"map": {"metadata": {"managedFields": written}}, "job": job, "pods": [{"metadata": pod}]});
+        template("helm-4", folder.path(), &["--set-json", &format!("seen={seen}")]).err()
+    };
+    let job = |time: &str, status: Value| json!({"metadata": {"creationTimestamp": time}, "status": status});
+    let pod = |time: &str, labels: &Value| json!({"name": "billing-1", "creationTimestamp": time, "labels": labels});
+    let done = job(at, json!({"succeeded": 1}));
+    for unfinished in [json!({}), job(at, json!({"failed": 1})), job(before, json!({"succeeded": 1}))] {
+        assert!(refusal(&unfinished, pod(at, &json!({}))).unwrap().contains("has not finished"));
+    }
+    assert_eq!(refusal(&done, pod(before, &json!({"quorate.dev/release": "another"}))), None);
+    let all = in_the_box("helm-4", &[]);
+    let candidate = &object(&all, "Deployment", "")["spec"]["template"]["metadata"]["labels"];
+    for labels in [&json!({"quorate.dev/release": "release"}), candidate] {
+        assert!(refusal(&done, pod(before, labels)).unwrap().contains("only the former voters: billing-1"));
+        assert_eq!(refusal(&done, pod(at, labels)), None);
+    }
+}
+
+/// The API server refuses another content under the same name.
+#[test]
+fn without_a_cluster_the_immutable_map_takes_the_installed_list_as_former_and_the_new_one_when_told() {
+    let fixed = |mut values: Value| {
+        values["renderedOnly"] = json!(true);
+        let map = with(&values).into_iter().find(|one| one["immutable"] == true).unwrap();
+        (map["metadata"]["name"].clone(), map["data"].clone())
+    };
+    let installed = fixed(json!({"voters": own("abc")}));
+    assert_eq!(fixed(json!({"formerVoters": own("abc"), "voters": own("def")})), installed);
+    let untold = fixed(json!({"voters": own("def")}));
+    assert!(untold.0 == installed.0 && untold.1 != installed.1);
+    let told = fixed(json!({"voters": own("def"), "voterChange": {"stage": "finished"}}));
+    assert!(told.0 != installed.0 && told.1 == untold.1);
+}
+
+#[test]
+fn the_library_chart_takes_both_lists() {
+    let mut former = own("x");
+    former[0]["auth"] = json!({"existingSecret": "of-x"});
+    let former = format!("--set-json=quorate.formerVoters={former}");
+    let all = objects(&Consumer::new("helm-4").rendered("helm-4", &[&former]));
+    let text = configuration(&all, "");
+    assert_eq!(names(&serde_yaml::from_str::<Value>(text).unwrap()["formerVoters"]), "x");
+    assert_taken("the library", text);
+    let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
+    assert_mounted(text, containers(pod).find(|it| it["name"] == "quorate").unwrap(), pod);
+}

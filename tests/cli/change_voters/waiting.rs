@@ -1,0 +1,109 @@
+//! What the command waits for before it begins, and what it does until the user has agreed.
+
+use std::io::{BufRead, BufReader, Write};
+
+use portable_pty::{CommandBuilder, PtySize, native_pty_system};
+use quorate_testkit::candidate::{eventually, throughout};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::{FORMER_RIGHTS, RIGHTS};
+
+use super::harness::{Lists, Servers, TTL, says};
+
+#[test]
+fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed_and_for_one_without_the_new_voters() {
+    let servers = Servers::new("abc", "def", 3 * TTL);
+    let lists = servers.lists("abc", "def");
+    let old = servers.lists("", "abc").candidate("old").election("billing").start();
+    let wires = ["d", "e"].map(|name| Forwarder::to(servers.get(name).port()));
+    wires.iter().for_each(Forwarder::cut);
+    let far =
+        lists.clone().with_url("d", &wires[0].url()).with_url("e", &wires[1].url()).candidate("far").start();
+    eventually("both lead", || old.leads() && far.leads());
+    let term = far.term();
+
+    let mut command = lists.start(&[]);
+    command.says("to get both lists: it holds billing");
+    command.says("to hold a majority of d,e,f: it holds orders");
+    old.crash();
+    throughout(6 * TTL, || assert_eq!(servers.values("a"), ["1 a,b,c"]));
+    wires.iter().for_each(Forwarder::heal);
+    command.says("the one holder has both lists");
+    assert_eq!((command.code(), far.term()), (Some(0), term));
+}
+
+#[test]
+fn a_dry_run_writes_nothing_and_says_whom_it_would_wait_for_and_what_it_may_not_check() {
+    let mut servers = Servers::new("abc", "def", 60 * TTL);
+    let lists = servers.lists("abc", "def");
+    for name in ["a", "b", "c", "d", "e", "f"] {
+        for (user, rights) in [("usual", RIGHTS), ("modest", FORMER_RIGHTS)] {
+            let words =
+                ["ACL", "SETUSER", user, "on", ">secret"].into_iter().chain(rights.split_whitespace());
+            servers.get(name).command(&words.collect::<Vec<_>>()).unwrap();
+        }
+    }
+    let of = |user: &str| lists.clone().with_urls(|_, url| url.replace("://", &format!("://{user}:secret@")));
+    let old = servers.lists("", "abc").candidate("old").start();
+    eventually("it holds all voters", || old.holds(3));
+    // Its lease stays, and nobody else writes.
+    old.crash();
+    let settled = || {
+        let clients = |name| servers.get(name).command(&["PUBSUB", "CHANNELS"]).unwrap();
+        ["a", "b", "c"].into_iter().all(|name| !clients(name).contains("orders"))
+    };
+    eventually("its connections are closed", settled);
+    let before = servers.writes();
+
+    let said = of("usual").succeeds(&["change-voters", "--dry-run"]);
+    says(
+        &said,
+        &["would wait for d, e and f to join", "would wait for old (", "(needs +scan): records of format 1"],
+    );
+    says(&said, &["dry run: nothing was written", "turn off a, b and c"]);
+    assert!(!said.contains("+hscan") && !said.contains("secret"), "{said}");
+    let said = of("modest").succeeds(&["change-voters", "--dry-run", "--election=orders"]);
+    says(&said, &["not checked at a, b and c (needs +hscan)", "would wait for old ("]);
+    says(&said, &["unable to lead once the change begins: old"]);
+    assert_eq!(servers.writes(), before);
+
+    servers.turn_off("c");
+    let (code, said) = lists.run(&["--dry-run"]);
+    says(&said, &["the voter c: nothing listens", "give --gone c"]);
+    assert_eq!(code, Some(1));
+    servers.turn_off("b");
+    assert_eq!(lists.run(&["--yes", "--timeout=100ms"]).0, Some(69));
+}
+
+/// Runs the command at a terminal, and returns its exit code. `answer` is called when it asks.
+fn at_a_terminal(lists: &Lists, answer: impl FnOnce() -> &'static str) -> u32 {
+    let line = lists.command(&["change-voters", "--timeout=1m"]);
+    let mut command = CommandBuilder::new(line.get_program());
+    command.args(line.get_args());
+    command.env_clear();
+    let pair = native_pty_system().openpty(PtySize::default()).unwrap();
+    let mut child = pair.slave.spawn_command(command).unwrap();
+    drop(pair.slave);
+    let mut said = Vec::new();
+    let mut reader = BufReader::new(pair.master.try_clone_reader().unwrap());
+    while !said.ends_with(b"[y/N]") {
+        assert!(reader.read_until(b']', &mut said).is_ok_and(|count| count > 0), "{}", said.escape_ascii());
+    }
+    let mut writer = pair.master.take_writer().unwrap();
+    writeln!(writer, "{}", answer()).unwrap();
+    child.wait().unwrap().exit_code()
+}
+
+#[test]
+fn nothing_is_written_until_the_user_has_agreed() {
+    let servers = Servers::new("a", "bc", TTL);
+    let (lists, before) = (servers.lists("a", "abc"), servers.writes());
+    let (code, said) = lists.run(&[]);
+    says(&said, &["there is no terminal to ask at; give --yes"]);
+    assert_eq!((code, at_a_terminal(&lists, || "")), (Some(2), 1));
+    let agree = || {
+        assert_eq!(servers.writes(), before);
+        "y"
+    };
+    assert_eq!(at_a_terminal(&lists, agree), 0);
+    assert_eq!(servers.values("abc"), ["3 a,b,c"; 3]);
+}

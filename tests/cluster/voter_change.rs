@@ -1,0 +1,96 @@
+//! Other voters for a release: by two upgrades while a worker runs, and by a stop and a reset.
+
+use std::time::Duration;
+
+use quorate_testkit::alone::Alone;
+
+use super::documented::Terminal;
+use super::kubernetes::{PATIENT, Space, eventually, name, package};
+use super::release::{HELMS, Release, VALUES};
+use super::watch::Watch;
+use super::work::Team;
+
+/// Generous: the watch may lose 2 s with a pod that is starting. That no lease had to expire, the leaders say themselves.
+const LONGEST_HANDOVER: Duration = Duration::from_secs(10);
+const WORK: [&str; 3] = [
+    "--set=mode=exec,replicas=2,work.image.repository=quorate.test/redis",
+    "--set-string=work.image.tag=7.0",
+    r#"--set-json=work.command=["sh", "-c", "while :; do redis-cli -h sink rpush acts \"$QUORATE_TERM $HOSTNAME acts\"; sleep 0.2; done"]"#,
+];
+const OWN: &str = r#"--set-json=voters=[{"name": "a", "url": "redis://voter-0.voters"},
+    {"name": "b", "url": "redis://voter-1.voters"}, {"name": "c", "url": "redis://voter-2.voters"}]"#;
+
+/// The list that a voter stores; empty while it restarts.
+fn stored(space: &Space, release: &str) -> String {
+    let read =
+        "redis-cli --user probe --pass \"$(cat /etc/quorate-secrets/password)\" hget quorate:memory :voters";
+    let words = ["exec", &format!("{release}-quorate-voter-0"), "--", "sh", "-c", read];
+    String::from_utf8_lossy(&space.kubectl(&words).output().unwrap().stdout).trim().to_owned()
+}
+
+#[test]
+fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over() {
+    // While charts are installed next to it, the nodes may have too little CPU for a leader with a ttl of 5 s.
+    let _alone = Alone::new();
+    let chart = package().join("charts/quorate");
+    let team = Team::of("change", |space| {
+        Release::of(space, HELMS[0]).install_chart(&chart, &[&VALUES[..], &WORK].concat());
+    });
+    let space = &team.space;
+    let upgrade = |helm: &'static str, values: &[&str]| {
+        let watch = Watch::over(space);
+        eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+        let words = ["upgrade", "elector", chart.to_str().unwrap(), "--reuse-values"];
+        Release::of(space, helm).helm(&[&words[..], values].concat());
+        space.said(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
+        eventually("a pod that stays leads and works", PATIENT, || {
+            let leader = watch.leader().unwrap();
+            Release::of(space, helm).candidates().iter().any(|pod| name(pod) == leader)
+                && team.last().is_some_and(|act| act.pod == leader)
+        });
+        let watched = watch.end();
+        println!("measured: without a leader, {}: {:.0?} at most", values[0], watched.longest_without());
+        // The rollout replaces the leader, and may replace the next one. The command costs no term.
+        watched.was_only_handed_over(1..=2);
+        assert!(watched.longest_without() < LONGEST_HANDOVER);
+    };
+    let bundled = || space.pods("app.kubernetes.io/component=voter").len();
+    let release = Release::of(space, HELMS[0]);
+
+    assert!(release.failed(&["--set=bundledVoters.replicas=5"]).contains("formerReplicas=3"));
+    upgrade(HELMS[0], &["--set=bundledVoters.formerReplicas=3,bundledVoters.replicas=5", "--wait"]);
+    assert_eq!(stored(space, "elector"), "3 voter-0,voter-1,voter-2,voter-3,voter-4");
+    upgrade(HELMS[0], &["--set=bundledVoters.formerReplicas=0", "--wait"]);
+
+    // Without --wait the hook starts while old pods lead.
+    upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=5,bundledVoters.replicas=3"]);
+    assert_eq!((&*stored(space, "elector"), bundled()), ("5 voter-0,voter-1,voter-2", 5));
+    upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=0"]);
+    eventually("the retired voters are gone", PATIENT, || bundled() <= 3);
+
+    // The other three are still restarting, one by one.
+    upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=3,bundledVoters.enabled=false", OWN]);
+    assert_eq!(
+        space.said(&["exec", "voter-0", "--", "redis-cli", "hget", "quorate:memory", ":voters"]).trim(),
+        "7 a,b,c"
+    );
+    upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=0"]);
+    eventually("the bundled voters are gone", PATIENT, || bundled() == 0);
+    assert_eq!(team.late(), []);
+}
+
+#[test]
+fn the_commands_of_the_page_stop_reset_and_start_with_other_voters() {
+    let space = Space::new("reset");
+    let terminal = Terminal::new(&space);
+    terminal.run(&format!("helm install leader charts/quorate --wait {}", VALUES.join(" ")));
+    let leads = || {
+        let status = "kubectl exec deploy/leader-quorate -- /quorate status --output json";
+        let status = terminal.command(status).output().unwrap().stdout;
+        serde_json::from_slice::<serde_json::Value>(&status).is_ok_and(|it| it["leader"].is_object())
+    };
+    eventually("a leader", PATIENT, leads);
+    terminal.follow("resetVoters");
+    eventually("a leader of the new voters", PATIENT, leads);
+    eventually("they have the new list", PATIENT, || stored(&space, "leader").ends_with("voter-4"));
+}

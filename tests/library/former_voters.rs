@@ -1,0 +1,50 @@
+//! Locks of a program that has both lists of voters.
+
+use quorate::{Error, Voters};
+use quorate_testkit::candidate::{Voters as Servers, eventually, field};
+
+use crate::{PATIENCE, TTL, block_on, soon};
+
+#[test]
+fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
+    let (mut old, new) = (Servers::experienced(1, TTL), Servers::new(3));
+    let url = old.servers[0].url();
+    let both = ["x", "y", "z"].into_iter().zip(&new.servers);
+    let both = both.fold(Voters::builder(), |builder, (name, server)| builder.voter(name, server.url()));
+    let both = both.former_voter("a", &url).build().unwrap();
+    assert!(both.names().eq(["x", "y", "z"]));
+    let former = Voters::builder().voter("a", &url).allow_single_voter().build().unwrap();
+    block_on(async {
+        let first = soon(both.lock("invoice").ttl(TTL).take()).await.unwrap();
+        let refused = soon(former.lock("invoice").ttl(TTL).wait(PATIENCE).try_take()).await;
+        assert!(matches!(refused, Err(Error::Locked { .. })), "{refused:?}");
+        eventually("new voters have a floor", || {
+            new.servers.iter().all(|one| !field(one, ":floor").is_empty())
+        });
+        let term = first.term();
+        first.release().await;
+
+        // As `quorate change-voters` leaves them.
+        for server in &new.servers {
+            server
+                .command(&["HSET", "quorate:memory", ":voters", "3 x,y,z", ":floor", &term.to_string()])
+                .unwrap();
+        }
+        old.servers[0].kill();
+        assert!(soon(both.lock("invoice").ttl(TTL).take()).await.unwrap().term() > term);
+    });
+}
+
+#[test]
+fn former_voters_that_do_not_fit_are_refused_with_what_to_do() {
+    let builder = Voters::builder().voter("a", "redis://one").allow_single_voter();
+    for (name, url, told) in [
+        ("a", "redis://one", "former_voters must differ from voters"),
+        ("a", "redis://:hunter2@two", "give a new server a new name"),
+        ("b", "redis://one/1", "b and a are both one:6379"),
+        ("b", "http://:hunter2@two", "the URL of voter b has a scheme"),
+    ] {
+        let sentence = builder.clone().former_voter(name, url).build().unwrap_err().to_string();
+        assert!(sentence.contains(told) && !sentence.contains("hunter2"), "{sentence}");
+    }
+}

@@ -1,0 +1,121 @@
+//! The same steps from callers with other versions of the lists of voters, and with floors that are raised.
+
+use quorate_proto::{
+    Ballot, GrantTerm, ListStage, ListVersion, Operation, RecordLocation, Term, TrustServers, VoterResponse,
+};
+use quorate_redis::{Listed, Scope, VoterLists};
+use quorate_testkit::Version;
+
+use super::{Pair, Step, TTLS, distorted, for_sequences};
+
+const CASES: u32 = 48;
+/// The lists and versions of a change, of a rival, of the way back, and of processes with one list.
+const CALLERS: [(&str, u32, ListStage); 12] = [
+    ("a,b,c>a,d,e", 1, ListStage::Former),
+    ("a,b,c>a,d,e", 2, ListStage::Both),
+    ("a,b,c>a,d,e", 3, ListStage::Present),
+    ("a,b,c>a,d,e", 5, ListStage::Former),
+    ("a,b,c>a", 2, ListStage::Both),
+    ("a,d,e>a,b,c", 3, ListStage::Former),
+    ("a,d,e>a,b,c", 4, ListStage::Both),
+    ("a,d,e>a,b,c", 5, ListStage::Present),
+    ("a,b,c", 1, ListStage::Present),
+    ("a,d,e", 1, ListStage::Present),
+    ("a,d,e", 3, ListStage::Present),
+    ("a,b,c", 11, ListStage::Present),
+];
+const REACHABLE: [&str; 8] = [
+    "Confirmed",
+    "LaterList",
+    "Mismatch",
+    "a refused raise",
+    "a voter that moves on",
+    "an adoption below the floor",
+    "a grant above the floor, without a record",
+    "a grant above the floor, over a record",
+];
+
+impl Pair {
+    /// Makes this caller the sender of the next requests. Returns its value of `:voters`.
+    fn call_as(&mut self, (lists, number, stage): (&str, u32, ListStage)) -> String {
+        let (former, present) = lists.split_once('>').unwrap_or(("", lists));
+        let listed = |name| match (former.contains(name), present.contains(name)) {
+            (true, true) => Some((name, Listed::Both)),
+            (true, false) => Some((name, Listed::Former)),
+            (false, is_present) => is_present.then_some((name, Listed::Present)),
+        };
+        let voters = VoterLists::new(["a", "b", "c", "d", "e"].into_iter().filter_map(listed));
+        for scope in &mut self.scopes {
+            *scope = Scope::of_lists("quorate", scope.election(), voters.clone(), "a");
+        }
+        let version = ListVersion { number, stage };
+        self.list = Some(version);
+        version.text(lists)
+    }
+
+    /// Most steps come from the caller whose value the voter has.
+    async fn take_all(&mut self, steps: Vec<Step>) {
+        let mut usual = CALLERS[0];
+        for step in steps {
+            let other = CALLERS[usize::from(step.term / 4) % CALLERS.len()];
+            let caller = if step.term.is_multiple_of(4) { other } else { usual };
+            let (value, before) = (self.call_as(caller), self.model.electorate().map(str::to_owned));
+            match step.kind {
+                // Events at the server are compared elsewhere, and are slow.
+                5..=13 | 93.. => self.raise_and_grant(step).await,
+                _ => self.take(step).await,
+            }
+            let stored = self.rig.redis(&["HGET", self.scopes[0].memory_key(), ":voters"]);
+            assert_eq!(stored, self.model.electorate().unwrap_or_default(), "after {step:?} of {caller:?}");
+            if stored == value {
+                usual = caller;
+                if before.is_some_and(|before| before != value) {
+                    self.reached.insert("a voter that moves on".into());
+                }
+            }
+        }
+    }
+
+    /// Raises the floor above the terms of all other steps, and then asks for a grant with such a term.
+    async fn raise_and_grant(&mut self, step: Step) {
+        let scope = self.scopes[0].clone();
+        let poll = Operation::observe(Some(step.term.into()));
+        let VoterResponse::Observed(shown) = self.ask(&scope, poll.into(), false).await else { return };
+        let (instance, ttl) = (shown.memory.instance, TTLS[2]);
+        if step.info < 7 {
+            let (floor, waited, unused_for) = (Some(1), shown.memory.waited, std::time::Duration::ZERO);
+            let join = Operation::Join { instance, floor, add: 2 * ttl, waited, ttl, unused_for };
+            self.ask(&scope, join.into(), false).await;
+        }
+        let floor = 1000 * (1 + Term::from(step.term));
+        let raise = Operation::Raise { instance: distorted(shown.seen, step.choice).instance, floor };
+        if self.ask(&scope, raise.into(), false).await != VoterResponse::Joined {
+            self.reached.insert("a refused raise".into());
+            return;
+        }
+        let VoterResponse::Observed(shown) = self.ask(&scope, poll.into(), false).await else { return };
+        let (is_adopted, term) = (step.choice & 16 == 0, step.term.into());
+        let term = if is_adopted { GrantTerm::Adopt(term) } else { GrantTerm::Proposed(term) };
+        let (ballot, key_did_not_expire) =
+            (Ballot(u128::from(step.choice) + 100), shown.seen.holder.is_some());
+        let grant = Operation::Grant { ballot, ttl, seen: shown.seen, key_did_not_expire, term };
+        let VoterResponse::Granted { term, .. } = self.ask(&scope, grant.into(), false).await else { return };
+        assert!(is_adopted || term > floor);
+        let what = match shown.location {
+            _ if term < floor => "an adoption below the floor",
+            _ if is_adopted => return,
+            RecordLocation::Nowhere => "a grant above the floor, without a record",
+            RecordLocation::Memory => "a grant above the floor, over a record",
+        };
+        self.reached.insert(what.into());
+    }
+}
+
+#[test]
+fn the_model_answers_as_the_script_does_while_the_voters_are_changed() {
+    for (version, trust) in [(Version::Redis62, TrustServers::None), (Version::Valkey81, TrustServers::All)] {
+        let reached = for_sequences(Pair::new(version, trust), CASES, &Pair::take_all);
+        let missing: Vec<_> = REACHABLE.iter().filter(|kind| !reached.contains(**kind)).collect();
+        assert!(missing.is_empty(), "{trust:?}: {missing:?} of {reached:?}");
+    }
+}
