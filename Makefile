@@ -101,28 +101,30 @@ NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[i
 QUICK ?=
 # A command that runs the tests.
 AROUND =
+TYPED_SCRIPTS = scripts/run-tests.py scripts/notices.py
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
-wheel: ## the Python package, one wheel for Python 3.9 and later: target/wheels
-	@scripts/tools.sh rust python
+wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: target/wheels
+	@scripts/tools.sh rust maturin
 	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
 	rm -f $(WHEELS)/quorate-*.whl target/*/deps/lib_native.so
-	.tools/python-tests/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
+	trap 'rm -f python/LICENSE-THIRD-PARTY' EXIT; scripts/notices.py quorate-python >python/LICENSE-THIRD-PARTY; \
+	    .tools/maturin/bin/maturin build --locked --profile '$(PROFILE)' --manifest-path python/Cargo.toml --out $(WHEELS)
 
 .PHONY: test-python
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
 test-python: wheel ## the Python package: types, style, tests with real servers and packages (TESTS=part_of_a_name)
-	@scripts/tools.sh servers neighbours oldest
+	@scripts/tools.sh servers neighbours python oldest
 	cargo build --locked
 	@scripts/dependencies.sh put
 	$(UNPACK)
 	cd python && ../.tools/python-tests/bin/ruff format --check && ../.tools/python-tests/bin/ruff check
 	cd python && export PYTHONPATH=$(CURDIR)/.tools/python-tests && ../.tools/python-tests/python -m mypy && \
 	    ../.tools/python-tests/python -m mypy --python-version 3.9 package
-	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 scripts/run-tests.py
-	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy scripts/run-tests.py
+	.tools/python-tests/bin/ruff check --config python/pyproject.toml --line-length 135 $(TYPED_SCRIPTS)
+	PYTHONPATH=.tools/python-tests .tools/python-tests/python -m mypy --strict --cache-dir target/mypy $(TYPED_SCRIPTS)
 	$(AROUND) scripts/bounded.sh $(TEST_LIMIT) env $(PYTHON) $(PYTEST) $(if $(QUICK),$(NOT_FROM_SOURCE))
 	@# The source makes the same wheel there.
 	[ -n '$(QUICK)' ] || [ ! -e .tools/python-39 ] || scripts/bounded.sh $(TEST_LIMIT) env $(OLDEST) $(PYTEST) $(NOT_FROM_SOURCE)
@@ -231,7 +233,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, and what
 	cargo clippy $(EVERYTHING) --bins --benches --test '*' -- -D warnings
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
 	cargo clippy --locked --lib --no-default-features -- -D warnings
-	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh .ci/run
+	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
 	.tools/actionlint/actionlint
 	scripts/check-tree.sh
 
@@ -242,7 +244,7 @@ bench: ## measure Quorate and its alternatives side by side, on this machine
 
 .PHONY: bench-python
 bench-python: wheel ## Redis locks for Python side by side: alone, after a pause of the process, and under contention
-	@scripts/tools.sh server neighbours
+	@scripts/tools.sh server neighbours python
 	$(UNPACK)
 	$(PYTHON) bench/python.py
 	$(PYTHON) bench/python_turns.py
@@ -265,13 +267,13 @@ image: static ## an image without a container engine, for docker, podman, kind, 
 	@printf 'target/quorate-image.tar\n'
 
 .PHONY: dist
-dist: static ## everything that a release has: archive, Debian package, image, charts, SBOM, checksums: target/dist
+dist: static wheel ## everything that a release has: archive, Debian package, image, charts, wheel, SBOM, checksums: target/dist
 	@scripts/tools.sh sbom
-	scripts/dist.sh
+	WHEELS='$(WHEELS)' scripts/dist.sh
 
 .PHONY: test-dist
 test-dist: ## install from target/dist into an empty root, and run a worker there (after `make dist`)
-	@scripts/tools.sh servers chart network images sbom
+	@scripts/tools.sh servers chart network images systemd sbom
 	scripts/test-dist.sh
 	scripts/test-image.sh target/dist/quorate-*-image-*.tar
 

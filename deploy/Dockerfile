@@ -1,4 +1,4 @@
-# The image: one static binary and the public certificate authorities. Build it from the top folder:
+# The image: one static binary, the public certificate authorities and their licences. Build it from the top folder:
 #   docker build --file deploy/Dockerfile --tag quorate:0.1.0 .
 FROM docker.io/library/rust:1.95.0-bookworm AS build
 WORKDIR /build
@@ -7,10 +7,12 @@ COPY . .
 RUN cc -c -O2 -o /built-in-names.o scripts/built-in-names.c \
     && cargo rustc --release --locked --bin quorate -- -C target-feature=+crt-static -C link-arg=/built-in-names.o \
     && cp target/release/quorate /quorate
+RUN scripts/notices.py quorate --static --authorities >LICENSE-THIRD-PARTY
 
 FROM scratch
 COPY --from=build /quorate /quorate
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /build/LICENSE /build/LICENSE-THIRD-PARTY /usr/share/doc/quorate/
 USER 65532:65532
 EXPOSE 9797
 ENTRYPOINT ["/quorate"]

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Writes everything that a release has into a folder, after `make static`. The same program gives the same bytes: entries are
-# sorted, belong to root, and are as old as the commit, or as SOURCE_DATE_EPOCH says.
+# Writes everything that a release has into a folder, after `make static wheel`. The same program and wheel give the same
+# bytes: entries are sorted, belong to root, and are as old as the commit, or as SOURCE_DATE_EPOCH says.
 #
-# usage: scripts/dist.sh [FOLDER]      default: target/dist
+# usage: [WHEELS=FOLDER] scripts/dist.sh [FOLDER]      defaults: target/wheels, target/dist
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -24,6 +24,7 @@ name=quorate-$version-linux-$architecture
 folder=${1:-target/dist}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
+notices=$scratch/LICENSE-THIRD-PARTY
 
 packed() { # arguments of tar
     tar --create --format=ustar --sort=name --owner=0 --group=0 --numeric-owner --mode=u=rwX,go=rX \
@@ -32,43 +33,20 @@ packed() { # arguments of tar
 
 program() {
     scripts/install.sh target/static/quorate "$scratch/$name"
-    install -D -m 644 --target-directory "$scratch/$name/share/doc/quorate" LICENSE CHANGELOG.md
+    install -D -m 644 --target-directory "$scratch/$name/share/doc/quorate" LICENSE "$notices" CHANGELOG.md
     packed --directory "$scratch" "$name" >"$folder/$name.tar.gz"
 }
 
 debian() {
     local root=$scratch/debian documents=$scratch/debian/usr/share/doc/quorate
     scripts/install.sh target/static/quorate "$root/usr"
-    install -d "$root/etc/quorate" "$documents" "$root/DEBIAN"
+    install -d "$root/etc/quorate" "$documents"
     gzip --no-name --best "$root"/usr/share/man/man1/*
     gzip --no-name --best --stdout CHANGELOG.md >"$documents/changelog.gz"
-    printf 'Quorate is free software under the Apache License 2.0: /usr/share/common-licenses/Apache-2.0\n' \
-        >"$documents/copyright"
-    cat >"$root/DEBIAN/control" <<CONTROL
-Package: quorate
-Version: $version
-Architecture: $architecture
-Maintainer: Quorate
-Section: admin
-Priority: optional
-Installed-Size: $(du --summarize --apparent-size --block-size=1024 "$root/usr" | cut -f 1)
-Description: leader election by a majority of independent Redis servers
- Runs a command on one of several machines at a time, and starts it on another
- one when that machine fails. Each leadership has a growing number, a fencing
- token, with which a database can refuse a former leader.
-CONTROL
-    # A unit that was replaced is read again; workers that run go on with the former program until they are restarted.
-    cat >"$root/DEBIAN/postinst" <<'SCRIPT'
-#!/bin/sh
-set -e
-if [ -d /run/systemd/system ]; then
-    systemctl daemon-reload
-fi
-SCRIPT
-    chmod 755 "$root/DEBIAN/postinst"
-    find "$root" -exec touch --no-dereference --date="@$SOURCE_DATE_EPOCH" {} +
-    # The default level takes three times as long and saves an eighth.
-    dpkg-deb --build --root-owner-group -Zxz -z2 "$root" "$folder/quorate_${version}_$architecture.deb" >/dev/null
+    printf 'Quorate is free software under the Apache License 2.0: /usr/share/common-licenses/Apache-2.0\n\n' |
+        cat - "$notices" >"$documents/copyright"
+    # No ~ in the name of a pre-release's file: GitHub would rename it, and SHA256SUMS would not find it.
+    scripts/debian.sh "$version" "$root" "$folder/quorate_${version}_$architecture.deb"
 }
 
 # As `helm package` packs them, without what .helmignore names.
@@ -83,9 +61,11 @@ charts() {
 
 rm -rf "$folder"
 mkdir -p "$folder"
+scripts/notices.py quorate --static >"$notices"
 program
 debian
 charts
+install -m 644 "${WHEELS:-target/wheels}"/quorate-*.whl "$folder"
 scripts/image.sh "$folder/quorate-$version-image-$architecture.tar"
 scripts/sbom.sh "$folder/$name.cdx.json"
 (cd "$folder" && sha256sum -- * >"$scratch/sums" && mv "$scratch/sums" SHA256SUMS)

@@ -71,7 +71,7 @@ def layer(there):
     entries = [entry(path, 0o1777 if path == "/tmp" else 0o755, tarfile.DIRTYPE) for path in sorted(folders)]
     for path, source in sorted(there.items()):
         with open(source, "rb") as file:
-            entries.append(entry(path, 0o644 if path.startswith("/etc/") else 0o755, data=file.read()))
+            entries.append(entry(path, 0o644 if path.startswith(("/etc/", "/usr/share/")) else 0o755, data=file.read()))
     return archive(entries)
 
 

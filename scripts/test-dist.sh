@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Installs the Debian package of target/dist on a machine without a checkout, and has the unit's command run a worker there on one
 # of two candidates, against three real Redis servers. The machine is a root with a shell, in namespaces of its own: what runs there
-# ends with this script, and its network has nothing but a loopback. Then it tries the other files, and writes all of them again.
+# ends with this script, and its network has nothing but a loopback. Then it tries the other files, upgrades and removes the package,
+# and writes all files again.
 #
 # usage: scripts/test-dist.sh
 set -euo pipefail
@@ -46,6 +47,8 @@ until_true() { # what, command…
     die "not within 20 s: $what; $(tail -n 20 "$scratch"/*.log)"
 }
 
+machine_dpkg() { dpkg --root="$root" --log="$scratch/dpkg-actions.log" "$@" >>"$scratch/dpkg.log"; }
+
 has_worked() { [ "$(wc -l <"$worked")" -eq "$1" ]; }
 
 # What systemd makes of the unit: its variables, and its command for the instance orders-writer.
@@ -71,7 +74,7 @@ mount -t proc proc "$root/proc"
 mount --rbind /dev "$root/dev"
 bring sh sleep
 [ -e "$root/bin/sh" ] || ln -s "$(type -P sh)" "$root/bin/sh"
-dpkg --root="$root" --install "$dist"/quorate_*.deb >"$scratch/dpkg.log"
+machine_dpkg --install "$dist"/quorate_*.deb
 
 cat >"$root/etc/quorate/quorate.yaml" <<'YAML'
 voters:
@@ -134,6 +137,68 @@ grep --text --only-matching 'registry/src/[^/]*/[^/]*/' "$root/opt/bin/quorate" 
 missing=$(comm -13 "$scratch/billed" "$scratch/built")
 [ -z "$missing" ] || die "the bill of materials lacks $missing"
 
+# The wheel is among the files that have a checksum, and Python loads it.
+wheel=$(grep --only-matching 'quorate-.*\.whl$' "$dist/SHA256SUMS") || die 'SHA256SUMS names no wheel'
+python3 -m zipfile --extract "$dist/$wheel" "$scratch/wheel"
+(cd "$scratch/wheel" && python3 -c 'import quorate; quorate.Voters')
+
+# Each file that has a program has the notices of what the program is made of.
+has_notices() { # file, program, more that it says…
+    local file=$1 words
+    grep --text --only-matching 'registry/src/[^/]*/[^/]*/' "$2" | cut -d / -f 4 | sort --unique >"$scratch/crates"
+    [ -s "$scratch/crates" ] || die "$2 has no paths of crates"
+    missing=$(awk '{ sub(/,$/, "", $2); print $1 "-" $2 }' "$file" | sort | comm -13 - "$scratch/crates")
+    [ -z "$missing" ] || die "$file lacks $missing"
+    # Beside Rust's own: a crate that only the standard library uses, a crate's notice, and one from a folder of a crate.
+    for words in 'The Rust Standard Library' 'miniz_oxide' 'Tokio Contributors' 'fiat-crypto' "${@:3}"; do
+        grep --quiet --fixed-strings "$words" "$file" || die "$file does not say: $words"
+    done
+}
+mkdir "$scratch/image"
+layer=$(tar --extract --to-stdout --file "$dist"/quorate-*-image-*.tar manifest.json | sed 's/.*"Layers": \["\([^"]*\).*/\1/')
+tar --extract --to-stdout --file "$dist"/quorate-*-image-*.tar "$layer" | tar --extract --directory "$scratch/image"
+static=('source package glibc' 'GNU LESSER GENERAL PUBLIC LICENSE' 'GCC RUNTIME LIBRARY EXCEPTION')
+has_notices "$root/usr/share/doc/quorate/copyright" "$root/usr/bin/quorate" "${static[@]}"
+has_notices "$root/opt/share/doc/quorate/LICENSE-THIRD-PARTY" "$root/opt/bin/quorate" "${static[@]}"
+has_notices "$scratch/image/usr/share/doc/quorate/LICENSE-THIRD-PARTY" "$scratch/image/quorate" "${static[@]}" 'Mozilla Public License'
+has_notices "$scratch"/wheel/*.dist-info/licenses/LICENSE-THIRD-PARTY "$scratch"/wheel/quorate/_native*.so 'pyo3'
+for folder in "$root/opt/share/doc/quorate" "$scratch/image/usr/share/doc/quorate" "$scratch"/wheel/*.dist-info/licenses; do
+    cmp LICENSE "$folder/LICENSE"
+done
+
+# systemd reads every line of the unit. It warns of one in the wrong section, and then ignores it.
+warnings=$(systemd-analyze verify --root="$root" --man=no --recursive-errors=no quorate@orders.service 2>&1) || die "$warnings"
+[ -z "$warnings" ] || die "systemd warns: $warnings"
+grep --quiet --line-regexp StartLimitIntervalSec=0 "$root/usr/lib/systemd/system/quorate@.service" ||
+    die 'the unit would stay failed after five quick starts'
+
+# Packages of versions in the order of Semantic Versioning have that order for dpkg.
+mkdir -p "$scratch/empty/usr"
+earlier=0
+for version in 0.9.0 1.0.0-alpha 1.0.0-alpha.1 1.0.0-pre-view 1.0.0-rc.2 1.0.0-rc.10 1.0.0 1.0.1-rc.1; do
+    SOURCE_DATE_EPOCH=1 scripts/debian.sh "$version" "$scratch/empty" "$scratch/$version.deb"
+    later=$(dpkg-deb --field "$scratch/$version.deb" Version)
+    dpkg --compare-versions "$earlier" lt "$later" || die "for dpkg $earlier is not before $later"
+    earlier=$later
+done
+
+# An upgrade stops nothing, and removal stops all instances while the program is still there. A systemd needs cgroups of its own,
+# which a user does not get: two scripts stand in for its clients, and write down what the package asks of it.
+mkdir -p "$root/run/systemd/system"
+for client in systemctl deb-systemd-invoke; do
+    cat >"$root/usr/bin/$client" <<'CLIENT'
+#!/bin/sh
+if [ -e /usr/bin/quorate ]; then echo "installed: $*"; else echo "removed: $*"; fi >>/var/asked
+CLIENT
+    chmod 755 "$root/usr/bin/$client"
+done
+machine_dpkg --install "$dist"/quorate_*.deb
+diff - "$root/var/asked" <<<'installed: daemon-reload' || die 'an upgrade does more or less than have the unit read again'
+rm "$root/var/asked"
+machine_dpkg --purge quorate
+diff - "$root/var/asked" <<<$'installed: stop quorate@*.service\nremoved: daemon-reload' || die 'removal does not stop the workers'
+[ -e "$root/etc/quorate/quorate.yaml" ] || die "removal took the operator's configuration"
+
 # The charts have the files that Helm would have packed.
 for chart in quorate quorate-sidecar; do
     .tools/chart/bin/helm-4 package "charts/$chart" --destination "$scratch/helm" >/dev/null
@@ -141,9 +206,9 @@ for chart in quorate quorate-sidecar; do
         diff <(tar --list --file "$archive" | sort) <(tar --list --file "$dist/${archive##*/}" | grep -v '/$' | sort)
     done
 done
-.tools/chart/bin/helm-3 template leader "$dist"/quorate-[0-9]*[0-9].tgz --set bundledVoters.enabled=true >/dev/null
+.tools/chart/bin/helm-3 template leader "$dist"/quorate-[0-9]*.tgz --set bundledVoters.enabled=true >/dev/null
 
 umask 077
-scripts/dist.sh "$scratch/again" >/dev/null
+WHEELS=$dist scripts/dist.sh "$scratch/again" >/dev/null
 diff "$dist/SHA256SUMS" "$scratch/again/SHA256SUMS" || die 'written again, the files differ'
 printf 'all files work: the second machine took over\n'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs what a make target needs, and nothing that is there already.
 #
-# usage: scripts/tools.sh [rust] [server] [servers] [newer] [neighbours] [resources] [lint] [etcd] [recording] [picture] [chart] [deny] [sbom] [network] [browser] [images] [cluster] [apiserver] [python] [oldest] [wrappers] [spin]
+# usage: scripts/tools.sh [rust] [server] [servers] [newer] [neighbours] [resources] [lint] [etcd] [recording] [picture] [chart] [deny] [sbom] [network] [browser] [images] [systemd] [cluster] [apiserver] [maturin] [python] [oldest] [wrappers] [spin]
 #   rust        rustup's toolchain of rust-toolchain.toml and a C compiler      (what building needs)
 #   server      one redis-server or valkey-server                               (what the demo needs)
 #   servers     Redis 6.2, Redis 7.0 and Valkey 8.1                             (what the tests need)
@@ -18,10 +18,12 @@
 #   network     ip, to build networks in namespaces                             (what the chaos needs)
 #   browser     Chromium                                                        (what the test of the page needs)
 #   images      skopeo, Podman, containerd and Docker                           (what the test of a release needs)
+#   systemd     systemd-analyze                                                 (what the test of a release needs)
 #   cluster     containerd, etcd, and a Kubernetes that is built here           (what the test cluster needs)
 #   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
 #   golang      a Go, where there is none                                       (what building a Kubernetes needs)
-#   python      maturin, mypy, ruff, pytest, and other people's packages        (what the Python package needs)
+#   maturin     maturin                                                         (what building the wheel needs)
+#   python      mypy, ruff, pytest, and other people's packages                 (what the Python package needs)
 #   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
 #   wrappers    single-beat, and Consul if there is a micromamba                (what the comparison needs)
 #   spin        the model checker Spin and a C compiler                         (what the model for Spin needs)
@@ -231,6 +233,8 @@ spin() {
 
 network() { have ip || debian iproute2; }
 
+systemd() { have systemd-analyze || debian systemd; }
+
 browser() { have chromium || debian chromium; }
 
 # Debian starts Docker when it is installed.
@@ -299,8 +303,10 @@ picture() { pinned picture 'what draws the dashboard'; }
 
 deny() { pinned deny cargo-deny; }
 
+maturin() { pinned maturin maturin; }
+
 python() {
-    pinned python-tests 'what builds and tests the Python package'
+    pinned python-tests 'what tests the Python package'
     have openssl || debian openssl
 }
 
@@ -444,7 +450,7 @@ chart() {
 [ $# -gt 0 ] || set -- rust servers
 for what in "$@"; do
     case $what in
-    rust | server | servers | newer | neighbours | resources | lint | etcd | recording | picture | chart | deny | sbom | network | browser | images | cluster | apiserver | golang | python | oldest | wrappers | spin) "$what" ;;
+    rust | server | servers | newer | neighbours | resources | lint | etcd | recording | picture | chart | deny | sbom | network | browser | images | systemd | cluster | apiserver | golang | maturin | python | oldest | wrappers | spin) "$what" ;;
     *) die "no such thing to install: $what" ;;
     esac
 done

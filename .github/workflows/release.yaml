@@ -70,7 +70,9 @@ jobs:
       - name: Publish the files
         run: |
           version=${GITHUB_REF_NAME#v} image=ghcr.io/${GITHUB_REPOSITORY,,}
-          gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --title "Quorate $version" --notes "\`\`\`sh
+          prerelease=false
+          [[ $version != *-* ]] || prerelease=true
+          gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --prerelease="$prerelease" --title "Quorate $version" --notes "\`\`\`sh
           helm install leader oci://$image/charts/quorate --version $version \\
               --set image.repository=$image --set bundledVoters.enabled=true
           \`\`\`"
