@@ -471,6 +471,7 @@ components:
         votersHeld: { type: integer, description: How many voters count towards its lease. }
         leader: { $ref: "#/components/schemas/Leader" }
         voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
+        voterChange: { $ref: "#/components/schemas/VoterChange" }
         lastTransitions:
           description: The latest 16 changes, oldest first.
           type: array
@@ -494,6 +495,7 @@ components:
         ttlMs: { $ref: "#/components/schemas/Milliseconds" }
         quorum: { type: integer }
         voters: { type: integer }
+        voterChange: { $ref: "#/components/schemas/VoterChange" }
         elections:
           type: array
           items:
@@ -556,6 +558,17 @@ components:
         term: { type: [integer, "null"], format: int64 }
         reason: { type: [string, "null"] }
         leader: { type: string, description: "With `leader-changed`: the identity of the new leader." }
+
+    VoterChange:
+      description: Only with `formerVoters`. Retired voters are left out of the other fields.
+      type: object
+      required: [stage, from, to]
+      properties:
+        stage:
+          description: "Who decides: the former voters, a majority of each list, or the new voters."
+          enum: [prepared, joint, finished]
+        from: { type: array, items: { type: string } }
+        to: { type: array, items: { type: string } }
 
     Pause:
       description: Null unless the election is paused.
