@@ -15,6 +15,7 @@ mod placing;
 mod rebalancer;
 mod recording;
 mod refusal;
+mod retention;
 mod retries;
 mod roster;
 mod rule;

@@ -1,17 +1,19 @@
 //! The last hundred leaderships: on the command line, in `/status` and on the page.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use quorate_local::RestartData;
+use quorate_local::{LocalServer, RestartData};
 use quorate_testkit::candidate::{Agent, Launch, Voters, eventually};
 use quorate_testkit::process::{quorate, said};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::http::browser::Browser;
 
 /// Long enough that nobody loses the lease on a busy machine: each hands it over.
 const TTL: Duration = Duration::from_secs(20);
 const MOST: usize = 100;
+const KEY: &str = "quorate:memory:notes:history";
 /// Each of them leads once in about a second, the shortest time that `POST /resign` takes.
 const CANDIDATES: usize = 8;
 
@@ -39,20 +41,66 @@ fn hand_over(agents: &[Agent], led: &mut Vec<Led>) {
     led.push(next(agents, led));
 }
 
-/// Whether a history is complete. Candidates write leaderships of the same moment in any order, so one of these may go
+/// What is wrong with a history. Candidates write leaderships of the same moment in any order, so one of these may go
 /// before an older one, and not the same one at each voter.
-fn is_reported(history: &Value, led: &[Led]) -> bool {
+fn flaw(history: &Value, led: &[Led]) -> Option<String> {
     let history = history.as_array().unwrap();
     let of = |one: &Value| (one["identity"].as_str().unwrap().to_owned(), one["term"].as_u64().unwrap());
     let told: Vec<Led> = history.iter().map(of).collect();
-    let (last, ended) = history.split_last().unwrap();
+    let Some((last, ended)) = history.split_last() else { return Some("it is empty".to_owned()) };
+    let unseen: Vec<_> = told.iter().filter(|one| !led.contains(one)).collect();
+    let latest = &led[led.len() - MOST + CANDIDATES + UNSEEN..];
+    let missing: Vec<_> = latest.iter().filter(|one| !told.contains(one)).collect();
     let is_open = |one: &&Value| one["ended"] != "resigned" || one["from"].as_str() >= one["to"].as_str();
-    (MOST..=MOST + UNSEEN).contains(&told.len())
-        && told.is_sorted_by_key(|(_, term)| *term)
-        && told.iter().filter(|one| !led.contains(one)).count() <= UNSEEN
-        && led[led.len() - MOST + CANDIDATES + UNSEEN..].iter().all(|one| told.contains(one))
-        && ended.iter().filter(is_open).count() <= UNSEEN
-        && last["ended"].is_null()
+    let open: Vec<_> = ended.iter().filter(is_open).collect();
+    let checks = [
+        ((MOST..=MOST + UNSEEN).contains(&told.len()), format!("it has {} entries", told.len())),
+        (told.is_sorted_by_key(|(_, term)| *term), format!("it is out of order: {told:?}")),
+        (unseen.len() <= UNSEEN, format!("these were not seen to lead: {unseen:?}")),
+        (missing.is_empty(), format!("it lacks {missing:?}")),
+        (open.len() <= UNSEEN, format!("these did not resign: {open:?}")),
+        (last["ended"].is_null(), format!("the last one has ended: {last}")),
+    ];
+    checks.into_iter().find(|(holds, _)| !holds).map(|(_, flaw)| flaw)
+}
+
+fn becomes_complete(what: &str, led: &[Led], history: impl Fn() -> Value) {
+    let mut before = None;
+    eventually(what, || {
+        let found = flaw(&history(), led);
+        if found != before {
+            // Only a test that fails shows this.
+            println!("{what}: {found:?}");
+        }
+        before = found;
+        before.is_none()
+    });
+}
+
+/// The names of the notes at a voter.
+fn kept(server: &LocalServer) -> BTreeSet<String> {
+    let notes = server.command(&["GET", KEY]).unwrap();
+    let notes: Vec<Value> = serde_json::from_str(&notes).unwrap_or_default();
+    notes.iter().map(|note| note[0].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn a_voter_that_has_dropped_a_leadership_before_an_older_one_gets_it_in_place_of_that_one() {
+    let voters = Voters::experienced(3, TTL);
+    let note = |term: usize| {
+        let at = format!("2026-01-02T03:04:05.{term:03}Z");
+        let text = json!({"election": "orders", "identity": "gone", "term": term, "from": at, "to": at});
+        json!([format!("{term} orders"), text.to_string(), 1_u64 << 43])
+    };
+    // The last written comes first. At two voters the second leader wrote before the first.
+    for (server, oldest) in voters.servers.iter().zip([[2, 1], [1, 2], [1, 2]]) {
+        let notes: Value = (3..=MOST).rev().chain(oldest).map(note).collect();
+        server.command(&["SET", KEY, &notes.to_string()]).unwrap();
+    }
+    let agents = [Launch::new("agent", voters.urls(), TTL).start()];
+    let (_, term) = next(&agents, &[]);
+    let latest: BTreeSet<_> = (2..=MOST as u64).chain([term]).map(|term| format!("{term} orders")).collect();
+    eventually("each voter has the last hundred", || voters.servers.iter().all(|one| kept(one) == latest));
 }
 
 #[test]
@@ -70,27 +118,15 @@ fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_ha
         let mut history = quorate(&["history", "--election=orders", "--output=json"], urls.clone());
         serde_json::from_str(&said(&mut history)).unwrap()
     };
-    let mut shown = Value::Null;
-    eventually("all are written down", || {
-        let history = history();
-        if history != shown {
-            // Only a test that fails shows this.
-            println!("led: {led:?}\nhistory: {history}");
-        }
-        shown = history;
-        is_reported(&shown, &led)
-    });
+    becomes_complete("all are written down", &led, history);
     let restarted = &mut voters.servers[0];
     restarted.restart(RestartData::Empty).unwrap();
-    assert!(is_reported(&history(), &led), "{led:?}: {}", history());
+    assert_eq!(flaw(&history(), &led), None);
     // The next leader gives the voter what it has lost. The present one would, too, after a minute.
     hand_over(&agents, &mut led);
-    eventually("the voter has it again", || {
-        let notes = restarted.command(&["GET", "quorate:memory:notes:history"]).unwrap();
-        serde_json::from_str::<Vec<Value>>(&notes).is_ok_and(|notes| notes.len() == MOST)
-    });
+    eventually("the voter has it again", || kept(restarted).len() == MOST);
     for agent in &agents {
-        eventually("it shows the same", || is_reported(&agent.status()["history"], &led));
+        becomes_complete("it shows the same", &led, || agent.status()["history"].clone());
     }
     let mut page = Browser::open(&format!("http://{}/", agents[0].address));
     page.shows(&format!("{} leads", led.last().unwrap().0));
