@@ -115,7 +115,9 @@ fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_ha
     }
     let urls = voters.urls();
     let history = || -> Value {
-        let mut history = quorate(&["history", "--election=orders", "--output=json"], urls.clone());
+        // With this ttl the command waits 6 s for a voter.
+        let arguments = ["history", "--election=orders", "--output=json", "--ttl=2m"];
+        let mut history = quorate(&arguments, urls.clone());
         serde_json::from_str(&said(&mut history)).unwrap()
     };
     becomes_complete("all are written down", &led, history);
