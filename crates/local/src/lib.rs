@@ -71,7 +71,7 @@ pub enum RestartData {
 #[derive(Debug, thiserror::Error)]
 pub enum LocalError {
     /// The program does not exist or cannot be run.
-    #[error("cannot run {}; install it with `make tools`", binary.display())]
+    #[error("cannot run {}; `make test` installs redis-server, and `make tools` the other servers", binary.display())]
     Binary {
         /// The program.
         binary: PathBuf,

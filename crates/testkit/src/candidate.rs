@@ -4,6 +4,7 @@ mod agent;
 mod http;
 mod launch;
 mod log;
+mod log_reader;
 mod voters;
 mod waiting;
 

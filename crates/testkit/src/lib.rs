@@ -21,6 +21,7 @@ pub mod mock;
 pub mod onlookers;
 pub mod process;
 mod sentinels;
+mod threads;
 pub mod wall_clock;
 
 use std::io::{Read, Write};
@@ -68,10 +69,21 @@ fn scratch_directory() -> PathBuf {
     build_directory().with_file_name("tmp")
 }
 
+/// Reports a case that a test cannot try on this machine. Test runners hide what a passing test prints, so it also goes to
+/// `target/not-tested`, which `make test` shows and CI checks.
+pub fn not_tested(what: &str) {
+    let line = format!("{}\n", what.trim_end());
+    std::io::stderr().write_all(format!("NOT TESTED HERE: {line}").as_bytes()).unwrap();
+    let path = build_directory().with_file_name("not-tested");
+    let mut file = std::fs::File::options().create(true).append(true).open(path).unwrap();
+    file.write_all(line.as_bytes()).unwrap();
+}
+
 /// A server version that Quorate supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Version {
     Redis62,
+    /// The machine's own `redis-server`, which is 7.0 on Debian 12. `make test` has no other.
     Redis70,
     Valkey81,
 }
@@ -115,20 +127,23 @@ pub fn start(options: ServerOptions) -> LocalServer {
 /// Makes one test of each server version from one body.
 #[macro_export]
 macro_rules! on_every_server {
-    ($(#[$meta:meta])* async fn $name:ident($version:ident) $body:block) => {
-        $(#[$meta])*
+    ($(#[doc = $doc:literal])* $(#[ignore = $reason:literal])? async fn $name:ident($version:ident) $body:block) => {
+        $(#[doc = $doc])*
         mod $name {
             use super::*;
             async fn body($version: $crate::Version) $body
             #[tokio::test]
+            #[ignore = "needs other versions of the server"]
             async fn redis_6_2() {
                 body($crate::Version::Redis62).await;
             }
             #[tokio::test]
+            $(#[ignore = $reason])?
             async fn redis_7_0() {
                 body($crate::Version::Redis70).await;
             }
             #[tokio::test]
+            #[ignore = "needs other versions of the server"]
             async fn valkey_8_1() {
                 body($crate::Version::Valkey81).await;
             }

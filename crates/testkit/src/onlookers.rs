@@ -48,7 +48,7 @@ impl Asked {
 
     pub fn term(self, response: &str) -> Option<u64> {
         match self {
-            Self::Leaderz => response.split_once("quorate-term: ")?.1.split("\r\n").next()?.parse().ok(),
+            Self::Leaderz => header(response, "quorate-term: "),
             Self::Status => body(response)["term"].as_u64(),
             Self::Readyz | Self::Metrics | Self::Watch => None,
         }
@@ -59,9 +59,14 @@ impl Asked {
             Self::Status => {
                 Duration::from_millis(body(response)["validityRemainingMs"].as_u64().unwrap_or(0))
             }
-            Self::Leaderz | Self::Readyz | Self::Metrics | Self::Watch => Duration::ZERO,
+            Self::Leaderz => Duration::from_millis(header(response, "quorate-validity-ms: ").unwrap_or(0)),
+            Self::Readyz | Self::Metrics | Self::Watch => Duration::ZERO,
         }
     }
+}
+
+fn header(response: &str, prefix: &str) -> Option<u64> {
+    response.split_once(prefix)?.1.split("\r\n").next()?.parse().ok()
 }
 
 /// One yes, computed between the two instants.
@@ -72,7 +77,7 @@ pub struct Yes {
     pub term: Option<u64>,
     pub sent: Duration,
     pub received: Duration,
-    /// Only of [`Asked::Status`] and [`Asked::Watch`].
+    /// Only of [`Asked::Leaderz`], [`Asked::Status`] and [`Asked::Watch`].
     pub validity: Duration,
 }
 

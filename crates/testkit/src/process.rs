@@ -53,8 +53,12 @@ impl Process {
         Pid::from_raw(i32::try_from(self.id()).unwrap())
     }
 
+    /// With `SIGSTOP`, returns when all threads have stopped.
     pub fn signal(&self, signal: Signal) {
         kill(self.pid(), signal).unwrap();
+        if signal == Signal::SIGSTOP {
+            crate::threads::wait_until_stopped(self.pid());
+        }
     }
 }
 

@@ -3,51 +3,43 @@
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::process::{Child, Command};
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
+use super::log_reader::LogReader;
 use super::{ask, body, boot, eventually, lines, since};
 use crate::process::{Process, said};
-use crate::{PATIENT, poll_interval};
+use crate::{PATIENT, poll_interval, threads};
 
 /// A candidate process, killed when dropped.
 pub struct Agent {
     pub identity: String,
     pub address: SocketAddr,
     child: Process,
-    log: Arc<Mutex<String>>,
-    reader: Option<std::thread::JoinHandle<()>>,
+    log: LogReader,
 }
 
 impl Agent {
     /// Waits until the process listens, and keeps reading its log.
-    pub(super) fn listening(identity: String, mut child: Child) -> Self {
+    pub(super) fn listening(identity: String, child: Child) -> Self {
+        let mut child = Process(child);
         let mut lines = BufReader::new(child.stderr.take().unwrap());
         let mut told = String::new();
         let address = loop {
             let mut line = String::new();
             assert!(lines.read_line(&mut line).unwrap() > 0, "ended without listening:\n{told}");
             told.push_str(&line);
-            let line: Value = serde_json::from_str(&line).unwrap();
+            let line: Value = serde_json::from_str(&line).unwrap_or_else(|_| panic!("not JSON:\n{told}"));
             if line["message"] == "listening" {
                 break line["address"].as_str().unwrap().parse().unwrap();
             }
         };
-        let told = Arc::new(Mutex::new(told));
-        let log = Arc::clone(&told);
-        // Read to the end, so that the process never waits for a full pipe.
-        let reader = std::thread::spawn(move || {
-            for line in lines.lines().map_while(Result::ok) {
-                let mut told = told.lock().unwrap();
-                told.push_str(&line);
-                told.push('\n');
-            }
-        });
-        Self { identity, child: Process(child), address, log, reader: Some(reader) }
+        let read = [told.as_bytes(), lines.buffer()].concat();
+        let log = LogReader::start(child.pid(), lines.into_inner(), read);
+        Self { identity, address, child, log }
     }
 
     /// The status code, and the whole response with its head.
@@ -120,22 +112,29 @@ impl Agent {
         self.child.signal(signal);
     }
 
-    /// What has arrived of its log. A line may arrive well after its event shows in a status, a file or a voter.
+    /// Its log, once it has finished its present step. So a state that it has shown has its line here.
+    ///
+    /// Use [`Self::logged`] for an event that it has yet to notice, such as a voter's response or the end of a command.
     pub fn log(&self) -> String {
-        self.log.lock().unwrap().clone()
+        self.log.current()
     }
 
     /// Waits for a message that begins like this, and returns all such lines.
+    #[track_caller]
     pub fn logged(&self, message: &str) -> Vec<Value> {
         let found = || lines(&self.log(), message);
         eventually(&format!("{} logs: {message}", self.identity), || !found().is_empty());
         found()
     }
 
-    /// Kills it at once and reaps it.
+    /// Kills it at once and reaps it. Under `unshare --kill-child`, also waits for the candidate, which dies later.
     pub fn crash(mut self) {
+        let line = std::fs::read_to_string(format!("/proc/{}/cmdline", self.pid())).unwrap_or_default();
+        let kills_child = line.split('\0').any(|argument| argument == "--kill-child");
+        let dying = if kills_child { children(self.pid()) } else { Vec::new() };
         self.child.kill().unwrap();
         self.child.wait().unwrap();
+        dying.into_iter().for_each(threads::wait_until_dead);
     }
 
     /// Waits for its end, and returns the exit code and its log.
@@ -148,10 +147,7 @@ impl Agent {
             assert!(since(begun) < PATIENT, "it does not end");
             std::thread::sleep(poll_interval(since(begun)));
         };
-        if let Some(reader) = self.reader.take() {
-            reader.join().unwrap();
-        }
-        (status.code(), self.log())
+        (status.code(), self.log.complete())
     }
 
     pub fn end(self) -> (Option<i32>, String) {

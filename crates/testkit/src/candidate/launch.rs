@@ -125,18 +125,30 @@ impl Launch {
 
     /// Checks that it ends with this code before it does anything, and returns its error output.
     pub fn refused(mut self, code: i32) -> String {
-        let output = self.command.output().unwrap();
+        let output = self.isolated().output().unwrap();
         assert_eq!(output.status.code(), Some(code));
         String::from_utf8(output.stderr).unwrap()
     }
 
     /// Starts it without waiting until it listens.
     pub fn spawn(mut self) -> Child {
-        self.command.stderr(Stdio::null()).spawn().unwrap()
+        self.isolated().stderr(Stdio::null()).spawn().unwrap()
     }
 
     pub fn start(mut self) -> Agent {
-        Agent::listening(self.identity, self.command.stderr(Stdio::piped()).spawn().unwrap())
+        let child = self.isolated().stderr(Stdio::piped()).spawn().unwrap();
+        Agent::listening(self.identity, child)
+    }
+
+    /// Without the `QUORATE_*` variables of the shell that runs the tests.
+    fn isolated(&mut self) -> &mut Command {
+        for (name, _) in std::env::vars_os() {
+            let is_inherited = self.command.get_envs().all(|(given, _)| given != name);
+            if is_inherited && name.as_encoded_bytes().starts_with(b"QUORATE_") {
+                self.command.env_remove(name);
+            }
+        }
+        &mut self.command
     }
 }
 

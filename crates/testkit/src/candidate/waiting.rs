@@ -17,6 +17,7 @@ pub fn since(begun: Duration) -> Duration {
 }
 
 /// Waits for a condition, within twice [`PATIENT`].
+#[track_caller]
 pub fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let begun = boot();
     while !condition() {
