@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::stream::{self, BoxStream, SelectAll, Stream, StreamExt};
@@ -19,10 +19,11 @@ use super::ElectionTask;
 use super::candidate_info::CandidateInfo;
 use super::control::{CandidateControl, ElectionProgress};
 use super::handle::ElectionHandle;
-use super::metrics_sink::MetricsSink;
+use super::metrics_sink::{MetricEvent, MetricsSink};
 use super::resigning::Resigner;
-use super::steering::{CandidateStatus, Roster, Switcher};
+use super::steering::{CandidateStatus, RevisionStatus, Roster, Switcher, WorkPolicy};
 use super::verify::Verifier;
+use super::work_state::WorkState;
 
 /// How long a candidate stays away from an election of a set that it resigned, as a part of the ttl: long enough for
 /// another one to be elected, but less than the ttl for which the others wait before they hand an election over to it.
@@ -50,6 +51,16 @@ impl ElectionEntry {
     #[must_use]
     pub fn candidates(&self, now: Moment) -> Vec<CandidateStatus> {
         self.roster.borrow().present(now).cloned().collect()
+    }
+
+    /// The state of the leader's work, here or as another leader has published it; `None` if only the lease counts.
+    #[must_use]
+    pub fn leader_work(&self, now: Moment) -> Option<WorkState> {
+        if self.handle.holds(now) {
+            return self.handle.work_state(now);
+        }
+        let leader = self.handle.leader(now)?;
+        self.roster.borrow().work_state(&self.handle.candidate_info().election, &leader, now)
     }
 
     /// Until when [`Directory::resign`] has asked this candidate not to campaign, for an owner that starts and stops its
@@ -106,6 +117,10 @@ struct DirectoryState {
     has_no_names: AtomicBool,
     /// The candidates of the election or set, as the voters listed them last.
     roster: watch::Sender<Roster>,
+    /// Set if the process runs a command.
+    work_policy: OnceLock<WorkPolicy>,
+    /// How its revision stands, if it has trials.
+    revision: watch::Sender<Option<RevisionStatus>>,
 }
 
 impl Directory {
@@ -124,6 +139,8 @@ impl Directory {
                 is_unhealthy: AtomicBool::new(false),
                 has_no_names: AtomicBool::new(false),
                 roster: watch::Sender::default(),
+                work_policy: OnceLock::new(),
+                revision: watch::Sender::default(),
             }),
         }
     }
@@ -219,6 +236,29 @@ impl Directory {
 
     pub(super) fn set_roster(&self, roster: Roster) {
         self.shared.roster.send_replace(roster);
+    }
+
+    /// Notes that the process runs a command. To be called before it joins any election.
+    pub fn set_work_policy(&self, policy: WorkPolicy) {
+        self.shared.work_policy.get_or_init(|| policy);
+    }
+
+    /// `None` unless the process runs a command.
+    #[must_use]
+    pub fn work_policy(&self) -> Option<&WorkPolicy> {
+        self.shared.work_policy.get()
+    }
+
+    /// How the revision of this candidate stands, now and after each change; `None` if it has no trials.
+    #[must_use]
+    pub fn revision(&self) -> watch::Receiver<Option<RevisionStatus>> {
+        self.shared.revision.subscribe()
+    }
+
+    pub(super) fn set_revision(&self, revision: Option<RevisionStatus>) {
+        let has_failed = revision.as_ref().is_some_and(RevisionStatus::has_failed);
+        self.shared.metrics_sink.note(MetricEvent::Revision { has_failed });
+        self.shared.revision.send_replace(revision);
     }
 
     /// All elections that there are now, by name.

@@ -8,6 +8,7 @@ mod ability;
 mod changes;
 mod operator_state;
 mod watchers;
+mod work;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -19,6 +20,7 @@ use tokio::sync::{broadcast, mpsc, watch};
 
 pub(super) use self::changes::LeaderChange;
 pub(super) use self::operator_state::OperatorState;
+pub(super) use self::work::{WorkRecord, WorkResults};
 use super::candidate_info::CandidateInfo;
 use super::claim::Claim;
 use super::events::{ElectionEvent, Leader, rfc3339};

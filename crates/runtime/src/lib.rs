@@ -33,6 +33,7 @@ mod verify;
 mod voter_change;
 mod voter_health;
 mod waiting;
+mod work_state;
 
 use std::io;
 use std::sync::Arc;
@@ -65,6 +66,7 @@ pub use steering::{Pause, Preference, Tenure};
 pub use verify::Verifier;
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::seconds;
+pub use work_state::WorkState;
 
 use quorate_host::clock;
 use quorate_proto::{Candidate, ResetPolicy, Timing};

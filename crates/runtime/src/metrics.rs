@@ -8,6 +8,7 @@ mod elections;
 mod families;
 mod leases;
 mod series;
+mod work;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

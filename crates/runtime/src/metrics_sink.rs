@@ -164,6 +164,11 @@ pub enum MetricEvent {
         /// The exit code, as a shell shows it.
         code: u8,
     },
+    /// The standing of this candidate's revision has changed.
+    Revision {
+        /// It has been tried in vain.
+        has_failed: bool,
+    },
     /// A new epoch was begun by this candidate.
     EpochReset(ResetKind),
     /// The election's task woke up this much later than planned.

@@ -11,7 +11,7 @@ use quorate_redis::VoterLists;
 
 use super::claim::Claim;
 use super::events::{ElectionEventKind, Leader, Transition, rfc3339};
-use super::handle::OperatorState;
+use super::handle::{OperatorState, WorkRecord};
 use super::status::{ForeignKey, InertReason, Phase, StandingWord, VoterStatus};
 use super::waiting::Wait;
 
@@ -133,6 +133,8 @@ pub(super) struct Observations {
     pub(super) operator_state: OperatorState,
     /// Boxed, because a leader has none.
     pub(super) wait: Option<Box<Wait>>,
+    /// `None` without a command.
+    pub(super) work: Option<Box<WorkRecord>>,
     voters: Vec<Voter>,
     transitions: VecDeque<Transition>,
 }
@@ -149,6 +151,7 @@ impl Observations {
             event_id: 0,
             operator_state: OperatorState::default(),
             wait: None,
+            work: None,
             voters: std::iter::repeat_with(Voter::default).take(voters).collect(),
             transitions: VecDeque::new(),
         }

@@ -10,6 +10,7 @@ use super::events::{Leader, rfc3339};
 use super::handle::ElectionHandle;
 use super::status::{Phase, Role};
 use super::voter_change::{VoterChangeStatus, voter_change};
+use super::work_state::WorkState;
 
 /// The `/status` document of a candidate that takes part in several elections. Each election also has a longer one.
 #[derive(Clone, Debug, Serialize)]
@@ -38,6 +39,9 @@ struct Summary {
     since: String,
     validity_remaining_ms: u64,
     leader: Option<Leader>,
+    /// The state of the leader's work.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    work: Option<WorkState>,
 }
 
 impl SetStatus {
@@ -53,13 +57,17 @@ impl SetStatus {
             quorum: info.quorum(),
             voters: info.voters.list().asked().len(),
             voter_change: voter_change(&info.voters),
-            elections: directory.all().iter().map(|entry| entry.handle.summary(now)).collect(),
+            elections: directory
+                .all()
+                .iter()
+                .map(|entry| entry.handle.summary(now, entry.leader_work(now.at)))
+                .collect(),
         }
     }
 }
 
 impl ElectionHandle {
-    fn summary(&self, now: Now) -> Summary {
+    fn summary(&self, now: Now, work: Option<WorkState>) -> Summary {
         let (term, since_us) = (self.term(now.at), self.observations().role_since_us);
         Summary {
             election: self.candidate_info().election.clone(),
@@ -69,6 +77,7 @@ impl ElectionHandle {
             since: rfc3339(since_us),
             validity_remaining_ms: whole_ms(self.remaining(now.at)),
             leader: self.leader(now.at),
+            work,
         }
     }
 

@@ -1,10 +1,11 @@
-//! The task of a candidacy: pauses, switchovers, priorities and balance for all its elections; the list of candidates,
-//! and the history of leaders.
+//! The task of a candidacy: pauses, switchovers, priorities, balance and rollouts for all its elections; the list of
+//! candidates, and the history of leaders.
 //!
 //! All of it is in notes at the voters (protocol.md §8). They decide when this candidate asks for a lease, and whether
 //! it hands over; the voters decide who gets the lease. So no note can make two leaders, and a candidate that cannot
 //! read the notes takes part as if there were none.
 
+mod digest;
 mod history;
 mod history_query;
 mod local_candidate;
@@ -17,11 +18,14 @@ mod recording;
 mod refusal;
 mod retention;
 mod retries;
+mod rollout;
 mod roster;
 mod rule;
-
 mod switching;
 mod sync;
+mod work_note;
+mod work_steering;
+mod work_wait;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,8 +38,9 @@ pub use self::history::{Tenure, gap_text};
 pub use self::history_query::{read as read_history, read_settled as read_settled_history};
 pub use self::local_candidate::Preference;
 pub use self::note_store::NoteStore;
-pub use self::operator_requests::{OperatorRequests, Pause, Switchover};
+pub use self::operator_requests::{OperatorRequests, Pause, Switchover, SwitchoverCause};
 pub use self::refusal::SwitchoverError;
+pub use self::rollout::{Revision, RevisionStanding, RevisionStatus, WorkPolicy};
 pub use self::roster::{CandidateStatus, Roster};
 pub use self::rule::HandoverReason;
 pub use self::switching::{
@@ -43,6 +48,7 @@ pub use self::switching::{
     gap_before, switchover_channel,
 };
 use self::sync::Steering;
+pub use self::work_wait::{AwaitedWork, WorkOutcome};
 use super::control::CandidateControl;
 use super::directory::Directory;
 use super::events::ElectionEvent;
@@ -106,8 +112,9 @@ pub(super) fn steering(
     let (changes, change_queue) = mpsc::unbounded_channel();
     let (events, event_queue) = mpsc::unbounded_channel();
     let (recorder, history_queue) = mpsc::unbounded_channel();
-    let (switcher, switchovers) = switchover_channel();
     let (present_store, note_stores) = watch::channel(note_store.clone());
+    let (switcher, switchovers) = switchover_channel();
+    let switcher = switcher.with_note_stores(note_stores.clone());
     let closing = CancellationToken::new();
     let ports = SteeringPorts { changes, events, switcher, _closing: closing.clone().drop_guard() };
     let task = async move {
@@ -117,6 +124,19 @@ pub(super) fn steering(
         tokio::join!(steering, recording::keep(note_store, history_queue, &closing), switching);
     };
     (ports, task)
+}
+
+/// A value as the text of a note, after as many steps of `shorten` as it takes to fit.
+fn fitted<T: Clone + serde::Serialize>(value: &T, shorten: &[fn(&mut T)]) -> String {
+    let mut value = value.clone();
+    let mut steps = shorten.iter();
+    loop {
+        let text = serde_json::to_string(&value).unwrap_or_default();
+        match steps.next() {
+            Some(step) if text.len() > quorate_redis::LONGEST_NOTE => step(&mut value),
+            _ => return text,
+        }
+    }
 }
 
 /// The interval between two reads of the notes.

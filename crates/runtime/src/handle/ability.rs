@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use super::ElectionHandle;
+use super::{ElectionHandle, WorkRecord};
 
 /// A command that crashes at start ends sooner than this.
 const STEADY_AFTER: Duration = Duration::from_secs(3);
@@ -88,6 +88,7 @@ impl ElectionHandle {
 
     /// Notes that this candidate runs a command while it leads.
     pub fn expect_work(&self) {
+        self.observations().work.get_or_insert_with(|| Box::new(WorkRecord::new()));
         self.shared.is_work_untried.store(true, Ordering::Relaxed);
     }
 

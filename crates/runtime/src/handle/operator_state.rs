@@ -63,6 +63,16 @@ impl ElectionHandle {
         self.observations().operator_state.cause.as_ref().is_some_and(|(of, ..)| *of == term)
     }
 
+    /// When leaderships ended because their work failed, in seconds since 1970, the latest first.
+    #[cfg(feature = "metrics")]
+    pub(crate) fn failure_times(&self) -> Vec<f64> {
+        let observations = self.observations();
+        let failed = observations.operator_state.history.iter().rev();
+        let failed = failed.filter(|tenure| tenure.ended.as_deref() == Some(JobEnd::Failed.word()));
+        let ends = failed.filter_map(|tenure| tenure.to.as_ref()?.parse::<jiff::Timestamp>().ok());
+        ends.map(|end| end.as_duration().as_secs_f64()).collect()
+    }
+
     pub(crate) fn set_history(&self, history: Vec<Tenure>) {
         self.observations().operator_state.history = history;
     }

@@ -64,7 +64,7 @@ impl ElectionHandle {
         }
     }
 
-    /// Notifies when `soft` or `hard` may have moved.
+    /// Notifies when `soft` or `hard` may have moved, or the state of the work has changed.
     #[must_use]
     pub fn deadline_changes(&self) -> watch::Receiver<()> {
         // Under the lock, so that no change is missed.

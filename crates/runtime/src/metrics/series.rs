@@ -7,6 +7,7 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Now, ResetKind, VoterIndex};
 
 use super::families::Families;
+use super::work::WorkSeries;
 use crate::{
     AttemptResult, CandidateInfo, ENDS, ElectionHandle, ElectionReason, ForeignKey, GateErrorKind, GateName,
     InertReason, MetricEvent, MetricsSink, OperationKind, Pause, StandingWord, VoterChangeStage,
@@ -43,6 +44,7 @@ pub(super) struct Series {
     overruns: IntCounter,
     failover: Each<ElectionReason, Histogram>,
     voters: Vec<VoterSeries>,
+    work: WorkSeries,
     worker_failures: IntCounter,
     worker_stops: Each<WorkEnd, IntCounter>,
     epoch_resets: Each<ResetKind, IntCounter>,
@@ -113,6 +115,7 @@ impl Series {
                 .iter()
                 .map(|voter| VoterSeries::new(families, election, voter))
                 .collect::<MetricResult<_>>()?,
+            work: WorkSeries::new(families, election)?,
             worker_failures: counter(&families.worker_failures)?,
             worker_stops: each(WorkEnd::ALL, |how| by(&families.worker_stops, how.word()))?,
             epoch_resets: each(&RESETS, |kind| by(&families.epoch_resets, reset_word(kind)))?,
@@ -125,6 +128,7 @@ impl Series {
 
     /// Sets the series that are no counters; for several elections, to the worst value.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
+        self.work.read(elections, now.at);
         self.voter_count.set(small(self.info.voters.list().asked().len()));
         self.quorum.set(small(self.info.quorum()));
         let present = voter_change(&self.info.voters).map(|change| change.stage);
@@ -239,6 +243,7 @@ impl MetricsSink for Series {
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),
             // `voter_up` shows this at each scrape, and failed work is counted when it ends.
             MetricEvent::WorkFailed { .. } => self.worker_failures.inc(),
+            MetricEvent::Revision { has_failed } => self.work.set_revision(has_failed),
             MetricEvent::Quorum(_) => {}
             MetricEvent::GateWrote(gate) => of(&self.gates, gate, |series| series.writes.inc()),
             MetricEvent::GateFailed { gate, kind } => {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use quorate_proto::Term;
-use quorate_redis::{LONGEST_LAST, LONGEST_NOTE, Note};
+use quorate_redis::{LONGEST_LAST, Note};
 use serde::{Deserialize, Serialize};
 
 use crate::events::{printable, rfc3339};
@@ -40,9 +40,10 @@ pub struct Tenure {
     /// If it crashed and no other candidate saw its last sign of life: when the next leadership began.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<String>,
-    /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`, `balance`;
-    /// `lapsed`, `lost`, `clock_diverged`, `clock_stood` as in the metrics; `expired`: no reason was given, as after a
-    /// crash. For a job of `quorate exec` also `completed` and `interrupted`.
+    /// Why it ended: `shutdown`, `resigned`, `failed` (its work), `pause`, `switchover`, `failback`, `balance`,
+    /// `trial` (of a new revision), `unready` (its work); `lapsed`, `lost`, `clock_diverged`, `clock_stood` as in
+    /// the metrics; `expired`: no reason was given, as after a crash. For a job of `quorate exec` also
+    /// `completed` and `interrupted`.
     pub ended: Option<String>,
     /// Who requested the end, if a person did.
     pub by: Option<String>,
@@ -58,14 +59,8 @@ impl Tenure {
             |tenure| tenure.by = None,
             |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
         ];
-        let text = |tenure: &Self| serde_json::to_string(tenure).unwrap_or_default();
-        let (mut tenure, mut shorten) = (self.clone(), shorten.into_iter());
-        while text(&tenure).len() > LONGEST_NOTE
-            && let Some(shorten) = shorten.next()
-        {
-            shorten(&mut tenure);
-        }
-        Note { name: format!("{} {}", self.term, self.election), text: text(&tenure), left: LONGEST_LAST }
+        let text = super::fitted(self, &shorten);
+        Note { name: format!("{} {}", self.term, self.election), text, left: LONGEST_LAST }
     }
 
     fn read(note: &Note) -> Option<Self> {
@@ -171,6 +166,7 @@ pub(super) fn concluded(mut all: Vec<Tenure>) -> Vec<Tenure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use quorate_redis::LONGEST_NOTE;
 
     fn tenure(election: &str, term: Term, to: Option<&str>) -> Tenure {
         Tenure {

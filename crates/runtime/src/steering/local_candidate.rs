@@ -41,6 +41,7 @@ pub(super) struct LocalCandidate {
     far_polls: (Duration, u32),
     is_withdrawn: bool,
     wants_share: bool,
+    holds_back: bool,
 }
 
 /// The name of a member's notes.
@@ -78,6 +79,7 @@ impl LocalCandidate {
             far_polls: (Duration::ZERO, 0),
             is_withdrawn: false,
             wants_share: true,
+            holds_back: false,
         }
     }
 
@@ -87,6 +89,12 @@ impl LocalCandidate {
         self.candidate.note(lasts)
     }
 
+    /// A last note, which says that this candidate ends.
+    pub(super) fn last_note(&mut self, lasts: Duration) -> Note {
+        self.candidate.unable = Some(ENDING.to_owned());
+        self.note(lasts)
+    }
+
     /// Notes that it hands all elections over, and ends.
     pub(super) fn withdraw(&mut self) {
         self.is_withdrawn = true;
@@ -94,7 +102,12 @@ impl LocalCandidate {
 
     /// Whether it asks for a share of its set.
     pub(super) fn wants_share(&self) -> bool {
-        self.wants_share
+        self.wants_share && !self.holds_back
+    }
+
+    /// While it lets a proven revision go first, it asks neither for a share nor for a failback.
+    pub(super) fn hold_back(&mut self, holds_back: bool) {
+        self.holds_back = holds_back;
     }
 
     /// Updates the status. Returns whether it has changed. A member of a set `is_away` on request or while it is stuck,
@@ -117,7 +130,7 @@ impl LocalCandidate {
         self.able_since = self.able_since.or(Some(now)).filter(|_| is_ready);
         let is_settled =
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
-        let wants_back = self.failback.is_some_and(is_settled);
+        let wants_back = self.failback.is_some_and(is_settled) && !self.holds_back;
         self.wants_share = !(self.is_withdrawn || is_away || is_failing);
         let shared = &mut self.candidate;
         let is_news = shared.unable.as_deref() != unable || shared.wants_back != wants_back;
@@ -140,6 +153,7 @@ impl LocalCandidate {
     }
 }
 
+pub(super) const HANDING_OVER: &str = "it is handing over";
 const ENDING: &str = "it is being stopped";
 const FAILED: &str = "its work failed there, and is not tried again yet";
 
@@ -156,7 +170,7 @@ fn why_not_this(Seat { handle, control, .. }: &Seat, has_begun: bool, now: Momen
     ];
     reasons.into_iter().find_map(|(is_so, why)| is_so.then_some(why)).or(match handle.phase(now) {
         // Reported before the lease is released, so that no candidate defers to this one.
-        Phase::Stopping => Some("it is handing over"),
+        Phase::Stopping => Some(HANDING_OVER),
         _ if !control.is_campaigning() => has_begun.then_some("its program does not campaign now"),
         Phase::Resigned => {
             Some("it was asked to resign, and campaigns again when the time of `resign --for` is over")

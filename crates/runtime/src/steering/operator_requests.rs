@@ -78,6 +78,19 @@ pub struct Switchover {
     pub term: Term,
     /// Who requested it.
     pub by: String,
+    /// Why a candidate requested it; `None` for an operator. Earlier versions take every request for an operator's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<SwitchoverCause>,
+}
+
+/// Why a candidate requests a switchover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum SwitchoverCause {
+    /// Its revision has to show that it works.
+    Trial,
+    /// It leads, and its work has not been ready for too long.
+    Unready,
 }
 
 /// What a note says.
@@ -179,6 +192,13 @@ impl OperatorRequests {
     pub(super) fn named_elections(&self, now: Moment) -> BTreeSet<&str> {
         let present = self.0.keys().filter(|name| self.present::<IgnoredAny>(name, now).is_some());
         present.filter_map(|name| Some(name.split_once(' ')?.1)).collect()
+    }
+
+    /// The elections for which a switchover is requested.
+    pub(super) fn switchover_elections(&self, now: Moment) -> BTreeSet<&str> {
+        let mut named = self.named_elections(now);
+        named.retain(|election| self.switchover(election, now).is_some());
+        named
     }
 
     /// The pause of all elections of the key prefix, and when it ends.
@@ -361,7 +381,7 @@ mod tests {
     #[test]
     fn a_switchover_that_is_over_needs_no_room_and_does_not_come_back() {
         let (to, identity, by) = ("1".to_owned(), "a".to_owned(), "ann".to_owned());
-        let switchover = Switchover { to, identity, term: 7, by };
+        let switchover = Switchover { to, identity, term: 7, by, cause: None };
         let mut requests = OperatorRequests::default();
         for second in 0..100 {
             let election = format!("shard-{second}");

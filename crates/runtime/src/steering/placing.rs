@@ -10,7 +10,7 @@ use quorate_proto::{Moment, Term};
 
 use super::SeatId;
 use super::notice::Notice;
-use super::operator_requests::{OperatorRequests, Pause, Switchover};
+use super::operator_requests::{OperatorRequests, Pause, Switchover, SwitchoverCause};
 use super::retries::Retries;
 use super::roster::{CandidateStatus, Roster};
 use super::rule::{HandoverReason, Placement, Rivals, View, place};
@@ -20,6 +20,7 @@ use crate::handle::ElectionHandle;
 
 /// What a candidacy knows at one instant.
 #[derive(Clone, Copy)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(super) struct Knowledge<'a> {
     pub(super) now: Moment,
     pub(super) me: &'a CandidateStatus,
@@ -31,6 +32,10 @@ pub(super) struct Knowledge<'a> {
     pub(super) has_unlisted: bool,
     /// After this time all others have read of a pause.
     pub(super) longest_notice: Duration,
+    /// Whether it lets candidates of a proven revision go first.
+    pub(super) holds_back: bool,
+    /// Whether a leadership that began as a trial still has to stay here.
+    pub(super) keeps_trial: bool,
 }
 
 /// What the last decision leaves to do.
@@ -70,6 +75,8 @@ pub(super) struct Seat {
     defers: bool,
     /// The leadership that began by a switchover to this candidate: neither a priority nor the balance takes it back.
     chosen: Option<Term>,
+    /// Why that switchover was requested, if not by an operator.
+    chosen_for: Option<SwitchoverCause>,
     failbacks: Retries,
 }
 
@@ -123,13 +130,14 @@ impl Seats {
             handed_over: None,
             defers: false,
             chosen: None,
+            chosen_for: None,
             failbacks,
         };
         self.all.insert(id, seat);
     }
 
-    pub(super) fn remove(&mut self, id: &SeatId) {
-        self.all.remove(id);
+    pub(super) fn remove(&mut self, id: &SeatId) -> Option<Seat> {
+        self.all.remove(id)
     }
 
     pub(super) fn keep_only(&mut self, names: &BTreeSet<String>) {
@@ -141,7 +149,8 @@ impl Seats {
         let Knowledge { now, me, requests, roster, is_informed, .. } = *knowledge;
         let (pause_of_all, named) = (requests.pause_of_all(now), requests.named_elections(now));
         let rivals = Rivals::new(me, roster.present(now));
-        let may_change = !is_informed || pause_of_all.is_some() || rivals.has_preferred();
+        let may_change =
+            !is_informed || pause_of_all.is_some() || rivals.has_preferred() || knowledge.keeps_trial;
         let mut decision = Decision {
             knowledge,
             rivals,
@@ -154,7 +163,7 @@ impl Seats {
         for (SeatId { election, .. }, seat) in &mut self.all {
             // The pause of a name is one of all its slots.
             let name = quorate_redis::without_slot(election);
-            if named.contains(name) {
+            if named.contains(name) || named.contains(election.as_str()) {
                 decision.outlook.may_change = true;
                 let (pause, switchover) = (requests.pause(name, now), requests.switchover(election, now));
                 decision.apply(election, seat, pause.as_ref(), switchover);
@@ -225,7 +234,7 @@ impl<'a> Decision<'a> {
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
-        let Knowledge { now, me, is_informed, .. } = *self.knowledge;
+        let Knowledge { now, me, is_informed, holds_back, keeps_trial, .. } = *self.knowledge;
         if pause.is_none() && !is_informed {
             return;
         }
@@ -233,7 +242,16 @@ impl<'a> Decision<'a> {
         let leads = handle.term(now);
         if switchover.as_ref().is_some_and(|wanted| wanted.to == me.id && Some(wanted.term) < leads) {
             seat.chosen = leads;
+            seat.chosen_for = switchover.as_ref().and_then(|wanted| wanted.cause);
         }
+        // Only an operator's choice outranks a priority for good. The balance must not send work back to where it was
+        // not ready.
+        let is_choice_over = match seat.chosen_for {
+            None => false,
+            Some(SwitchoverCause::Trial) => !keeps_trial,
+            Some(SwitchoverCause::Unready) => seat.order == Order::Campaign && self.rivals.has_preferred(),
+        };
+        seat.chosen.take_if(|_| is_choice_over);
         // A switchover is over with the leadership that it is to end.
         let switchover =
             switchover.filter(|wanted| handle.leader(now).is_none_or(|led| led.term <= wanted.term));
@@ -246,6 +264,7 @@ impl<'a> Decision<'a> {
             leads,
             is_chosen: seat.is_chosen(now),
             may_fail_back: seat.failbacks.may_begin(now),
+            holds_back,
         });
         seat.control.defer(defer);
         seat.defers = !defer.is_zero() && defer != Duration::MAX;
@@ -263,8 +282,8 @@ impl<'a> Decision<'a> {
         }
         let by = match reason {
             HandoverReason::Pause => shown.map(|pause| pause.by.clone()),
-            HandoverReason::Switchover => switchover.map(|switchover| switchover.by),
-            HandoverReason::Failback | HandoverReason::Balance => None,
+            HandoverReason::Switchover | HandoverReason::Trial => switchover.map(|switchover| switchover.by),
+            HandoverReason::Failback | HandoverReason::Balance | HandoverReason::Unready => None,
         };
         if reason == HandoverReason::Failback {
             seat.failbacks.begin(now, ttl);

@@ -3,13 +3,16 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
-use quorate_redis::{LONGEST_NOTE, Note};
+use quorate_proto::{Moment, Term};
+use quorate_redis::Note;
 use serde::{Deserialize, Serialize};
 
-use super::local_candidate::member;
-use crate::events::printable;
+use super::local_candidate::{HANDING_OVER, member};
+use super::rollout::{RevisionNote, RevisionStatus};
+use super::work_note::{Listing, WorkNote};
+use crate::WorkState;
+use crate::events::{Leader, printable};
 
 /// The status that a candidate shares with the others.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,18 +42,57 @@ pub struct CandidateStatus {
     /// It has `formerVoters`, and so goes on during a change of voters.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_former_voters: bool,
+    /// The state of its work. `None`: it has no command, or is of an earlier version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) work: Option<WorkNote>,
+    /// Its revision, if it has trials.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) revision: Option<RevisionNote>,
 }
 
 impl CandidateStatus {
-    /// The note with this status.
-    pub(super) fn note(&self, lasts: Duration) -> Note {
-        let text = serde_json::to_string(self).unwrap_or_default();
-        let text = if text.len() <= LONGEST_NOTE {
-            text
-        } else {
-            serde_json::to_string(&Self { address: None, ..self.clone() }).unwrap_or_default()
+    /// Its revision, if it has trials.
+    #[must_use]
+    pub fn revision_status(&self) -> Option<RevisionStatus> {
+        self.revision.as_ref().map(RevisionNote::status)
+    }
+
+    /// The state of the work of a leadership of this candidate; `None` if only the lease counts.
+    #[must_use]
+    pub fn work_state(&self, election: &str, term: Term) -> Option<WorkState> {
+        self.work.as_ref()?.state(election, term)
+    }
+
+    /// Which of these candidates is this leader. The note of a crashed process with the same name may still be there.
+    pub fn of_leader<'a>(
+        candidates: impl Iterator<Item = &'a Self>,
+        election: &str,
+        leader: &Leader,
+    ) -> Option<&'a Self> {
+        let is_it = |one: &&Self| match leader.member {
+            Some(number) => member(&one.id) == Some(number),
+            None => leader.identity.as_ref() == Some(&one.identity),
         };
-        Note { name: self.id.clone(), text, left: lasts }
+        let is_silent = |one: &&Self| {
+            one.work.as_ref().is_none_or(|work| work.listing(election, leader.term) == Listing::Missing)
+        };
+        candidates.filter(is_it).min_by_key(is_silent)
+    }
+
+    /// Whether it could lead now, or once the handover that it is in has ended.
+    pub(super) fn is_able_soon(&self) -> bool {
+        self.unable.as_deref().is_none_or(|why| why == HANDING_OVER)
+    }
+
+    /// The note with this status. What matters least is left out until it fits.
+    pub(super) fn note(&self, lasts: Duration) -> Note {
+        let shorten: [fn(&mut Self); 4] = [
+            |status| status.address = None,
+            |status| status.revision.iter_mut().for_each(RevisionNote::shorten),
+            |status| status.work = None,
+            |status| status.revision = None,
+        ];
+        Note { name: self.id.clone(), text: super::fitted(self, &shorten), left: lasts }
     }
 
     /// Whether it has written another note since this number. Assumed for earlier versions, which do not count them.
@@ -64,17 +106,13 @@ impl CandidateStatus {
     }
 
     fn read(note: &Note) -> Option<Self> {
-        let Self { id: _, identity, address, priority, unable, wants_back, heartbeat, has_former_voters } =
-            serde_json::from_str(&note.text).ok()?;
+        let status: Self = serde_json::from_str(&note.text).ok()?;
         Some(Self {
             id: note.name.clone(),
-            identity: printable(&identity),
-            address: address.as_deref().map(printable),
-            priority,
-            unable: unable.as_deref().map(printable),
-            wants_back,
-            heartbeat,
-            has_former_voters,
+            identity: printable(&status.identity),
+            address: status.address.as_deref().map(printable),
+            unable: status.unable.as_deref().map(printable),
+            ..status
         })
     }
 }
@@ -115,6 +153,19 @@ impl Roster {
         self.present(now).filter_map(|one| Some((member(&one.id)?, one.priority))).collect()
     }
 
+    /// The candidates other than this one, first the one whose note lasts longest: it is the least likely to have crashed.
+    pub(super) fn others(&self, id: &str, now: Moment) -> Vec<&CandidateStatus> {
+        let mut others: Vec<_> =
+            self.0.iter().filter(|(one, ends)| one.id != id && now.is_before(*ends)).collect();
+        others.sort_by_key(|(_, ends)| std::cmp::Reverse(ends.boot_ns()));
+        others.into_iter().map(|(one, _)| one).collect()
+    }
+
+    /// The state of the work of this leader, as it has published it.
+    pub(crate) fn work_state(&self, election: &str, leader: &Leader, now: Moment) -> Option<WorkState> {
+        CandidateStatus::of_leader(self.present(now), election, leader)?.work_state(election, leader.term)
+    }
+
     /// The candidates whose notes have not expired.
     pub fn present(&self, now: Moment) -> impl Iterator<Item = &CandidateStatus> {
         self.0.iter().filter(move |(_, ends)| now.is_before(*ends)).map(|(candidate, _)| candidate)
@@ -125,6 +176,7 @@ impl Roster {
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
+    use quorate_redis::LONGEST_NOTE;
 
     #[test]
     fn of_each_candidate_the_latest_note_counts_until_it_ends() {

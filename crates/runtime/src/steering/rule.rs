@@ -1,5 +1,6 @@
 //! Who should lead: when a candidate may ask for the lease, and whether a leader hands over. One pure rule, in which a
 //! pause goes before a switchover, a switchover before priorities, and priorities before the share of a set.
+//! A candidate whose revision is not proven waits longer than the others (`rollout`).
 
 use quorate_proto::Term;
 use quorate_proto::balance::Order;
@@ -8,7 +9,7 @@ use quorate_proto::words;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::operator_requests::Switchover;
+use super::operator_requests::{Switchover, SwitchoverCause};
 use super::roster::CandidateStatus;
 
 /// The part of the ttl for which a free election is left to each higher priority: two polls, in case the release
@@ -18,9 +19,11 @@ const PRIORITY_WAITS_OF_TTL: u32 = 5;
 const MOST_LEVELS: u32 = 4;
 /// The part of the ttl for which it is left to the candidate that an operator has chosen.
 const SWITCHOVER_WAITS_OF_TTL: u32 = 2;
+/// The part of the ttl for which it is also left to a proven revision. Not for ever: their notes outlive a crash.
+const PROVEN_WAITS_OF_TTL: u32 = 2;
 
 words! {
-    /// Why a leader hands over although nothing is wrong with it.
+    /// Why a leader hands over although its work has not failed.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum HandoverReason {
         /// The election is paused.
@@ -31,6 +34,10 @@ words! {
         Failback = "failback",
         /// Another member of the set has less than its share.
         Balance = "balance",
+        /// A candidate of a new revision has to show that its work gets ready.
+        Trial = "trial",
+        /// The work has not been ready for too long.
+        Unready = "unready",
     }
 }
 
@@ -47,6 +54,7 @@ pub(super) struct Rivals<'a> {
 
 /// All that decides about one election.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(super) struct View<'a> {
     pub(super) ttl: Duration,
     pub(super) is_paused: bool,
@@ -61,6 +69,8 @@ pub(super) struct View<'a> {
     pub(super) is_chosen: bool,
     /// Whether the last handover to a higher priority is long enough ago.
     pub(super) may_fail_back: bool,
+    /// Whether its revision is not proven, and a candidate of a proven one could lead.
+    pub(super) holds_back: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -90,18 +100,24 @@ impl<'a> Rivals<'a> {
 }
 
 pub(super) fn place(view: &View<'_>) -> Placement {
-    let View { ttl, is_paused, switchover, rivals, order, leads, is_chosen, may_fail_back } = *view;
+    let View { ttl, is_paused, switchover, rivals, order, leads, is_chosen, may_fail_back, holds_back } =
+        *view;
     if is_paused {
         return Placement { defer: Duration::MAX, hand_over: leads.map(|_| HandoverReason::Pause) };
     }
-    let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer };
-    if let Some(Switchover { to, term, .. }) = switchover {
+    let for_proven = if holds_back { ttl / PROVEN_WAITS_OF_TTL } else { Duration::ZERO };
+    let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer + for_proven };
+    if let Some(Switchover { to, term, cause, .. }) = switchover {
         if *to == rivals.me.id {
             return Placement { defer: Duration::ZERO, hand_over: None };
         }
         if rivals.able.iter().any(|other| other.id == *to) {
             let is_meant = leads.is_some_and(|led| led <= *term);
-            let hand_over = is_meant.then_some(HandoverReason::Switchover);
+            let hand_over = is_meant.then_some(match cause {
+                None => HandoverReason::Switchover,
+                Some(SwitchoverCause::Trial) => HandoverReason::Trial,
+                Some(SwitchoverCause::Unready) => HandoverReason::Unready,
+            });
             return Placement { defer: within_share(ttl / SWITCHOVER_WAITS_OF_TTL), hand_over };
         }
     }
@@ -112,7 +128,7 @@ pub(super) fn place(view: &View<'_>) -> Placement {
     } else {
         (order == Order::HandOver).then_some(HandoverReason::Balance)
     };
-    let defer = ttl / PRIORITY_WAITS_OF_TTL * rivals.levels;
+    let defer = ttl / PRIORITY_WAITS_OF_TTL * rivals.levels + for_proven;
     // What is handed over for the balance must not be taken again.
     Placement { defer: if order == Order::Campaign { defer } else { Duration::MAX }, hand_over }
 }
@@ -144,6 +160,7 @@ mod tests {
             leads: None,
             is_chosen,
             may_fail_back,
+            holds_back: false,
         };
         place(&change(view))
     }
@@ -156,6 +173,7 @@ mod tests {
             identity: to.to_owned(),
             term: 7,
             by: "ann".to_owned(),
+            cause: None,
         };
         let watching = |switchover| {
             placed(&me, &[&other], |view| View { order: Order::Watch, ..view }, switchover).defer
@@ -209,8 +227,13 @@ mod tests {
     #[test]
     fn a_switchover_ends_the_leadership_that_is_meant_and_lets_its_target_go_first() {
         let (target, leader, other) = (candidate("a", 0), candidate("b", 50), candidate("c", 100));
-        let switchover =
-            Switchover { to: "a".to_owned(), identity: "a".to_owned(), term: 7, by: "ann".to_owned() };
+        let switchover = Switchover {
+            to: "a".to_owned(),
+            identity: "a".to_owned(),
+            term: 7,
+            by: "ann".to_owned(),
+            cause: None,
+        };
         let take = |me, others: &[&CandidateStatus], leads| {
             placed(me, others, |view| View { leads, ..view }, Some(&switchover))
         };

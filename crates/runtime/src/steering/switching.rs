@@ -13,11 +13,13 @@ use super::note_store::NoteStore;
 use super::operator_requests::{OperatorRequests, REMEMBERED, Switchover};
 use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
+use super::work_wait::WorkOutcome;
+use crate::WorkState;
 use crate::events::Leader;
 use crate::handle::ElectionHandle;
 
 /// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
-const LASTS: Duration = Duration::from_mins(70);
+pub(super) const LASTS: Duration = Duration::from_mins(70);
 const _: () =
     assert!(LASTS.as_secs() <= REMEMBERED.as_secs(), "or a voter that was away could bring one back");
 /// How many requests may wait; further ones are refused.
@@ -65,11 +67,13 @@ pub struct Succession<'a> {
     pub present: Option<&'a Leader>,
     /// The leaderships of the election.
     pub history: &'a [Tenure],
+    /// What became of the work of the chosen candidate, if that took over.
+    pub work: WorkOutcome,
 }
 
 /// How a switchover ended.
 pub struct SwitchoverOutcome {
-    /// Whether the chosen candidate leads.
+    /// Whether the chosen candidate leads, and its work is ready.
     pub is_done: bool,
     /// The same for people.
     pub sentence: String,
@@ -94,12 +98,22 @@ impl Succession<'_> {
                 && one.term > from.term
                 && one.ended.is_some()
         });
-        let (is_done, sentence) = if self.present.is_some_and(is_chosen) {
-            (true, took_over)
+        let is_current = |leader: &&Leader| self.work != WorkOutcome::Ended || leader.term != self.next.term;
+        let present = self.present.filter(is_current);
+        let (is_done, sentence) = if present.is_some_and(is_chosen) && self.work != WorkOutcome::Ended {
+            match self.work {
+                WorkOutcome::NotYet(WorkState::Ready) => {
+                    (false, format!("{took_over}; but its revision is not proven yet"))
+                }
+                WorkOutcome::NotYet(state) => {
+                    (false, format!("{took_over}; but its work is still {}", state.word()))
+                }
+                WorkOutcome::Ready | WorkOutcome::Ended => (true, took_over),
+            }
         } else if is_chosen(self.next) || brief.is_some() {
             let why = brief.and_then(|one| one.ended.as_deref());
             let why = why.map_or_else(String::new, |why| format!(" ({why})"));
-            let now = self.present.map_or_else(|| "nobody leads now".to_owned(), leads);
+            let now = present.map_or_else(|| "nobody leads now".to_owned(), leads);
             (false, format!("{} took over, but its leadership has ended already{why}: {now}", to.identity))
         } else {
             (false, format!("{} did not take over in time: {took_over}", to.identity))
@@ -113,7 +127,10 @@ type Queued = (ElectionHandle, SwitchoverRequest, oneshot::Sender<Result<Switcho
 
 /// Requests a switchover from a candidacy of this process.
 #[derive(Clone)]
-pub struct Switcher(mpsc::Sender<Queued>);
+pub struct Switcher {
+    queue: mpsc::Sender<Queued>,
+    note_stores: Option<watch::Receiver<NoteStore>>,
+}
 
 /// The requests of a [`Switcher`].
 pub struct SwitchoverRequests(mpsc::Receiver<Queued>);
@@ -122,10 +139,20 @@ pub struct SwitchoverRequests(mpsc::Receiver<Queued>);
 #[must_use]
 pub fn switchover_channel() -> (Switcher, SwitchoverRequests) {
     let (sender, receiver) = mpsc::channel(ORDERS_WAITING);
-    (Switcher(sender), SwitchoverRequests(receiver))
+    (Switcher { queue: sender, note_stores: None }, SwitchoverRequests(receiver))
 }
 
 impl Switcher {
+    pub(super) fn with_note_stores(self, note_stores: watch::Receiver<NoteStore>) -> Self {
+        Self { note_stores: Some(note_stores), ..self }
+    }
+
+    /// The notes of the candidacy, in which the next leader publishes the state of its work.
+    #[must_use]
+    pub fn note_store(&self) -> Option<NoteStore> {
+        self.note_stores.as_ref().map(|note_stores| note_stores.borrow().clone())
+    }
+
     /// Begins a switchover of this election, if it is possible.
     ///
     /// # Errors
@@ -137,7 +164,7 @@ impl Switcher {
         order: SwitchoverRequest,
     ) -> Result<SwitchoverPlan, SwitchoverError> {
         let (response, answered) = oneshot::channel();
-        self.0.try_send((election.clone(), order, response)).map_err(|error| match error {
+        self.queue.try_send((election.clone(), order, response)).map_err(|error| match error {
             TrySendError::Full(_) => SwitchoverError::Busy,
             TrySendError::Closed(_) => SwitchoverError::Ending,
         })?;
@@ -224,7 +251,7 @@ async fn publish(
     if !order.is_dry_run {
         let SwitchoverPlan { from, to } = &plan;
         let (to, identity, by) = (to.id.clone(), to.identity.clone(), order.by.clone());
-        let switchover = Switchover { to, identity, term: from.term, by };
+        let switchover = Switchover { to, identity, term: from.term, by, cause: None };
         let request = requests.to_switch(clock::now(), election, &switchover, LASTS);
         let unwritten = note_store.publish(&request).await;
         if !note_store.is_written(&unwritten) {
@@ -343,7 +370,8 @@ mod tests {
         };
         let history = [tenure("b", 8, Some("failed"), Some(2.5)), tenure("c", 9, None, None)];
         let shown = |next, present, history| {
-            let outcome = Succession { election: "orders", next, present, history }.outcome(&plan);
+            let outcome = Succession { election: "orders", next, present, history, work: WorkOutcome::Ready }
+                .outcome(&plan);
             (outcome.is_done, outcome.sentence)
         };
         let stays = [tenure("b", 8, None, Some(2.5))];

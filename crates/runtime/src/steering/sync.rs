@@ -18,8 +18,11 @@ use super::operator_requests::OperatorRequests;
 use super::placing::{Knowledge, Outlook, Seats};
 use super::rebalancer::Rebalancer;
 use super::recording::Recorded;
+use super::rollout::Rollout;
 use super::roster::Roster;
+use super::work_steering::{Notes, WorkSteering};
 use super::{Change, LAST_NOTES, MISSED, SteeringSettings, all_have_read_after, first_read_limit, interval};
+use crate::WorkState;
 use crate::directory::{Directory, Mode};
 use crate::events::ElectionEvent;
 use crate::handle::ElectionHandle;
@@ -32,8 +35,12 @@ const SEATS_PER_SETTLING: usize = 1000;
 /// Interval of checks that need no voter: whether this candidate is able to lead, and what has expired.
 const TICK: Duration = Duration::from_millis(500);
 
+/// How long a note lasts by which a process that ends passes on what it knows of its revision.
+const LAST_NOTE_LASTS: Duration = Duration::from_secs(1);
+
 type Events = mpsc::UnboundedReceiver<(ElectionHandle, ElectionEvent)>;
 
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
 pub(super) struct Steering {
     /// Replaced when the names change, because the list of candidates belongs to the names.
     note_store: watch::Sender<NoteStore>,
@@ -45,6 +52,8 @@ pub(super) struct Steering {
     seats: Seats,
     /// `None` unless the elections are spread.
     rebalancer: Option<Rebalancer>,
+    /// `None` without a command.
+    work: Option<Box<WorkSteering>>,
     requests: OperatorRequests,
     roster: Roster,
     outlook: Outlook,
@@ -52,6 +61,10 @@ pub(super) struct Steering {
     uninformed_until: Option<Moment>,
     recorder: mpsc::UnboundedSender<Recorded>,
     is_refused: bool,
+    /// A quorum of voters responded to the last read.
+    has_quorum: bool,
+    /// The status of this candidate has changed since its last note.
+    is_note_outdated: bool,
 }
 
 /// What the task does next.
@@ -78,6 +91,11 @@ impl Steering {
                 Mode::One => None,
             },
             uninformed_until: Some(clock::now().at.plus(first_read_limit(&store))),
+            work: directory
+                .work_policy()
+                .map(|policy| Box::new(WorkSteering::new(policy, directory.clone()))),
+            has_quorum: false,
+            is_note_outdated: false,
             left_store: None,
             seats: Seats::default(),
             requests: OperatorRequests::default(),
@@ -114,8 +132,12 @@ impl Steering {
         note_store.stop_listening(&listener);
         // The recorder writes its last notes at the same time.
         self.recorder = mpsc::unbounded_channel().0;
+        // Work that has just failed may have withdrawn a proof.
+        self.reconsider_work();
+        let has_news = self.save_work().await;
+        let last_note = has_news.then(|| self.local.last_note(LAST_NOTE_LASTS));
         // If that takes too long, the notes expire.
-        let _ = timeout(LAST_NOTES, self.remove_notes(&note_store)).await;
+        let _ = timeout(LAST_NOTES, self.remove_notes(&note_store, last_note)).await;
     }
 
     fn store(&self) -> NoteStore {
@@ -142,11 +164,13 @@ impl Steering {
         loop {
             let interval = match (is_informed, self.outlook) {
                 (_, Outlook { calls: true, .. }) => Duration::ZERO,
+                (true, _) if self.is_note_outdated => SETTLING,
                 (_, Outlook { gives_notice: true, .. }) => {
                     NOTICE.max(self.rebalancer.as_ref().map_or(NOTICE, Rebalancer::shortest_interval))
                 }
                 (false, _) => self.note_store.borrow().timeout(),
                 (true, Outlook { awaits_others: true, .. }) => TICK.min(self.interval()),
+                (true, _) if self.awaits_work() => TICK.min(self.interval()),
                 (true, _) => self.interval(),
             };
             let left = interval.saturating_sub(clock::now().at.observer_elapsed(read));
@@ -201,7 +225,10 @@ impl Steering {
                 Next::Decide
             }
             Change::Leave(seat) => {
-                self.seats.remove(&seat);
+                let left = self.seats.remove(&seat);
+                if let Some((work, left)) = self.work.as_mut().zip(left) {
+                    work.collect_results(&left);
+                }
                 self.record(Recorded::Left(seat.election));
                 Next::Wait
             }
@@ -252,21 +279,58 @@ impl Steering {
         let is_away = self.directory.is_set() && self.directory.is_away(now);
         let is_failing =
             self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.seats, now));
-        self.local.reconsider(&self.seats, is_away, is_failing, now) && self.is_announced
+        let is_news = self.local.reconsider(&self.seats, is_away, is_failing, now);
+        (self.reconsider_work() || is_news) && self.is_announced
+    }
+
+    /// The same for its work and its revision.
+    fn reconsider_work(&mut self) -> bool {
+        let Some(work) = &mut self.work else { return false };
+        let notes = Notes { roster: &self.roster, requests: &self.requests, is_informed: self.has_quorum };
+        let is_news = work.reconsider(&mut self.local.candidate, &self.seats, notes, clock::now().at);
+        self.local.hold_back(work.rollout().holds_back());
+        is_news
+    }
+
+    /// Stores what is known about revisions. Returns whether the others have to be told.
+    async fn save_work(&mut self) -> bool {
+        let Some(work) = &mut self.work else { return false };
+        work.save().await;
+        work.take_news()
+    }
+
+    /// Whether the work of a new leader of a single election is about to be ready, which its standbys show.
+    fn awaits_work(&self) -> bool {
+        let Some(seat) = self.seats.iter().next().filter(|_| self.work.is_some() && self.is_alone()) else {
+            return false;
+        };
+        let now = clock::now().at;
+        let election = &seat.handle.candidate_info().election;
+        let leader = seat.handle.leader(now).filter(|_| !seat.handle.holds(now));
+        seat.handle.other_has_led_for(now) < self.interval()
+            && leader.and_then(|leader| self.roster.work_state(election, &leader, now))
+                == Some(WorkState::Starting)
     }
 
     /// Writes the notes of this candidate, reads those of others and the operator requests, and applies them. Returns
     /// whether a quorum of voters has responded.
     async fn read(&mut self) -> bool {
         if let Some(left_store) = self.left_store.take() {
-            self.remove_notes(&left_store).await;
+            self.remove_notes(&left_store, None).await;
         }
         let note_store = self.store();
         let lasts = self.interval().max(interval(self.directory.candidate_info().ttl)) * MISSED;
+        // A trial is counted, stored and published before it is requested.
+        self.outlook.calls |= self.save_work().await;
+        let wanted_move = self.work.as_mut().and_then(|work| work.take_move());
+        self.is_note_outdated = false;
         let own: Vec<Note> = self.is_announced.then(|| self.local.note(lasts)).into_iter().collect();
         let mut reading = note_store.read_all(&own, std::mem::take(&mut self.outlook.calls));
         // Silent voters must not delay what a quorum shows.
         let is_informed = self.take_in(reading.quorum().await);
+        if wanted_move.is_none() {
+            self.is_note_outdated = self.reconsider_work();
+        }
         self.decide();
         let wants_share = self.local.wants_share();
         let sharing = async {
@@ -281,6 +345,9 @@ impl Steering {
         // A request may have been written after the first voters responded.
         self.take_in(read);
         self.log_refusals(read);
+        if let Some((work, wanted)) = self.work.as_ref().zip(wanted_move) {
+            work.request(wanted, &note_store, &mut self.requests).await;
+        }
         self.decide();
         note_store.spread(&self.requests, &read.requests).await;
         for election in self.seats.finished_switchovers(&self.requests, is_informed) {
@@ -302,6 +369,7 @@ impl Steering {
         self.roster.learn(now, &read.candidates);
         self.directory.set_roster(self.roster.clone());
         let is_informed = read.is_informed;
+        self.has_quorum = is_informed;
         self.uninformed_until.take_if(|until| is_informed || until.is_at_or_before(now));
         is_informed
     }
@@ -319,16 +387,31 @@ impl Steering {
         let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
         let longest_notice = all_have_read_after(ttl, &self.note_store.borrow()) + slower;
         let (requests, roster) = (&self.requests, &self.roster);
-        let knowledge = Knowledge { now, me, requests, roster, is_informed, has_unlisted, longest_notice };
+        let rollout = self.work.as_ref().map(|work| work.rollout());
+        let holds_back = rollout.is_some_and(Rollout::holds_back);
+        let keeps_trial = rollout.is_some_and(|rollout| rollout.keeps_trial(now));
+        let knowledge = Knowledge {
+            now,
+            me,
+            requests,
+            roster,
+            is_informed,
+            has_unlisted,
+            longest_notice,
+            holds_back,
+            keeps_trial,
+        };
         let outlook = self.seats.decide(&knowledge);
         self.outlook = Outlook { calls: self.outlook.calls || outlook.calls, ..outlook };
     }
 
-    async fn remove_notes(&self, note_store: &NoteStore) {
-        let farewell = [self.local.candidate.farewell()];
+    /// A `last_note` takes the place of this candidate's note, and the others are notified of it.
+    async fn remove_notes(&self, note_store: &NoteStore, last_note: Option<Note>) {
         let listed = async {
-            if self.is_announced {
-                note_store.write_candidates(&farewell).await;
+            if let Some(note) = &last_note {
+                note_store.read_all(slice::from_ref(note), true).all().await;
+            } else if self.is_announced {
+                note_store.write_candidates(&[self.local.candidate.farewell()]).await;
             }
         };
         let shared = async {

@@ -1,0 +1,56 @@
+//! The series about the work of a candidate with a command.
+
+use prometheus::Gauge;
+use quorate_proto::Moment;
+
+use super::elections::count;
+use super::families::Families;
+use super::series::{MetricResult, truth};
+use crate::{ElectionHandle, WorkState};
+
+/// How many failed leaderships have a series: the highest threshold of churn that they can show.
+const RANKS: usize = 10;
+
+pub(super) struct WorkSeries {
+    states: Vec<(WorkState, Gauge)>,
+    not_ready: Gauge,
+    revision_failed: Gauge,
+    /// The latest first.
+    recent_failures: Vec<Gauge>,
+}
+
+impl WorkSeries {
+    pub(super) fn new(families: &Families, election: &str) -> MetricResult<Self> {
+        let state = |&state: &WorkState| {
+            Ok((state, families.work_state.get_metric_with_label_values(&[election, state.word()])?))
+        };
+        let rank = |rank: usize| {
+            families.recent_failure.get_metric_with_label_values(&[election, &rank.to_string()])
+        };
+        Ok(Self {
+            states: WorkState::ALL.iter().map(state).collect::<MetricResult<_>>()?,
+            not_ready: families.work_not_ready.get_metric_with_label_values(&[election])?,
+            revision_failed: families.revision_failed.get_metric_with_label_values(&[election])?,
+            recent_failures: (1..=RANKS).map(rank).collect::<MetricResult<_>>()?,
+        })
+    }
+
+    pub(super) fn set_revision(&self, has_failed: bool) {
+        self.revision_failed.set(truth(has_failed));
+    }
+
+    pub(super) fn read(&self, elections: &[ElectionHandle], now: Moment) {
+        let states: Vec<_> = elections.iter().filter_map(|handle| handle.work_state(now)).collect();
+        for (state, series) in &self.states {
+            series.set(count(states.iter().filter(|one| *one == state).count()));
+        }
+        let not_ready = elections.iter().map(|handle| handle.work_not_ready_for(now)).max();
+        self.not_ready.set(not_ready.unwrap_or_default().as_secs_f64());
+        // A crash may end its process before any scrape, so counters cannot show it.
+        let mut failures = match elections {
+            [only] => only.failure_times().into_iter(),
+            _ => Vec::new().into_iter(),
+        };
+        self.recent_failures.iter().for_each(|series| series.set(failures.next().unwrap_or_default()));
+    }
+}

@@ -1,0 +1,15 @@
+//! Short stand-ins for names, so that several fit into one note.
+
+use serde::{Deserialize, Serialize};
+
+/// 48 bits of a name's FNV-1a hash, which JSON carries exactly. Only a handful of names are ever compared.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Digest(u64);
+
+impl Digest {
+    pub(crate) fn of(name: &str) -> Self {
+        let mix = |hash: u64, byte: u8| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
+        let hash = name.bytes().fold(0xcbf2_9ce4_8422_2325, mix);
+        Self((hash ^ (hash >> 48)) & ((1 << 48) - 1))
+    }
+}

@@ -1,0 +1,200 @@
+//! Rollouts: a new revision has to show that its work gets ready before its pods are Ready (docs/rollouts.md).
+//!
+//! A standby runs no work, so Kubernetes cannot tell a broken revision from a good one. One candidate of a new revision
+//! therefore asks for a switchover to itself: the *trial*. Work that stays ready *proves* the revision.
+//!
+//! All of this decides only who campaigns and who is Ready, so nothing here can make two leaders. [`Rollout`] is pure:
+//! the test `model` runs it against a model of a Deployment.
+
+mod last_pod;
+mod ledger;
+#[cfg(test)]
+mod model;
+mod peers;
+mod revision;
+mod trials;
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+
+pub(super) use self::ledger::Ledger;
+use self::peers::Peers;
+pub(crate) use self::revision::RevisionNote;
+pub use self::revision::{RevisionStanding, RevisionStatus};
+use self::trials::{MAX_TRIALS, Trials};
+use super::operator_requests::SwitchoverCause;
+use super::roster::CandidateStatus;
+use super::work_note::OwnWork;
+use crate::{CandidateInfo, Leader, WorkState};
+
+/// The time for which work may stay unready doubles with each handover in a row, at most this often.
+const MAX_UNREADY_DOUBLINGS: u32 = 4;
+
+/// When work moves to another candidate because of its state.
+#[derive(Clone, Debug)]
+pub struct WorkPolicy {
+    /// The revision of this candidate; `None`: there are no trials.
+    pub revision: Option<Revision>,
+    /// Whether the work has a probe or hook that says when it is ready. Other work is ready as soon as it runs.
+    pub has_readiness: bool,
+    /// How long work on trial may take to get ready, while a proven candidate can take over.
+    pub trial_timeout: Duration,
+    /// That time is a guess, so it doubles for the second and for the third trial.
+    pub doubles_trial_timeout: bool,
+    /// How long work may stay unready, while a proven candidate can take over.
+    pub unready_timeout: Duration,
+    /// The elections are the slots of one name, and a candidate leads at most one of them.
+    pub has_slots: bool,
+}
+
+/// One version of a workload's pod template.
+#[derive(Clone, Debug)]
+pub struct Revision {
+    /// What all revisions have in common, as `NAMESPACE/KIND/NAME`.
+    pub workload: String,
+    /// What tells it from the other revisions.
+    pub name: String,
+    /// How long work must be ready to prove it.
+    pub min_ready: Duration,
+    /// Only the leader is Ready, so a rollout cannot go on without a trial.
+    pub needs_trial: bool,
+    /// Where proofs and counts outlive this process.
+    pub ledger_file: Option<PathBuf>,
+}
+
+/// An election that another candidate leads, or nobody.
+#[derive(Clone, Debug)]
+pub(super) struct OtherElection<'a> {
+    pub(super) election: &'a str,
+    pub(super) leader: Option<Leader>,
+    /// How long this candidate has seen that leader.
+    pub(super) led_for: Duration,
+    /// It is paused, or this candidate is inert in it.
+    pub(super) is_closed: bool,
+    /// A switchover of this election is under way.
+    pub(super) has_request: bool,
+}
+
+/// What a candidate knows at one instant, after it has read the notes.
+#[derive(Clone, Copy)]
+pub(super) struct Facts<'a> {
+    pub(super) now: Moment,
+    pub(super) me: &'a CandidateStatus,
+    /// The other candidates, first the one that wrote its note last.
+    pub(super) others: &'a [&'a CandidateStatus],
+    pub(super) own_work: &'a [OwnWork<'a>],
+    /// May be left empty unless [`Rollout::watches_leaders`].
+    pub(super) other_elections: &'a [OtherElection<'a>],
+    /// Work has failed here since the last step.
+    pub(super) has_failed: bool,
+    /// Work that was ready has ended here with 0 since the last step.
+    pub(super) has_completed: bool,
+}
+
+/// A switchover that this candidate asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Move {
+    pub(super) election: String,
+    /// The leadership that is to end.
+    pub(super) term: Term,
+    pub(super) to: CandidateStatus,
+    pub(super) cause: SwitchoverCause,
+}
+
+/// Decides when work moves because of its state, and how this candidate's revision stands.
+#[derive(Debug)]
+pub(super) struct Rollout {
+    policy: WorkPolicy,
+    trials: Option<Trials>,
+    /// Handovers of unready work since work last stayed ready here.
+    unready_handovers: u32,
+    last_unready_handover: Moment,
+}
+
+impl Rollout {
+    /// `ledger` is what an earlier process of this pod knew.
+    pub(super) fn new(policy: WorkPolicy, info: &CandidateInfo, ledger: Ledger, now: Moment) -> Self {
+        let trials = Trials::new(&policy, info, ledger, now);
+        Self { policy, trials, unready_handovers: 0, last_unready_handover: now }
+    }
+
+    /// What this candidate publishes about its revision.
+    pub(super) fn note(&self) -> Option<RevisionNote> {
+        self.trials.as_ref().map(Trials::note)
+    }
+
+    pub(super) fn ledger(&self) -> Option<&Ledger> {
+        self.trials.as_ref().map(Trials::ledger)
+    }
+
+    /// Whether it lets candidates of a proven revision go first, and does without a share of a set.
+    pub(super) fn holds_back(&self) -> bool {
+        self.trials.as_ref().is_some_and(Trials::holds_back)
+    }
+
+    /// Whether a leadership that began as a trial still has to stay here.
+    pub(super) fn keeps_trial(&self, now: Moment) -> bool {
+        self.trials.as_ref().is_some_and(|trials| trials.keeps_trial(now))
+    }
+
+    /// Whether the next step needs [`Facts::other_elections`].
+    pub(super) fn watches_leaders(&self) -> bool {
+        self.trials.as_ref().is_some_and(Trials::watches_leaders)
+    }
+
+    pub(super) fn is_unproven(&self) -> bool {
+        self.trials.as_ref().is_some_and(|trials| !trials.is_proven())
+    }
+
+    /// A trial is counted when it is returned: publish [`Self::note`] before the request.
+    pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
+        let trial = self.trials.as_mut().and_then(|trials| trials.step(facts));
+        trial.or_else(|| self.give_away(facts))
+    }
+
+    fn trial_timeout(&self) -> Duration {
+        let trials = self.trials.as_ref().filter(|_| self.policy.doubles_trial_timeout);
+        let doublings = trials.map_or(1, Trials::attempts).clamp(1, MAX_TRIALS) - 1;
+        self.policy.trial_timeout.saturating_mul(1 << doublings)
+    }
+
+    /// Hands over work that has not been ready for too long, if a proven candidate can take it.
+    fn give_away(&mut self, facts: &Facts<'_>) -> Option<Move> {
+        let trial_timeout = self.trial_timeout();
+        let WorkPolicy { unready_timeout, has_readiness, has_slots, .. } = self.policy;
+        let growth = 1 << self.unready_handovers.min(MAX_UNREADY_DOUBLINGS);
+        let has_lasted = |work: &OwnWork<'_>| work.is_ready() && work.state_for >= unready_timeout;
+        if !facts.own_work.is_empty() && facts.own_work.iter().all(has_lasted) {
+            self.unready_handovers = 0;
+        }
+        let is_on_trial = self.is_unproven();
+        let since_handover = facts.now.observer_elapsed(self.last_unready_handover);
+        let is_overdue = |work: &&OwnWork<'_>| {
+            let timeout = match work.state {
+                Some(WorkState::Starting | WorkState::Unready) if is_on_trial => {
+                    return work.led_for >= trial_timeout;
+                }
+                Some(WorkState::Starting) if has_readiness => unready_timeout.max(trial_timeout),
+                Some(WorkState::Unready) => unready_timeout,
+                _ => return false,
+            };
+            // Of a set, one election moves at a time.
+            work.state_for.min(since_handover) >= timeout.saturating_mul(growth)
+        };
+        let work = facts.own_work.iter().filter(|work| !work.has_request).find(is_overdue)?;
+        let peers = self.trials.as_ref().map(Trials::peers);
+        let to = Peers::successor(peers, facts.others, has_slots)?.clone();
+        if !is_on_trial {
+            self.unready_handovers += 1;
+            self.last_unready_handover = facts.now;
+        }
+        Some(Move {
+            election: work.election.to_owned(),
+            term: work.term,
+            to,
+            cause: SwitchoverCause::Unready,
+        })
+    }
+}

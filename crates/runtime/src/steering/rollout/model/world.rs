@@ -1,0 +1,462 @@
+//! Pods, their kubelets and the voters, in steps of half a second.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use quorate_proto::balance::Order;
+use quorate_proto::{Moment, Term};
+
+use super::Dice;
+use super::deployment::{ReplicaSet, Strategy, reconcile};
+use crate::steering::operator_requests::{Switchover, SwitchoverCause};
+use crate::steering::rollout::{
+    Facts, Ledger, OtherElection, Revision, RevisionStanding, Rollout, WorkPolicy,
+};
+use crate::steering::roster::CandidateStatus;
+use crate::steering::rule::{Placement, Rivals, View, place};
+use crate::steering::work_note::{OwnWork, WorkNote};
+use crate::{CandidateInfo, HolderInfo, WorkState};
+
+const TICK: Duration = Duration::from_millis(500);
+const TTL: Duration = Duration::from_secs(10);
+const ELECTION: &str = "billing";
+
+/// What the work of a revision does after each start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Behavior {
+    ReadyAfter(Duration),
+    CrashesAfter(Duration),
+    NeverReady,
+}
+
+impl Behavior {
+    fn works(self) -> bool {
+        matches!(self, Self::ReadyAfter(_))
+    }
+
+    /// The state of the work after this time, and how long it has had that.
+    fn state(self, age: Duration) -> (WorkState, Duration) {
+        match self {
+            Self::ReadyAfter(start) if age >= start => (WorkState::Ready, age.saturating_sub(start)),
+            Self::CrashesAfter(life) if age >= life => (WorkState::Failed, Duration::ZERO),
+            // It has no probe.
+            Self::CrashesAfter(_) => (WorkState::Ready, age),
+            Self::ReadyAfter(_) | Self::NeverReady => (WorkState::Starting, age),
+        }
+    }
+}
+
+struct Pod {
+    name: String,
+    revision: usize,
+    process: Option<Process>,
+    /// The file in its volume.
+    ledger: Ledger,
+    next_start: Moment,
+    restarts: u32,
+    is_ready: bool,
+}
+
+struct Process {
+    rollout: Rollout,
+    status: CandidateStatus,
+    /// The notes as it read them last.
+    others: Vec<CandidateStatus>,
+    next_read: Moment,
+    begun: Moment,
+}
+
+struct Lease {
+    id: String,
+    identity: String,
+    revision: usize,
+    term: Term,
+    since: Moment,
+    /// When it expires, if its holder was killed.
+    expires: Option<Moment>,
+}
+
+#[derive(Default)]
+struct Voters {
+    notes: BTreeMap<String, (CandidateStatus, Moment)>,
+    request: Option<Switchover>,
+    lease: Option<Lease>,
+    free_since: Moment,
+    last_term: Term,
+    /// When all candidates were last notified.
+    called: Moment,
+}
+
+pub(super) struct World {
+    seed: u64,
+    dice: Dice,
+    now: Moment,
+    replicas: usize,
+    strategy: Strategy,
+    sets: Vec<ReplicaSet>,
+    wanted: usize,
+    pods: Vec<Pod>,
+    voters: Voters,
+    log: Vec<String>,
+    pub(super) behaviors: Vec<Behavior>,
+    pub(super) handovers: u32,
+    /// Trials that stopped ready work.
+    pub(super) interruptions: u32,
+    pub(super) was_broken_pod_ready: bool,
+    pub(super) has_deleted_leader: bool,
+    /// A container was killed or a pod deleted from outside.
+    pub(super) has_disturbed_pods: bool,
+}
+
+impl World {
+    pub(super) fn new(replicas: usize, strategy: Strategy, seed: u64) -> Self {
+        Self {
+            seed,
+            dice: Dice(!seed),
+            now: Moment::default().plus(TTL),
+            replicas,
+            strategy,
+            sets: Vec::new(),
+            wanted: 0,
+            pods: Vec::new(),
+            voters: Voters::default(),
+            log: Vec::new(),
+            behaviors: Vec::new(),
+            handovers: 0,
+            interruptions: 0,
+            was_broken_pod_ready: false,
+            has_deleted_leader: false,
+            has_disturbed_pods: false,
+        }
+    }
+
+    pub(super) fn roll_out(&mut self, behavior: Behavior) {
+        self.behaviors.push(behavior);
+        self.sets.push(ReplicaSet::default());
+        self.roll_back(self.sets.len() - 1);
+    }
+
+    pub(super) fn roll_back(&mut self, revision: usize) {
+        self.wanted = revision;
+        self.record(&format!("revision {revision} is wanted: {:?}", self.behaviors[revision]));
+    }
+
+    /// Its note and its lease have to expire.
+    pub(super) fn kill_container(&mut self, number: usize) {
+        self.has_disturbed_pods = true;
+        let index = number % self.pods.len();
+        self.record(&format!("{} is killed", self.pods[index].name));
+        let Some(process) = self.pods[index].stop(self.now) else { return };
+        if let Some(lease) = self.voters.lease.as_mut().filter(|lease| lease.id == process.status.id) {
+            lease.expires = Some(self.now.plus(TTL));
+        }
+    }
+
+    pub(super) fn delete_pod(&mut self, number: usize) {
+        self.has_disturbed_pods = true;
+        self.remove_pod(number % self.pods.len());
+        self.scale();
+    }
+
+    pub(super) fn flush_voters(&mut self) {
+        self.record("the voters lose their data");
+        self.voters =
+            Voters { last_term: self.voters.last_term, free_since: self.now.plus(TTL), ..Voters::default() };
+    }
+
+    pub(super) fn is_rolled_out(&self) -> bool {
+        let ready = self.pods.iter().filter(|pod| pod.is_ready).count();
+        let needed = if self.strategy == Strategy::LeaderOnly { 1 } else { self.replicas };
+        self.pods.iter().all(|pod| pod.revision == self.wanted) && ready == needed
+    }
+
+    pub(super) fn wanted_works(&self) -> bool {
+        self.behaviors[self.wanted].works()
+    }
+
+    pub(super) fn has_good_pod(&self) -> bool {
+        self.pods.iter().any(|pod| self.behaviors[pod.revision].works())
+    }
+
+    pub(super) fn has_ready_work(&self) -> bool {
+        self.voters.lease.as_ref().is_some_and(|lease| {
+            let behavior = self.behaviors[lease.revision];
+            behavior.works() && behavior.state(self.now.observer_elapsed(lease.since)).0 == WorkState::Ready
+        })
+    }
+
+    pub(super) fn run(&mut self, time: Duration) {
+        let end = self.now.plus(time);
+        while self.now.is_before(end) {
+            self.now = self.now.plus(TICK);
+            let now = self.now;
+            if self
+                .voters
+                .lease
+                .as_ref()
+                .is_some_and(|lease| lease.expires.is_some_and(|at| at.is_at_or_before(now)))
+            {
+                self.release();
+            }
+            self.voters.notes.retain(|_, (_, ends)| now.is_before(*ends));
+            for (revision, set) in self.sets.iter_mut().enumerate() {
+                set.available =
+                    self.pods.iter().filter(|pod| pod.revision == revision && pod.is_ready).count();
+            }
+            reconcile(&mut self.sets, self.wanted, self.replicas, self.strategy);
+            self.scale();
+            let first = self.dice.below(self.pods.len().max(1));
+            for offset in 0..self.pods.len() {
+                self.run_pod((first + offset) % self.pods.len());
+            }
+        }
+    }
+
+    fn record(&mut self, what: &str) {
+        self.log
+            .push(format!("{:7.1} s  {what}", self.now.observer_elapsed(Moment::default()).as_secs_f64()));
+    }
+
+    /// Gives each revision its number of pods. Pods that are not Ready are deleted first.
+    fn scale(&mut self) {
+        for revision in 0..self.sets.len() {
+            let of_it = |pods: &[Pod]| {
+                (0..pods.len()).filter(|&index| pods[index].revision == revision).collect::<Vec<_>>()
+            };
+            while of_it(&self.pods).len() > self.sets[revision].wanted {
+                let victim = of_it(&self.pods).into_iter().min_by_key(|&index| self.pods[index].is_ready);
+                self.remove_pod(victim.unwrap_or_default());
+            }
+            while of_it(&self.pods).len() < self.sets[revision].wanted {
+                let name = format!("billing-{revision}-{}", self.dice.below(100_000));
+                let next_start = self.now.plus(self.dice.seconds_below(4));
+                let ledger = Ledger::default();
+                self.pods.push(Pod {
+                    name,
+                    revision,
+                    process: None,
+                    ledger,
+                    next_start,
+                    restarts: 0,
+                    is_ready: false,
+                });
+            }
+        }
+    }
+
+    fn remove_pod(&mut self, index: usize) {
+        let pod = self.pods.remove(index);
+        self.record(&format!("{} is deleted", pod.name));
+        let Some(process) = pod.process else { return };
+        self.voters.notes.remove(&process.status.id);
+        if self.voters.lease.as_ref().is_some_and(|lease| lease.id == process.status.id) {
+            self.has_deleted_leader = true;
+            self.release();
+        }
+    }
+
+    fn release(&mut self) {
+        self.voters.lease = None;
+        self.voters.free_since = self.now;
+    }
+
+    fn start_process(&mut self, index: usize) -> Process {
+        let pod = &self.pods[index];
+        let revision = Revision {
+            workload: "shop/deployment/billing".to_owned(),
+            name: pod.revision.to_string(),
+            min_ready: Duration::from_secs(5),
+            needs_trial: self.strategy == Strategy::LeaderOnly,
+            ledger_file: None,
+        };
+        let policy = WorkPolicy {
+            revision: Some(revision),
+            has_readiness: true,
+            trial_timeout: Duration::from_mins(1),
+            doubles_trial_timeout: true,
+            unready_timeout: Duration::from_mins(5),
+            has_slots: false,
+        };
+        let rollout =
+            Rollout::new(policy, &CandidateInfo::example(ELECTION, TTL), pod.ledger.clone(), self.now);
+        let id = format!("{:016x}", self.dice.below(1 << 30));
+        let status = CandidateStatus {
+            id,
+            identity: pod.name.clone(),
+            revision: rollout.note(),
+            ..CandidateStatus::default()
+        };
+        Process { rollout, status, others: Vec::new(), next_read: self.now, begun: self.now }
+    }
+
+    fn run_pod(&mut self, index: usize) {
+        let now = self.now;
+        let mut process = match self.pods[index].process.take() {
+            Some(process) => process,
+            None if now.is_before(self.pods[index].next_start) => return,
+            None => self.start_process(index),
+        };
+        let leader_work = self.voters.lease.as_ref().and_then(|lease| {
+            let leader = process.others.iter().find(|one| one.id == lease.id)?;
+            leader.work_state(ELECTION, lease.term).filter(|_| now.observer_elapsed(lease.since) < TTL)
+        });
+        let awaits = self.voters.lease.is_none() && process.rollout.holds_back()
+            || leader_work == Some(WorkState::Starting);
+        if awaits
+            || process.next_read.is_at_or_before(now)
+            || now.observer_elapsed(self.voters.called) <= TICK
+        {
+            self.exchange_notes(&mut process);
+        }
+        let revision = self.pods[index].revision;
+        let work = self.steer(&mut process, revision);
+        self.pods[index].ledger = process.rollout.ledger().cloned().unwrap_or_default();
+        if work == Some(WorkState::Failed) {
+            self.record(&format!("{} crashes", process.status.identity));
+            self.voters.notes.remove(&process.status.id);
+            self.release();
+            self.pods[index].stop(now);
+            return;
+        }
+        self.campaign(&process, revision);
+        let status = process.status.revision_status();
+        let is_proven = status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Proven);
+        let is_untried = status.as_ref().is_some_and(|status| status.standing == RevisionStanding::Untried);
+        let is_ready = match (self.strategy, work) {
+            (_, Some(WorkState::Ready)) => is_proven,
+            (Strategy::LeaderOnly, _) => false,
+            (_, None) => is_proven || is_untried,
+            (_, Some(_)) => is_proven && status.is_some_and(|status| status.is_fallback),
+        };
+        self.was_broken_pod_ready |= is_ready && !self.behaviors[revision].works();
+        self.pods[index].is_ready = is_ready;
+        self.pods[index].process = Some(process);
+    }
+
+    fn exchange_notes(&mut self, process: &mut Process) {
+        let id = &process.status.id;
+        self.voters.notes.insert(id.clone(), (process.status.clone(), self.now.plus(TTL * 3)));
+        let mut notes: Vec<_> = self.voters.notes.values().filter(|(one, _)| one.id != *id).collect();
+        notes.sort_by_key(|(_, ends)| std::cmp::Reverse(ends.boot_ns()));
+        process.others = notes.into_iter().map(|(one, _)| one.clone()).collect();
+        process.next_read = self.now.plus(TTL);
+    }
+
+    /// One step of the rule of rollouts. Returns the state of the work, if this process leads.
+    fn steer(&mut self, process: &mut Process, revision: usize) -> Option<WorkState> {
+        let now = self.now;
+        let lease = self.voters.lease.as_ref();
+        let has_request = self.voters.request.is_some();
+        let led_for =
+            lease.map_or(Duration::ZERO, |lease| now.observer_elapsed(lease.since.latest(process.begun)));
+        let own_work = lease.filter(|lease| lease.id == process.status.id).map(|lease| {
+            let (state, state_for) = self.behaviors[revision].state(led_for);
+            let term = lease.term;
+            OwnWork {
+                election: ELECTION,
+                term,
+                led_for,
+                state: Some(state),
+                state_for,
+                is_chosen: false,
+                has_request,
+            }
+        });
+        let leader = lease.map(|lease| {
+            HolderInfo { identity: Some(lease.identity.clone()), ..HolderInfo::default() }.leading(lease.term)
+        });
+        let other = OtherElection { election: ELECTION, leader, led_for, is_closed: false, has_request };
+        let state = own_work.and_then(|work| work.state);
+        let ledger = process.rollout.ledger().cloned();
+        let watches = own_work.is_none() && process.rollout.watches_leaders();
+        let wanted = process.rollout.step(&Facts {
+            now,
+            me: &process.status,
+            others: &process.others.iter().collect::<Vec<_>>(),
+            own_work: own_work.as_slice(),
+            other_elections: watches.then_some(other).as_slice(),
+            has_failed: state == Some(WorkState::Failed),
+            has_completed: false,
+        });
+        let before = process.status.clone();
+        process.status.work = Some(WorkNote::new(own_work.as_slice()));
+        process.status.revision = process.rollout.note();
+        if process.status != before {
+            self.exchange_notes(process);
+        }
+        if own_work.is_some() && process.rollout.ledger() != ledger.as_ref() {
+            self.voters.called = now;
+        }
+        if let Some(wanted) = wanted.filter(|_| !has_request) {
+            self.record(&format!(
+                "{} asks: {:?} to {}",
+                process.status.identity, wanted.cause, wanted.to.identity
+            ));
+            self.interruptions += u32::from(wanted.cause == SwitchoverCause::Trial && self.has_ready_work());
+            let CandidateStatus { id: to, identity, .. } = wanted.to;
+            let cause = Some(wanted.cause);
+            self.voters.request =
+                Some(Switchover { to, identity, term: wanted.term, by: String::new(), cause });
+            self.voters.called = now;
+        }
+        state
+    }
+
+    /// Hands over or takes the lease, as the rule of who should lead says.
+    fn campaign(&mut self, process: &Process, revision: usize) {
+        let me = &process.status;
+        let now = self.now;
+        let leads = self.voters.lease.as_ref().filter(|lease| lease.id == me.id).map(|lease| lease.term);
+        let Placement { defer, hand_over } = place(&View {
+            ttl: TTL,
+            is_paused: false,
+            switchover: self.voters.request.as_ref(),
+            rivals: &Rivals::new(me, process.others.iter()),
+            order: Order::Campaign,
+            leads,
+            is_chosen: false,
+            may_fail_back: false,
+            holds_back: process.rollout.holds_back(),
+        });
+        let has_read_request = self.voters.called != now;
+        let free_since = self.voters.free_since.latest(process.begun);
+        if hand_over.is_some() {
+            self.release();
+        } else if leads.is_some() && has_read_request {
+            // Its target has dropped out.
+            self.voters.request = None;
+        } else if self.voters.lease.is_none() && free_since.plus(defer).is_at_or_before(now) {
+            self.record(&format!("{} leads", me.identity));
+            self.handovers += 1;
+            self.voters.last_term += 1;
+            self.voters.request = None;
+            let term = self.voters.last_term;
+            let identity = me.identity.clone();
+            self.voters.lease =
+                Some(Lease { id: me.id.clone(), identity, revision, term, since: now, expires: None });
+        }
+    }
+}
+
+impl Pod {
+    /// Ends its container, which the kubelet starts again after its back-off.
+    fn stop(&mut self, now: Moment) -> Option<Process> {
+        let back_off = self.restarts.checked_sub(1).map_or(1, |doublings| 10 << doublings.min(5));
+        self.next_start = now.plus(Duration::from_secs(back_off.min(300)));
+        self.restarts += 1;
+        self.is_ready = false;
+        self.process.take()
+    }
+}
+
+impl fmt::Display for World {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { seed, replicas, strategy, handovers, interruptions, .. } = self;
+        writeln!(
+            f,
+            "seed {seed}, {replicas} replicas, {strategy:?}: {handovers} handovers, {interruptions} interruptions"
+        )?;
+        self.log.iter().take(200).try_for_each(|line| writeln!(f, "{line}"))
+    }
+}

@@ -1,0 +1,351 @@
+//! The rule of trials: when a revision is proven, when it may interrupt the leader, and when its pods are Ready.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_proto::{Moment, Term};
+
+use super::last_pod::{Stall, deletion_time};
+use super::ledger::{Ledger, Record};
+use super::peers::{Lineage, Peers, Relation};
+use super::revision::{RevisionNote, RevisionStanding};
+use super::{Facts, Move, OtherElection, Revision, WorkPolicy};
+use crate::steering::digest::Digest;
+use crate::steering::operator_requests::SwitchoverCause;
+use crate::steering::roster::CandidateStatus;
+use crate::steering::{MISSED, interval};
+use crate::{CandidateInfo, WorkState};
+
+/// How often a revision may interrupt ready work.
+pub(super) const MAX_TRIALS: u32 = 3;
+/// The pause after the first attempt, in ttls. It doubles with each further one …
+const TTLS_BETWEEN: u32 = 3;
+/// … at most this often.
+const MAX_DOUBLINGS: u32 = 6;
+/// How long a candidate publishes that it wants a trial before it asks: others that start with it do the same meanwhile.
+const ANNOUNCEMENT: Duration = Duration::from_millis(400);
+/// A proven revision without candidates is forgotten after this time, so that a rollback has to show that it still
+/// works. An old pod that is recreated during a rollout is back sooner.
+const PROOF_LASTS: Duration = Duration::from_mins(1);
+/// The same for a revision that has failed, which may be rolled out again. Twice the kubelet's longest back-off.
+const FAILURE_LASTS: Duration = Duration::from_mins(10);
+/// After a longer time without a step the voters were out of reach, and nobody is known to have been absent.
+const MAX_STEP: Duration = Duration::from_secs(5);
+
+/// What the leader of one election means for a trial.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Opening {
+    /// Nobody leads, or it is not known yet who does.
+    Unknown,
+    /// This revision leads.
+    Own,
+    /// There can be no trial.
+    Closed,
+    /// Another revision leads this term.
+    Open { term: Term, is_ready: bool },
+}
+
+/// The trials of this candidate's revision.
+#[derive(Debug)]
+pub(super) struct Trials {
+    revision: Revision,
+    lineage: Lineage,
+    ttl: Duration,
+    trial_timeout: Duration,
+    has_slots: bool,
+    ledger: Ledger,
+    /// When each revision last had a candidate, or was first heard of.
+    seen: BTreeMap<Digest, Moment>,
+    standing: RevisionStanding,
+    holds_back: bool,
+    /// This revision has been seen to lead without a proof.
+    has_led: bool,
+    /// When this revision last led or was tried, or the process began. Pauses count from here.
+    last_try: Moment,
+    /// When the work of another revision was last seen to be ready, or the process began.
+    other_ready_at: Moment,
+    last_unproven: Moment,
+    last_step: Moment,
+    wants_since: Option<Moment>,
+    /// The `min_ready` of the last old pod, while there is one.
+    last_old_pod: Option<Duration>,
+    stall: Stall,
+}
+
+impl Trials {
+    pub(super) fn new(
+        policy: &WorkPolicy,
+        info: &CandidateInfo,
+        ledger: Ledger,
+        now: Moment,
+    ) -> Option<Self> {
+        let revision = policy.revision.clone()?;
+        Some(Self {
+            lineage: Lineage::new(&revision, info),
+            revision,
+            ttl: info.ttl,
+            trial_timeout: policy.trial_timeout,
+            has_slots: policy.has_slots,
+            ledger,
+            seen: BTreeMap::new(),
+            // Others may know that a stored proof has been withdrawn.
+            standing: RevisionStanding::Pending,
+            holds_back: true,
+            has_led: false,
+            last_try: now,
+            other_ready_at: now,
+            last_unproven: now,
+            last_step: now,
+            wants_since: None,
+            last_old_pod: None,
+            stall: Stall::default(),
+        })
+    }
+
+    pub(super) fn note(&self) -> RevisionNote {
+        RevisionNote {
+            workload: self.lineage.workload,
+            name: self.revision.name.clone(),
+            standing: self.standing,
+            wants_trial: self.wants_since.is_some(),
+            min_ready_s: self.revision.min_ready.as_secs(),
+            ledger: self.ledger.clone(),
+        }
+    }
+
+    pub(super) fn ledger(&self) -> &Ledger {
+        &self.ledger
+    }
+
+    pub(super) fn peers(&self) -> Peers<'_> {
+        Peers { lineage: &self.lineage, ledger: &self.ledger }
+    }
+
+    pub(super) fn is_proven(&self) -> bool {
+        self.standing == RevisionStanding::Proven
+    }
+
+    pub(super) fn holds_back(&self) -> bool {
+        self.holds_back
+    }
+
+    pub(super) fn watches_leaders(&self) -> bool {
+        !self.is_proven() || self.last_old_pod.is_some()
+    }
+
+    pub(super) fn attempts(&self) -> u32 {
+        self.record().attempts
+    }
+
+    /// After the proof it takes a moment until this process has its share of a set. The last old pod may have a higher
+    /// priority, and must not take the work back before it is deleted.
+    pub(super) fn keeps_trial(&self, now: Moment) -> bool {
+        let deletion = self.last_old_pod.map_or(Duration::ZERO, |_| deletion_time(self.revision.min_ready));
+        !self.is_proven() || now.observer_elapsed(self.last_unproven) < self.ttl.max(deletion)
+    }
+
+    fn record(&self) -> Record {
+        self.ledger.get(self.lineage.revision)
+    }
+
+    pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
+        let before = self.record();
+        self.learn(facts);
+        self.note_own_work(facts);
+        let openings: Vec<_> = facts.other_elections.iter().map(|one| self.opening(one, facts)).collect();
+        self.end_stall(facts, &openings);
+        let record = self.record();
+        if record != before {
+            self.last_try = facts.now;
+        }
+        if record.is_proven() {
+            self.standing = RevisionStanding::Proven;
+            self.holds_back = false;
+            self.has_led = false;
+            self.wants_since = None;
+            return None;
+        }
+        self.last_unproven = facts.now;
+        let can_take_over =
+            |one: &&CandidateStatus| one.is_able_soon() && self.peers().is_proven_relative(one);
+        self.holds_back = facts.others.iter().any(can_take_over);
+        self.standing = self.unproven_standing(facts, &openings);
+        if self.standing == RevisionStanding::Trial {
+            self.last_try = facts.now;
+            self.has_led = true;
+        } else if self.has_led && openings.iter().any(|opening| matches!(opening, Opening::Open { .. })) {
+            // An ordinary election was its first attempt. Else it would interrupt its successor's start at once.
+            let record = self.ledger.record_mut(self.lineage.revision);
+            record.attempts = record.attempts.max(1);
+        }
+        if openings.iter().any(|opening| matches!(opening, Opening::Open { is_ready: true, .. })) {
+            self.other_ready_at = facts.now;
+        }
+        self.ask(facts, &openings)
+    }
+
+    /// Merges the ledgers of this workload, and forgets revisions that have had no candidate for a while.
+    fn learn(&mut self, facts: &Facts<'_>) {
+        let now = facts.now;
+        if now.observer_elapsed(std::mem::replace(&mut self.last_step, now)) > MAX_STEP {
+            self.seen.clear();
+        }
+        self.ledger.record_mut(self.lineage.revision);
+        self.seen.insert(self.lineage.revision, now);
+        for note in facts.others.iter().filter_map(|one| self.lineage.revision_of(one)) {
+            self.ledger.merge(&note.ledger);
+            self.seen.insert(note.id(), now);
+        }
+        let is_present = |revision: Digest| self.seen.get(&revision) == Some(&now);
+        let rank = |revision, record: Record| {
+            (revision == self.lineage.revision, is_present(revision), !record.is_blank())
+        };
+        self.ledger.trim(rank);
+        let has_proven =
+            self.ledger.iter().any(|(revision, record)| record.is_proven() && is_present(revision));
+        let mut seen = BTreeMap::new();
+        for (revision, record) in self.ledger.clone().iter() {
+            let last_seen = self.seen.get(&revision).copied().filter(|_| !record.is_blank()).unwrap_or(now);
+            let lasts = if record.is_proven() { PROOF_LASTS } else { FAILURE_LASTS };
+            if has_proven && now.observer_elapsed(last_seen) >= lasts {
+                self.ledger.record_mut(revision).forget();
+            }
+            seen.insert(revision, last_seen);
+        }
+        self.seen = seen;
+    }
+
+    /// Proves the revision, or withdraws its proof.
+    fn note_own_work(&mut self, facts: &Facts<'_>) {
+        let mut ready = facts.own_work.iter().filter(|work| work.state == Some(WorkState::Ready));
+        // One broken name of a set says nothing about the revision.
+        let has_failed = facts.has_failed && ready.clone().next().is_none();
+        let has_worked = facts.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
+        let has_alternative = facts.others.iter().any(|one| self.peers().is_proven_relative(one));
+        let record = self.ledger.record_mut(self.lineage.revision);
+        if has_failed && (has_alternative || !record.is_proven()) {
+            record.set_proven(false);
+            record.attempts = record.attempts.max(1);
+        } else if has_worked {
+            record.set_proven(true);
+        }
+    }
+
+    /// Forgets the proof if the rollout waits for a trial of this revision.
+    fn end_stall(&mut self, facts: &Facts<'_>, openings: &[Opening]) {
+        let last_pods = facts.others.iter().filter_map(|one| self.lineage.last_old_pod(one, facts.others));
+        self.last_old_pod = last_pods.map(|note| Duration::from_secs(note.min_ready_s)).max();
+        let is_waiting = self.record().is_proven()
+            && facts.own_work.is_empty()
+            && facts.me.unable.is_none()
+            && !openings.is_empty()
+            && openings.iter().all(|opening| matches!(opening, Opening::Open { is_ready: true, .. }));
+        if self.stall.is_due(self.last_old_pod.filter(|_| is_waiting), facts.now) {
+            self.ledger.record_mut(self.lineage.revision).forget();
+        }
+    }
+
+    fn opening(&self, election: &OtherElection<'_>, facts: &Facts<'_>) -> Opening {
+        if election.is_closed {
+            return Opening::Closed;
+        }
+        let Some(leader) = &election.leader else { return Opening::Unknown };
+        let Some(candidate) =
+            CandidateStatus::of_leader(facts.others.iter().copied(), election.election, leader)
+        else {
+            // The voters may have lost the leader's note, which it writes again within an interval.
+            let is_unlisted = election.led_for >= interval(self.ttl) * MISSED
+                && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * MISSED;
+            return if is_unlisted { Opening::Closed } else { Opening::Unknown };
+        };
+        // A release that lowers the priority would wait for ever.
+        let is_preferred = candidate.priority > facts.me.priority
+            && self.lineage.last_old_pod(candidate, facts.others).is_none();
+        match self.peers().relation_of_leader(leader, candidate) {
+            Relation::SameRevision => Opening::Own,
+            Relation::Foreign => Opening::Closed,
+            Relation::OtherRevision if is_preferred => Opening::Closed,
+            Relation::OtherRevision => {
+                let state = candidate.work_state(election.election, leader.term);
+                Opening::Open {
+                    term: leader.term,
+                    is_ready: state.is_none_or(|state| state == WorkState::Ready),
+                }
+            }
+        }
+    }
+
+    fn unproven_standing(&self, facts: &Facts<'_>, openings: &[Opening]) -> RevisionStanding {
+        let record = self.record();
+        let is_closed = !openings.is_empty() && openings.iter().all(|opening| *opening == Opening::Closed);
+        let is_open = openings.iter().any(|opening| matches!(opening, Opening::Open { .. }));
+        // A revision that has failed must not replace a good one just because no trial is possible.
+        let could_replace = self.ledger.iter().any(|(_, other)| other.is_proven())
+            || facts.others.iter().any(|one| self.peers().is_proven_relative(one));
+        let may_go_untried = record.attempts == 0 || !could_replace;
+        let is_leaving = facts.other_elections.iter().any(|election| election.has_request);
+        if !facts.own_work.is_empty() || openings.contains(&Opening::Own) {
+            RevisionStanding::Trial
+        } else if may_go_untried && (is_closed || !is_open && self.standing == RevisionStanding::Untried) {
+            RevisionStanding::Untried
+        } else if is_closed || record.trials >= MAX_TRIALS && !is_leaving && self.wants_since.is_none() {
+            RevisionStanding::Failed
+        } else {
+            RevisionStanding::Pending
+        }
+    }
+
+    /// Asks for a trial if one is due, and no candidate with a lower number wants one.
+    fn ask(&mut self, facts: &Facts<'_>, openings: &[Opening]) -> Option<Move> {
+        let due = self.due_trial(facts, openings);
+        self.wants_since = due.and(self.wants_since.or(Some(facts.now)));
+        let (election, term, is_ready) = due?;
+        let goes_first = |one: &&CandidateStatus| {
+            one.id < facts.me.id && self.lineage.revision_of(one).is_some_and(|note| note.wants_trial)
+        };
+        if facts.now.observer_elapsed(self.wants_since?) < ANNOUNCEMENT || facts.others.iter().any(goes_first)
+        {
+            return None;
+        }
+        let record = self.ledger.record_mut(self.lineage.revision);
+        record.attempts = record.attempts.saturating_add(1);
+        record.trials = record.trials.saturating_add(u32::from(is_ready));
+        self.last_try = facts.now;
+        self.wants_since = None;
+        Some(Move {
+            election: election.to_owned(),
+            term,
+            to: facts.me.clone(),
+            cause: SwitchoverCause::Trial,
+        })
+    }
+
+    /// The election and the term that a trial may interrupt now, and whether its work is ready.
+    fn due_trial<'a>(&self, facts: &Facts<'a>, openings: &[Opening]) -> Option<(&'a str, Term, bool)> {
+        let Record { trials, attempts, .. } = self.record();
+        let growth = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
+        let is_possible = self.standing != RevisionStanding::Trial
+            && facts.me.unable.is_none()
+            && facts.now.observer_elapsed(self.last_try) >= self.ttl * TTLS_BETWEEN * growth
+            && facts.other_elections.iter().all(|election| !election.has_request)
+            // A free slot is won by an ordinary election.
+            && !(self.has_slots && openings.contains(&Opening::Unknown));
+        if !is_possible {
+            return None;
+        }
+        // Work that is not ready may only be slow. It gets more time each time, so that two revisions cannot keep
+        // interrupting each other's start.
+        let unready_for = facts.now.observer_elapsed(self.other_ready_at);
+        let is_overdue =
+            |led_for: Duration| led_for.min(unready_for) >= self.trial_timeout.saturating_mul(growth);
+        let open = facts.other_elections.iter().zip(openings).filter_map(|(election, opening)| {
+            let &Opening::Open { term, is_ready } = opening else { return None };
+            let is_allowed = if is_ready { trials < MAX_TRIALS } else { is_overdue(election.led_for) };
+            is_allowed.then_some((election.election, term, is_ready))
+        });
+        // A name whose work is ready under the other revision is a fair test. Each attempt takes another one.
+        let (ready, unready): (Vec<_>, Vec<_>) = open.partition(|(.., is_ready)| *is_ready);
+        let choices = if ready.is_empty() { unready } else { ready };
+        choices.get(usize::try_from(attempts).ok()?.checked_rem(choices.len())?).copied()
+    }
+}

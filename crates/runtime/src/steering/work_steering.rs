@@ -1,0 +1,239 @@
+//! Connects the rule of rollouts with a candidacy: gathers the facts, keeps the ledger in its file, and logs.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use quorate_host::{clock, files};
+use quorate_proto::Moment;
+
+use super::note_store::NoteStore;
+use super::operator_requests::{OperatorRequests, Switchover, SwitchoverCause};
+use super::placing::{Seat, Seats};
+use super::rollout::{
+    Facts, Ledger, Move, OtherElection, RevisionNote, RevisionStanding, RevisionStatus, Rollout, WorkPolicy,
+};
+use super::roster::{CandidateStatus, Roster};
+use super::switching::LASTS;
+use super::work_note::{OwnWork, WorkNote};
+use crate::directory::Directory;
+use crate::handle::WorkResults;
+
+/// A file system that hangs must not hold back pauses and switchovers for longer.
+const SAVE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The part of a candidacy that exists only with a command.
+pub(super) struct WorkSteering {
+    rollout: Rollout,
+    directory: Directory,
+    ledger_file: Option<PathBuf>,
+    /// The ledger as it was last written to its file.
+    saved: Ledger,
+    /// A switchover that is requested once the next note of this candidate has been written.
+    pending: Option<Move>,
+    /// This candidate has changed the ledger, and the others have to read it.
+    has_news: bool,
+    results: WorkResults,
+}
+
+/// What a candidacy has read from the voters.
+#[derive(Clone, Copy)]
+pub(super) struct Notes<'a> {
+    pub(super) roster: &'a Roster,
+    pub(super) requests: &'a OperatorRequests,
+    /// Whether a quorum of voters responded to the last read.
+    pub(super) is_informed: bool,
+}
+
+impl WorkSteering {
+    pub(super) fn new(policy: &WorkPolicy, directory: Directory) -> Self {
+        let ledger_file = policy.revision.as_ref().and_then(|revision| revision.ledger_file.clone());
+        let saved = ledger_file.as_deref().map(load).unwrap_or_default();
+        let rollout =
+            Rollout::new(policy.clone(), directory.candidate_info(), saved.clone(), clock::now().at);
+        directory.set_revision(rollout.note().map(|note| note.status()));
+        Self {
+            rollout,
+            directory,
+            ledger_file,
+            saved,
+            pending: None,
+            has_news: false,
+            results: WorkResults::default(),
+        }
+    }
+
+    pub(super) fn rollout(&self) -> &Rollout {
+        &self.rollout
+    }
+
+    /// Takes a step, and updates what `me` publishes. Returns whether the notes have to be written.
+    pub(super) fn reconsider(
+        &mut self,
+        me: &mut CandidateStatus,
+        seats: &Seats,
+        notes: Notes<'_>,
+        now: Moment,
+    ) -> bool {
+        let requested = notes.requests.switchover_elections(now);
+        let has_request = |seat: &Seat| requested.contains(election(seat));
+        let own_work: Vec<_> =
+            seats.iter().filter_map(|seat| own_work(seat, has_request(seat), now)).collect();
+        let before = me.revision.as_ref().map(RevisionNote::status);
+        if notes.is_informed && self.pending.is_none() {
+            let others =
+                seats.iter().filter(|seat| self.rollout.watches_leaders() && !seat.handle.holds(now));
+            let other_elections: Vec<_> =
+                others.map(|seat| other_election(seat, has_request(seat), now)).collect();
+            seats.iter().for_each(|seat| self.collect_results(seat));
+            let WorkResults { has_failed, has_completed } = std::mem::take(&mut self.results);
+            self.pending = self.rollout.step(&Facts {
+                now,
+                me,
+                others: &notes.roster.others(&me.id, now),
+                own_work: &own_work,
+                other_elections: &other_elections,
+                has_failed,
+                has_completed,
+            });
+            let has_cause = !own_work.is_empty() || has_failed || has_completed;
+            self.has_news |= has_cause && self.rollout.ledger().is_some_and(|ledger| *ledger != self.saved);
+        }
+        let work = Some(WorkNote::new(&own_work));
+        let revision = self.rollout.note();
+        let status = revision.as_ref().map(RevisionNote::status);
+        if let Some(status) = status.as_ref().filter(|_| status != before) {
+            self.log_standing(status, before.as_ref());
+            self.directory.set_revision(Some(status.clone()));
+        }
+        let is_news = me.work != work || me.revision != revision || self.pending.is_some();
+        me.work = work;
+        me.revision = revision;
+        is_news
+    }
+
+    /// Notes for the next step how the work of an election has ended.
+    pub(super) fn collect_results(&mut self, seat: &Seat) {
+        let results = seat.handle.take_work_results();
+        self.results.has_failed |= results.has_failed;
+        self.results.has_completed |= results.has_completed;
+    }
+
+    /// Whether the others have to be notified of the next note.
+    pub(super) fn take_news(&mut self) -> bool {
+        std::mem::take(&mut self.has_news)
+    }
+
+    /// The switchover to request after the next note.
+    pub(super) fn take_move(&mut self) -> Option<Move> {
+        self.pending.take()
+    }
+
+    /// Writes the ledger to its file if it has changed. A failure is only logged: the other candidates know it, too.
+    pub(super) async fn save(&mut self) {
+        let Some(ledger) = self.rollout.ledger().filter(|ledger| **ledger != self.saved) else { return };
+        self.saved = ledger.clone();
+        let Some(path) = self.ledger_file.clone() else { return };
+        let text = serde_json::to_vec(ledger).unwrap_or_default();
+        let file = path.display().to_string();
+        let writing =
+            tokio::task::spawn_blocking(move || files::replace(&path, |file| file.write_all(&text)));
+        let error = match tokio::time::timeout(SAVE_TIMEOUT, writing).await {
+            Ok(Ok(Ok(()))) => return,
+            Ok(Ok(Err(error))) => error.to_string(),
+            Ok(Err(_)) | Err(_) => "the write has not ended".to_owned(),
+        };
+        tracing::warn!(
+            file,
+            error,
+            "cannot store which revisions are proven: give --state-dir a writable directory"
+        );
+    }
+
+    /// Writes the request for a switchover to the voters.
+    pub(super) async fn request(
+        &self,
+        wanted: Move,
+        note_store: &NoteStore,
+        requests: &mut OperatorRequests,
+    ) {
+        let Move { election, term, to, cause } = wanted;
+        let now = clock::now();
+        // An operator's request goes first.
+        if requests.is_full(now.at) || requests.switchover(&election, now.at).is_some() {
+            return;
+        }
+        match cause {
+            SwitchoverCause::Trial => {
+                tracing::info!(%election, term, "asking the leader to hand over, for a trial of this revision");
+            }
+            SwitchoverCause::Unready if self.rollout.is_unproven() => {
+                tracing::warn!(%election, term, to = to.identity,
+                "the work has not become ready within --trial-timeout: handing back to a proven candidate");
+            }
+            SwitchoverCause::Unready => tracing::warn!(%election, term, to = to.identity,
+                "the work has not been ready for --unready-timeout: handing over to a standby"),
+        }
+        let by = self.directory.candidate_info().identity.clone();
+        let switchover = Switchover { to: to.id, identity: to.identity, term, by, cause: Some(cause) };
+        let note = requests.to_switch(now, &election, &switchover, LASTS);
+        requests.learn(now.at, std::slice::from_ref(&note));
+        // Voters that do not take it now get it at the next read.
+        note_store.publish(&note).await;
+    }
+
+    fn log_standing(&self, status: &RevisionStatus, before: Option<&RevisionStatus>) {
+        let info = self.directory.candidate_info();
+        if before.is_none_or(|before| before.standing == status.standing) {
+            return;
+        }
+        let election = &info.election;
+        let standing = status.standing.word();
+        let reason = status.message(&info.identity);
+        if status.standing == RevisionStanding::Failed {
+            tracing::warn!(%election, standing, reason, "this revision has failed, so its pods are not Ready");
+        } else {
+            tracing::info!(%election, standing, reason, "the standing of this revision has changed");
+        }
+    }
+}
+
+fn load(path: &Path) -> Ledger {
+    let read = files::read(path).and_then(|text| Ok(serde_json::from_slice(&text)?));
+    read.unwrap_or_else(|error| {
+        if error.kind() != std::io::ErrorKind::NotFound {
+            tracing::warn!(file = %path.display(), %error,
+                "cannot read which revisions are proven: learning it from the other candidates");
+        }
+        Ledger::default()
+    })
+}
+
+fn election(seat: &Seat) -> &str {
+    &seat.handle.candidate_info().election
+}
+
+fn own_work(seat: &Seat, has_request: bool, now: Moment) -> Option<OwnWork<'_>> {
+    let claim = seat.handle.claim().filter(|claim| claim.holds(now))?;
+    let (state, state_for) = seat.handle.work_state_for(now).unzip();
+    Some(OwnWork {
+        election: election(seat),
+        term: claim.term,
+        led_for: now.observer_elapsed(claim.since),
+        state,
+        state_for: state_for.unwrap_or_default(),
+        is_chosen: seat.is_chosen(now),
+        has_request,
+    })
+}
+
+fn other_election(seat: &Seat, has_request: bool, now: Moment) -> OtherElection<'_> {
+    let handle = &seat.handle;
+    OtherElection {
+        election: election(seat),
+        leader: handle.leader(now),
+        led_for: handle.other_has_led_for(now),
+        is_closed: handle.is_paused() || handle.inert_reason().is_some(),
+        has_request,
+    }
+}
