@@ -35,9 +35,11 @@ use self::supervise::Supervisor;
 use crate::processes::{self, ProcessExit};
 
 pub use deadline::DeadlineSender;
+pub(crate) use launcher::CANNOT_RUN;
 pub use launcher::can_thread_make_namespaces;
 pub use role::{Guarded, Isolation, ProcessRole, Task, this_program, work_command};
-pub use stops::{StopListener, Stops};
+pub(crate) use stops::container_stop_signal;
+pub use stops::{StopListener, StopSignals, Stops};
 
 /// Exit codes of a wrapper that failed, as env(1), nohup(1) and container engines use them.
 pub mod code {
@@ -65,7 +67,7 @@ pub enum Input {
 /// # Errors
 ///
 /// The system refuses a process or a descriptor.
-pub fn guard(stops: &[Signal], input: Input) -> io::Result<ProcessExit> {
+pub fn guard(stops: StopSignals<'_>, input: Input) -> io::Result<ProcessExit> {
     name_this(c"quorate-guard");
     if pid_offset::have_just_begun() {
         pid_offset::begin_anywhere();

@@ -1,29 +1,19 @@
 //! Health checks of the work from outside: an HTTP request, a TCP connection or a command.
 
 use std::fmt;
-use std::fs::File;
 use std::io;
 use std::net::Ipv6Addr;
-use std::os::unix::fs::FileExt;
-use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
 use std::str::FromStr;
 use std::time::Duration;
 
 use hyper::header::HOST;
 use hyper::{Request, StatusCode, Uri};
-use nix::sys::signal::{Signal, killpg};
 use quorate_host::clock;
-use rustix::fs::{MemfdFlags, memfd_create};
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpStream;
-use tokio::sync::oneshot::error::TryRecvError;
 
-use super::children::{Child, Starter};
+use super::helper::Helpers;
 use super::http_client;
-
-/// How much of a command's last line is logged, in bytes.
-const LONGEST_LINE: u64 = 300;
 
 /// How the work is checked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,19 +108,14 @@ impl fmt::Display for Probe {
 }
 
 impl Check {
-    /// Returns the reason once too many checks in a row have failed. `shell` makes the process for a line of `sh -c`.
-    pub(super) async fn until_unhealthy(
-        &self,
-        election: &str,
-        starter: &Starter,
-        shell: impl Fn(&str) -> Command,
-    ) -> String {
+    /// Returns the reason once too many checks in a row have failed.
+    pub(super) async fn until_unhealthy(&self, election: &str, helpers: &Helpers) -> String {
         let mut is_starting = true;
         let mut failed = 0;
         let begun = clock::now().at;
         loop {
             tokio::time::sleep(self.interval).await;
-            let response = self.once(starter, &shell).await;
+            let response = self.once(helpers).await;
             let is_early = clock::now().at.observer_elapsed(begun) < self.start_period;
             is_starting = is_starting && is_early && response.is_err();
             let Err(why) = response else {
@@ -146,16 +131,12 @@ impl Check {
     }
 
     /// One check; the error says why it has failed.
-    pub(super) async fn once(
-        &self,
-        starter: &Starter,
-        shell: impl Fn(&str) -> Command,
-    ) -> Result<(), String> {
-        let response = tokio::time::timeout(self.timeout, self.ask(starter, shell)).await;
+    pub(super) async fn once(&self, helpers: &Helpers) -> Result<(), String> {
+        let response = tokio::time::timeout(self.timeout, self.ask(helpers)).await;
         response.unwrap_or_else(|_| Err(format!("no answer within {:?}", self.timeout)))
     }
 
-    async fn ask(&self, starter: &Starter, shell: impl Fn(&str) -> Command) -> Result<(), String> {
+    async fn ask(&self, helpers: &Helpers) -> Result<(), String> {
         match &self.probe {
             Probe::Http(target) => match target.get().await {
                 Ok(code) if code.is_success() || code.is_redirection() => Ok(()),
@@ -165,17 +146,14 @@ impl Check {
             Probe::Tcp(HealthPort(target)) => {
                 target.connect().await.map(drop).map_err(|error| error.to_string())
             }
-            Probe::Command(line) => run(starter, shell(line)).await,
+            Probe::Command(line) => helpers.run(&["sh", "-c", line]).await.map_err(|error| error.to_string()),
         }
     }
 }
 
 impl HealthTarget {
-    /// Replaces a placeholder in the path and the query by a value, which is percent-encoded.
     pub(super) fn fill_in(&mut self, placeholder: &str, value: &str) {
-        let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
-        // A plus stands for a space only in a query.
-        self.path = self.path.replace(placeholder, &encoded.replace('+', "%20"));
+        self.path = http_client::fill_in(&self.path, placeholder, value);
     }
 
     async fn connect(&self) -> io::Result<TcpStream> {
@@ -185,49 +163,6 @@ impl HealthTarget {
     async fn get(&self) -> io::Result<StatusCode> {
         let stream = self.connect().await?;
         Ok(http_client::send(stream, Request::get(&self.path).header(HOST, &self.authority)).await?.status())
-    }
-}
-
-/// A running check. Dropping it kills the check if it has not ended: it took too long.
-struct Overdue(Child);
-
-impl Drop for Overdue {
-    fn drop(&mut self) {
-        if self.0.ended.try_recv() == Err(TryRecvError::Empty) {
-            // Not reaped yet, so no other process has this number.
-            let _ = killpg(self.0.pid, Signal::SIGKILL);
-        }
-    }
-}
-
-/// A file in memory. A pipe that nobody reads would block the command once it is full.
-fn capture_output(command: &mut Command) -> io::Result<File> {
-    let output = File::from(memfd_create("health", MemfdFlags::CLOEXEC)?);
-    command.stdout(output.try_clone()?).stderr(output.try_clone()?);
-    Ok(output)
-}
-
-/// The last line that is not blank, cut to [`LONGEST_LINE`].
-fn last_line(output: &File) -> Option<String> {
-    let length = output.metadata().ok()?.len();
-    let mut end = vec![0; usize::try_from(length.min(LONGEST_LINE)).ok()?];
-    output.read_exact_at(&mut end, length.saturating_sub(LONGEST_LINE)).ok()?;
-    let text = String::from_utf8_lossy(&end);
-    let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
-    Some(line.chars().filter(|c| !c.is_control()).collect())
-}
-
-async fn run(starter: &Starter, mut command: Command) -> Result<(), String> {
-    command.process_group(0).stdin(Stdio::null());
-    let output =
-        capture_output(&mut command).map_err(|error| format!("no memory for its output: {error}"))?;
-    let child = starter.start(command).map_err(|error| format!("cannot run sh: {error}"))?;
-    let mut overdue = Overdue(child);
-    let ended = (&mut overdue.0.ended).await.map_err(|_| "it was lost".to_owned())?;
-    match (ended.code, last_line(&output)) {
-        (0, _) => Ok(()),
-        (code, None) => Err(format!("it ends with {code}")),
-        (code, Some(line)) => Err(format!("it ends with {code}: {line}")),
     }
 }
 

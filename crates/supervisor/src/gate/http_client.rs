@@ -1,4 +1,4 @@
-//! Sends one HTTP request over a connection of its own: for health checks, and for `quorate resign`.
+//! Sends one HTTP request over a connection of its own: for health checks, probes and hooks, and for `quorate resign`.
 //!
 //! The caller connects, and limits the time and the size of the response.
 
@@ -9,17 +9,29 @@ use hyper::body::Incoming;
 use hyper::client::conn::http1;
 use hyper::http::request::Builder;
 use hyper_util::rt::TokioIo;
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncWrite};
 
 /// Sends a request without a body. The connection closes when the future or the response is dropped.
 ///
 /// # Errors
 ///
 /// The request is invalid, or the server does not respond in HTTP.
-pub async fn send(stream: TcpStream, request: Builder) -> io::Result<Response<Incoming>> {
+pub async fn send(
+    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
+    request: Builder,
+) -> io::Result<Response<Incoming>> {
     let request = request.body(String::new()).map_err(io::Error::other)?;
-    let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
+    // Simple servers compare the names of headers as most clients write them.
+    let handshake = http1::Builder::new().title_case_headers(true).handshake(TokioIo::new(stream));
+    let (mut sender, connection) = handshake.await.map_err(io::Error::other)?;
     // It ends with the request, which reports its errors.
     tokio::spawn(connection);
     sender.send_request(request).await.map_err(io::Error::other)
+}
+
+/// Replaces a placeholder in a path and its query by a value, which is percent-encoded.
+pub(super) fn fill_in(path: &str, placeholder: &str, value: &str) -> String {
+    let encoded: String = url::form_urlencoded::byte_serialize(value.as_bytes()).collect();
+    // A plus stands for a space only in a query.
+    path.replace(placeholder, &encoded.replace('+', "%20"))
 }

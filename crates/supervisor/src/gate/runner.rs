@@ -8,11 +8,14 @@
 //! The thread lives as long as the process, because the kernel kills the command when the thread that started it ends.
 
 mod acquire;
+mod checks;
 mod cleanup;
+mod ending;
 mod keeping;
 mod leading;
 mod lease;
 mod nesting;
+mod plan;
 mod policy;
 mod promotable;
 mod report;
@@ -21,10 +24,10 @@ mod slots;
 mod stopping;
 mod work;
 
-use std::ffi::OsString;
 use std::io::{self, IsTerminal};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
+use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,105 +35,25 @@ use nix::sys::signal::Signal;
 use quorate_proto::{Moment, Term};
 use quorate_redis::without_slot;
 use quorate_runtime::{Alarm, CandidateControl, ElectionHandle, MetricsSink, Resigner};
-use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::children::Children;
-use super::fence::{Fence, Watchdog};
-use super::health::{Check, Probe};
+use super::fence::Fence;
 use super::signal_forwarding::{Forwards, stops_standby};
 use super::{Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
-use crate::guardian::{DeadlineSender, Isolation, Task, work_command};
+use crate::guardian::{DeadlineSender, work_command};
 use crate::processes::ProcessExit;
 use work::ProcessTree;
 
 pub use super::signal_forwarding::FORWARDED;
 pub use acquire::{Acquire, Obstacle};
+pub(super) use plan::set_environment;
+pub use plan::{CommandPlan, ELECTION, Environment, OnExit, OnLost};
 pub use policy::Backoffs;
 pub use report::Report;
 pub use roles::Roles;
 pub use slots::{Slots, SlotsBuilder};
-
-/// The placeholder for the election's name in the command and the health URL of a set.
-pub const ELECTION: &str = "{election}";
-
-/// What happens after the command has ended by itself.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OnExit {
-    /// Hand over, campaign again, run it again.
-    Release,
-    /// Release the lease, and end with the command's exit code.
-    Exit,
-    /// Keep leading without the command.
-    Hold,
-}
-
-/// What happens after leadership was lost.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OnLost {
-    /// Campaign again.
-    Restandby,
-    /// End the process.
-    Exit,
-    /// End the process, also after a handover: the command is a job, which must not begin twice.
-    ExitJob,
-}
-
-/// Variables by name; `None` removes the variable.
-pub type Environment = Vec<(String, Option<OsString>)>;
-
-/// The command, and how to run it.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct CommandPlan {
-    /// The command.
-    pub task: Task,
-    /// Variables that the command gets besides the election and the term, and those that it must not inherit.
-    pub environment: Environment,
-    /// What happens after the command has ended by itself.
-    pub on_exit: OnExit,
-    /// What happens after leadership was lost.
-    pub on_lost: OnLost,
-    /// How long to wait to be elected, in each campaign.
-    pub acquire: Acquire,
-    /// If given, the command runs on every candidate, and the leader's is promoted.
-    pub roles: Option<Roles>,
-    /// What keeps its descendants together.
-    pub isolation: Isolation,
-    /// What happens if the work has not stopped in time.
-    pub watchdog: Watchdog,
-    /// How long to keep the lease at least, from the start of the command, even if the command ends sooner.
-    pub hold_at_least: Duration,
-    /// How long the command may run for one term.
-    pub hold_at_most: Option<Duration>,
-    /// The health check.
-    pub health: Option<Check>,
-    /// The pauses after the command has ended or was unhealthy.
-    pub backoffs: Backoffs,
-}
-
-impl CommandPlan {
-    /// The plan for one election of a set, with its name in place of `{election}`. Lines for `sh -c` stay as they are,
-    /// because a name may contain what a shell would run.
-    #[must_use]
-    pub fn for_election(&self, election: &str) -> Self {
-        let mut plan = self.clone();
-        for word in &mut plan.task.command {
-            if let Some(text) = word.to_str() {
-                *word = text.replace(ELECTION, election).into();
-            }
-        }
-        if let Some(Check { probe: Probe::Http(target), .. }) = &mut plan.health {
-            target.fill_in(ELECTION, election);
-        }
-        plan
-    }
-
-    /// Whether the command is a job: it runs once, and only if this candidate is elected in time.
-    fn is_job(&self) -> bool {
-        self.acquire != Acquire::Forever && self.on_exit == OnExit::Exit
-    }
-}
 
 /// What a runner depends on.
 pub struct RunnerContext {
@@ -154,6 +77,7 @@ impl RunnerContext {
             // Here, because the election may begin before the runner has started the first demotion.
             self.apply(Report::Preparing(true));
         }
+        plan.first_report().into_iter().for_each(|report| self.apply(report));
     }
 }
 
@@ -176,6 +100,8 @@ pub enum ExecOutcome {
     ShutDown,
     /// The command ended, and `exec` ends with its exit code.
     Command(ProcessExit),
+    /// The work has failed, and `exec` ends with this code.
+    Failed(u8),
     /// Not elected in time.
     NotElected(Obstacle),
     /// Leadership was lost, and `--on-lost` or the watchdog ends the process then; or a handover has stopped a job.
@@ -220,19 +146,10 @@ pub fn start_linked(
     Ok((threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None), outcome))
 }
 
-fn set_environment(command: &mut Command, environment: &Environment) {
-    for (name, value) in environment {
-        match value {
-            Some(value) => command.env(name, value),
-            None => command.env_remove(name),
-        };
-    }
-}
-
 struct Runner {
     plan: CommandPlan,
     handle: ElectionHandle,
-    reporter: Box<dyn Fn(Report) + Send>,
+    reporter: Rc<dyn Fn(Report) + Send>,
     slots: Option<Slots>,
     shutdown: CancellationToken,
     orders: mpsc::Receiver<GateCommand>,
@@ -270,7 +187,7 @@ impl Runner {
             decided: Some(decided),
             plan,
             handle,
-            reporter,
+            reporter: reporter.into(),
             slots,
             shutdown,
             orders,

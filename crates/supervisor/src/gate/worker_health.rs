@@ -2,9 +2,7 @@
 //!
 //! The checks have a thread of their own, because starting a command may block.
 
-use std::ffi::OsString;
 use std::io;
-use std::process::Command;
 use std::time::Duration;
 
 use quorate_host::clock;
@@ -14,9 +12,10 @@ use tokio::sync::oneshot;
 
 use super::children::{Children, Starter};
 use super::health::Check;
+use super::helper::Helpers;
 use super::runner::Backoffs;
 use super::thread;
-use crate::guardian::{Isolation, Task, work_command};
+use crate::guardian::Task;
 
 /// The longest time between two checks of an unhealthy worker: nobody may be working meanwhile.
 const RECOVERY_INTERVAL: Duration = Duration::from_secs(1);
@@ -49,28 +48,25 @@ impl WorkerHealth {
                     children.reap();
                 }
             };
-            runtime.block_on(async { tokio::join!(self.follow(&directory, &starter), reaping) });
+            runtime.block_on(async { tokio::join!(self.follow(&directory, starter), reaping) });
         })?;
         Ok(broken)
     }
 
     /// Never returns.
-    async fn follow(self, directory: &Directory, starter: &Starter) {
+    async fn follow(self, directory: &Directory, starter: Starter) {
         let Self { check, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;
         // Failures count only after a success, so the worker may take any time to start.
         let check = Check { start_period: Duration::ZERO, ..check };
         let election = &directory.candidate_info().election;
-        let shell = |line: &str| {
-            let command = ["sh", "-c", line].map(OsString::from).to_vec();
-            work_command(Isolation::Group, &Task { command, ..task.clone() })
-        };
+        let helpers = Helpers { starter, task, environment: Vec::new() };
         loop {
-            until_healthy(&check, election, starter, shell).await;
+            until_healthy(&check, election, &helpers).await;
             tracing::info!(%election, "the worker is healthy: campaigning");
             directory.set_worker_healthy(true);
             let begun = clock::now().at;
-            let why = check.until_unhealthy(election, starter, shell).await;
+            let why = check.until_unhealthy(election, &helpers).await;
             let now = clock::now().at;
             let leads = directory.all().iter().any(|entry| entry.handle.holds(now));
             directory.set_worker_healthy(false);
@@ -84,9 +80,9 @@ impl WorkerHealth {
 }
 
 /// Returns when a check has passed. Logs the first failure.
-async fn until_healthy(check: &Check, election: &str, starter: &Starter, shell: impl Fn(&str) -> Command) {
+async fn until_healthy(check: &Check, election: &str, helpers: &Helpers) {
     let mut is_logged = false;
-    while let Err(why) = check.once(starter, &shell).await {
+    while let Err(why) = check.once(helpers).await {
         if !std::mem::replace(&mut is_logged, true) {
             let why = format!("{}: {why}", check.probe);
             tracing::warn!(%election, why, "the work is unhealthy: not campaigning until it is healthy");

@@ -21,6 +21,9 @@ use super::supervise::Supervisor;
 use super::{code, inherit_writer, name_this, pid_of};
 use crate::processes;
 
+/// How the launcher's message begins if the command cannot be run.
+pub(crate) const CANNOT_RUN: &str = "quorate: cannot run";
+
 /// A hidden role of this program.
 #[derive(Debug, PartialEq, Eq)]
 pub enum LauncherRole {
@@ -72,7 +75,7 @@ fn become_command(parent: Pid, task: &Task) -> io::Result<u8> {
     processes::restore_priority(task.nice);
     let Some((program, arguments)) = task.command.split_first() else { return Ok(code::NOT_FOUND) };
     let error = Command::new(program).args(arguments).exec();
-    complain(&format!("cannot run {}: {error}", program.display()));
+    write_error(&format!("{CANNOT_RUN} {}: {error}\n", program.display()));
     Ok(if error.kind() == io::ErrorKind::NotFound { code::NOT_FOUND } else { code::NOT_EXECUTABLE })
 }
 
@@ -154,6 +157,10 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
 }
 
 fn complain(sentence: &str) {
+    write_error(&format!("quorate: {sentence}\n"));
+}
+
+fn write_error(line: &str) {
     // In one write, so that no other process writes in between. If it fails, there is still the exit code.
-    let _ = io::stderr().write_all(format!("quorate: {sentence}\n").as_bytes());
+    let _ = io::stderr().write_all(line.as_bytes());
 }

@@ -7,6 +7,10 @@
 //!
 //! A guardian forwards stops through a pipe, one byte each. The kernel would merge a forwarded signal with the copy
 //! that the elector got itself, and the next stop would look like the missing copy.
+//!
+//! A container runtime stops a container by the STOPSIGNAL of its image, which may be one that is otherwise forwarded.
+//! It is told by its sender, which is outside of the container's PID namespace. After that, signals from inside are no
+//! second stop: a `preStop` hook with `kill 1` or `pkill -f` means the work.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -14,9 +18,10 @@ use std::io::{self, PipeReader, PipeWriter, Write};
 use std::os::fd::RawFd;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
+use std::sync::OnceLock;
 
 use nix::fcntl::OFlag;
-use nix::libc::SI_KERNEL;
+use nix::libc::{SI_KERNEL, SI_USER};
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::signalfd::{SfdFlags, SignalFd, siginfo};
 use nix::unistd::{Pid, close, getpgrp, getppid};
@@ -25,6 +30,25 @@ use tokio::io::unix::AsyncFd;
 use tokio::net::unix::pipe;
 
 use crate::processes;
+
+/// Added to the number of a signal in the pipe, if the container runtime has sent it.
+const FROM_RUNTIME: u8 = 0x80;
+
+static CONTAINER_STOP: OnceLock<Signal> = OnceLock::new();
+
+/// The signal by which the container of this process is being stopped, if it is the image's own rather than SIGTERM.
+pub(crate) fn container_stop_signal() -> Option<Signal> {
+    CONTAINER_STOP.get().copied().filter(|signal| *signal != Signal::SIGTERM)
+}
+
+/// The signals that end an elector in an orderly way.
+#[derive(Clone, Copy, Debug)]
+pub struct StopSignals<'a> {
+    /// These, whoever sends them.
+    pub kinds: &'a [Signal],
+    /// These, if they come from outside of the PID namespace. They stop the container.
+    pub from_runtime: &'a [Signal],
+}
 
 /// How a signal reached a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,13 +88,16 @@ impl SignalRoute {
 pub(super) struct Received {
     pub(super) signal: Signal,
     pub(super) route: SignalRoute,
+    /// Its sender has no number in this PID namespace.
+    is_from_outside: bool,
 }
 
 impl Received {
     /// `parent` is the process that started this one. `None` for real-time signals, which have no name.
     pub(super) fn new(info: &siginfo, parent: Pid) -> Option<Self> {
         let signal = Signal::try_from(i32::try_from(info.ssi_signo).ok()?).ok()?;
-        Some(Self { signal, route: SignalRoute::of(info, signal, parent) })
+        let is_from_outside = info.ssi_code == SI_USER && info.ssi_pid == 0;
+        Some(Self { signal, route: SignalRoute::of(info, signal, parent), is_from_outside })
     }
 }
 
@@ -80,7 +107,7 @@ struct StopCounter(BTreeMap<Signal, [u32; SignalRoute::COUNT]>);
 
 impl StopCounter {
     /// Whether this is a new stop.
-    fn is_new(&mut self, Received { signal, route }: Received) -> bool {
+    fn is_new(&mut self, Received { signal, route, .. }: Received) -> bool {
         let copies = self.0.entry(signal).or_default();
         let stops = copies.iter().copied().max().unwrap_or(0);
         let own = &mut copies[route as usize];
@@ -94,6 +121,8 @@ impl StopCounter {
 /// The guardian's side: forwards stops to the elector.
 pub(super) struct StopSender {
     kinds: Vec<Signal>,
+    from_runtime: Vec<Signal>,
+    is_container_stopping: bool,
     counter: StopCounter,
     /// While the elector reads it.
     pipe: Option<PipeWriter>,
@@ -105,22 +134,35 @@ impl StopSender {
     /// # Errors
     ///
     /// The system has no descriptor left.
-    pub(super) fn new(kinds: &[Signal]) -> io::Result<(Self, PipeReader)> {
+    pub(super) fn new(
+        StopSignals { kinds, from_runtime }: StopSignals<'_>,
+    ) -> io::Result<(Self, PipeReader)> {
         let (inherited, pipe) = io::pipe()?;
         // Without /proc the elector cannot take the pipe over, and gets signals.
         let pipe = Path::new(DESCRIPTORS).exists().then_some(pipe);
-        Ok((Self { kinds: kinds.to_vec(), counter: StopCounter::default(), pipe }, inherited))
+        let sender = Self {
+            kinds: kinds.to_vec(),
+            from_runtime: from_runtime.to_vec(),
+            is_container_stopping: false,
+            counter: StopCounter::default(),
+            pipe,
+        };
+        Ok((sender, inherited))
     }
 
     /// Forwards every stop once, and all other signals as they come.
     pub(super) fn forward(&mut self, received: Received, elector: Pid) {
         let signal = received.signal;
-        let is_stop = self.kinds.contains(&signal);
-        if is_stop && !self.counter.is_new(received) {
+        let is_from_runtime = self.from_runtime.contains(&signal) && received.is_from_outside;
+        let is_stop = is_from_runtime || self.kinds.contains(&signal);
+        self.is_container_stopping |= is_from_runtime;
+        let is_for_work = self.is_container_stopping && !is_from_runtime;
+        if is_stop && (is_for_work || !self.counter.is_new(received)) {
             return;
         }
         // Stops are too few to fill the pipe, so this does not block.
-        let write = |mut pipe: &PipeWriter| pipe.write_all(&[signal as u8]).is_ok();
+        let byte = signal as u8 + if is_from_runtime { FROM_RUNTIME } else { 0 };
+        let write = |mut pipe: &PipeWriter| pipe.write_all(&[byte]).is_ok();
         if !(is_stop && self.pipe.as_ref().is_some_and(write)) {
             // The elector may be ending.
             let _ = kill(elector, signal);
@@ -195,7 +237,8 @@ impl StopListener {
                 received = received(&self.signals, self.parent) => received,
                 received = forwarded(&mut self.guardian) => received,
             };
-            if self.counter.is_new(received) {
+            let is_for_work = CONTAINER_STOP.get().is_some() && received.route == SignalRoute::Other;
+            if !is_for_work && self.counter.is_new(received) {
                 return received.signal;
             }
         }
@@ -219,11 +262,16 @@ async fn received(signals: &AsyncFd<SignalFd>, parent: Pid) -> Received {
 
 async fn forwarded(guardian: &mut Option<pipe::Receiver>) -> Received {
     while let Some(pipe) = guardian {
-        match pipe.read_u8().await.map(|number| Signal::try_from(i32::from(number))) {
-            Ok(Ok(signal)) => return Received { signal, route: SignalRoute::Guardian },
-            Ok(Err(_)) => {}
+        let Ok(byte) = pipe.read_u8().await else {
             // The guardian is gone, and the kernel reports that by a signal.
-            Err(_) => *guardian = None,
+            *guardian = None;
+            break;
+        };
+        if let Ok(signal) = Signal::try_from(i32::from(byte & !FROM_RUNTIME)) {
+            if byte & FROM_RUNTIME != 0 {
+                CONTAINER_STOP.get_or_init(|| signal);
+            }
+            return Received { signal, route: SignalRoute::Guardian, is_from_outside: false };
         }
     }
     std::future::pending().await
@@ -236,7 +284,9 @@ mod tests {
     /// Which of these count as new stops.
     fn counted(all: &[(Signal, SignalRoute)]) -> Vec<bool> {
         let mut counter = StopCounter::default();
-        all.iter().map(|&(signal, route)| counter.is_new(Received { signal, route })).collect()
+        all.iter()
+            .map(|&(signal, route)| counter.is_new(Received { signal, route, is_from_outside: false }))
+            .collect()
     }
 
     #[test]

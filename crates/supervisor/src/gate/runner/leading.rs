@@ -1,34 +1,19 @@
 //! One term: starts the command, watches it, asks it to stop, kills it, and waits until nothing of it is left.
 
-use std::ffi::OsString;
-use std::pin::Pin;
+use std::future::pending;
 use std::time::Duration;
 
+use futures_util::future::{LocalBoxFuture, OptionFuture};
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term, whole_ms};
-use quorate_runtime::{JobEnd, WorkEnd, end_word};
+use quorate_runtime::{WorkState, end_word};
 
 use super::lease::Lease;
 use super::stopping::Limit;
 use super::work::{ProcessTree, SWEEP_PAUSE};
-use super::{GateCommand, OnExit, Report, Runner, set_environment};
-use crate::gate::closing::SETTLE_TIME;
-use crate::gate::health::Check;
-use crate::guardian::{Isolation, Task, work_command};
-use crate::processes::ProcessExit;
-
-/// The exit code of a command that `--hold-at-most` has stopped, as `timeout` has it.
-const OVERDUE: ProcessExit = ProcessExit { code: 124, signal: None };
-
-pub(super) struct CommandExit {
-    pub(super) ended: ProcessExit,
-    /// Why it was stopped; `None`: it ended by itself.
-    pub(super) reason: Option<EndReason>,
-    /// It ended soon after a signal that may have asked it to stop.
-    pub(super) was_signalled: bool,
-    pub(super) was_killed: bool,
-    pub(super) lasted: Duration,
-}
+use super::{GateCommand, OnExit, Report, Runner};
+use crate::gate::lifecycle::Failure;
+use crate::guardian::{Task, container_stop_signal};
 
 /// The work of a term, until all its processes have ended.
 struct Leading {
@@ -39,6 +24,8 @@ struct Leading {
     reason: Option<EndReason>,
     /// The end of `--hold-at-most`, until it has passed.
     due: Option<Moment>,
+    /// The `preStop` hook, while it runs. The stop signal follows it.
+    pre_stop: Option<LocalBoxFuture<'static, ()>>,
 }
 
 impl Runner {
@@ -47,6 +34,7 @@ impl Runner {
         let mut moves = self.handle.deadline_changes();
         let Some(mut leading) = self.begin(term) else { return };
         let mut unhealthy = self.unhealthy(self.plan.health.clone(), Some(term));
+        let mut failing = self.failing(term);
         loop {
             let any_left = self.children.reap();
             let now = clock::now().at;
@@ -55,7 +43,11 @@ impl Runner {
                 break;
             }
             self.check_deadlines(&mut leading);
-            let wake = leading.wake(now);
+            if leading.limit.is_some() {
+                // Work that must end is not checked any more. A check that hangs would count as a process that is left.
+                (unhealthy, failing) = (Box::pin(pending()), Box::pin(pending()));
+            }
+            let wake = leading.wake(now, &self.plan.task);
             tokio::select! {
                 biased;
                 order = self.orders.recv() => self.handle_command(&mut leading, order),
@@ -66,36 +58,16 @@ impl Runner {
                 signal = self.forwards.next() => leading.work.forward(signal, clock::now().at),
                 why = &mut unhealthy => {
                     self.resign_unhealthy(&leading.work, &why);
-                    unhealthy = Box::pin(std::future::pending());
+                    unhealthy = Box::pin(pending());
                 }
-            }
-            if leading.limit.is_some() {
-                // Work that must end is not checked any more. A check that hangs would count as a process that is left.
-                unhealthy = Box::pin(std::future::pending());
+                failure = &mut failing => {
+                    self.give_up(&mut leading, &failure);
+                    failing = Box::pin(pending());
+                }
+                Some(()) = OptionFuture::from(leading.pre_stop.as_mut()) => self.send_stop_signal(&mut leading),
             }
         }
         self.finish(leading).await;
-    }
-
-    /// Returns the reason once the work has failed its health check too often; never without a health check.
-    pub(super) fn unhealthy(
-        &self,
-        check: Option<Check>,
-        term: Option<Term>,
-    ) -> Pin<Box<dyn Future<Output = String>>> {
-        let Some(check) = check else { return Box::pin(std::future::pending()) };
-        let (starter, task) = (self.children.starter(), self.plan.task.clone());
-        let (election, environment) = (self.handle.candidate_info().election.clone(), self.environment(term));
-        Box::pin(async move {
-            let run = |line: &str| {
-                let command = ["sh", "-c", line].map(OsString::from).to_vec();
-                // The launcher gives the check normal priority, and lets it die with this process.
-                let mut command = work_command(Isolation::Group, &Task { command, ..task.clone() });
-                set_environment(&mut command, &environment);
-                command
-            };
-            check.until_unhealthy(&election, &starter, run).await
-        })
     }
 
     fn begin(&mut self, term: Term) -> Option<Leading> {
@@ -115,6 +87,8 @@ impl Runner {
         };
         tracing::info!(%election, term, pid = child.pid.as_raw(), "command started");
         self.has_started = true;
+        let state = if self.plan.lifecycle.has_readiness() { WorkState::Starting } else { WorkState::Ready };
+        self.report(Report::Work(term, state));
         let work = ProcessTree::new(child, Some(term), now);
         Some(Leading {
             lease,
@@ -122,6 +96,7 @@ impl Runner {
             limit: None,
             reason: None,
             due: self.plan.hold_at_most.map(|longest| now.plus(longest)),
+            pre_stop: None,
         })
     }
 
@@ -131,6 +106,8 @@ impl Runner {
         self.apply_renewals(&mut leading.lease, now.at);
         if leading.work.end.is_some() && leading.limit.is_none() {
             let left = leading.work.left_to_stop(self.plan.task.drain_timeout);
+            // Processes that it has started may take a while to end.
+            self.report(Report::Work(leading.lease.term, WorkState::Stopping));
             leading.limit = Some(Limit::after(now.at, left.unwrap_or(self.plan.task.stop_grace)));
         }
         if leading.limit.is_none()
@@ -140,6 +117,13 @@ impl Runner {
         }
         if leading.due.take_if(|due| !now.at.is_before(*due)).is_some() {
             self.stop_overdue(leading, now.at);
+        }
+        if leading.work.end.is_some() {
+            leading.pre_stop = None;
+        } else if leading.hook_deadline(&self.plan.task).is_some_and(|end| !now.at.is_before(end)) {
+            tracing::warn!(election = %self.handle.candidate_info().election, term = leading.lease.term,
+                "the preStop hook is cut short: the time to stop or the lease is nearly over");
+            self.send_stop_signal(leading);
         }
         leading.work.ask_leftovers(self.plan.task.stop_signal);
         let claim = &leading.lease.claim;
@@ -158,11 +142,38 @@ impl Runner {
         if leading.reason.is_none() && leading.work.end.is_none() {
             tracing::info!(election = %self.handle.candidate_info().election, reason = end_word(reason), "stopping the work");
             leading.reason = Some(reason);
+            self.report(Report::Work(leading.lease.term, WorkState::Stopping));
             if !leading.work.is_overdue {
-                leading.work.ask_to_stop(self.plan.task.stop_signal);
+                leading.pre_stop =
+                    self.pre_stop(leading.lease.term).filter(|_| reason == EndReason::Resigned);
+                if leading.pre_stop.is_none() {
+                    self.send_stop_signal(leading);
+                }
             }
+        } else if leading.pre_stop.is_some() && reason != EndReason::Resigned {
+            self.send_stop_signal(leading);
         }
         leading.limit_by(limit);
+    }
+
+    /// Ends the `preStop` hook if it still runs.
+    fn send_stop_signal(&self, leading: &mut Leading) {
+        leading.pre_stop = None;
+        let of_image = container_stop_signal().filter(|_| !self.plan.is_stop_signal_given);
+        leading.work.ask_to_stop(of_image.unwrap_or(self.plan.task.stop_signal));
+    }
+
+    /// Hands over because of a probe or hook, and stops the work as for any handover.
+    fn give_up(&mut self, leading: &mut Leading, failure: &Failure) {
+        let now = clock::now().at;
+        let pause = self.plan.backoffs.exit.after(now.observer_elapsed(leading.work.begun));
+        tracing::warn!(election = %self.handle.candidate_info().election, term = leading.lease.term,
+            why = failure.why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
+        leading.work.is_given_up = true;
+        self.hand_over(pause, true);
+        let drain_timeout = self.plan.task.drain_timeout;
+        let time = failure.grace_period.map_or(drain_timeout, |time| time.min(drain_timeout));
+        self.stop(leading, EndReason::Resigned, Limit::after(now, time));
     }
 
     /// Stops a command that has run for `--hold-at-most`: it counts as one that has failed. Work that is being stopped
@@ -173,6 +184,7 @@ impl Runner {
                 hold_at_most_ms = self.plan.hold_at_most.map(whole_ms),
                 "stopping the command: it has run for as long as --hold-at-most allows");
             leading.work.is_overdue = true;
+            self.report(Report::Work(leading.lease.term, WorkState::Failed));
             leading.work.ask_to_stop(self.plan.task.stop_signal);
         }
         leading.limit_by(Limit::after(now, self.plan.task.stop_grace));
@@ -211,82 +223,26 @@ impl Runner {
             let _ = done.send(());
         }
     }
-
-    /// Lowers the fence after all processes have ended, and reports how the command ended.
-    pub(super) fn ended(
-        &mut self,
-        work: &ProcessTree,
-        reason: Option<EndReason>,
-        lease: Option<&Lease>,
-    ) -> CommandExit {
-        self.lower_fence();
-        let now = clock::now().at;
-        let ended = if work.is_overdue { OVERDUE } else { work.end.unwrap_or_else(ProcessExit::unknown) };
-        let was_killed = work.was_killed();
-        let how = match (was_killed, reason) {
-            (true, _) => WorkEnd::Killed,
-            (false, None) if !work.is_overdue => WorkEnd::Exited,
-            (false, _) => WorkEnd::Stopped,
-        };
-        let (election, term) = (&self.handle.candidate_info().election, lease.map(|lease| lease.term));
-        let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
-        tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
-            "command ended, with all its processes");
-        let was_signalled = work.left_to_stop(self.plan.task.drain_timeout + SETTLE_TIME).is_some();
-        let has_failed = reason.is_none() && !was_signalled && ended.code != 0;
-        if has_failed {
-            tracing::warn!(%election, term, code = ended.code, "the command failed");
-        }
-        self.report(Report::Ended { term, how, code: ended.code, has_failed });
-        let lasted = now.observer_elapsed(work.begun);
-        let ending = CommandExit { ended, reason, was_signalled, was_killed, lasted };
-        if let Some(term) = term.filter(|_| self.plan.on_exit == OnExit::Exit) {
-            self.report_job(term, &ending, work.is_overdue);
-        }
-        ending
-    }
-
-    /// Reports for the history how a command ended that is not run again. A service that was stopped is no news.
-    fn report_job(&self, term: Term, ending: &CommandExit, is_overdue: bool) {
-        let code = ending.ended.code;
-        if is_overdue {
-            self.report(Report::JobEnded(term, JobEnd::Interrupted));
-        } else if ending.reason.is_none() && !ending.was_signalled {
-            self.report(Report::JobEnded(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed }));
-        } else if self.plan.is_job() {
-            tracing::warn!(election = %self.handle.candidate_info().election, term, code,
-                reason = ending.reason.map_or("signal", end_word),
-                "the job was stopped before its end, and may be incomplete");
-            self.report(Report::JobEnded(term, JobEnd::Interrupted));
-        }
-    }
-
-    pub(super) fn lower_fence(&mut self) {
-        if let Err(error) = self.fence.lower() {
-            tracing::error!(%error, "cannot stop the timer that kills the command in time");
-        }
-    }
 }
 
 impl Leading {
     /// When to check the deadlines again, at the latest.
-    fn wake(&self, now: Moment) -> Moment {
+    fn wake(&self, now: Moment, task: &Task) -> Moment {
         let wake = match self.limit {
             _ if self.work.was_killed() => now.plus(SWEEP_PAUSE),
             Some(limit) => limit.instant(&self.lease.claim),
             None => self.lease.claim.soft,
         };
-        self.due.map_or(wake, |due| due.earliest(wake))
+        self.due.into_iter().chain(self.hook_deadline(task)).fold(wake, Moment::earliest)
+    }
+
+    /// When a `preStop` hook that still runs is cut short.
+    fn hook_deadline(&self, task: &Task) -> Option<Moment> {
+        let limit = self.limit.filter(|_| self.pre_stop.is_some())?;
+        Some(limit.for_hook(&self.lease.claim, task))
     }
 
     fn limit_by(&mut self, limit: Limit) {
         self.limit = Some(self.limit.map_or(limit, |before| before.and(limit)));
     }
-}
-
-/// Milliseconds from `now` to `until`; negative after it.
-fn signed_ms(now: Moment, until: Moment) -> f64 {
-    let (before, after) = (until.observer_elapsed(now), now.leader_elapsed(until));
-    let ms = |duration: Duration| (duration.as_secs_f64() * 1e6).round() / 1e3;
-    if after.is_zero() { ms(before) } else { -ms(after) }
 }

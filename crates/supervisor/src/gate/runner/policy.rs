@@ -7,7 +7,7 @@ use quorate_host::clock;
 use quorate_proto::EndReason;
 use serde::{Deserialize, Serialize};
 
-use super::leading::CommandExit;
+use super::ending::CommandExit;
 use super::{ExecOutcome, OnExit, OnLost, Report, Runner};
 use crate::gate::Backoff;
 use crate::gate::fence::Watchdog;
@@ -40,9 +40,20 @@ impl Backoffs {
 }
 
 impl Runner {
+    /// Whether `exec` ends because the work has failed. With `--on-exit exit`, a command that was stopped because of a
+    /// probe or hook must not run again either: a Job counts its attempts by its containers.
+    pub(super) fn is_fatal_failure(&self, ending: &CommandExit) -> bool {
+        let is_stopped_job = self.plan.on_exit == OnExit::Exit && ending.reason.is_some();
+        ending.has_failed && (self.plan.exits_on_failure || is_stopped_job)
+    }
+
     /// The outcome, if `exec` ends with this end of the command.
     pub(super) fn outcome_of(&self, ending: &CommandExit) -> Option<ExecOutcome> {
         let plan = &self.plan;
+        if self.is_fatal_failure(ending) {
+            // Work that fails a probe may well end with 0 when it is stopped, and a Job would take that for a success.
+            return Some(ExecOutcome::Failed(ending.ended.code.max(1)));
+        }
         let with_its_code = Some(ExecOutcome::Command(ending.ended));
         let Some(reason) = ending.reason else {
             // A signal that asked the command to stop is meant for this process, too.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
+use quorate_runtime::WorkState;
 
 use super::cleanup::{Cleanup, NO_TERM};
 use super::roles::{PromotedTerm, Roles};
@@ -167,6 +168,9 @@ impl Runner {
         let is_demoting = node.acting.as_ref().is_some_and(PromotedTerm::is_demoting);
         if node.limit.is_none() && work.end.is_some() && !is_demoting {
             node.limit = Some(now.at.plus(work.left_to_stop(drain_timeout).unwrap_or(stop_grace)));
+            if let Some(acting) = &node.acting {
+                self.report(Report::Work(acting.lease.term, WorkState::Stopping));
+            }
         } else if let (None, None, Some(last)) = (node.limit, &node.acting, node.last) {
             tracing::info!(election = %self.handle.candidate_info().election, "stopping the command");
             work.ask_to_stop(stop_signal);

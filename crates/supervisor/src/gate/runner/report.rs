@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Cooldown, Term};
-use quorate_runtime::{JobEnd, MetricEvent, WorkEnd};
+use quorate_runtime::{JobEnd, MetricEvent, WorkEnd, WorkState};
 use serde::{Deserialize, Serialize};
 
 use super::RunnerContext;
@@ -22,11 +22,14 @@ pub enum Report {
     HandOver {
         /// The pause.
         pause: Duration,
-        /// Whether the work has failed. Then the candidate is not ready during the pause.
+        /// Whether the work has failed. Then its state is `failed` before the handover begins, and the candidate
+        /// is not ready during the pause.
         has_failed: bool,
         /// The pauses that follow, for a runner that takes over from this one.
         backoffs: Backoffs,
     },
+    /// The state of this term's work has changed.
+    Work(Term, WorkState),
     /// `soft` of this term has passed, and the work is being stopped.
     RanOut(Term),
     /// The command has ended, with all its processes.
@@ -55,10 +58,14 @@ impl RunnerContext {
             }
             Report::HandOver { pause, has_failed, backoffs: _ } => {
                 if has_failed {
+                    if let Some(claim) = handle.claim() {
+                        handle.set_work_state(claim.term, WorkState::Failed);
+                    }
                     handle.work_failed(clock::now().at.plus(pause));
                 }
                 resigner.resign(Cooldown::For(pause));
             }
+            Report::Work(term, state) => handle.set_work_state(term, state),
             Report::RanOut(term) => resigner.ran_out(term),
             Report::Ended { term, how, code, has_failed } => {
                 metrics_sink.note(MetricEvent::WorkEnded(how));
@@ -67,6 +74,15 @@ impl RunnerContext {
                 }
                 if let Some(term) = term.filter(|_| has_failed) {
                     handle.term_failed(term);
+                }
+                if let Some(term) = term {
+                    handle.set_work_state(
+                        term,
+                        if has_failed { WorkState::Failed } else { WorkState::Stopped },
+                    );
+                }
+                if let Some(term) = term.filter(|_| how == WorkEnd::Exited && code == 0 && !has_failed) {
+                    handle.work_completed(term);
                 }
                 if code == 0 {
                     handle.work_succeeded();

@@ -14,12 +14,12 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, killpg};
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
-use quorate_runtime::end_word;
+use quorate_runtime::{WorkState, end_word};
 use serde::{Deserialize, Serialize};
 
 use super::lease::Lease;
 use super::stopping::Limit;
-use super::{ExecOutcome, OnLost, Runner, set_environment};
+use super::{ExecOutcome, OnLost, Report, Runner, set_environment};
 use crate::gate::children::Child;
 use crate::guardian::{Isolation, Task, work_command};
 use crate::processes::ProcessExit;
@@ -61,6 +61,7 @@ impl Runner {
         let (lease, now) = (self.lease(term, now)?, now.at);
         let election = &self.handle.candidate_info().election;
         tracing::info!(%election, term, "promoting the command");
+        self.report(Report::Work(term, WorkState::Starting));
         // The fence first: the process may act as soon as the promotion has started.
         let started =
             self.fence.raise(&lease.claim, now).and_then(|()| self.spawn_hook(&roles.promote, term, true));
@@ -144,6 +145,7 @@ impl Runner {
     fn demote(&self, acting: &mut PromotedTerm, roles: &Roles, reason: EndReason) {
         let (election, term) = (&self.handle.candidate_info().election, acting.lease.term);
         tracing::info!(%election, term, reason = end_word(reason), "demoting the command");
+        self.report(Report::Work(term, WorkState::Stopping));
         match self.spawn_hook(&roles.demote, term, false) {
             Ok(hook) => acting.hook = Some(hook),
             Err(error) => {
@@ -160,6 +162,7 @@ impl Runner {
             tracing::info!(%election, term, took_ms, "leadership ended during the promotion");
         } else if code == 0 {
             tracing::info!(%election, term, took_ms, "command promoted");
+            self.report(Report::Work(term, WorkState::Ready));
         } else {
             let pause = self.back_off_from_start(took);
             tracing::error!(%election, term, code, took_ms, pause_ms = whole_ms(pause),
@@ -171,6 +174,7 @@ impl Runner {
     pub(super) fn demoted(&mut self, acting: PromotedTerm) {
         self.lower_fence();
         tracing::info!(election = %self.handle.candidate_info().election, term = acting.lease.term, "command demoted");
+        self.report(Report::Work(acting.lease.term, WorkState::Stopped));
         if acting.reason().is_some_and(|reason| reason != EndReason::Resigned)
             && self.plan.on_lost == OnLost::Exit
         {

@@ -194,6 +194,7 @@ impl SlotsBuilder {
         plan: CommandPlan,
         deadline_sender: DeadlineSender,
     ) -> io::Result<oneshot::Receiver<ExecOutcome>> {
+        plan.first_report().into_iter().for_each(|report| slots.report(report));
         let (first, reported) = (&slots.all[0], slots.clone());
         let link = ElectionLink {
             handle: first.handle.clone(),

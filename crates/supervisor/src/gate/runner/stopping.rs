@@ -5,6 +5,11 @@ use std::time::Duration;
 use quorate_proto::{EndReason, Moment};
 use quorate_runtime::Claim;
 
+use crate::guardian::Task;
+
+/// The time to stop that is left to work after a hook that is cut short, as in the kubelet.
+const AFTER_HOOK: Duration = Duration::from_secs(2);
+
 /// When work is killed, at the latest. The claim's `hard`, which moves with each renewal, limits it as well.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Limit(Moment);
@@ -38,6 +43,12 @@ impl Limit {
 
     pub(super) fn instant(self, claim: &Claim) -> Moment {
         self.0.earliest(claim.hard)
+    }
+
+    /// When the work gets its stop signal although its hook still runs. If renewals fail, it keeps its stop grace.
+    pub(super) fn for_hook(self, claim: &Claim, task: &Task) -> Moment {
+        let reserve = AFTER_HOOK.min(task.drain_timeout / 2);
+        self.0.minus(reserve).earliest(claim.hard.minus(task.stop_grace))
     }
 }
 

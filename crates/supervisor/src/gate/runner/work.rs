@@ -27,6 +27,8 @@ pub(super) struct ProcessTree {
     pub(super) end: Option<ProcessExit>,
     /// It was asked to stop because `--hold-at-most` has passed.
     pub(super) is_overdue: bool,
+    /// It was asked to stop because a probe or hook has failed.
+    pub(super) is_given_up: bool,
     ended_at: Moment,
     asked_leftovers: bool,
     killed: Option<Moment>,
@@ -46,6 +48,7 @@ impl ProcessTree {
             ended,
             end: None,
             is_overdue: false,
+            is_given_up: false,
             ended_at: now,
             asked_leftovers: false,
             killed: None,

@@ -1,0 +1,91 @@
+//! Short commands next to the work: health checks, probes and hooks.
+
+use std::ffi::OsString;
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::FileExt;
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+
+use nix::sys::signal::{Signal, killpg};
+use rustix::fs::{MemfdFlags, memfd_create};
+use tokio::sync::oneshot::error::TryRecvError;
+
+use super::children::{Child, Starter};
+use super::runner::{Environment, set_environment};
+use crate::guardian::{CANNOT_RUN, Isolation, Task, code, work_command};
+
+/// How much of a command's last line is logged, in bytes.
+const LONGEST_LINE: u64 = 300;
+
+/// Starts helpers, on the thread of its starter only.
+pub(super) struct Helpers {
+    pub(super) starter: Starter,
+    /// That of the work, whose priority a helper gets.
+    pub(super) task: Task,
+    pub(super) environment: Environment,
+}
+
+/// Why a helper has not ended with 0.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum HelperError {
+    /// Its program has run.
+    #[error("{0}")]
+    Failed(String),
+    /// Its program could not be started.
+    #[error("{0}")]
+    NotRun(String),
+}
+
+impl Helpers {
+    /// Runs a program with its arguments. Dropping the future kills it.
+    pub(super) async fn run(&self, words: &[impl AsRef<str>]) -> Result<(), HelperError> {
+        let words = words.iter().map(|word| OsString::from(word.as_ref())).collect();
+        // The launcher gives the helper normal priority, and lets it die with this process.
+        let mut command = work_command(Isolation::Group, &Task { command: words, ..self.task.clone() });
+        set_environment(&mut command, &self.environment);
+        command.process_group(0).stdin(Stdio::null());
+        let not_run = |error: io::Error| HelperError::NotRun(format!("it cannot be started: {error}"));
+        let output = capture_output(&mut command).map_err(not_run)?;
+        let mut running = Running(self.starter.start(command).map_err(not_run)?);
+        let ended =
+            (&mut running.0.ended).await.map_err(|_| HelperError::NotRun("it was lost".to_owned()))?;
+        match (ended.code, last_line(&output)) {
+            (0, _) => Ok(()),
+            (code::NOT_EXECUTABLE | code::NOT_FOUND, Some(line)) if line.contains(CANNOT_RUN) => {
+                Err(HelperError::NotRun(line))
+            }
+            (code, None) => Err(HelperError::Failed(format!("it ends with {code}"))),
+            (code, Some(line)) => Err(HelperError::Failed(format!("it ends with {code}: {line}"))),
+        }
+    }
+}
+
+/// Dropping it kills the helper if it has not ended: it took too long.
+struct Running(Child);
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        if self.0.ended.try_recv() == Err(TryRecvError::Empty) {
+            // Not reaped yet, so no other process has this number.
+            let _ = killpg(self.0.pid, Signal::SIGKILL);
+        }
+    }
+}
+
+/// A file in memory. A pipe that nobody reads would block the command once it is full.
+fn capture_output(command: &mut Command) -> io::Result<File> {
+    let output = File::from(memfd_create("health", MemfdFlags::CLOEXEC)?);
+    command.stdout(output.try_clone()?).stderr(output.try_clone()?);
+    Ok(output)
+}
+
+/// The last line that is not blank, cut to [`LONGEST_LINE`].
+fn last_line(output: &File) -> Option<String> {
+    let length = output.metadata().ok()?.len();
+    let mut end = vec![0; usize::try_from(length.min(LONGEST_LINE)).ok()?];
+    output.read_exact_at(&mut end, length.saturating_sub(LONGEST_LINE)).ok()?;
+    let text = String::from_utf8_lossy(&end);
+    let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
+    Some(line.chars().filter(|c| !c.is_control()).collect())
+}

@@ -1,0 +1,137 @@
+//! The call `grpc.health.v1.Health/Check`, without TLS, as the kubelet makes it.
+//!
+//! Request and response have one field each, so their protocol buffers are written out here.
+
+use std::io;
+
+use bytes::Bytes;
+use hyper::Request;
+use hyper::header::{CONTENT_TYPE, HeaderMap, TE, USER_AGENT};
+use tokio::net::TcpStream;
+
+use super::http::{PROBE_AGENT, authority};
+
+/// The tag of field 1 if it is a text, as the service is, and if it is a number, as the status is.
+const SERVICE_TAG: u8 = 0x0A;
+const STATUS_TAG: u8 = 0x08;
+/// A flag for compression and the length of the message.
+const PREFIX_BYTES: usize = 5;
+/// A response has seven.
+const RESPONSE_LIMIT_BYTES: usize = 1024;
+
+/// Succeeds if the service is `SERVING`. An empty name means the whole server.
+pub(super) async fn check(host: &str, port: u16, service: &str) -> io::Result<()> {
+    let stream = TcpStream::connect((host, port)).await?;
+    let (response, end) =
+        call(stream, &authority(host, port), request(service)).await.map_err(io::Error::other)?;
+    let text = |name: &str| end.get(name).and_then(|value| value.to_str().ok());
+    match text("grpc-status") {
+        Some("0") => {}
+        Some("12") => return Err(io::Error::other("the server does not implement grpc.health.v1.Health")),
+        Some(code) => {
+            let message = text("grpc-message").unwrap_or_default();
+            return Err(io::Error::other(format!("the call fails with the status {code} {message}")));
+        }
+        None => return Err(io::Error::other("the response is not gRPC")),
+    }
+    match response.get(PREFIX_BYTES..) {
+        Some([STATUS_TAG, 1, ..]) => Ok(()),
+        Some([STATUS_TAG, 2, ..]) => Err(io::Error::other("it answers NOT_SERVING")),
+        _ => Err(io::Error::other("it answers UNKNOWN")),
+    }
+}
+
+fn request(service: &str) -> Vec<u8> {
+    let mut message = Vec::new();
+    if !service.is_empty() {
+        message.push(SERVICE_TAG);
+        // Seven bits in each byte, the lowest first. The eighth says that more follow.
+        let mut length = service.len();
+        while length > 0 {
+            let low = length.to_le_bytes()[0] & 0x7F;
+            length >>= 7;
+            message.push(if length > 0 { low | 0x80 } else { low });
+        }
+        message.extend(service.as_bytes());
+    }
+    let length = u32::try_from(message.len()).unwrap_or(u32::MAX);
+    [&[0][..], &length.to_be_bytes(), &message].concat()
+}
+
+/// Returns the body of the response, and the headers that end it.
+async fn call(
+    stream: TcpStream,
+    authority: &str,
+    message: Vec<u8>,
+) -> Result<(Vec<u8>, HeaderMap), Box<dyn std::error::Error + Send + Sync>> {
+    let (client, connection) = h2::client::handshake(stream).await?;
+    // It ends with the call, which reports its errors.
+    tokio::spawn(connection);
+    let request = Request::post(format!("http://{authority}/grpc.health.v1.Health/Check"))
+        .header(CONTENT_TYPE, "application/grpc")
+        .header(TE, "trailers")
+        .header(USER_AGENT, PROBE_AGENT)
+        .body(())?;
+    let (response, mut sending) = client.ready().await?.send_request(request, false)?;
+    sending.send_data(Bytes::from(message), true)?;
+    let (head, mut receiving) = response.await?.into_parts();
+    let mut body = Vec::new();
+    while let Some(part) = receiving.data().await {
+        body.extend_from_slice(&part?);
+        if body.len() > RESPONSE_LIMIT_BYTES {
+            return Err("the response is too long for that of a health check".into());
+        }
+    }
+    // A call that fails at once has only headers.
+    Ok((body, receiving.trailers().await?.unwrap_or(head.headers)))
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    /// Answers one call about the service `db` with a code of gRPC, and if that is 0, with a state of health.
+    async fn serve(listener: TcpListener, code: &'static str, health: u8) {
+        let mut connection = h2::server::handshake(listener.accept().await.unwrap().0).await.unwrap();
+        let (mut call, mut respond) = connection.accept().await.unwrap().unwrap();
+        tokio::spawn(async move { connection.accept().await.map(drop) });
+        assert_eq!(call.uri().path(), "/grpc.health.v1.Health/Check");
+        assert_eq!(call.headers()[CONTENT_TYPE], "application/grpc");
+        assert!(call.body_mut().data().await.unwrap().unwrap().ends_with(b"db"));
+        let end = hyper::Response::builder().header("grpc-status", code).body(()).unwrap();
+        if code == "0" {
+            let mut body = respond.send_response(hyper::Response::new(()), false).unwrap();
+            body.send_data(Bytes::from(vec![0, 0, 0, 0, 2, 0x08, health]), false).unwrap();
+            body.send_trailers(end.headers().clone()).unwrap();
+        } else {
+            respond.send_response(end, true).unwrap();
+        }
+    }
+
+    #[tokio::test]
+    async fn only_a_service_that_is_serving_passes() {
+        for (code, health, wanted) in [
+            ("0", 1, "passed"),
+            ("0", 2, "NOT_SERVING"),
+            ("0", 3, "UNKNOWN"),
+            ("5", 0, "status 5"),
+            ("12", 0, "does not implement"),
+        ] {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let port = listener.local_addr().unwrap().port();
+            let (verdict, ()) = tokio::join!(check("127.0.0.1", port, "db"), serve(listener, code, health));
+            let verdict = verdict.map_or_else(|error| error.to_string(), |()| "passed".to_owned());
+            assert!(verdict.contains(wanted), "{verdict}");
+        }
+    }
+
+    #[test]
+    fn a_request_names_its_service() {
+        assert_eq!(request(""), [0, 0, 0, 0, 0]);
+        assert_eq!(request("db"), [0, 0, 0, 0, 4, 0x0A, 2, b'd', b'b']);
+        assert_eq!(request(&"x".repeat(300))[..8], [0, 0, 0, 1, 47, 0x0A, 0xAC, 0x02]);
+    }
+}

@@ -1,0 +1,128 @@
+//! Carries out the action of a probe or hook once.
+
+use std::io;
+use std::time::Duration;
+
+use tokio::net::TcpStream;
+
+use super::manifest::{Action, ContainerProbe, Hook, HttpGet};
+use super::{grpc, http};
+use crate::gate::helper::{HelperError, Helpers};
+
+/// The kubelet needs a moment to send the request of `postStart`, in which a quick server has begun to listen.
+const LISTEN_ATTEMPTS: u32 = 20;
+const LISTEN_PAUSE: Duration = Duration::from_millis(100);
+
+/// What one attempt of a probe has shown.
+pub(super) enum Verdict {
+    Passed,
+    Failed(String),
+    /// The probe's program cannot be run, or the body of its response breaks off. The kubelet counts that neither way.
+    Unknown(String),
+}
+
+/// Runs probes and hooks for the work of one term.
+pub(in crate::gate) struct Handlers {
+    pub(in crate::gate) election: String,
+    /// For actions that name no host.
+    pub(in crate::gate) host: String,
+    pub(in crate::gate) helpers: Helpers,
+}
+
+impl Handlers {
+    pub(super) async fn probe(&self, probe: &ContainerProbe) -> Verdict {
+        let mut has_head = false;
+        let verdict = tokio::time::timeout(probe.timeout, self.ask(&probe.action, &mut has_head)).await;
+        match verdict {
+            Ok(verdict) => verdict,
+            Err(_) if has_head => {
+                Verdict::Unknown(format!("the response does not end within {:?}", probe.timeout))
+            }
+            Err(_) => Verdict::Failed(format!("no answer within {:?}", probe.timeout)),
+        }
+    }
+
+    /// Runs a hook without a limit of time. Any response to a request is a success.
+    pub(in crate::gate) async fn hook(&self, Hook(action): &Hook) -> Result<(), String> {
+        match action {
+            Action::Exec(command) => self.helpers.run(command).await.map_err(|error| error.to_string()),
+            Action::HttpGet(request) => self.request_hook(request).await.map_err(|error| error.to_string()),
+            Action::Sleep(time) => {
+                tokio::time::sleep(*time).await;
+                Ok(())
+            }
+            Action::TcpSocket(_) | Action::Grpc(_) => {
+                Err("tcpSocket does not work in a hook, also not in Kubernetes: use exec, httpGet or sleep"
+                    .to_owned())
+            }
+        }
+    }
+
+    /// As [`Self::hook`], for work that has only just started.
+    pub(super) async fn first_hook(&self, hook: &Hook) -> Result<(), String> {
+        if let Action::HttpGet(request) = &hook.0 {
+            for _ in 0..LISTEN_ATTEMPTS {
+                match self.request_hook(request).await {
+                    Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                        tokio::time::sleep(LISTEN_PAUSE).await;
+                    }
+                    response => return response.map_err(|error| error.to_string()),
+                }
+            }
+        }
+        self.hook(hook).await
+    }
+
+    async fn request_hook(&self, request: &HttpGet) -> io::Result<()> {
+        let response = http::hook(request, self.host(request.host.as_deref())).await?;
+        // The hook has run, even if its response breaks off.
+        let _ = http::read(response).await;
+        Ok(())
+    }
+
+    /// Sets `has_head` once an HTTP response has begun.
+    async fn ask(&self, action: &Action, has_head: &mut bool) -> Verdict {
+        let (host, port, response) = match action {
+            Action::Exec(command) => {
+                return match self.helpers.run(command).await {
+                    Ok(()) => Verdict::Passed,
+                    Err(HelperError::Failed(why)) => Verdict::Failed(why),
+                    Err(HelperError::NotRun(why)) => Verdict::Unknown(why),
+                };
+            }
+            Action::Sleep(_) => return Verdict::Unknown("sleep is no probe".to_owned()),
+            Action::HttpGet(request) => {
+                let host = self.host(request.host.as_deref());
+                let response = match http::probe(request, host).await {
+                    Ok(response) => {
+                        *has_head = true;
+                        let status = response.status();
+                        if let Err(error) = http::read(response).await {
+                            return Verdict::Unknown(format!("the response breaks off: {error}"));
+                        }
+                        let is_good = status.is_success() || status.is_redirection();
+                        is_good.then_some(()).ok_or_else(|| io::Error::other(format!("it answers {status}")))
+                    }
+                    Err(error) => Err(error),
+                };
+                (host, request.port, response)
+            }
+            Action::TcpSocket(socket) => {
+                let host = self.host(socket.host.as_deref());
+                (host, socket.port, TcpStream::connect((host, socket.port.get())).await.map(drop))
+            }
+            Action::Grpc(call) => {
+                let service = call.service.as_deref().unwrap_or_default();
+                (self.host.as_str(), call.port, grpc::check(&self.host, call.port.get(), service).await)
+            }
+        };
+        match response {
+            Ok(()) => Verdict::Passed,
+            Err(error) => Verdict::Failed(format!("{}: {error}", http::authority(host, port.get()))),
+        }
+    }
+
+    fn host<'a>(&'a self, own: Option<&'a str>) -> &'a str {
+        own.filter(|host| !host.is_empty()).unwrap_or(&self.host)
+    }
+}

@@ -1,0 +1,182 @@
+//! The request of an `httpGet`, as the kubelet sends it.
+
+use std::error::Error as _;
+use std::future::poll_fn;
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+
+use hyper::body::{Body, Incoming};
+use hyper::header::{
+    ACCEPT, AUTHORIZATION, CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, LOCATION, TRANSFER_ENCODING,
+    USER_AGENT,
+};
+use hyper::{Request, Response};
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{ClientConfig, DigitallySignedStruct, SignatureScheme};
+use tokio::net::TcpStream;
+use tokio_rustls::TlsConnector;
+use url::{Position, Url};
+
+use super::manifest::{HttpGet, Scheme};
+use crate::gate::http_client;
+
+/// Servers tell probes from other requests by the part before the slash.
+pub(super) const PROBE_AGENT: &str = "kube-probe/quorate";
+const HOOK_AGENT: &str = "kube-lifecycle/quorate";
+const MAX_REQUESTS: usize = 10;
+/// So much of a body has to arrive in time.
+const BODY_LIMIT_BYTES: usize = 10 * 1024;
+const REDIRECTS: [u16; 5] = [301, 302, 303, 307, 308];
+
+/// Sends the request of a probe, and returns the last response.
+pub(super) async fn probe(request: &HttpGet, host: &str) -> io::Result<Response<Incoming>> {
+    follow(url(request, host)?, headers(request, PROBE_AGENT)?).await
+}
+
+/// Sends the request of a hook. If a server does not speak HTTPS, it is asked by HTTP, without credentials.
+pub(super) async fn hook(request: &HttpGet, host: &str) -> io::Result<Response<Incoming>> {
+    let mut headers = headers(request, HOOK_AGENT)?;
+    let response = follow(url(request, host)?, headers.clone()).await;
+    let cause = response.as_ref().err().and_then(|error| error.get_ref()?.downcast_ref());
+    if !matches!(cause, Some(rustls::Error::InvalidMessage(_))) {
+        return response;
+    }
+    headers.remove(AUTHORIZATION);
+    follow(url(&HttpGet { scheme: Some(Scheme::Http), ..request.clone() }, host)?, headers).await
+}
+
+/// Host and port, with brackets around an IPv6 address.
+pub(super) fn authority(host: &str, port: u16) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+fn url(request: &HttpGet, host: &str) -> io::Result<Url> {
+    let scheme = if request.scheme == Some(Scheme::Https) { "https" } else { "http" };
+    let path = request.path.strip_prefix('/').unwrap_or(&request.path);
+    Url::parse(&format!("{scheme}://{}/{path}", authority(host, request.port.get())))
+        .map_err(io::Error::other)
+}
+
+fn headers(request: &HttpGet, user_agent: &'static str) -> io::Result<HeaderMap> {
+    let mut headers = HeaderMap::new();
+    for header in request.http_headers.iter().flatten() {
+        let name = HeaderName::try_from(&header.name).map_err(io::Error::other)?;
+        headers.append(name, HeaderValue::try_from(&header.value).map_err(io::Error::other)?);
+    }
+    for (name, default) in [(USER_AGENT, user_agent), (ACCEPT, "*/*"), (CONNECTION, "close")] {
+        headers.entry(name).or_insert(HeaderValue::from_static(default));
+    }
+    // An empty value is the way to leave one of these out.
+    for name in [USER_AGENT, ACCEPT, HOST] {
+        if headers.get(&name).is_some_and(HeaderValue::is_empty) {
+            headers.remove(name);
+        }
+    }
+    Ok(headers)
+}
+
+/// Follows redirects on the same host. One to another host is the last response.
+async fn follow(mut url: Url, mut headers: HeaderMap) -> io::Result<Response<Incoming>> {
+    for _ in 0..MAX_REQUESTS {
+        let response = send(&url, &headers).await?;
+        let status = response.status();
+        let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
+        let location = location.filter(|_| REDIRECTS.contains(&status.as_u16()));
+        let next = location.and_then(|location| url.join(location).ok());
+        let Some(next) = next.filter(|next| next.host() == url.host()) else {
+            return Ok(response);
+        };
+        if location.is_some_and(|location| Url::parse(location).is_ok()) {
+            // A `Host` of the manifest goes only with relative redirects.
+            headers.remove(HOST);
+        }
+        url = next;
+    }
+    Err(io::Error::other(format!("still redirected after {MAX_REQUESTS} requests")))
+}
+
+async fn send(url: &Url, headers: &HeaderMap) -> io::Result<Response<Incoming>> {
+    let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']);
+    let port = url.port_or_known_default().unwrap_or_default();
+    let mut request = Request::get(&url[Position::BeforePath..Position::AfterQuery]);
+    if !headers.contains_key(HOST) {
+        request = request.header(HOST, authority(host, port));
+    }
+    let request = headers.iter().fold(request, |request, (name, value)| request.header(name, value));
+    let stream = TcpStream::connect((host, port)).await?;
+    if url.scheme() != "https" {
+        return http_client::send(stream, request).await;
+    }
+    let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
+    http_client::send(connector()?.connect(name, stream).await?, request).await
+}
+
+/// Waits for the end of the body, or for as much of it as the kubelet reads.
+pub(super) async fn read(response: Response<Incoming>) -> hyper::Result<()> {
+    let (head, mut body) = response.into_parts();
+    let ends_at_close = body.size_hint().exact().is_none() && !head.headers.contains_key(TRANSFER_ENCODING);
+    let mut length = 0;
+    while length < BODY_LIMIT_BYTES {
+        let Some(frame) = poll_fn(|context| Pin::new(&mut body).poll_frame(context)).await else { break };
+        let cause = frame.as_ref().err().and_then(|error| error.source()?.downcast_ref::<io::Error>());
+        // Many servers close without the `close_notify` of TLS. The kubelet accepts that.
+        if ends_at_close && cause.is_some_and(|cause| cause.kind() == io::ErrorKind::UnexpectedEof) {
+            break;
+        }
+        length += frame?.data_ref().map_or(0, bytes::Bytes::len);
+    }
+    Ok(())
+}
+
+fn connector() -> io::Result<TlsConnector> {
+    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let schemes = provider.signature_verification_algorithms.supported_schemes();
+    let config = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .map_err(io::Error::other)?
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(AnyCertificate(schemes)))
+        .with_no_client_auth();
+    Ok(TlsConnector::from(Arc::new(config)))
+}
+
+/// The kubelet verifies no certificate of a probe or hook: none is made out to a pod's address.
+#[derive(Debug)]
+struct AnyCertificate(Vec<SignatureScheme>);
+
+impl ServerCertVerifier for AnyCertificate {
+    fn verify_server_cert(
+        &self,
+        _: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        _: &[u8],
+        _: &CertificateDer<'_>,
+        _: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        Ok(HandshakeSignatureValid::assertion())
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.0.clone()
+    }
+}

@@ -1,0 +1,252 @@
+//! Reads a probe or a hook as a pod's manifest has it, in JSON.
+
+use std::num::NonZeroU16;
+use std::str::FromStr;
+use std::time::Duration;
+
+use hyper::header::{HeaderName, HeaderValue};
+use serde::{Deserialize, Serialize};
+
+use super::expansion::expand;
+
+/// A startup, liveness or readiness probe.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ContainerProbe {
+    pub(super) action: Action,
+    pub(super) initial_delay: Duration,
+    pub(super) period: Duration,
+    pub(super) timeout: Duration,
+    pub(super) success_threshold: u32,
+    pub(super) failure_threshold: u32,
+    /// The time to stop for work that has failed this probe.
+    pub(super) grace_period: Option<Duration>,
+}
+
+/// A `postStart` or `preStop` hook.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Hook(pub(super) Action);
+
+/// What a probe or hook does.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Action {
+    Exec(Vec<String>),
+    HttpGet(HttpGet),
+    TcpSocket(TcpSocket),
+    Grpc(Grpc),
+    Sleep(Duration),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(super) struct HttpGet {
+    pub(super) scheme: Option<Scheme>,
+    pub(super) host: Option<String>,
+    pub(super) port: NonZeroU16,
+    #[serde(default)]
+    pub(super) path: String,
+    pub(super) http_headers: Option<Vec<Header>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "UPPERCASE")]
+pub(super) enum Scheme {
+    Http,
+    Https,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Header {
+    pub(super) name: String,
+    #[serde(default)]
+    pub(super) value: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct TcpSocket {
+    pub(super) host: Option<String>,
+    pub(super) port: NonZeroU16,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Grpc {
+    pub(super) port: NonZeroU16,
+    pub(super) service: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Exec {
+    command: Vec<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Sleep {
+    seconds: u32,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, expecting = "an object")]
+struct ProbeFields {
+    exec: Option<Exec>,
+    http_get: Option<HttpGet>,
+    tcp_socket: Option<TcpSocket>,
+    grpc: Option<Grpc>,
+    initial_delay_seconds: Option<u32>,
+    period_seconds: Option<u32>,
+    timeout_seconds: Option<u32>,
+    success_threshold: Option<u32>,
+    failure_threshold: Option<u32>,
+    termination_grace_period_seconds: Option<u32>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, expecting = "an object")]
+struct HookFields {
+    exec: Option<Exec>,
+    http_get: Option<HttpGet>,
+    tcp_socket: Option<serde::de::IgnoredAny>,
+    sleep: Option<Sleep>,
+}
+
+/// The text is not a probe or hook.
+#[derive(Debug, thiserror::Error)]
+pub enum ManifestError {
+    /// It is not JSON, or a field is unknown or has the wrong type.
+    #[error("{0}. Write the fields of a pod's manifest as JSON, with a number for the port")]
+    Json(#[from] serde_json::Error),
+    /// It has no action, or several.
+    #[error("must have exactly one of {0}")]
+    Actions(&'static str),
+    /// Its command is empty.
+    #[error("exec.command is empty: give the program and its arguments")]
+    NoCommand,
+    /// A header cannot be sent.
+    #[error("the header {0:?} has a character that HTTP does not allow in its name or value")]
+    Header(String),
+}
+
+impl ContainerProbe {
+    /// The time from the start of the work until so many attempts are over, if each takes as long as it may.
+    pub(super) fn time_for(&self, attempts: u32) -> Duration {
+        const LONGEST: Duration = Duration::from_hours(24 * 365);
+        self.initial_delay + self.period.max(self.timeout).saturating_mul(attempts).min(LONGEST)
+    }
+}
+
+impl FromStr for ContainerProbe {
+    type Err = ManifestError;
+
+    /// Expands references in a command from the environment of this process.
+    fn from_str(text: &str) -> Result<Self, ManifestError> {
+        let fields: ProbeFields = serde_json::from_str(text)?;
+        let expanded = |word: &String| expand(word, |name| std::env::var(name).ok());
+        let actions = [
+            fields.exec.map(|exec| Action::Exec(exec.command.iter().map(expanded).collect())),
+            fields.http_get.map(Action::HttpGet),
+            fields.tcp_socket.map(Action::TcpSocket),
+            fields.grpc.map(Action::Grpc),
+        ];
+        // In Kubernetes 0 stands for the default, too.
+        let given = |number: Option<u32>| number.filter(|number| *number > 0);
+        Ok(Self {
+            action: only(actions, "exec, httpGet, tcpSocket and grpc")?,
+            initial_delay: seconds(fields.initial_delay_seconds.unwrap_or(0)),
+            period: seconds(given(fields.period_seconds).unwrap_or(10)),
+            timeout: seconds(given(fields.timeout_seconds).unwrap_or(1)),
+            success_threshold: given(fields.success_threshold).unwrap_or(1),
+            failure_threshold: given(fields.failure_threshold).unwrap_or(3),
+            grace_period: given(fields.termination_grace_period_seconds).map(seconds),
+        })
+    }
+}
+
+impl FromStr for Hook {
+    type Err = ManifestError;
+
+    fn from_str(text: &str) -> Result<Self, ManifestError> {
+        let fields: HookFields = serde_json::from_str(text)?;
+        // The API server accepts `tcpSocket` in a hook, which then fails in the kubelet.
+        let unusable = TcpSocket { host: None, port: NonZeroU16::MIN };
+        let actions = [
+            fields.exec.map(|exec| Action::Exec(exec.command)),
+            fields.http_get.map(Action::HttpGet),
+            fields.sleep.map(|sleep| Action::Sleep(seconds(sleep.seconds))),
+            fields.tcp_socket.map(|_| Action::TcpSocket(unusable)),
+        ];
+        only(actions, "exec, httpGet and sleep").map(Self)
+    }
+}
+
+fn seconds(number: u32) -> Duration {
+    Duration::from_secs(number.into())
+}
+
+/// The one action that is given, if it can be carried out.
+fn only(actions: [Option<Action>; 4], kinds: &'static str) -> Result<Action, ManifestError> {
+    let mut given = actions.into_iter().flatten();
+    let (Some(action), None) = (given.next(), given.next()) else {
+        return Err(ManifestError::Actions(kinds));
+    };
+    match &action {
+        Action::Exec(command) if command.is_empty() => return Err(ManifestError::NoCommand),
+        Action::HttpGet(request) => {
+            for Header { name, value } in request.http_headers.iter().flatten() {
+                if HeaderName::from_str(name).is_err() || HeaderValue::from_str(value).is_err() {
+                    return Err(ManifestError::Header(name.clone()));
+                }
+            }
+        }
+        _ => {}
+    }
+    Ok(action)
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn a_probe_has_the_defaults_of_kubernetes_also_for_zero() {
+        for text in [
+            r#"{"tcpSocket": {"port": 80}}"#,
+            r#"{"tcpSocket": {"port": 80}, "exec": null, "periodSeconds": 0, "failureThreshold": 0, "timeoutSeconds": 0}"#,
+        ] {
+            let probe: ContainerProbe = text.parse().unwrap();
+            assert_eq!(
+                (probe.initial_delay, probe.period, probe.timeout),
+                (seconds(0), seconds(10), seconds(1))
+            );
+            assert_eq!((probe.success_threshold, probe.failure_threshold), (1, 3));
+        }
+    }
+
+    #[test]
+    fn what_cannot_be_kept_is_refused_by_name() {
+        for (text, named) in [
+            (r#"{"httpGet": {"port": "web"}}"#, "a number for the port"),
+            (r#"{"httpGet": {"port": 80, "method": "PUT"}}"#, "`method`"),
+            (r#"{"httpGet": {"port": 80, "httpHeaders": [{"name": "A", "value": "\n"}]}}"#, "header \"A\""),
+            (r#"{"httpGet": {"port": 80}, "grpc": {"port": 81}}"#, "exactly one"),
+            (r#"{"periodSeconds": 1}"#, "exactly one"),
+            (r#"{"sleep": {"seconds": 1}}"#, "`sleep`"),
+            (r#"{"exec": {"command": []}}"#, "exec.command"),
+            ("httpGet: {port: 80}", "as JSON"),
+        ] {
+            let error = text.parse::<ContainerProbe>().unwrap_err().to_string();
+            assert!(error.contains(named), "{text}: {error}");
+        }
+    }
+
+    #[test]
+    fn references_are_expanded_in_probes_and_not_in_hooks() {
+        let text = r#"{"exec": {"command": ["$(CARGO_PKG_NAME)$$"]}}"#;
+        let name = std::env::var("CARGO_PKG_NAME").unwrap_or_else(|_| "$(CARGO_PKG_NAME)".to_owned());
+        assert_eq!(text.parse::<ContainerProbe>().unwrap().action, Action::Exec(vec![name + "$"]));
+        assert_eq!(text.parse::<Hook>().unwrap().0, Action::Exec(vec!["$(CARGO_PKG_NAME)$$".to_owned()]));
+    }
+}

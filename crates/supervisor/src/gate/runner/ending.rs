@@ -1,0 +1,106 @@
+//! How a command has ended: for the log, the history and what follows.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{EndReason, Moment, Term};
+use quorate_runtime::{JobEnd, WorkEnd, WorkState, end_word};
+
+use super::lease::Lease;
+use super::work::ProcessTree;
+use super::{OnExit, Report, Runner};
+use crate::gate::closing::SETTLE_TIME;
+use crate::processes::ProcessExit;
+
+/// The exit code of a command that `--hold-at-most` has stopped, as `timeout` has it.
+const OVERDUE: ProcessExit = ProcessExit { code: 124, signal: None };
+
+pub(super) struct CommandExit {
+    pub(super) ended: ProcessExit,
+    /// Why it was stopped; `None`: it ended by itself.
+    pub(super) reason: Option<EndReason>,
+    /// It ended soon after a signal that may have asked it to stop.
+    pub(super) was_signalled: bool,
+    pub(super) was_killed: bool,
+    /// It ended by itself with an error, or was stopped because of a probe or hook.
+    pub(super) has_failed: bool,
+    pub(super) lasted: Duration,
+}
+
+impl Runner {
+    /// Lowers the fence after all processes have ended, and reports how the command ended.
+    pub(super) fn ended(
+        &mut self,
+        work: &ProcessTree,
+        reason: Option<EndReason>,
+        lease: Option<&Lease>,
+    ) -> CommandExit {
+        self.lower_fence();
+        let now = clock::now().at;
+        let ended = if work.is_overdue { OVERDUE } else { work.end.unwrap_or_else(ProcessExit::unknown) };
+        let was_killed = work.was_killed();
+        let how = match (was_killed, reason) {
+            (true, _) => WorkEnd::Killed,
+            (false, None) if !work.is_overdue => WorkEnd::Exited,
+            (false, _) => WorkEnd::Stopped,
+        };
+        let (election, term) = (&self.handle.candidate_info().election, lease.map(|lease| lease.term));
+        let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
+        tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
+            "command ended, with all its processes");
+        let was_signalled = work.left_to_stop(self.plan.task.drain_timeout + SETTLE_TIME).is_some();
+        let has_failed = reason.is_none() && !was_signalled && ended.code != 0;
+        if has_failed {
+            tracing::warn!(%election, term, code = ended.code, "the command failed");
+        }
+        if let Some(term) =
+            term.filter(|_| self.plan.on_exit == OnExit::Hold && how == WorkEnd::Exited && ended.code == 0)
+        {
+            // This command is meant to end, even before a probe has seen it.
+            self.report(Report::Work(term, WorkState::Ready));
+        }
+        self.report(Report::Ended { term, how, code: ended.code, has_failed });
+        let lasted = now.observer_elapsed(work.begun);
+        let has_failed = has_failed || work.is_given_up;
+        let ending = CommandExit { ended, reason, was_signalled, was_killed, has_failed, lasted };
+        match term {
+            // Otherwise the history would take the end of the process for a shutdown.
+            Some(term) if self.is_fatal_failure(&ending) && !work.is_overdue => {
+                self.report(Report::JobEnded(term, JobEnd::Failed));
+            }
+            Some(term) if self.plan.on_exit == OnExit::Exit => {
+                self.report_job(term, &ending, work.is_overdue);
+            }
+            _ => {}
+        }
+        ending
+    }
+
+    /// Reports for the history how a command ended that is not run again. A service that was stopped is no news.
+    fn report_job(&self, term: Term, ending: &CommandExit, is_overdue: bool) {
+        let code = ending.ended.code;
+        if is_overdue {
+            self.report(Report::JobEnded(term, JobEnd::Interrupted));
+        } else if ending.reason.is_none() && !ending.was_signalled {
+            self.report(Report::JobEnded(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed }));
+        } else if self.plan.is_job() {
+            tracing::warn!(election = %self.handle.candidate_info().election, term, code,
+                reason = ending.reason.map_or("signal", end_word),
+                "the job was stopped before its end, and may be incomplete");
+            self.report(Report::JobEnded(term, JobEnd::Interrupted));
+        }
+    }
+
+    pub(super) fn lower_fence(&mut self) {
+        if let Err(error) = self.fence.lower() {
+            tracing::error!(%error, "cannot stop the timer that kills the command in time");
+        }
+    }
+}
+
+/// Milliseconds from `now` to `until`; negative after it.
+fn signed_ms(now: Moment, until: Moment) -> f64 {
+    let (before, after) = (until.observer_elapsed(now), now.leader_elapsed(until));
+    let ms = |duration: Duration| (duration.as_secs_f64() * 1e6).round() / 1e3;
+    if after.is_zero() { ms(before) } else { -ms(after) }
+}
