@@ -1,7 +1,7 @@
 openapi: 3.1.0
 info:
   title: Quorate
-  version: 0.1.0
+  version: 0.2.0
   summary: The HTTP API of `quorate run`, `quorate exec` and `quorate agent`.
   description: |
     A path that takes GET also takes HEAD and OPTIONS, with the same status code. Other methods get 405, and other
@@ -213,12 +213,12 @@ paths:
         - { name: dryRun, in: query, description: Change nothing., schema: { type: boolean, default: false } }
         - $ref: "#/components/parameters/Election"
       responses:
-        "200": { $ref: "#/components/responses/Text", description: "That candidate leads, or would lead." }
-        "202": { $ref: "#/components/responses/Text", description: The leader's work takes longer than a minute to stop. }
+        "200": { $ref: "#/components/responses/Text", description: "That candidate leads and its work is ready, or it would lead." }
+        "202": { $ref: "#/components/responses/Text", description: "The leader's work takes longer than a minute to stop, or the next one's to get ready." }
         "400": { $ref: "#/components/responses/Text", description: "A parameter is missing, unknown or wrong." }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NoSuchElection" }
-        "409": { $ref: "#/components/responses/Text", description: "Refused, or another candidate took over." }
+        "409": { $ref: "#/components/responses/Text", description: "Refused, another candidate took over, or the work of that candidate failed." }
 
   /readyz:
     get:
@@ -264,7 +264,7 @@ paths:
       tags: [page]
       operationId: root
       summary: A page for browsers, and the leader's name for programs
-      description: A client that accepts `text/html` gets the page. The status code is that of `/readyz`.
+      description: A client that accepts `text/html` gets the page. The status code is that of `/readyz`, without regard to the work and its revision.
       parameters: [$ref: "#/components/parameters/Role", $ref: "#/components/parameters/Election"]
       responses:
         "200": { $ref: "#/components/responses/Root", description: Ready. }
@@ -470,6 +470,7 @@ components:
         voters: { type: integer, description: How many voters there are. }
         votersHeld: { type: integer, description: How many voters count towards its lease. }
         leader: { $ref: "#/components/schemas/Leader" }
+        work: { $ref: "#/components/schemas/Work" }
         voter: { type: array, items: { $ref: "#/components/schemas/Voter" } }
         voterChange: { $ref: "#/components/schemas/VoterChange" }
         lastTransitions:
@@ -510,6 +511,7 @@ components:
               since: { $ref: "#/components/schemas/Time" }
               validityRemainingMs: { $ref: "#/components/schemas/Milliseconds" }
               leader: { $ref: "#/components/schemas/Leader" }
+              work: { $ref: "#/components/schemas/Work" }
         candidates: { $ref: "#/components/schemas/Candidates" }
 
     Candidates:
@@ -523,6 +525,18 @@ components:
           address: { type: [string, "null"] }
           priority: { type: integer, minimum: 0 }
           unable: { type: [string, "null"], description: Why it cannot lead. }
+          revision:
+            description: Only with trials (docs/rollouts.md).
+            type: object
+            required: [name, standing, attempts]
+            properties:
+              name: { type: string }
+              standing: { enum: [pending, trial, proven, failed, untried] }
+              attempts: { type: integer, description: How often it has been tried. }
+
+    Work:
+      description: The state of the leader's work. Absent if the leader has no command, or publishes no state.
+      enum: [stopped, starting, ready, unready, stopping, failed]
 
     Voter:
       type: object
@@ -592,7 +606,7 @@ components:
         to: { type: [string, "null"], format: date-time, description: "Null while it leads, or if it is not known when it crashed." }
         endedBefore: { $ref: "#/components/schemas/Time", description: "If it is not known when it crashed: when the next one began." }
         ended: { type: [string, "null"], description: Why it ended (docs/operations.md). }
-        by: { type: [string, "null"], description: "Who asked for the end, if a person did." }
+        by: { type: [string, "null"], description: "Who asked for the end: a person, or the candidate on trial." }
         nobodyLedMs: { type: [number, "null"], description: How long nobody had led before it. }
 
     Event:

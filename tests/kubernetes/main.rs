@@ -10,3 +10,4 @@ mod rights;
 mod shown;
 mod space;
 mod speed;
+mod unready;

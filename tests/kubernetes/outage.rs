@@ -32,7 +32,7 @@ fn script(cluster: &str, verb: &str) {
 #[test]
 fn leading_goes_on_without_an_api_server_and_is_shown_once_it_is_back() {
     let Ok(cluster) = std::env::var("CLUSTER") else {
-        eprintln!("NOT TESTED HERE: an outage of the API server: only on a cluster of make cluster-up");
+        quorate_testkit::not_tested("an outage of the API server: only on a cluster of make cluster-up");
         return;
     };
     let _alone = Alone::new();

@@ -138,7 +138,7 @@ fn a_service_of_both_families_is_given_a_slice_of_each() {
     let service = space.try_create::<Service>(json!({"metadata": {"name": "orders-leader"}, "spec": {
         "ipFamilyPolicy": "RequireDualStack", "ports": [{"name": "http", "port": 80, "targetPort": 9797}]}}));
     if service.is_none() {
-        eprintln!("NOT TESTED HERE: slices of two families: this cluster has Services of one");
+        quorate_testkit::not_tested("slices of two families: this cluster has Services of one");
         return;
     }
     let addresses = [address("a"), "fd00::9".to_owned()];

@@ -15,6 +15,7 @@ use anyhow::Context;
 use futures_util::future::OptionFuture;
 use quorate_config::{Advertise, Config, Loaded, Log};
 use quorate_redis::{Voter, VoterLists};
+use quorate_runtime::steering::WorkPolicy;
 use quorate_runtime::{
     CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
     Node, Preference,
@@ -35,7 +36,7 @@ use crate::Exit;
 #[cfg(feature = "kubernetes")]
 use crate::kubernetes::Cluster;
 use crate::status_file_handle::StatusFileHandle;
-use crate::telemetry;
+use crate::{planted, telemetry};
 
 /// Starts the log of a process that campaigns. The process may have several threads from here on.
 ///
@@ -101,8 +102,16 @@ pub struct AgentExtension<'a> {
     pub outlasts: bool,
 }
 
-/// Campaigns until the process ends. `extend` is called once, within the runtime. `is_lock`: see
-/// [`ElectionSettings::is_lock`].
+/// What kind of candidate a command makes of the agent.
+#[derive(Clone, Debug, Default)]
+pub struct CampaignOptions {
+    /// See [`ElectionSettings::is_lock`].
+    pub is_lock: bool,
+    /// `None` unless the process runs a command.
+    pub work_policy: Option<WorkPolicy>,
+}
+
+/// Campaigns until the process ends. `extend` is called once, within the runtime.
 ///
 /// # Errors
 ///
@@ -111,7 +120,7 @@ pub fn campaign<'a>(
     config: &Config,
     taken_port: TakenPort,
     stops: Stops,
-    is_lock: bool,
+    options: CampaignOptions,
     extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
     let port = Port::bind(config, taken_port)?;
@@ -133,7 +142,7 @@ pub fn campaign<'a>(
     let exit = main.block_on(async {
         let shutdown = CancellationToken::new();
         end_on_signals(shutdown.clone(), stops, config.log)?;
-        run(config, port, elections, shutdown, is_lock, extend).await
+        run(config, port, elections, shutdown, options, extend).await
     });
     // A look-up of a host name that hangs must not delay the exit.
     separate.into_iter().chain([main]).for_each(runtime::Runtime::shutdown_background);
@@ -145,9 +154,10 @@ async fn run<'a>(
     port: Port,
     runtime: Handle,
     shutdown: CancellationToken,
-    is_lock: bool,
+    options: CampaignOptions,
     extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
+    let CampaignOptions { is_lock, work_policy } = options;
     let (address, several) = (port.address, config.election_set.as_ref());
     let mut settings = ElectionSettings { is_lock, ..settings(config, address) };
     let names = several.map_or_else(|| BTreeSet::from([config.election.clone()]), |set| set.names.clone());
@@ -157,6 +167,9 @@ async fn run<'a>(
     }
     let server = HttpServer::new(config, settings.candidate_info.clone(), mode)?;
     let directory = server.directory.clone();
+    if let Some(policy) = work_policy {
+        directory.set_work_policy(policy);
+    }
     let mut set = {
         let _inside = runtime.enter();
         let voters: Vec<_> = config.voters.iter().cloned().map(Voter::new).collect();
@@ -197,6 +210,7 @@ struct Agent<'a> {
 impl Agent<'_> {
     /// Runs an election with its gates until `removed` is cancelled.
     fn start(&mut self, mut joined: JoinedElection, removed: CancellationToken) -> anyhow::Result<()> {
+        planted::let_standby_give_up(&joined);
         let handle = joined.task.handle.clone();
         if let Some(cluster) = &self.cluster {
             joined.metrics_sink = cluster.metrics_sink(handle.clone(), Arc::clone(&joined.metrics_sink));

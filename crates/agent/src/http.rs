@@ -12,6 +12,7 @@ mod root;
 mod server;
 mod switchover;
 mod watch;
+mod work_readiness;
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener};

@@ -83,6 +83,7 @@ impl Cluster {
         let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));
         let (end, (has_ended, ended)) = (CancellationToken::new(), oneshot::channel());
         let cluster = Self { recorder: recorder.clone(), gate, end: end.clone().drop_guard(), ended };
+        let revision = directory.revision();
         thread::start("quorate-kube", Alarm::new, move |runtime, alarm| {
             let (server, election, identity) = (ApiClient::new(metrics_sink), info.election, info.identity);
             let context = Rc::new(GateContext { server, pod, election, identity, ttl: info.ttl, recorder });
@@ -91,7 +92,7 @@ impl Cluster {
             // No part is a task of its own, so a panic in any of them ends the thread.
             LocalSet::new().block_on(&runtime, async {
                 let publishing = end.run_until_cancelled(OptionFuture::from(publishing));
-                tokio::join!(publishing, write_events(&context, queue, &end));
+                tokio::join!(publishing, write_events(&context, queue, revision, &end));
             });
             // Does not wait for a file that takes for ever to read.
             runtime.shutdown_background();

@@ -15,12 +15,15 @@ mod lease_host;
 mod name_file;
 #[cfg(not(feature = "kubernetes"))]
 mod no_cluster;
+mod planted;
 mod socket;
 mod status_file;
 mod status_file_handle;
 pub mod telemetry;
 
-pub use campaign::{AgentContext, AgentExtension, CompanionTask, GateMaker, begin, campaign, settings};
+pub use campaign::{
+    AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin, campaign, settings,
+};
 pub use exit::Exit;
 pub use http_server::TakenPort;
 pub use lease_host::{LeaseContext, LeaseLimits, serve_leases};

@@ -12,12 +12,13 @@ use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use axum::{Json, Router};
 use quorate_host::clock;
 use quorate_proto::Term;
-use quorate_runtime::steering::CandidateStatus;
-use quorate_runtime::{ElectionHandle, InertReason, Phase, SetStatus};
+use quorate_runtime::steering::{CandidateStatus, RevisionStatus};
+use quorate_runtime::{ElectionHandle, InertReason, Phase, SetStatus, WorkState};
 use serde::Serialize;
 
 use super::choice::{ErrorResponse, parameter};
-use super::{Endpoints, Readiness, leases, resign, root, switchover, watch};
+use super::{Endpoints, Readiness, leases, resign, root, switchover, watch, work_readiness};
+use crate::planted;
 
 /// The text of `/readyz` for a leader.
 const LEADING: &str = "leading";
@@ -119,8 +120,8 @@ async fn readyz(
     Ok(text_response(code, sentence))
 }
 
-/// Of several elections, it is enough if one can take part, or leads. With `waits_for_work`, a new `exec` is not ready
-/// while its command may still crash at start.
+/// Of several elections, it is enough if one can take part, or leads. Without `waits_for_work` the lease counts, and
+/// neither the state of the work nor the revision.
 pub(super) fn ready(
     endpoints: &Endpoints,
     query: Option<&str>,
@@ -134,12 +135,19 @@ pub(super) fn ready(
     let is_untried = || {
         waits_for_work
             && is_able
+            && !work_readiness::is_proven(&endpoints.directory)
             && !entries.is_empty()
             && handles().all(|handle| handle.has_untried_work(now))
     };
     // One broken shard must not stop the rollouts of all.
     let has_failed = || !entries.is_empty() && handles().all(|handle| handle.has_failed_work(now));
-    let (is_ready, role) = match (parameter(query, "role").next().as_deref(), endpoints.readiness) {
+    let asked = parameter(query, "role").next();
+    if waits_for_work
+        && let Some(message) = work_readiness::obstacle(endpoints, &entries, asked.as_deref(), now)
+    {
+        return Ok((StatusCode::SERVICE_UNAVAILABLE, message));
+    }
+    let (is_ready, role) = match (asked.as_deref(), endpoints.readiness) {
         (Some("leader"), _) | (None, Readiness::Leader) => {
             (handles().any(|handle| handle.leads_before_soft(now)), LEADING)
         }
@@ -179,7 +187,7 @@ pub(super) fn ready(
         let needs_repair = matches!(inert_reason, InertReason::Electorate | InertReason::Format);
         let code = if needs_repair { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
         (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.sentence()))
-    } else if is_ready {
+    } else if is_ready && !planted::drops_readiness() {
         (StatusCode::OK, role.to_owned())
     } else {
         (StatusCode::SERVICE_UNAVAILABLE, format!("not {role}"))
@@ -195,7 +203,9 @@ async fn leaderz(
     let now = clock::now().at;
     // The claim is read once, so that headers and status code agree.
     let claim = handle.claim().filter(|claim| claim.holds(now));
-    let remaining_ms = claim.as_ref().map_or(0, |claim| claim.remaining(now).as_millis());
+    let remaining_ms = claim
+        .as_ref()
+        .map_or(0, |claim| (claim.remaining(now) + planted::excess_validity(handle)).as_millis());
     let leader = match &claim {
         Some(claim) => Some(handle.candidate_info().leading(claim.term)),
         None => handle.leader(now),
@@ -236,16 +246,21 @@ async fn leaderz(
 struct Status<T> {
     #[serde(flatten)]
     own: T,
+    /// The state of the leader's work, of a single election.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    work: Option<WorkState>,
     candidates: Vec<Candidate>,
 }
 
 /// With the fields that `quorate status` shows.
-#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Serialize)]
 struct Candidate {
     identity: String,
     address: Option<String>,
     priority: u16,
     unable: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    revision: Option<RevisionStatus>,
 }
 
 async fn status(
@@ -253,24 +268,29 @@ async fn status(
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
     let (query, now) = (query.as_deref(), clock::now());
-    let describe = |CandidateStatus { identity, address, priority, unable, .. }| Candidate {
-        identity,
-        address,
-        priority,
-        unable,
+    let describe = |candidate: CandidateStatus| {
+        let revision = candidate.revision_status();
+        let CandidateStatus { identity, address, priority, unable, .. } = candidate;
+        Candidate { identity, address, priority, unable, revision }
     };
     let listed = |all: Vec<CandidateStatus>| {
         let mut candidates: Vec<_> = all.into_iter().map(describe).collect();
-        candidates.sort();
+        candidates
+            .sort_by(|one, other| (&one.identity, &one.address).cmp(&(&other.identity, &other.address)));
         candidates
     };
     let document = if endpoints.is_about_set(query) {
         let candidates = listed(endpoints.directory.candidates(now.at));
-        Json(Status { own: SetStatus::new(&endpoints.directory, now), candidates }).into_response()
+        Json(Status { own: SetStatus::new(&endpoints.directory, now), work: None, candidates })
+            .into_response()
     } else {
         let entry = endpoints.one(query)?;
-        Json(Status { own: entry.handle.snapshot(now), candidates: listed(entry.candidates(now.at)) })
-            .into_response()
+        Json(Status {
+            own: entry.handle.snapshot(now),
+            work: entry.leader_work(now.at),
+            candidates: listed(entry.candidates(now.at)),
+        })
+        .into_response()
     };
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
 }

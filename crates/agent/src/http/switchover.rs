@@ -8,8 +8,10 @@ use axum::extract::{RawQuery, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use quorate_host::clock;
-use quorate_runtime::ElectionEntry;
-use quorate_runtime::steering::{Succession, SwitchoverError, SwitchoverRequest, gap_before};
+use quorate_runtime::steering::{
+    AwaitedWork, Succession, SwitchoverError, SwitchoverRequest, WorkOutcome, gap_before,
+};
+use quorate_runtime::{ElectionEntry, Tenure};
 use url::form_urlencoded;
 
 use super::Endpoints;
@@ -18,7 +20,7 @@ use super::choice::ErrorResponse;
 use super::resign::refusal;
 use super::server::{Connection, Peer};
 
-/// How long a request waits for the next leader, before the response says that the work still has to stop.
+/// How long a request waits for the next leader, and then for its work, before the response says what is missing.
 const PATIENCE: Duration = Duration::from_mins(1);
 /// How long the next leader may take to note how long there was no leader.
 const GAP_PATIENCE: Duration = Duration::from_millis(2500);
@@ -69,6 +71,21 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
             "the leader still leads: its work has not stopped yet, or the chosen candidate has dropped out";
         return text_response(StatusCode::ACCEPTED, sentence);
     };
+    let is_chosen = next.identity.as_ref() == Some(&plan.to.identity);
+    let mut work = WorkOutcome::Ready;
+    if let Some(note_store) = &entry.switcher.note_store().filter(|_| is_chosen) {
+        let election = &handle.candidate_info().election;
+        let awaited = AwaitedWork { note_store, election, candidate: &plan.to.id, term: next.term };
+        let still_leads = || {
+            let leader = handle.leader(clock::now().at);
+            std::future::ready(leader.is_some_and(|leader| leader.term == next.term))
+        };
+        work = awaited.outcome(PATIENCE, still_leads).await;
+    }
+    if work == WorkOutcome::Ended {
+        let has_reason = |one: &Tenure| one.term == next.term && one.ended.is_some();
+        seen(GAP_PATIENCE, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
+    }
     let gap = || {
         let status = handle.snapshot(clock::now());
         gap_before(&status.history, &status.election, next.term)
@@ -76,8 +93,14 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     seen(GAP_PATIENCE, gap).await;
     let (present, status) = (handle.leader(clock::now().at), handle.snapshot(clock::now()));
     let (election, history) = (status.election.as_str(), &status.history[..]);
-    let outcome = Succession { election, next: &next, present: present.as_ref(), history }.outcome(&plan);
-    text_response(if outcome.is_done { StatusCode::OK } else { StatusCode::CONFLICT }, outcome.sentence)
+    let outcome =
+        Succession { election, next: &next, present: present.as_ref(), history, work }.outcome(&plan);
+    let code = match (outcome.is_done, work) {
+        (true, _) => StatusCode::OK,
+        (false, WorkOutcome::NotYet(_)) => StatusCode::ACCEPTED,
+        (false, _) => StatusCode::CONFLICT,
+    };
+    text_response(code, outcome.sentence)
 }
 
 /// The next leader, and whether this is a dry run.

@@ -11,8 +11,9 @@ use k8s_openapi::api::core::v1::ObjectReference;
 use k8s_openapi::api::events::v1::Event;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{Api, ObjectMeta, PostParams};
+use quorate_runtime::steering::{RevisionStanding, RevisionStatus};
 use quorate_runtime::{GateErrorKind, GateName, MetricEvent};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
@@ -34,8 +35,10 @@ const SUMMARY_INTERVAL: Duration = Duration::from_secs(10);
 pub(super) async fn write_events(
     context: &GateContext,
     mut recorded: mpsc::Receiver<RecordedEvent>,
+    mut revision: watch::Receiver<Option<RevisionStatus>>,
     end: &CancellationToken,
 ) {
+    let mut standing = RevisionStanding::Pending;
     let health = Health::new(GateName::Events, context.election.clone(), context.server.metrics_sink());
     let mut writer = EventWriter { context, health, end, last_name: 0 };
     let mut summaries = tokio::time::interval(SUMMARY_INTERVAL);
@@ -45,6 +48,14 @@ pub(super) async fn write_events(
             biased;
             () = end.cancelled() => break,
             Some(event) = recorded.recv() => writer.deliver(&event).await,
+            Ok(()) = revision.changed() => {
+                let status = revision.borrow_and_update().clone().filter(|status| status.standing != standing);
+                if let Some(status) = status {
+                    standing = status.standing;
+                    let message = status.message(&context.identity);
+                    context.recorder.record(&context.election, PodEvent::Revision { standing, message });
+                }
+            }
             _ = summaries.tick() => context.recorder.record_suppressed(&context.election),
         }
     }

@@ -12,6 +12,8 @@ use super::server::{REQUEST_LIMIT, RequestError};
 
 /// Requests that were sent before the wanted state changed have arrived by then, or never will.
 const LATE_LIMIT: Duration = REQUEST_LIMIT.saturating_mul(2);
+/// Work without a probe is ready within this time after the election.
+const QUICK_START: Duration = Duration::from_millis(200);
 
 /// What an object should say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -121,9 +123,11 @@ pub(super) async fn until_settled(tries: &mut Tries, wanted: DesiredObject) {
 
 /// Passes on what is wanted to the second group of publishers, once every publisher of the first group has tried to
 /// show it. Routing is more urgent than what people look at, and two writers of one pod would cause a conflict. A
-/// withdrawal is passed on at once, because closing waits only for a short time.
+/// withdrawal is passed on at once, because closing waits only for a short time. The first group follows `routed`, and is
+/// not waited for while the work is not ready.
 pub(super) async fn hold_back(
     mut first: Vec<Tries>,
+    mut routed: watch::Receiver<DesiredObject>,
     mut wanted: watch::Receiver<DesiredObject>,
     later: watch::Sender<DesiredObject>,
 ) {
@@ -133,8 +137,15 @@ pub(super) async fn hold_back(
             if matches!(goal, DesiredObject::NotLeader(_)) {
                 return;
             }
-            for tries in &mut first {
-                let _ = tries.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
+            let _ = tokio::time::timeout(QUICK_START, routed.wait_for(|routed| *routed == goal)).await;
+            let first_has_tried = async {
+                for tries in &mut first {
+                    let _ = tries.wait_for(|tried| tried.is_some_and(|tried| tried.goal == goal)).await;
+                }
+            };
+            tokio::select! {
+                () = first_has_tried => {}
+                _ = routed.wait_for(|routed| *routed != goal) => {}
             }
         };
         let changed = tokio::select! {
@@ -241,7 +252,7 @@ mod tests {
             passed_on.wait_for(|it| *it == DesiredObject::NotLeader(Some(5))).await.unwrap();
         };
         tokio::select! {
-            () = hold_back(vec![tries], wanted, later) => {}
+            () = hold_back(vec![tries], wanted.clone(), wanted, later) => {}
             () = test => return,
         }
         panic!("it ends only with whoever wants something");

@@ -12,6 +12,7 @@ use kube::api::{Api, ListParams, ObjectMeta, PartialObjectMeta, Patch, PatchPara
 use quorate_proto::Term;
 use quorate_runtime::{GateErrorKind, GateName};
 use serde_json::{Value, json};
+use tokio::sync::watch;
 
 use super::GateContext;
 use super::events::PodEvent;
@@ -41,16 +42,23 @@ pub(super) struct PodPublisher {
     seen: Option<ObjectMeta>,
     /// How often in a row listing the other pods was refused.
     refusals: u32,
+    /// For the label: whether this candidate has the lease, whatever its work does.
+    lease: Option<watch::Receiver<DesiredObject>>,
 }
 
 impl PodPublisher {
-    pub(super) fn label(context: Rc<GateContext>, key: String) -> Self {
+    pub(super) fn label(
+        context: Rc<GateContext>,
+        key: String,
+        lease: watch::Receiver<DesiredObject>,
+    ) -> Self {
         let (term_key, election_key) = (format!("{key}-term"), format!("{key}-election"));
-        Self { context, kind: PodField::Label { key, term_key, election_key }, seen: None, refusals: 0 }
+        let kind = PodField::Label { key, term_key, election_key };
+        Self { context, kind, seen: None, refusals: 0, lease: Some(lease) }
     }
 
     pub(super) fn deletion_cost(context: Rc<GateContext>) -> Self {
-        Self { context, kind: PodField::DeletionCost, seen: None, refusals: 0 }
+        Self { context, kind: PodField::DeletionCost, seen: None, refusals: 0, lease: None }
     }
 
     async fn read(&self) -> Result<ObjectMeta, RequestError> {
@@ -131,6 +139,14 @@ impl Publisher for PodPublisher {
     }
 
     async fn reconcile(&mut self, wanted: DesiredObject) -> Result<(), RequestError> {
+        let lease = self.lease.as_ref().map(|lease| *lease.borrow());
+        if let (DesiredObject::NotLeader(_), Some(DesiredObject::Leader(term))) = (wanted, lease) {
+            self.make_own(wanted).await?;
+            // A deposed leader loses its label although this work is not ready. A failure must not hold up a handover:
+            // the repair is repeated, and its error reported, when the work is ready.
+            let _ = self.repair(term).await;
+            return Ok(());
+        }
         // The other pods first: two labels are worse than none. Without the right to list pods, this one still gets it.
         let repaired = match wanted {
             DesiredObject::Leader(term) => self.repair(term).await,

@@ -27,7 +27,8 @@ pub(super) async fn publish(
     alarm: Alarm,
 ) {
     let wanted = watch::Sender::new(DesiredObject::NotLeader(None));
-    let mut publishers = Publishers { context, wanted, tries: Vec::new() };
+    let routed = watch::Sender::new(DesiredObject::NotLeader(None));
+    let mut publishers = Publishers { context, wanted, routed, tries: Vec::new() };
     let tasks = publishers.begin(gates);
     tokio::select! {
         biased;
@@ -38,8 +39,10 @@ pub(super) async fn publish(
 
 struct Publishers {
     context: Rc<GateContext>,
-    /// What the objects should say.
+    /// What the objects should say that show the lease.
     wanted: watch::Sender<DesiredObject>,
+    /// The same for those that route traffic, which name a leader only while its work is ready.
+    routed: watch::Sender<DesiredObject>,
     /// The latest attempt of each publisher.
     tries: Vec<Tries>,
 }
@@ -48,15 +51,18 @@ impl Publishers {
     /// The tasks run for as long as this value lives.
     fn begin(&mut self, gates: GateSettings) -> Vec<Task> {
         let context = || Rc::clone(&self.context);
-        let label = gates.pod_label.map(|key| PodPublisher::label(context(), key));
+        let label = gates.pod_label.map(|key| PodPublisher::label(context(), key, self.wanted.subscribe()));
         let cost = gates.pod_deletion_cost.then(|| PodPublisher::deletion_cost(context()));
         let slices = gates.endpoint_slice.map(|service| Slices::new(context(), service));
         let mirror = gates.lease_mirror.map(|name| Mirror::new(context(), name));
         let (later, wanted_later) = watch::channel(*self.wanted.borrow());
         let mut tasks = Vec::new();
-        tasks.extend(label.map(|label| self.add_publisher(label, self.wanted.subscribe())));
-        tasks.extend(slices.map(|slices| self.add_publisher(slices, self.wanted.subscribe())));
-        tasks.push(hold_back(self.tries.clone(), self.wanted.subscribe(), later).boxed_local());
+        tasks.extend(label.map(|label| self.add_publisher(label, self.routed.subscribe())));
+        tasks.extend(slices.map(|slices| self.add_publisher(slices, self.routed.subscribe())));
+        tasks.push(
+            hold_back(self.tries.clone(), self.routed.subscribe(), self.wanted.subscribe(), later)
+                .boxed_local(),
+        );
         tasks.extend(cost.map(|cost| self.add_publisher(cost, wanted_later.clone())));
         tasks.extend(mirror.map(|mirror| self.add_publisher(mirror, wanted_later)));
         tasks
@@ -88,10 +94,11 @@ impl Publishers {
             let claim = election.claim().filter(|claim| Some(claim.term) == open);
             let soft = claim.map(|claim| claim.soft).filter(|&soft| now.is_before(soft));
             let is_waiting = soft.is_some();
-            self.want(match open {
-                Some(term) if is_waiting => DesiredObject::Leader(term),
+            let leader_if = |is_so: bool| match open {
+                Some(term) if is_so => DesiredObject::Leader(term),
                 Some(_) | None => DesiredObject::NotLeader(last),
-            });
+            };
+            self.want(leader_if(is_waiting), leader_if(is_waiting && election.is_serving(now)));
             tokio::select! {
                 biased;
                 command = commands.recv() => match command {
@@ -99,7 +106,7 @@ impl Publishers {
                     Some(GateCommand::Open(term)) => (open, last) = (Some(term), Some(term)),
                     Some(GateCommand::Close(_, done)) => {
                         open = None;
-                        self.want(DesiredObject::NotLeader(last));
+                        self.want(DesiredObject::NotLeader(last), DesiredObject::NotLeader(last));
                         self.acknowledge(done);
                     }
                 },
@@ -109,7 +116,8 @@ impl Publishers {
         }
     }
 
-    fn want(&self, wanted: DesiredObject) {
+    fn want(&self, wanted: DesiredObject, routed: DesiredObject) {
+        self.routed.send_if_modified(|now| std::mem::replace(now, routed) != routed);
         self.wanted.send_if_modified(|now| std::mem::replace(now, wanted) != wanted);
     }
 

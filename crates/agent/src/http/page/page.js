@@ -6,6 +6,7 @@ const INTERVAL_MS = 1000;
 const PATIENCE_MS = 5000;
 // More rows would only cost time: the filter finds the other elections.
 const MOST_ROWS = 200;
+const FAILURES_SHOWN_MS = 5 * 60 * 1000;
 
 const find = (id) => document.getElementById(id);
 
@@ -105,15 +106,42 @@ const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
   }).find(Boolean) ?? '';
 };
 
-// `leading` says what a candidate leads, if anything.
-const showCandidates = ({ identity, candidates = [] }, leading) => {
+// Without a state of the work the lease counts.
+const isWorking = ({ work }) => work == null || work === 'ready';
+
+const describeRevision = ({ name, standing, attempts }) => ({
+  pending: attempts ? `revision ${name} is not proven, and waits for a trial` : `revision ${name} waits for its trial`,
+  trial: `revision ${name} is on trial`,
+  failed: `revision ${name} has failed`,
+  untried: `revision ${name} is untried`,
+}[standing]);
+
+// Leaderships whose work has failed in the last five minutes.
+const recentFailures = ({ history = [] }) => (
+  history.filter((led) => led.ended === 'failed' && Date.now() - new Date(led.to) < FAILURES_SHOWN_MS).length
+);
+
+const workProblem = (status) => {
+  const failures = recentFailures(status);
+  return [
+    isWorking(status) ? '' : `The leader's work is not ready: its state is ${status.work}.`,
+    failures > 1 ? `The work has failed ${failures} times in the last five minutes.` : '',
+  ].filter(Boolean).join(' ');
+};
+
+// `leading` says what a candidate leads, if anything, and `works` whether that work is ready.
+const showCandidates = ({ identity, candidates = [] }, leading, works) => {
   const sorted = [...candidates].sort((a, b) => order.compare(a.identity, b.identity));
   fill('candidates', sorted.map((one) => {
     const role = leading(one.identity);
     const trouble = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
+    const revision = one.revision && describeRevision(one.revision);
+    const text = [one.unable ? trouble : role || 'standby', revision].filter(Boolean).join('; ');
+    const isBad = one.unable || one.revision?.standing === 'failed' || (role && !works(one.identity));
+    const usual = role ? 'good' : '';
     return [
       [one.identity === identity ? `${identity} (this one)` : one.identity, 'name'],
-      one.unable ? [trouble, 'bad'] : [role || 'standby', role ? 'good' : ''],
+      [text, isBad ? 'bad' : usual],
       one.address ?? '',
       String(one.priority),
     ];
@@ -130,11 +158,12 @@ const showOne = (status) => {
   const { leader, voter: voters } = status;
   headline(leader ? `${called(leader)} leads` : 'Nobody leads', status.election);
   put(find('candidate'), `as ${status.identity} sees it, ${status.role === 'leader' ? 'the leader' : 'a standby'}`);
-  put(find('problem'), lackOfQuorum(status));
+  put(find('problem'), lackOfQuorum(status) || workProblem(status));
   showPause(status.pause);
   const left = status.leaseRemainingMs;
   list(leader ? [
     ['Lease', `ends in ${(left / 1000).toFixed(1)} s unless it is renewed`],
+    ['Work', status.work],
     ['Held by', `${voters.filter((voter) => voter.holdsLeader).length} of ${voters.length} voters`],
     ['Term', leader.term],
     ['Address', leader.address],
@@ -143,7 +172,7 @@ const showOne = (status) => {
   ] : []);
   find('lease').hidden = !leader;
   find('lease').value = left / status.ttlMs;
-  showCandidates(status, (identity) => (identity === leader?.identity ? 'leads' : ''));
+  showCandidates(status, (identity) => (identity === leader?.identity ? 'leads' : ''), () => isWorking(status));
   fill('voters', voters.map((voter) => [
     [voter.name, 'name'],
     holder(voter, leader),
@@ -174,7 +203,8 @@ const showSet = (status) => {
   const others = paused ? `Paused: ${paused} of ${elections.length}` : 'Every election has a leader';
   headline(without ? `Without a leader: ${without} of ${elections.length}` : others, 'Quorate');
   put(find('candidate'), `as ${identity} sees it, which leads ${led} of ${elections.length}`);
-  put(find('problem'), '');
+  const unready = elections.filter((election) => !isWorking(election));
+  put(find('problem'), unready.length ? `Work that is not ready: ${unready.length} of ${elections.length}` : '');
   // Removes what another program showed here before.
   list([]);
   find('lease').hidden = true;
@@ -182,14 +212,15 @@ const showSet = (status) => {
   showCandidates(status, (name) => {
     const share = elections.filter((election) => election.leader?.identity === name).length;
     return share ? `leads ${share} of ${elections.length}` : '';
-  });
+  }, (name) => !unready.some((election) => election.leader?.identity === name));
   const wanted = find('filter').value.toLowerCase();
-  const texts = ({ election, leader, phase }) => [election, leader ? whole(leader) : 'nobody', phase];
+  const leaderText = (one) => (isWorking(one) ? whole(one.leader) : `${whole(one.leader)}, work ${one.work}`);
+  const texts = (one) => [one.election, one.leader ? leaderText(one) : 'nobody', one.phase];
   const found = elections.filter((one) => texts(one).some((text) => text.toLowerCase().includes(wanted)));
   found.sort((a, b) => order.compare(a.election, b.election));
   fill('elections', found.slice(0, MOST_ROWS).map((one) => [
     [one.election, 'name', address(one.election)],
-    [texts(one)[1], one.leader ? 'name' : 'bad'],
+    [texts(one)[1], one.leader && isWorking(one) ? 'name' : 'bad'],
     one.phase,
     String(one.leader?.term ?? ''),
   ]));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use quorate_proto::{ResetKind, Term};
 use quorate_runtime::reset_word;
+use quorate_runtime::steering::RevisionStanding;
 
 /// What is worth an Event.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,6 +30,11 @@ pub(in crate::kubernetes) enum PodEvent {
     StaleLabelRepaired {
         pod: String,
     },
+    /// The standing of this pod's revision has changed; `message` says why.
+    Revision {
+        standing: RevisionStanding,
+        message: String,
+    },
     /// How many Events of each reason were beyond the limit.
     Suppressed(BTreeMap<&'static str, u64>),
 }
@@ -46,6 +52,13 @@ impl PodEvent {
             Self::WorkerKilled => ("WorkerKilled", "Kill", false),
             Self::WorkerFailed { .. } => ("WorkerFailed", "Run", false),
             Self::StaleLabelRepaired { .. } => ("StaleLabelRepaired", "Repair", true),
+            Self::Revision { standing, .. } => match standing {
+                RevisionStanding::Pending => ("RevisionPending", "Try", true),
+                RevisionStanding::Trial => ("RevisionOnTrial", "Try", true),
+                RevisionStanding::Proven => ("RevisionProven", "Try", true),
+                RevisionStanding::Failed => ("RevisionFailed", "Try", false),
+                RevisionStanding::Untried => ("RevisionUntried", "Try", true),
+            },
             Self::Suppressed(_) => ("EventsSuppressed", "Count", true),
         }
     }
@@ -73,6 +86,7 @@ impl PodEvent {
             Self::StaleLabelRepaired { pod } => {
                 format!("Took the label of the leader of {election} off the pod {pod}, which led before")
             }
+            Self::Revision { message, .. } => format!("In {election}, {message}"),
             Self::Suppressed(counts) => {
                 let counts: Vec<_> =
                     counts.iter().map(|(reason, count)| format!("{count} {reason}")).collect();

@@ -1,0 +1,41 @@
+//! Bugs that the chaos test has to notice. Without the feature `planted-bugs`, no variable turns them on.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::Cooldown;
+use quorate_runtime::{ElectionHandle, JoinedElection};
+
+fn is_planted(variable: &str) -> bool {
+    cfg!(feature = "planted-bugs") && std::env::var_os(variable).is_some()
+}
+
+/// The time that `/leaderz` reports beyond the true validity.
+pub(crate) fn excess_validity(handle: &ElectionHandle) -> Duration {
+    if is_planted("PLANTED_VALIDITY_TOO_LONG") { handle.candidate_info().ttl } else { Duration::ZERO }
+}
+
+/// Whether `/readyz` fails without a cause, which it then does for a fifth of each second.
+pub(crate) fn drops_readiness() -> bool {
+    is_planted("PLANTED_READINESS_FLAPS")
+        && Duration::from_nanos(clock::now().at.boot_ns()).subsec_millis() < 200
+}
+
+/// Makes a candidate stop campaigning once it has seen another leader.
+pub(crate) fn let_standby_give_up(joined: &JoinedElection) {
+    if !is_planted("PLANTED_STANDBY_GIVES_UP") {
+        return;
+    }
+    let handle = joined.task.handle.clone();
+    let resigner = joined.task.resigner.clone();
+    tokio::spawn(async move {
+        let info = handle.candidate_info();
+        loop {
+            let leader = handle.leader(clock::now().at).and_then(|leader| leader.identity);
+            if leader.is_some_and(|identity| identity != info.identity) {
+                resigner.resign(Cooldown::ForGood);
+            }
+            tokio::time::sleep(info.ttl / 4).await;
+        }
+    });
+}
