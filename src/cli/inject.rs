@@ -1,19 +1,22 @@
 //! `quorate inject`: the flags, and reading and printing. [`quorate_inject`] changes the manifests.
 
+mod checks;
+mod values;
+mod wrapping;
+
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, IsTerminal, Read};
-use std::os::fd::AsRawFd;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use clap::{ArgGroup, Args, Parser, ValueEnum};
-use quorate_config::{ElectionName, Environment, load_with};
+use clap::{ArgGroup, Args, ValueEnum};
 use quorate_host::files;
 use quorate_inject::{Mode, Readiness, Settings, Voters};
-use rustix::fs::{MemfdFlags, memfd_create};
 
-use super::{Arguments, Command, Exit, output};
+use super::{Exit, output};
+use values::{Words, name, secret, words};
+use wrapping::WrappingFlags;
 
 /// Several times the manifests of the largest charts with their custom resources.
 const INPUT_LIMIT_BYTES: u64 = 64 << 20;
@@ -50,9 +53,8 @@ pub(super) struct InjectArguments {
     /// Change only this workload. May be repeated [default: all]
     #[arg(long, value_name = "[KIND/]NAME")]
     only: Vec<String>,
-    /// Quorate's image
-    #[arg(long, default_value = concat!("quorate:", env!("CARGO_PKG_VERSION")), value_parser = image)]
-    image: String,
+    #[command(flatten)]
+    wrapping: WrappingFlags,
     /// exec: run the container's command only while leading; sidecar: add a candidate that the work must ask; agent:
     /// add an agent, which holds leases of any name for the containers
     #[arg(long, value_enum, default_value = "exec")]
@@ -83,7 +85,7 @@ pub(super) struct InjectArguments {
     /// Check the work's health with sh -c, and not as its probes do
     #[arg(long, group = "health", value_name = "LINE")]
     health_cmd: Option<String>,
-    /// Do not turn a probe of the work into a health check
+    /// Do not check the work by its probes
     #[arg(long, group = "health")]
     no_health: bool,
     /// More options of `quorate exec`, of `quorate run` for a sidecar, or of `quorate agent`: '--stop-signal INT --ttl 5s'
@@ -103,9 +105,6 @@ enum ReadinessFlag {
     Candidate,
     Leader,
 }
-
-#[derive(Clone, Debug)]
-struct Words(Vec<String>);
 
 const EXAMPLES: &str = "\
 Examples:
@@ -147,6 +146,9 @@ pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
     };
     for report in &changed.reports {
         output::print_error(&report.to_string());
+    }
+    if let Some(warning) = arguments.wrapping.warning().filter(|_| !arguments.remove) {
+        output::print_error(&warning);
     }
     if changed.reports.is_empty() {
         output::print_error(
@@ -190,7 +192,10 @@ impl InjectArguments {
             },
             secrets: BTreeMap::from_iter(self.secret.clone()),
             trust_servers: self.trust_servers.clone(),
-            image: self.image.clone(),
+            image: self.wrapping.image.clone(),
+            pull_policy: self.wrapping.image_pull_policy.clone(),
+            pull_secrets: self.wrapping.image_pull_secret.clone(),
+            wrapping: self.wrapping.wrapping(),
             mode: match if self.agent { ModeFlag::Agent } else { self.mode } {
                 ModeFlag::Agent => Mode::Agent,
                 ModeFlag::Exec => Mode::Exec,
@@ -205,156 +210,17 @@ impl InjectArguments {
             command: self.command.clone().map(|Words(words)| words).unwrap_or_default(),
             port: self.port,
             converts_probes: !self.no_health,
+            allows_trials: !self.wrapping.no_trials,
             options: health.chain(options).collect(),
+            variables: Vec::new(),
+            validate_handler: checks::validate_handler,
         };
         self.refuse_conflicts(&settings)?;
+        self.wrapping.refuse_newer(&settings)?;
         settings.options.extend(former);
-        self.try_candidate(&settings)?;
+        let flags = self.candidate_flags(&settings)?;
+        settings.variables = checks::variables(&flags);
+        checks::try_configuration(flags, &settings)?;
         Ok(settings)
     }
-
-    fn refuse_conflicts(&self, settings: &Settings) -> Result<(), String> {
-        let own = [
-            ("--election", "--election"),
-            ("--voter", "--voter"),
-            ("--former-voter", "--former-voter"),
-            ("--readiness", "--readiness"),
-            ("--listen", "--port"),
-            ("--", "--command"),
-        ];
-        if let Some((option, flag)) = own.iter().find(|(option, _)| settings.has_option(option)) {
-            return Err(format!("--options must not have {option}: give {flag} to inject itself"));
-        }
-        if settings.mode == Mode::Agent {
-            self.refuse_for_agent(settings)?;
-        }
-        let is_sidecar = settings.mode == Mode::Sidecar;
-        let mut voters = self.voter.iter().chain(&self.former_voter);
-        let refusal = if is_sidecar && settings.has_option("--health-cmd") {
-            "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
-        } else if is_sidecar && self.command.is_some() {
-            "a sidecar does not run the command of the work: leave --command out"
-        } else if voters.any(|voter| voter.contains('@') || has_password_in_query(voter)) {
-            "--voter has a login in its URL, which all could read in the manifests: give --secret NAME, and \
-             --options '--username USER'; for Sentinels --secret sentinel=NAME"
-        } else if self.release.is_none() && settings.secrets.keys().any(|purpose| purpose.contains('-')) {
-            "--secret for a single voter needs --release: with --voter there are auth, sentinel and tls"
-        } else if self.release.is_some() && settings.secrets.contains_key("sentinel") {
-            "--secret sentinel needs --voter: with --release write sentinel-N, for voter N of its list"
-        } else if settings.secrets.len() < self.secret.len() {
-            "--secret names two Secrets for one use: write auth=NAME for the password, tls=NAME for the authorities"
-        } else {
-            return Ok(());
-        };
-        Err(refusal.into())
-    }
-
-    fn refuse_for_agent(&self, settings: &Settings) -> Result<(), String> {
-        let of_candidates = [
-            ("--election", self.election.is_some()),
-            ("--command", self.command.is_some()),
-            ("--readiness leader", settings.readiness == Readiness::Leader),
-            ("--health-http", self.health_http.is_some()),
-            ("--health-cmd", self.health_cmd.is_some()),
-        ];
-        if let Some((flag, _)) = of_candidates.iter().find(|(_, is_given)| *is_given) {
-            return Err(format!(
-                "{flag} does not go with an agent: the application names its leases, and keeps them while it is \
-                 healthy. Leave the flag out"
-            ));
-        }
-        match ["--socket", "--socket-mode"].iter().find(|option| settings.has_option(option)) {
-            Some(option) => Err(format!("--options must not have {option}: inject sets up the socket")),
-            None => Ok(()),
-        }
-    }
-
-    /// Refuses here what every pod would refuse at its start. Files, and what the release sets, are known only there.
-    fn try_candidate(&self, settings: &Settings) -> Result<(), String> {
-        let (name, end): (_, &[&str]) = match settings.mode {
-            Mode::Exec => ("exec", &["--", "work"]),
-            Mode::Sidecar => ("run", &[]),
-            Mode::Agent => ("agent", &[]),
-        };
-        // The health check that the options adjust may come from a probe.
-        let is_given =
-            ["--health-http", "--health-tcp", "--health-cmd"].iter().any(|flag| settings.has_option(flag));
-        let check = (settings.converts_probes && !is_given && settings.mode != Mode::Agent)
-            .then_some("--health-http=http://localhost");
-        let election = self.election.as_ref().map(|name| format!("--election={name}"));
-        let options = settings.options.iter().chain(&election).map(String::as_str);
-        let line = ["quorate", name].into_iter().chain(options).chain(check).chain(end.iter().copied());
-        let mut flags = match Arguments::try_parse_from(line).map(|arguments| arguments.command) {
-            Ok(Command::Exec(exec)) => exec.config.0,
-            Ok(Command::Agent(agent)) => agent.config.0,
-            Ok(Command::Run(run)) => run.config.0,
-            Ok(_) => return Ok(()),
-            Err(mut error) => {
-                super::mask(&mut error);
-                let error = error.to_string();
-                let reason = error.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
-                return Err(format!("`quorate {name}` would refuse its options: {reason}"));
-            }
-        };
-        // The configuration file of this host is not that of the pods.
-        let empty = memfd_create("empty", MemfdFlags::CLOEXEC).ok();
-        flags.file = empty.as_ref().map(|empty| format!("/proc/self/fd/{}", empty.as_raw_fd()).into());
-        flags.values.retain(|(key, _)| !key.path.starts_with("auth.") && !key.path.ends_with("File"));
-        flags.voters = match &settings.voters {
-            Voters::Own(voters) => voters.clone(),
-            Voters::Release { .. } => ["a", "b", "c"].map(|name| format!("{name}=redis://{name}")).into(),
-        };
-        let readiness = (settings.readiness == Readiness::Leader).then_some(("QUORATE_READINESS", "leader"));
-        let environment = Environment::new(readiness, Some("pod"));
-        load_with(&flags, &environment, ElectionName::Optional)
-            .map(drop)
-            .map_err(|refused| refused.to_string())
-    }
-}
-
-fn name(text: &str) -> Result<String, String> {
-    let is_inner = |one: char| one.is_ascii_lowercase() || one.is_ascii_digit();
-    let is_name = text.starts_with(is_inner)
-        && text.ends_with(is_inner)
-        && text.chars().all(|one| is_inner(one) || "-.".contains(one));
-    is_name
-        .then(|| text.to_owned())
-        .ok_or_else(|| "names in Kubernetes have small letters, digits, - and .".into())
-}
-
-fn image(text: &str) -> Result<String, String> {
-    let is_image = !text.is_empty() && !text.contains(char::is_whitespace) && !text.contains("://");
-    is_image.then(|| text.to_owned()).ok_or_else(|| "write it as registry.example.com/quorate:TAG".into())
-}
-
-fn secret(text: &str) -> Result<(String, String), String> {
-    let (purpose, secret) = text.split_once('=').unwrap_or(("auth", text));
-    let (kind, voter) = purpose.split_once('-').unwrap_or((purpose, "0"));
-    // With former voters there are up to 18.
-    let is_number = (0..18).any(|number: u8| number.to_string() == voter);
-    if !["auth", "sentinel", "tls"].contains(&kind) || !is_number {
-        return Err("before = stands auth, sentinel or tls, or one of them with -N".into());
-    }
-    Ok((purpose.to_owned(), name(secret)?))
-}
-
-/// Words as a shell splits them, or JSON lists as `docker inspect` prints them.
-fn words(line: &str) -> Result<Words, String> {
-    let words = if line.trim_start().starts_with('[') || line.starts_with("null [") {
-        let lists = serde_json::Deserializer::from_str(line).into_iter::<Option<Vec<String>>>();
-        let lists: Result<Vec<_>, _> = lists.collect();
-        lists
-            .map_err(|_| r#"in JSON it is a list of texts: ["/app", "--flag"]"#)?
-            .into_iter()
-            .flatten()
-            .flatten()
-            .collect()
-    } else {
-        shell_words::split(line).map_err(|_| "a quote is not closed")?
-    };
-    if words.is_empty() { Err("it is empty".into()) } else { Ok(Words(words)) }
-}
-
-fn has_password_in_query(url: &str) -> bool {
-    url.split(['?', '&']).skip(1).any(|option| option.trim_start_matches("sentinel_").starts_with("pass"))
 }

@@ -93,3 +93,18 @@ fn what_the_pods_would_refuse_is_refused_and_nothing_is_printed() {
         assert!(told.contains(said) && !told.contains("hunter2"), "{flags:?}: {told}");
     }
 }
+
+#[test]
+fn a_probe_that_the_pods_would_refuse_is_refused_without_its_secret() {
+    let request = r#"{"port": 80, "httpHeaders": [{"name": "Authorization", "value": "sesame\n"}]}"#;
+    let flags = ["--release=leader", "--command=work"];
+    let option = format!(r#"--options=--liveness-probe '{{"httpGet": {request}}}'"#);
+    for output in [
+        inject(WORKLOAD.replace(r#"{"port": 80}"#, request).as_bytes(), &flags),
+        inject(WORKLOAD.as_bytes(), &[flags[0], flags[1], &option]),
+    ] {
+        let message = told(&output);
+        assert!(!output.status.success() && output.stdout.is_empty(), "{message}");
+        assert!(message.contains("\"Authorization\"") && !message.contains("sesame"), "{message}");
+    }
+}

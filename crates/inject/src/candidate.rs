@@ -1,12 +1,15 @@
 //! Adds a candidate to the pods of a workload: around the command of the work, as a sidecar, or as an agent.
 
 pub(crate) mod agent;
+mod exec;
 mod parts;
+pub(crate) mod pod;
 
 use serde_json::{Value, json};
 
 use crate::fields::{self, items};
-use crate::record::{self, Record, WITH_KEY_PREFIX};
+use crate::handlers::Options;
+use crate::record::{Record, WITH_KEY_PREFIX};
 use crate::workload::Workload;
 use crate::{Mode, Readiness, Report, Settings, Voters, health, rollout};
 use parts::Parts;
@@ -26,23 +29,29 @@ pub(crate) fn add(
     settings: &Settings,
     report: &mut Report,
 ) -> Result<Record, String> {
-    let pod = workload.template(object)["spec"].clone();
+    let before = object.clone();
+    let pod = &workload.template(&before)["spec"];
     if workload.name.is_empty() {
         return Err("it needs metadata.name, a text".into());
     }
     if pod["os"]["name"] == "windows" || pod["nodeSelector"]["kubernetes.io/os"] == "windows" {
         return Err("its pods are for Windows, and Quorate runs on Linux: leave it out with --only".into());
     }
-    let work = choose_container(&pod, settings)?;
-    let parts = Parts::new(workload, settings, &pod, work, choose_port(&pod, settings)?);
+    let work = choose_container(pod, settings)?;
+    let parts = Parts::new(workload, settings, &before, work, choose_port(pod, settings)?);
     let volumes = parts.volumes();
     let mut record = Record { voters: voters(settings), volumes: names(&volumes), ..Record::default() };
     match settings.mode {
         Mode::Agent => agent::add(&parts, object, &mut record, report)?,
         Mode::Exec | Mode::Sidecar => add_candidate(&parts, object, &mut record, report)?,
     }
-    refuse_taken_names(&pod, &record.volumes)?;
-    fields::append(workload.in_template(object, &["spec"])?, "volumes", volumes)?;
+    refuse_taken_names(pod, &record.volumes)?;
+    let spec = workload.in_template(object, &["spec"])?;
+    fields::append(spec, "volumes", volumes)?;
+    pod::add_pull_secrets(spec, settings, &mut record, report)?;
+    if settings.is_supervised() {
+        pod::allow_eviction(workload, object, &mut record)?;
+    }
     if let Voters::Release { name, .. } = &settings.voters {
         let labels = workload.in_template(object, &["metadata", "labels"])?;
         labels.insert(RELEASE_LABEL.into(), name.as_str().into());
@@ -50,9 +59,9 @@ pub(crate) fn add(
             "the label {RELEASE_LABEL}={name} admits the pods to the voters and the monitors"
         ));
     }
-    warn_of_network(&pod, settings, report);
+    warn_of_network(pod, settings, report);
     match settings.readiness {
-        Readiness::Leader => rollout::allow_unready_pods(workload, object, &mut record, report)?,
+        Readiness::Leader => rollout::allow_unready_pods(workload, object, settings, &mut record, report)?,
         Readiness::Candidate if workload.is_job() || items(&work["ports"]).is_empty() => {}
         Readiness::Candidate if settings.mode == Mode::Agent => {}
         Readiness::Candidate => report.warn(
@@ -78,7 +87,8 @@ fn add_candidate(
 
     let container = workload.container(object, fields::name(work))?;
     let (env, added) = if parts.settings.mode == Mode::Exec {
-        (parts.env(), wrap(parts, container, record, report)?)
+        warn_of_shadowed_options(parts, report);
+        (parts.env(), exec::wrap(parts, container, record, report)?)
     } else {
         (vec![parts.address()], sidecar(parts, report))
     };
@@ -118,60 +128,16 @@ fn voters(settings: &Settings) -> String {
     voters + &prefix.map(|prefix| format!("{WITH_KEY_PREFIX}{prefix}")).unwrap_or_default()
 }
 
-/// Changes the container of the work, and returns the init container that brings the program.
-fn wrap(
-    parts: &Parts,
-    container: &mut fields::Object,
-    record: &mut Record,
-    report: &mut Report,
-) -> Result<Value, String> {
-    let Parts { work, settings, .. } = parts;
-    let name = fields::name(work);
-    let given: Vec<Value> = settings.command.iter().map(|word| word.as_str().into()).collect();
-    let own = match items(&work["command"]) {
-        [] if !matches!(work["command"], Value::Null | Value::Array(_)) => {
-            return Err(format!("the command of the container {name} must be a list"));
+/// A variable of the work stays, although a flag is stronger for the candidate.
+fn warn_of_shadowed_options(parts: &Parts, report: &mut Report) {
+    for (name, value) in parts.option_variables() {
+        if items(&parts.work["env"]).iter().any(|own| fields::name(own) == name && own["value"] != *value) {
+            report.warn(format!(
+                "the container sets {name}, and --options another value: `quorate status` in the pod sees only the \
+                 variable, so remove that"
+            ));
         }
-        [] if given.is_empty() => return Err(missing_command(work)),
-        [] => {
-            record.former_container.insert("command".into(), Value::Null);
-            &given
-        }
-        own if given.is_empty() => own,
-        own => {
-            report.warn(format!("--command is not used, because the container {name} names its command"));
-            own
-        }
-    };
-    report.change(format!("container {name} runs its command only while it leads (quorate exec)"));
-    let mut derived = health::options(work, settings, report);
-    if parts.workload.is_job() {
-        derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
-        report.change("a pod waits until no other runs the command, and ends with its exit code");
     }
-    let wrapper =
-        [vec![PROGRAM.into(), "exec".into()], options(derived, settings), vec!["--".into()]].concat();
-    container.insert("command".into(), [&wrapper, own].concat().into());
-    fields::append(container, "ports", vec![parts.port()])?;
-    fields::append(container, "volumeMounts", parts.mounts())?;
-    // Those of the work would fail on a standby, where its command does not run.
-    for (key, probe) in parts.probes() {
-        record::replace(container, key, probe, &mut record.former_container);
-    }
-    report.change(format!("its probes ask the candidate, on port {}", parts.port));
-
-    if items(&parts.pod["containers"]).len() > 1 {
-        report.warn(
-            "the other containers run in every pod; a probe of theirs that needs the work fails on standbys",
-        );
-    }
-    if work["lifecycle"]["postStart"].is_object() {
-        report.warn("the postStart hook runs on standbys, too, and ends the container if it fails there");
-    }
-    if !work["resources"]["limits"]["cpu"].is_null() {
-        report.warn("the candidate shares the CPU limit of the work: a throttled leader may lose its lease");
-    }
-    Ok(parts.installer())
 }
 
 fn sidecar(parts: &Parts, report: &mut Report) -> Value {
@@ -180,7 +146,9 @@ fn sidecar(parts: &Parts, report: &mut Report) -> Value {
         fields::name(parts.work),
         parts.port
     ));
-    let derived = health::options(parts.work, parts.settings, report);
+    // The kubelet probes the pod's address. One of IPv6 needs the brackets, and `quorate run` allows them for IPv4.
+    let host = if parts.settings.is_current() { format!("[{}]", parts.pod_ip()) } else { "localhost".into() };
+    let derived = health::options(parts.work, parts.settings, &host, report);
     report.warn(
         "a sidecar stops no work, and neither does readiness: the worker must ask http://$QUORATE_ADDRESS/leaderz \
          before each act",
@@ -188,24 +156,10 @@ fn sidecar(parts: &Parts, report: &mut Report) -> Value {
     parts.sidecar(options(derived, parts.settings))
 }
 
-fn options(derived: Vec<(&str, String)>, settings: &Settings) -> Vec<Value> {
+fn options(derived: Options, settings: &Settings) -> Vec<Value> {
     let derived = derived.into_iter().filter(|(flag, _)| !settings.has_option(flag));
     let derived = derived.map(|(flag, value)| format!("{flag}={value}"));
     derived.chain(settings.options.iter().cloned()).map(Value::from).collect()
-}
-
-fn missing_command(work: &Value) -> String {
-    // Kubernetes ignores the CMD of an image once the container has a command or arguments.
-    let (what, fields) = match items(&work["args"]) {
-        [] => ("ENTRYPOINT and CMD", "{{json .Config.Entrypoint}} {{json .Config.Cmd}}"),
-        _ => ("ENTRYPOINT, without the container's args,", "{{json .Config.Entrypoint}}"),
-    };
-    format!(
-        "the container {} names no command, and its image cannot be read here: give the image's {what} as \
-         --command 'PROGRAM ARGUMENT…' (see `docker inspect --format '{fields}' {}`)",
-        fields::name(work),
-        work["image"].as_str().unwrap_or("IMAGE"),
-    )
 }
 
 fn choose_container<'a>(pod: &'a Value, settings: &Settings) -> Result<&'a Value, String> {

@@ -1,4 +1,5 @@
-//! Turns a probe of the work into options for Quorate's health checks.
+//! Turns a probe of the work into options for Quorate's health checks: for a sidecar, with `--promote` or a
+//! `--health-*` flag, and in the wrapping of version 0.1.0.
 //!
 //! The liveness probe comes first: it says when the work is to be given up. A startup probe is not meant to be repeated,
 //! so it gives only the time that the work may take to start.
@@ -6,7 +7,8 @@
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::Value;
 
-use crate::fields::{self, items};
+use crate::fields::items;
+use crate::handlers::{self, Options};
 use crate::{Mode, Report, Settings};
 
 pub(crate) const PROBES: [&str; 3] = ["livenessProbe", "readinessProbe", "startupProbe"];
@@ -18,15 +20,13 @@ const START_WITHOUT_LIMIT_SECONDS: u64 = 600;
 const NOT_IN_URL: &AsciiSet =
     &CONTROLS.add(b' ').add(b'"').add(b'#').add(b'<').add(b'>').add(b'`').add(b'{').add(b'}');
 
-/// Flags with their values.
-pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) -> Vec<(&'static str, String)> {
-    let is_given =
-        ["--health-http", "--health-tcp", "--health-cmd"].iter().any(|flag| settings.has_option(flag));
-    if is_given || !settings.converts_probes {
+/// `host` is for a probe that names none.
+pub(crate) fn options(work: &Value, settings: &Settings, host: &str, report: &mut Report) -> Options {
+    if settings.has_health_check() || !settings.converts_probes {
         return Vec::new();
     }
     let probes = PROBES[..2].iter().filter(|key| work[key].is_object());
-    let checks: Vec<_> = probes.map(|key| (key, check(&work[key], work, settings.mode))).collect();
+    let checks: Vec<_> = probes.map(|key| (key, check(&work[key], work, host, settings.mode))).collect();
     let obstacles: Vec<_> = checks
         .iter()
         .filter_map(|(key, check)| Some(format!("the {key} {}", check.as_ref().err()?)))
@@ -35,7 +35,7 @@ pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) ->
     // A check of the port at least notices work that has crashed.
     let weaker = || {
         let (key, address) =
-            checks.iter().find_map(|(key, _)| Some((*key, address(&work[key], work).ok()?)))?;
+            checks.iter().find_map(|(key, _)| Some((*key, address(&work[key], work, host).ok()?)))?;
         Some((key, ("--health-tcp", address)))
     };
     let flags = if settings.mode == Mode::Exec {
@@ -61,6 +61,9 @@ pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) ->
                 obstacles.join(" and ")
             ));
         }
+        if settings.mode == Mode::Sidecar && settings.is_current() {
+            warn_of_readiness(work, key, report);
+        }
         let mut options = vec![
             check,
             ("--health-interval", format!("{}s", period(probe))),
@@ -83,15 +86,35 @@ pub(crate) fn options(work: &Value, settings: &Settings, report: &mut Report) ->
     Vec::new()
 }
 
+/// The kubelet goes on probing the worker of a sidecar, but only the `checked` probe decides who leads.
+fn warn_of_readiness(work: &Value, checked: &str, report: &mut Report) {
+    if checked == "readinessProbe" {
+        report.warn(
+            "a failed readinessProbe now also makes the sidecar hand over, and a worker that is ready only while it \
+             leads is never elected: give it a livenessProbe, or give --health-http URL",
+        );
+    } else if work["readinessProbe"].is_object() {
+        report.warn(
+            "a leader that fails its readinessProbe gets no traffic and keeps leading: to hand over then, give that \
+             probe's URL as --health-http",
+        );
+    }
+}
+
 /// The error says why a health check cannot do what the probe does.
-fn check(probe: &Value, work: &Value, mode: Mode) -> Result<(&'static str, String), &'static str> {
+fn check(
+    probe: &Value,
+    work: &Value,
+    host: &str,
+    mode: Mode,
+) -> Result<(&'static str, String), &'static str> {
     let (http, command) = (&probe["httpGet"], items(&probe["exec"]["command"]));
     if http.is_object() {
-        url(probe, work).map(|url| ("--health-http", url))
+        url(probe, work, host).map(|url| ("--health-http", url))
     } else if probe["grpc"].is_object() {
         Err("uses gRPC")
     } else if command.is_empty() {
-        address(probe, work).map(|address| ("--health-tcp", address))
+        address(probe, work, host).map(|address| ("--health-tcp", address))
     } else if mode == Mode::Sidecar {
         Err("runs a command, which a sidecar cannot do")
     } else {
@@ -100,23 +123,18 @@ fn check(probe: &Value, work: &Value, mode: Mode) -> Result<(&'static str, Strin
 }
 
 /// The host and the port to which a probe connects.
-fn address(probe: &Value, work: &Value) -> Result<String, &'static str> {
+fn address(probe: &Value, work: &Value, default_host: &str) -> Result<String, &'static str> {
     let handler = ["httpGet", "tcpSocket", "grpc"].iter().map(|key| &probe[key]).find(|one| one.is_object());
     let handler = handler.ok_or("checks nothing")?;
-    let named = items(&work["ports"]).iter().find(|port| handler["port"] == fields::name(port));
-    let port = named.map_or(&handler["port"], |port| &port["containerPort"]);
-    let port = port
-        .as_u64()
-        .or_else(|| port.as_str()?.parse().ok())
-        .ok_or("names a port that the container lacks")?;
+    let port = handlers::port_number(&handler["port"], work)?;
     Ok(match handler["host"].as_str().unwrap_or_default() {
-        "" => format!("localhost:{port}"),
+        "" => format!("{default_host}:{port}"),
         host if host.contains(':') => format!("[{host}]:{port}"),
         host => format!("{host}:{port}"),
     })
 }
 
-fn url(probe: &Value, work: &Value) -> Result<String, &'static str> {
+fn url(probe: &Value, work: &Value, host: &str) -> Result<String, &'static str> {
     let http = &probe["httpGet"];
     if http["scheme"] == "HTTPS" {
         return Err("uses HTTPS");
@@ -127,7 +145,7 @@ fn url(probe: &Value, work: &Value) -> Result<String, &'static str> {
     let path = http["path"].as_str().unwrap_or_default();
     let path = utf8_percent_encode(path.strip_prefix('/').unwrap_or(path), NOT_IN_URL).to_string();
     // Kubernetes replaces $(NAME) in a command, and not in the path of a probe.
-    Ok(format!("http://{}/{}", address(probe, work)?, path.replace('$', "$$")))
+    Ok(format!("http://{}/{}", address(probe, work, host)?, path.replace('$', "$$")))
 }
 
 /// One word for `sh`. Kubernetes replaces `$(NAME)` in it as it did in the probe, so that must stay in one piece.

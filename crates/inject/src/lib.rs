@@ -5,6 +5,7 @@
 
 mod candidate;
 mod fields;
+mod handlers;
 mod health;
 mod live;
 mod manifests;
@@ -12,6 +13,7 @@ mod record;
 mod report;
 mod rollout;
 mod settings;
+mod termination;
 #[cfg(test)]
 mod tests;
 mod workload;
@@ -19,7 +21,7 @@ mod workload;
 use serde_json::Value;
 
 pub use report::Report;
-pub use settings::{Mode, Readiness, Settings, Voters};
+pub use settings::{Mode, Readiness, Settings, Voters, Wrapping};
 
 use record::Record;
 use workload::Workload;

@@ -6,8 +6,9 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent};
+use crate::candidate::{NAME, PROGRAM, RELEASE_LABEL, agent, pod};
 use crate::fields::{self, Object};
+use crate::termination::CANDIDATE_SIGNAL;
 use crate::workload::Workload;
 
 pub(crate) const ANNOTATION: &str = "quorate.dev/injected";
@@ -30,6 +31,15 @@ pub(crate) struct Record {
     pub(crate) former_container: Object,
     /// The same of the workload's `spec`.
     pub(crate) former_spec: Object,
+    /// The same of the container's `lifecycle`. Records of version 0.1.0 lack this and all that follows.
+    #[serde(default, skip_serializing_if = "Object::is_empty")]
+    pub(crate) former_lifecycle: Object,
+    /// Names that were added to `imagePullSecrets`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) pull_secrets: Vec<String>,
+    /// Whether the program's volume was added to the annotation for cluster-autoscaler.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_evictable: bool,
 }
 
 /// Precedes a key prefix in [`Record::voters`].
@@ -62,10 +72,14 @@ impl Record {
             record.restore_work(workload.container(object, &record.container)?);
         }
 
-        let pod = workload.in_template(object, &["spec"])?;
-        fields::remove_named(pod, "initContainers", &[NAME]);
-        fields::remove_named(pod, "volumes", &record.volumes);
+        let spec = workload.in_template(object, &["spec"])?;
+        fields::remove_named(spec, "initContainers", &[NAME]);
+        fields::remove_named(spec, "volumes", &record.volumes);
+        fields::remove_named(spec, "imagePullSecrets", &record.pull_secrets);
         let metadata = workload.in_template(object, &["metadata"])?;
+        if record.is_evictable {
+            pod::undo_eviction(metadata);
+        }
         fields::remove_named(metadata, "labels", &[RELEASE_LABEL]);
         fields::remove_named(metadata, "annotations", &[ANNOTATION]);
         if metadata.is_empty() {
@@ -90,6 +104,30 @@ impl Record {
         fields::remove_named(container, "ports", &[NAME]);
         fields::remove_named(container, "volumeMounts", &self.volumes);
         restore(container, &self.former_container);
+        self.restore_lifecycle(container);
+    }
+
+    /// Replaces or removes a field that the container's `lifecycle` has, and keeps its former value.
+    pub(crate) fn replace_in_lifecycle(&mut self, container: &mut Object, key: &str, value: Value) {
+        let Some(Value::Object(lifecycle)) = container.get_mut("lifecycle") else { return };
+        if lifecycle.get(key).is_none_or(Value::is_null) {
+            return;
+        }
+        replace(lifecycle, key, value, &mut self.former_lifecycle);
+        if lifecycle.values().all(Value::is_null) {
+            container.remove("lifecycle");
+        }
+    }
+
+    /// A hook or a signal that the container was given since the injection is newer, and stays.
+    fn restore_lifecycle(&self, container: &mut Object) {
+        for (key, former) in &self.former_lifecycle {
+            let lifecycle = container.entry("lifecycle").or_insert(Value::Null);
+            let is_untouched = lifecycle[key].is_null() || lifecycle[key] == CANDIDATE_SIGNAL;
+            if is_untouched && (lifecycle.is_null() || lifecycle.is_object()) {
+                lifecycle[key] = former.clone();
+            }
+        }
     }
 }
 

@@ -2,36 +2,35 @@
 
 use serde_json::{Value, json};
 
-use crate::Report;
 use crate::fields;
 use crate::record::{self, Record};
 use crate::workload::{Kind, Workload};
+use crate::{Report, Settings};
+
+/// Up to so many replicas, 99 % rounds down to all but one.
+const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
 
 pub(crate) fn allow_unready_pods(
     workload: &Workload,
     object: &mut Value,
+    settings: &Settings,
     record: &mut Record,
     report: &mut Report,
 ) -> Result<(), String> {
     let spec = &object["spec"];
-    let all_at_once = |surge: &Value| {
-        let rolling = fields::without_nulls(&json!({"maxUnavailable": "100%", "maxSurge": surge}));
-        json!({"type": "RollingUpdate", "rollingUpdate": rolling})
-    };
     let mut changes = Vec::new();
     match workload.kind {
         Kind::Deployment => {
             if spec["strategy"]["type"] != "Recreate" {
-                changes.push(("strategy", all_at_once(&spec["strategy"]["rollingUpdate"]["maxSurge"])));
-                report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
+                changes.push(("strategy", deployment_strategy(spec, settings, report)));
             }
             changes.push(("progressDeadlineSeconds", i32::MAX.into()));
             report.change("no progress deadline: the Deployment would count as failed");
         }
         Kind::DaemonSet if spec["updateStrategy"]["type"] == "OnDelete" => {}
         Kind::DaemonSet => {
-            changes.push(("updateStrategy", all_at_once(&0.into())));
-            report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
+            changes
+                .push(("updateStrategy", all_at_once(&spec["updateStrategy"], &0.into(), settings, report)));
         }
         // Its rolling update waits for each new pod to be Ready, and its maxUnavailable needs a feature gate.
         Kind::StatefulSet => {
@@ -44,6 +43,9 @@ pub(crate) fn allow_unready_pods(
                 "to roll out this and each later change, run `{}`",
                 delete_pods(workload, spec)
             ));
+            if settings.has_trials() {
+                report.warn("that deletes the last good pod, too: first delete one standby, and see that its successor gets Ready");
+            }
         }
         Kind::Job | Kind::CronJob => return Ok(()),
     }
@@ -56,6 +58,34 @@ pub(crate) fn allow_unready_pods(
         record::replace(spec, key, value, &mut record.former_spec);
     }
     Ok(())
+}
+
+/// Only a trial makes a new pod Ready while the old leader stays. Without trials a rollout would wait for ever.
+fn deployment_strategy(spec: &Value, settings: &Settings, report: &mut Report) -> Value {
+    let surge = &spec["strategy"]["rollingUpdate"]["maxSurge"];
+    if !settings.has_trials() || spec["replicas"].as_u64().unwrap_or(1) > MAX_REPLICAS_FOR_ALL_BUT_ONE {
+        return all_at_once(&spec["strategy"], surge, settings, report);
+    }
+    report.change("a rollout keeps the old leader until a new pod is Ready (maxUnavailable: 99%)");
+    // A Deployment that forbids a further pod may have no room for it.
+    let allows_surge = *surge != 0 && *surge != "0%";
+    rolling("99%", &u8::from(allows_surge).into())
+}
+
+fn all_at_once(former: &Value, surge: &Value, settings: &Settings, report: &mut Report) -> Value {
+    report.change("a rollout replaces all pods at once (maxUnavailable: 100%)");
+    if settings.is_current() && former["rollingUpdate"]["maxUnavailable"] != "100%" {
+        report.warn(
+            "a rollout now deletes the last good pod before a new one is Ready: after a broken release nothing works \
+             until you roll back",
+        );
+    }
+    rolling("100%", surge)
+}
+
+fn rolling(unavailable: &str, surge: &Value) -> Value {
+    let rolling = fields::without_nulls(&json!({"maxUnavailable": unavailable, "maxSurge": surge}));
+    json!({"type": "RollingUpdate", "rollingUpdate": rolling})
 }
 
 fn delete_pods(workload: &Workload, spec: &Value) -> String {

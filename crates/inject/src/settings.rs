@@ -13,6 +13,12 @@ pub struct Settings {
     pub trust_servers: Option<String>,
     /// Quorate's image.
     pub image: String,
+    /// The `imagePullPolicy` for that image, if it is given.
+    pub pull_policy: Option<String>,
+    /// Secrets that the pods need to pull it.
+    pub pull_secrets: Vec<String>,
+    /// Which version's manifests are written.
+    pub wrapping: Wrapping,
     /// Where the candidate runs.
     pub mode: Mode,
     /// Which pods are Ready.
@@ -25,10 +31,25 @@ pub struct Settings {
     pub command: Vec<String>,
     /// The candidate's port, instead of the first free one from 9797.
     pub port: Option<u16>,
-    /// Whether a probe of the work becomes a health check.
+    /// Whether the candidate checks the work by its probes.
     pub converts_probes: bool,
+    /// Whether a new revision has to show that it works, in workloads for which that is possible.
+    pub allows_trials: bool,
     /// More options of `quorate exec`, `run` or `agent`. They replace those that would be derived.
     pub options: Vec<String>,
+    /// The options that are keys of the configuration, as names of variables with their values.
+    pub variables: Vec<(String, String)>,
+    /// Says why the candidate would refuse this flag of a probe or hook with this value.
+    pub validate_handler: fn(&str, &str) -> Result<(), String>,
+}
+
+/// Which version's manifests are written.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Wrapping {
+    /// Those of this version, which need its program.
+    Current,
+    /// Those of version 0.1.0, byte for byte.
+    Former,
 }
 
 /// Where the candidates find their voters.
@@ -70,6 +91,38 @@ impl Settings {
     #[must_use]
     pub fn has_option(&self, flag: &str) -> bool {
         self.options.iter().any(|word| word.split('=').next() == Some(flag))
+    }
+
+    /// Whether `options` names what a health check asks.
+    #[must_use]
+    pub fn has_health_check(&self) -> bool {
+        ["--health-http", "--health-tcp", "--health-cmd"].iter().any(|flag| self.has_option(flag))
+    }
+
+    /// The first flag in `options` that names or adjusts a health check.
+    #[must_use]
+    pub fn health_option(&self) -> Option<&str> {
+        let mut flags = self.options.iter().filter_map(|word| word.split('=').next());
+        flags.find(|flag| flag.starts_with("--health-"))
+    }
+
+    /// Whether workloads other than Jobs get trials. The work of a sidecar, or with `--promote`, runs in every pod.
+    #[must_use]
+    pub fn has_trials(&self) -> bool {
+        self.allows_trials && self.is_supervised() && !self.promotes()
+    }
+
+    pub(crate) fn is_current(&self) -> bool {
+        self.wrapping == Wrapping::Current
+    }
+
+    /// Whether the candidate starts the work, with the options that version 0.1.0 lacks.
+    pub(crate) fn is_supervised(&self) -> bool {
+        self.mode == Mode::Exec && self.is_current()
+    }
+
+    pub(crate) fn promotes(&self) -> bool {
+        self.has_option("--promote")
     }
 }
 

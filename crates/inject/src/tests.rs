@@ -4,13 +4,14 @@
 mod agents;
 mod candidates;
 mod formats;
+mod handlers;
 mod workloads;
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::{Mode, Readiness, Settings, Voters, inject, manifests, remove};
+use crate::{Mode, Readiness, Settings, Voters, Wrapping, inject, manifests, remove};
 
 /// As a person writes it.
 const BILLING: &str = include_str!("tests/billing.yaml");
@@ -21,6 +22,9 @@ fn settings() -> Settings {
         secrets: BTreeMap::new(),
         trust_servers: None,
         image: "quorate:1".into(),
+        pull_policy: None,
+        pull_secrets: Vec::new(),
+        wrapping: Wrapping::Current,
         mode: Mode::Exec,
         readiness: Readiness::Candidate,
         election: None,
@@ -28,12 +32,19 @@ fn settings() -> Settings {
         command: Vec::new(),
         port: None,
         converts_probes: true,
+        allows_trials: true,
         options: Vec::new(),
+        variables: Vec::new(),
+        validate_handler: |_, _| Ok(()),
     }
 }
 
 fn sidecar() -> Settings {
     Settings { mode: Mode::Sidecar, ..settings() }
+}
+
+fn former() -> Settings {
+    Settings { wrapping: Wrapping::Former, ..settings() }
 }
 
 fn for_leader() -> Settings {

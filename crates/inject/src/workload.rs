@@ -61,6 +61,15 @@ impl Workload {
         matches!(self.kind, Kind::Job | Kind::CronJob)
     }
 
+    /// The label by which its controller tells the pods of one template from those of another.
+    pub(crate) fn revision_label(&self) -> Option<&'static str> {
+        match self.kind {
+            Kind::Deployment => Some("pod-template-hash"),
+            Kind::StatefulSet | Kind::DaemonSet => Some("controller-revision-hash"),
+            Kind::Job | Kind::CronJob => None,
+        }
+    }
+
     /// How kubectl is told of it.
     pub(crate) fn for_kubectl(&self) -> String {
         format!("{self}{}", self.namespace_flag())

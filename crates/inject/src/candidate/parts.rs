@@ -5,23 +5,26 @@
 use serde_json::{Value, json};
 
 use super::{NAME, agent};
-use crate::fields::{self, Object};
+use crate::fields::{self, Object, items};
+use crate::termination::{self, DRAIN_VARIABLE};
 use crate::workload::Workload;
 use crate::{Mode, Readiness, Settings, Voters};
 
+const POD_IP_FIELD: &str = "status.podIP";
 const SECRETS: &str = "/etc/quorate-secrets";
-const PROGRAM_VOLUME: &str = "quorate-program";
+pub(super) const PROGRAM_VOLUME: &str = "quorate-program";
 const PROGRAM_DIRECTORY: &str = "/opt/quorate";
+/// For what the candidate remembers when its container restarts.
+const STATE_VOLUME: &str = "quorate-state";
+pub(super) const STATE_DIRECTORY: &str = "/run/quorate-state";
 /// The user of Quorate's image.
 const USER: u32 = 65532;
-/// Left of the pod's grace period to release the lease after work that had to be killed.
-const RELEASE_SECONDS: u64 = 2;
-/// The largest `timing.drainTimeout`.
-const LONGEST_DRAIN_SECONDS: u64 = 3600;
 
 pub(super) struct Parts<'a> {
     pub(super) workload: &'a Workload,
     pub(super) settings: &'a Settings,
+    /// The `spec` of the workload.
+    pub(super) spec: &'a Value,
     pub(super) pod: &'a Value,
     pub(super) work: &'a Value,
     pub(super) port: u16,
@@ -37,25 +40,86 @@ fn variable(name: &str, value: &str) -> Value {
     json!({"name": name, "value": value})
 }
 
+fn field(name: &str, path: &str) -> Value {
+    json!({"name": name, "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": path}}})
+}
+
+fn in_memory(name: &str) -> Value {
+    json!({"name": name, "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}})
+}
+
 impl<'a> Parts<'a> {
     pub(super) fn new(
         workload: &'a Workload,
         settings: &'a Settings,
-        pod: &'a Value,
+        object: &'a Value,
         work: &'a Value,
         port: u16,
     ) -> Self {
         let election = settings.election.clone().unwrap_or_else(|| own_election(workload));
-        Self { workload, settings, pod, work, port, election }
+        let pod = &workload.template(object)["spec"];
+        Self { workload, settings, spec: &object["spec"], pod, work, port, election }
+    }
+
+    /// The name of the variable for a field of the pod. It is another if the work has this name for something else.
+    fn field_variable(&self, name: &str, path: &str) -> String {
+        let is_taken =
+            |own: &Value| fields::name(own) == name && own["valueFrom"]["fieldRef"]["fieldPath"] != path;
+        if self.settings.is_supervised() && items(&self.work["env"]).iter().any(is_taken) {
+            format!("{name}_FOR_QUORATE")
+        } else {
+            name.to_owned()
+        }
+    }
+
+    /// What the kubelet replaces by the pod's address.
+    pub(super) fn pod_ip(&self) -> String {
+        format!("$({})", self.field_variable("POD_IP", POD_IP_FIELD))
+    }
+
+    /// The variable for the pod's revision, if the workload has trials.
+    fn revision_variable(&self) -> Option<Value> {
+        let label = self.workload.revision_label().filter(|_| self.settings.has_trials())?;
+        let path = format!("metadata.labels['{label}']");
+        Some(field(&self.field_variable("POD_REVISION", &path), &path))
+    }
+
+    /// What the kubelet replaces by the pod's revision, if the workload has trials.
+    pub(super) fn revision(&self) -> Option<String> {
+        self.revision_variable().map(|variable| format!("$({})", fields::name(&variable)))
+    }
+
+    pub(super) fn workload_name(&self) -> String {
+        own_election(self.workload)
+    }
+
+    /// `quorate status` in the container sees the candidate's variables, but not its flags.
+    pub(super) fn option_variables(&self) -> impl Iterator<Item = &(String, String)> {
+        // A flag that refers to its own variable needs that variable as it is.
+        let all =
+            self.settings.variables.iter().filter(|(name, value)| !value.contains(&format!("$({name})")));
+        all.filter(|_| self.settings.is_current())
     }
 
     pub(super) fn env(&self) -> Vec<Value> {
-        let field = |name, path| json!({"name": name, "valueFrom": {"fieldRef": {"apiVersion": "v1", "fieldPath": path}}});
+        let mut env = self.derived_env();
+        env.extend(self.revision_variable());
+        // Last, because a flag may refer to any variable as $(NAME).
+        for (name, value) in self.option_variables() {
+            // The variables for a password's file and for its variable exclude each other.
+            let rival = name.replace("_PASSWORD_ENV", "_PASSWORD_FILE");
+            env.retain(|derived| ![name.as_str(), &rival].contains(&fields::name(derived)));
+            env.push(variable(name, value));
+        }
+        env
+    }
+
+    fn derived_env(&self) -> Vec<Value> {
         let is_for_leader = self.settings.readiness == Readiness::Leader;
         let mut env = vec![
             field("POD_NAME", "metadata.name"),
             field("POD_NAMESPACE", "metadata.namespace"),
-            field("POD_IP", "status.podIP"),
+            field(&self.field_variable("POD_IP", POD_IP_FIELD), POD_IP_FIELD),
         ];
         let is_agent = self.settings.mode == Mode::Agent;
         env.extend(if is_agent {
@@ -72,13 +136,8 @@ impl<'a> Parts<'a> {
         }
         env.extend(self.settings.trust_servers.iter().map(|trust| variable("QUORATE_TRUST_SERVERS", trust)));
         if self.settings.mode != Mode::Sidecar {
-            // The work keeps nearly all the time to stop that it had.
-            let grace = self.pod["terminationGracePeriodSeconds"].as_u64().unwrap_or(30);
-            let grace = grace.saturating_sub(RELEASE_SECONDS).max(grace / 2);
-            env.push(variable(
-                "QUORATE_TIMING_DRAIN_TIMEOUT",
-                &format!("{}s", grace.min(LONGEST_DRAIN_SECONDS)),
-            ));
+            let seconds = termination::drain_seconds(self.pod, self.work, self.settings);
+            env.push(variable(DRAIN_VARIABLE, &format!("{seconds}s")));
         }
         if let Voters::Own(voters) = &self.settings.voters {
             env.push(variable("QUORATE_VOTERS", &voters.join(",")));
@@ -112,8 +171,7 @@ impl<'a> Parts<'a> {
             all.push((json!({"name": PROGRAM_VOLUME, "emptyDir": {}}), PROGRAM_DIRECTORY.to_owned()));
         }
         if self.settings.mode == Mode::Agent {
-            let volume = json!({"name": agent::VOLUME, "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}});
-            all.push((volume, agent::DIRECTORY.to_owned()));
+            all.push((in_memory(agent::VOLUME), agent::DIRECTORY.to_owned()));
         }
         let mut secret = |purpose: &str, source: Value| {
             all.push((
@@ -133,6 +191,9 @@ impl<'a> Parts<'a> {
                 json!({"name": "quorate-configuration", "configMap": {"name": format!("{full}-injected")}});
             all.push((volume, "/etc/quorate".to_owned()));
         }
+        if self.settings.is_supervised() {
+            all.push((in_memory(STATE_VOLUME), STATE_DIRECTORY.to_owned()));
+        }
         all
     }
 
@@ -143,7 +204,7 @@ impl<'a> Parts<'a> {
     pub(super) fn mounts(&self) -> Vec<Value> {
         let mount = |(volume, path)| {
             let name = fields::name(&volume);
-            json!({"name": name, "mountPath": path, "readOnly": name != agent::VOLUME})
+            json!({"name": name, "mountPath": path, "readOnly": ![agent::VOLUME, STATE_VOLUME].contains(&name)})
         };
         self.mounted().into_iter().map(mount).collect()
     }
@@ -174,6 +235,7 @@ impl<'a> Parts<'a> {
         fields::without_nulls(&json!({
             "name": NAME,
             "image": self.settings.image,
+            "imagePullPolicy": self.settings.pull_policy,
             "args": ["install", PROGRAM_DIRECTORY],
             "resources": {"requests": of_work("requests"), "limits": of_work("limits")},
             "securityContext": self.security(),
@@ -190,6 +252,7 @@ impl<'a> Parts<'a> {
         let fields = [
             ("name", json!(NAME)),
             ("image", json!(self.settings.image)),
+            ("imagePullPolicy", json!(self.settings.pull_policy)),
             ("restartPolicy", json!("Always")),
             ("args", json!(args)),
             ("env", json!(self.env())),

@@ -2,11 +2,11 @@
 
 use serde_json::{Value, json};
 
-use super::{deployment, injected, pod, refusal, removed, settings, sidecar, work, workload};
+use super::{deployment, former, injected, pod, refusal, removed, settings, sidecar, work, workload};
 use crate::fields::items;
 use crate::{Settings, Voters};
 
-fn words(list: &Value) -> String {
+pub(super) fn words(list: &Value) -> String {
     items(list).iter().map(|word| word.as_str().unwrap()).collect::<Vec<_>>().join(" ")
 }
 
@@ -14,9 +14,13 @@ fn variable<'a>(container: &'a Value, name: &str) -> &'a Value {
     items(&container["env"]).iter().find(|one| one["name"] == name).map_or(&Value::Null, |one| &one["value"])
 }
 
-/// The options of `exec` that these fields of a container give, and the report.
+/// What the command of a Deployment without probes and hooks begins with.
+const WRAPPER: &str = "/opt/quorate/quorate exec --on-failure=exit --state-dir=/run/quorate-state \
+                       --revision=$(POD_REVISION) --workload=$(POD_NAMESPACE)/deployment/a --";
+
+/// The options of `exec` that these fields of a container give with the wrapping of 0.1.0, and the report.
 fn health(fields: &Value) -> (String, String) {
-    let (object, report) = injected(&deployment(fields), &settings());
+    let (object, report) = injected(&deployment(fields), &former());
     let line = words(&work(&object)["command"]);
     let options = line.strip_prefix("/opt/quorate/quorate exec").unwrap().strip_suffix(" -- work").unwrap();
     (options.trim().to_owned(), report)
@@ -29,7 +33,7 @@ fn the_command_is_wrapped_and_its_arguments_stay() {
     before["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = 300.into();
     let (object, _) = injected(&before, &settings());
     let container = work(&object);
-    assert_eq!(words(&container["command"]), "/opt/quorate/quorate exec -- sh -c --");
+    assert_eq!(words(&container["command"]), format!("{WRAPPER} sh -c --"));
     assert_eq!(container["args"], fields["args"]);
     assert_eq!(variable(container, "QUORATE_ELECTION"), "$(POD_NAMESPACE)/deployment/a");
     assert_eq!(variable(container, "QUORATE_TIMING_DRAIN_TIMEOUT"), "298s");
@@ -51,7 +55,7 @@ fn no_probe_of_the_work_is_left_to_fail_on_a_standby() {
     for (probe, obstacle) in handlers {
         let before =
             deployment(&json!({"livenessProbe": probe, "readinessProbe": probe, "startupProbe": probe}));
-        let (object, report) = injected(&before, &settings());
+        let (object, report) = injected(&before, &former());
         for (key, path) in
             [("livenessProbe", "/livez"), ("readinessProbe", "/readyz"), ("startupProbe", "/livez")]
         {
@@ -102,9 +106,16 @@ fn options_replace_what_would_be_derived() {
     let line = |settings: &Settings| words(&work(&injected(&before, settings).0)["command"]);
     let options = ["--on-lost", "restandby", "--health-cmd=true"].map(String::from).to_vec();
     let own = line(&Settings { options, ..settings() });
-    assert_eq!(own, "/opt/quorate/quorate exec --on-exit=exit --on-lost restandby --health-cmd=true -- work");
+    assert_eq!(
+        own,
+        "/opt/quorate/quorate exec --state-dir=/run/quorate-state --on-exit=exit --on-lost restandby \
+         --health-cmd=true -- work"
+    );
     let without = line(&Settings { converts_probes: false, ..settings() });
-    assert_eq!(without, "/opt/quorate/quorate exec --on-exit=exit --on-lost=exit -- work");
+    assert_eq!(
+        without,
+        "/opt/quorate/quorate exec --state-dir=/run/quorate-state --on-exit=exit --on-lost=exit -- work"
+    );
 }
 
 #[test]
@@ -115,7 +126,7 @@ fn a_sidecar_is_native_checks_its_worker_and_keeps_the_password_from_it() {
     let (object, report) = injected(&before, &sidecar());
     let added = &pod(&object)["initContainers"][1];
     assert_eq!(added["restartPolicy"], "Always");
-    assert!(words(&added["args"]).starts_with("run --health-http=http://localhost:80/ "), "{added}");
+    assert!(words(&added["args"]).starts_with("run --health-http=http://[$(POD_IP)]:80/ "), "{added}");
     let mut worker = work(&before).clone();
     worker["env"] = json!([{"name": "QUORATE_ADDRESS", "value": "127.0.0.1:9797"}]);
     assert_eq!(*work(&object), worker);
@@ -165,7 +176,10 @@ fn own_voters_need_no_release() {
     assert_eq!(variable(work(&object), "QUORATE_AUTH_PASSWORD_FILE"), "/etc/quorate-secrets/auth/password");
     assert_eq!(
         items(&pod(&object)["volumes"])[1..],
-        [json!({"name": "quorate-auth", "secret": {"secretName": "mine"}})]
+        [
+            json!({"name": "quorate-auth", "secret": {"secretName": "mine"}}),
+            json!({"name": "quorate-state", "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}})
+        ]
     );
     assert_eq!(work(&object)["volumeMounts"][1]["mountPath"], "/etc/quorate-secrets/auth");
 }
@@ -176,7 +190,7 @@ fn it_says_which_flag_to_give() {
     assert!(refusal(&before, &settings()).contains("without the container's args, as --command"));
     let given = Settings { command: vec!["/entry".into()], ..settings() };
     let (object, _) = injected(&before, &given);
-    assert_eq!(words(&work(&object)["command"]), "/opt/quorate/quorate exec -- /entry");
+    assert_eq!(words(&work(&object)["command"]), format!("{WRAPPER} /entry"));
     assert_eq!(removed(&object), before);
 
     before["spec"]["template"]["spec"]["containers"]

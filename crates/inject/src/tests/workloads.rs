@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{deployment, for_leader, injected, refusal, removed, settings, sidecar, work, workload};
+use super::{deployment, for_leader, former, injected, refusal, removed, settings, sidecar, work, workload};
 use crate::{Settings, inject};
 
 const KINDS: [&str; 5] = ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"];
@@ -20,7 +20,7 @@ fn live(mut object: Value) -> Value {
 
 #[test]
 fn a_second_run_replaces_the_first_and_removal_undoes_both() {
-    let all = [settings(), sidecar(), for_leader()];
+    let all = [settings(), sidecar(), for_leader(), former()];
     for before in KINDS.map(probed) {
         for (first, second) in all.iter().flat_map(|first| all.iter().map(move |second| (first, second))) {
             let (twice, _) = injected(&injected(&before, first).0, second);
@@ -47,7 +47,14 @@ fn what_was_changed_after_the_injection_survives_its_removal() {
 #[test]
 fn with_one_ready_pod_no_rollout_waits_for_a_second() {
     let spec = |kind| injected(&probed(kind), &for_leader()).0["spec"].clone();
-    assert_eq!(spec("Deployment")["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
+    assert_eq!(
+        spec("Deployment")["strategy"]["rollingUpdate"],
+        json!({"maxUnavailable": "99%", "maxSurge": 1})
+    );
+    let (untried, report) =
+        injected(&probed("Deployment"), &Settings { allows_trials: false, ..for_leader() });
+    assert_eq!(untried["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
+    assert!(report.contains("deletes the last good pod"), "{report}");
     assert_eq!(spec("Deployment")["progressDeadlineSeconds"], i32::MAX);
     assert_eq!(
         spec("DaemonSet")["updateStrategy"]["rollingUpdate"],

@@ -1,0 +1,153 @@
+//! Wraps the command of the work in `quorate exec`, with the options that keep what the kubelet did for the work.
+
+use serde_json::Value;
+
+use super::parts::{Parts, STATE_DIRECTORY};
+use super::{PROGRAM, options};
+use crate::fields::{self, Object, items};
+use crate::handlers::{self, Options};
+use crate::record::{self, Record};
+use crate::{Report, health, termination};
+
+/// The default of `--min-ready`.
+const MIN_READY_SECONDS: u64 = 5;
+
+/// Changes the container of the work, and returns the init container that brings the program.
+pub(super) fn wrap(
+    parts: &Parts,
+    container: &mut Object,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<Value, String> {
+    let Parts { work, settings, .. } = parts;
+    let command = own_command(parts, record, report)?;
+    report.change(format!(
+        "container {} runs its command only while it leads (quorate exec)",
+        fields::name(work)
+    ));
+    let mut derived = if settings.is_current() {
+        supervision(parts, container, record, report)?
+    } else {
+        health::options(work, settings, "localhost", report)
+    };
+    if parts.workload.is_job() {
+        derived.extend([("--on-exit", "exit".into()), ("--on-lost", "exit".into())]);
+        report.change("a pod waits until no other runs the command, and ends with its exit code");
+    }
+    let wrapper = [vec![PROGRAM.into(), "exec".into()], options(derived, settings), vec!["--".into()]];
+    container.insert("command".into(), [wrapper.concat(), command].concat().into());
+    fields::append(container, "ports", vec![parts.port()])?;
+    fields::append(container, "volumeMounts", parts.mounts())?;
+    // Those of the work would fail on a standby, where its command does not run.
+    for (key, probe) in parts.probes() {
+        record::replace(container, key, probe, &mut record.former_container);
+    }
+    report.change(format!("its probes ask the candidate, on port {}", parts.port));
+
+    if items(&parts.pod["containers"]).len() > 1 {
+        report.warn(
+            "the other containers run in every pod; a probe of theirs that needs the work fails on standbys",
+        );
+    }
+    if container.get("lifecycle").is_some_and(|lifecycle| lifecycle["postStart"].is_object()) {
+        report.warn("the postStart hook runs on standbys, too, and ends the container if it fails there");
+    }
+    if !work["resources"]["limits"]["cpu"].is_null() {
+        report.warn("the candidate shares the CPU limit of the work: a throttled leader may lose its lease");
+    }
+    Ok(parts.installer())
+}
+
+fn own_command(parts: &Parts, record: &mut Record, report: &mut Report) -> Result<Vec<Value>, String> {
+    let Parts { work, settings, .. } = parts;
+    let name = fields::name(work);
+    match items(&work["command"]) {
+        [] if !matches!(work["command"], Value::Null | Value::Array(_)) => {
+            Err(format!("the command of the container {name} must be a list"))
+        }
+        [] if settings.command.is_empty() => Err(missing_command(work)),
+        [] => {
+            record.former_container.insert("command".into(), Value::Null);
+            Ok(settings.command.iter().map(|word| word.as_str().into()).collect())
+        }
+        own => {
+            if !settings.command.is_empty() {
+                report.warn(format!("--command is not used, because the container {name} names its command"));
+            }
+            Ok(own.to_vec())
+        }
+    }
+}
+
+fn missing_command(work: &Value) -> String {
+    // Kubernetes ignores the CMD of an image once the container has a command or arguments.
+    let (what, fields) = match items(&work["args"]) {
+        [] => ("ENTRYPOINT and CMD", "{{json .Config.Entrypoint}} {{json .Config.Cmd}}"),
+        _ => ("ENTRYPOINT, without the container's args,", "{{json .Config.Entrypoint}}"),
+    };
+    format!(
+        "the container {} names no command, and its image cannot be read here: give the image's {what} as \
+         --command 'PROGRAM ARGUMENT…' (see `docker inspect --format '{fields}' {}`)",
+        fields::name(work),
+        work["image"].as_str().unwrap_or("IMAGE"),
+    )
+}
+
+/// The options that version 0.1.0 lacks, in the order of the chart's `quorate.execOptions`.
+fn supervision(
+    parts: &Parts,
+    container: &mut Object,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<Options, String> {
+    let Parts { workload, work, settings, .. } = parts;
+    let mut derived = probes(parts, report)?;
+    if !settings.promotes() {
+        derived.extend(handlers::hooks(work, settings, container, record, report)?);
+    }
+    if handlers::is_any_given(&derived, settings) {
+        derived.push(("--probe-host", parts.pod_ip()));
+    }
+    let signal = termination::stop_signal(work, settings, container, record, report);
+    derived.extend(signal.map(|signal| ("--stop-signal", signal)));
+    // A Job gets --on-exit.
+    if !workload.is_job() && !settings.has_option("--on-exit") {
+        derived.push(("--on-failure", "exit".into()));
+    }
+    derived.push(("--state-dir", STATE_DIRECTORY.into()));
+    if let Some(revision) = parts.revision() {
+        derived.extend([("--revision", revision), ("--workload", parts.workload_name())]);
+        let seconds = parts.spec["minReadySeconds"].as_u64().filter(|seconds| *seconds > MIN_READY_SECONDS);
+        derived.extend(seconds.map(|seconds| ("--min-ready", format!("{seconds}s"))));
+        report.change("the pods of a new revision are Ready only after its work has run (docs/rollouts.md)");
+    }
+    termination::warn_of_changes(parts.pod, work, settings, report);
+    if workload.is_job() {
+        termination::warn_of_job_limits(
+            parts.spec.get("jobTemplate").map_or(parts.spec, |job| &job["spec"]),
+            report,
+        );
+    }
+    Ok(derived)
+}
+
+/// The probes as they are, unless a flag asks for a health check as in version 0.1.0.
+fn probes(parts: &Parts, report: &mut Report) -> Result<Options, String> {
+    let Parts { work, settings, .. } = parts;
+    let cause = match settings.health_option() {
+        Some(flag) => flag,
+        None if !settings.converts_probes => "--no-health",
+        None if settings.promotes() => "--promote",
+        None => return handlers::probes(work, settings, report),
+    };
+    let derived = health::options(work, settings, "localhost", report);
+    if derived.is_empty() && settings.health_option().is_some() && !settings.has_health_check() {
+        return Err(format!(
+            "{cause} adjusts a health check, and no probe of the container {} can become one: leave it out, or give \
+             --health-http URL",
+            fields::name(work)
+        ));
+    }
+    handlers::warn_of_replaced_probes(work, cause, report);
+    Ok(derived)
+}

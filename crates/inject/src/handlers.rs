@@ -1,0 +1,138 @@
+//! Hands the probes and hooks of the work to the candidate, which runs them for each start of the work.
+//!
+//! The kubelet would run them on standbys, too, where no work answers, and never at a handover.
+//! `charts/quorate/templates/_work.tpl` writes the same options.
+
+use serde_json::Value;
+
+use crate::fields::{self, Object, items};
+use crate::record::Record;
+use crate::{Report, Settings};
+
+/// Flags with their values.
+pub(crate) type Options = Vec<(&'static str, String)>;
+
+const PROBES: [(&str, &str); 3] = [
+    ("startupProbe", "--startup-probe"),
+    ("livenessProbe", "--liveness-probe"),
+    ("readinessProbe", "--readiness-probe"),
+];
+const HOOKS: [(&str, &str); 2] = [("postStart", "--post-start"), ("preStop", "--pre-stop")];
+const ACTIONS: [&str; 5] = ["exec", "httpGet", "tcpSocket", "grpc", "sleep"];
+
+/// The options for the probes of the work.
+pub(crate) fn probes(work: &Value, settings: &Settings, report: &mut Report) -> Result<Options, String> {
+    let (keys, options) = convert(&PROBES, work, work, settings, report)?;
+    if !keys.is_empty() {
+        report.change(format!("the candidate probes the work while it runs: {}", keys.join(", ")));
+    }
+    Ok(options)
+}
+
+/// Takes the hooks from the container, and returns their options.
+pub(crate) fn hooks(
+    work: &Value,
+    settings: &Settings,
+    container: &mut Object,
+    record: &mut Record,
+    report: &mut Report,
+) -> Result<Options, String> {
+    let (keys, options) = convert(&HOOKS, &work["lifecycle"], work, settings, report)?;
+    if !keys.is_empty() {
+        report.change(format!("the candidate runs the work's hooks in each term: {}", keys.join(", ")));
+    }
+    for (key, _) in HOOKS {
+        record.replace_in_lifecycle(container, key, Value::Null);
+    }
+    Ok(options)
+}
+
+/// Whether the candidate gets a probe or a hook, from the container or from the user's options.
+pub(crate) fn is_any_given(derived: &Options, settings: &Settings) -> bool {
+    let is_derived = |flag: &str| derived.iter().any(|(derived, _)| *derived == flag);
+    PROBES.iter().chain(&HOOKS).any(|(_, flag)| is_derived(flag) || settings.has_option(flag))
+}
+
+/// Names the probes that neither the kubelet nor the candidate runs as they are written.
+pub(crate) fn warn_of_replaced_probes(work: &Value, cause: &str, report: &mut Report) {
+    let keys: Vec<&str> = PROBES.iter().map(|(key, _)| *key).filter(|key| work[key].is_object()).collect();
+    if !keys.is_empty() {
+        report
+            .warn(format!("because of {cause}, these are not run as they are written: {}", keys.join(", ")));
+    }
+}
+
+/// The keys of the handlers in `parent` that are kept, and their options.
+fn convert(
+    handlers: &[(&'static str, &'static str)],
+    parent: &Value,
+    work: &Value,
+    settings: &Settings,
+    report: &mut Report,
+) -> Result<(Vec<&'static str>, Options), String> {
+    let mut keys = Vec::new();
+    let mut options = Vec::new();
+    for &(key, flag) in handlers.iter().filter(|(key, _)| parent[key].is_object()) {
+        match argument(&parent[key], work) {
+            _ if settings.has_option(flag) => report.change(format!("{flag} replaces its {key}")),
+            Ok(json) => {
+                (settings.validate_handler)(flag, &json).map_err(|why| {
+                    format!("the candidate would refuse the {key}, so correct it or give {flag} in --options: {why}")
+                })?;
+                warn_of_command(key, items(&parent[key]["exec"]["command"]), work, report);
+                keys.push(key);
+                options.push((flag, json));
+            }
+            Err(obstacle) => report.warn(format!("the {key} is left out, because it {obstacle}")),
+        }
+    }
+    Ok((keys, options))
+}
+
+/// Names a handler whose command has another effect next to a candidate.
+fn warn_of_command(key: &str, command: &[Value], work: &Value, report: &mut Report) {
+    let line = command.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(" ");
+    if line.split([';', '|', '&', '(', ')', '`', '\n']).any(finds_candidate) {
+        report.warn(format!(
+            "the {key} may take the candidate for the work: the candidate is process 1, and has the work's command \
+             among its arguments. Find the work by `pgrep -x`, `pkill -x` or a pid file"
+        ));
+    }
+    let indirect = items(&work["env"]).iter().filter(|variable| variable["valueFrom"].is_object());
+    for reference in indirect.map(|variable| format!("$({})", fields::name(variable))) {
+        if key.ends_with("Probe") && line.contains(&reference) {
+            report.warn(format!(
+                "the candidate puts the value of {reference} into the command of the {key}, which the kubelet does not \
+                 do for valueFrom: if it is a secret, let the command read the variable itself"
+            ));
+        }
+    }
+}
+
+/// Whether a simple command searches whole command lines, or signals process 1.
+fn finds_candidate(command: &str) -> bool {
+    let words = || command.split_whitespace();
+    let runs = |program: &str| words().any(|word| word.rsplit('/').next() == Some(program));
+    let is_full = words().any(|word| word.starts_with('-') && word.contains('f'));
+    runs("ps")
+        || (runs("pgrep") || runs("pkill")) && is_full
+        || runs("kill") && words().any(|word| word == "1")
+}
+
+/// The handler as JSON, with port numbers. The error says why the kubelet could not have run it either.
+fn argument(handler: &Value, work: &Value) -> Result<String, &'static str> {
+    let mut handler = fields::without_nulls(handler);
+    let action = ACTIONS.into_iter().find(|key| handler[key].is_object()).ok_or("has no action")?;
+    if let Some(port) = handler.get_mut(action).and_then(|action| action.get_mut("port")) {
+        *port = port_number(port, work)?.into();
+    }
+    // The kubelet replaces $(NAME) and $$ in a command. It must leave the handler to the candidate as it is.
+    Ok(handler.to_string().replace('$', "$$"))
+}
+
+/// As the kubelet finds it: a name of the container's ports, or a number, which may be written as a text.
+pub(crate) fn port_number(port: &Value, work: &Value) -> Result<u64, &'static str> {
+    let named = items(&work["ports"]).iter().find(|declared| *port == fields::name(declared));
+    let port = named.map_or(port, |declared| &declared["containerPort"]);
+    port.as_u64().or_else(|| port.as_str()?.parse().ok()).ok_or("names a port that the container lacks")
+}

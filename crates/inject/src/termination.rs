@@ -1,0 +1,127 @@
+//! How the work ends: its stop signal, its time to stop, and the fields that now apply to the candidate as well.
+
+use serde_json::Value;
+
+use crate::fields::{self, Object, items};
+use crate::record::Record;
+use crate::{Mode, Report, Settings};
+
+pub(crate) const DRAIN_VARIABLE: &str = "QUORATE_TIMING_DRAIN_TIMEOUT";
+/// What stops a candidate cleanly.
+pub(crate) const CANDIDATE_SIGNAL: &str = "SIGTERM";
+
+/// Left of the pod's grace period to release the lease after work that had to be killed.
+const RELEASE_SECONDS: u64 = 2;
+/// The largest `timing.drainTimeout`.
+const MAX_DRAIN_SECONDS: u64 = 3600;
+
+/// The work keeps nearly all the time to stop that it had.
+pub(crate) fn drain_seconds(pod: &Value, work: &Value, settings: &Settings) -> u64 {
+    // With --promote the kubelet still runs preStop, before the candidate gets its signal.
+    let is_hook_first = settings.mode == Mode::Exec && settings.is_current() && settings.promotes();
+    let grace = grace_seconds(pod).saturating_sub(if is_hook_first { sleep_seconds(work) } else { 0 });
+    grace.saturating_sub(RELEASE_SECONDS).max(grace / 2).min(MAX_DRAIN_SECONDS)
+}
+
+fn grace_seconds(pod: &Value) -> u64 {
+    pod["terminationGracePeriodSeconds"].as_u64().unwrap_or(30)
+}
+
+fn sleep_seconds(work: &Value) -> u64 {
+    work["lifecycle"]["preStop"]["sleep"]["seconds"].as_u64().unwrap_or(0)
+}
+
+/// The value of `--stop-signal`, if the container names a signal.
+pub(crate) fn stop_signal(
+    work: &Value,
+    settings: &Settings,
+    container: &mut Object,
+    record: &mut Record,
+    report: &mut Report,
+) -> Option<String> {
+    let is_given = settings.has_option("--stop-signal");
+    let Some(signal) = work["lifecycle"]["stopSignal"].as_str() else {
+        if !is_given {
+            report.change(
+                "the work is stopped by SIGTERM; if its image has another STOPSIGNAL, give --options '--stop-signal NAME'",
+            );
+        }
+        return None;
+    };
+    // Without the field, the candidate would get the STOPSIGNAL of the image.
+    record.replace_in_lifecycle(container, "stopSignal", CANDIDATE_SIGNAL.into());
+    if is_given {
+        report.change("--stop-signal replaces its stopSignal");
+        return None;
+    }
+    if ["SIGKILL", "SIGSTOP"].contains(&signal) || signal.starts_with("SIGRT") {
+        report.warn(format!(
+            "the candidate cannot stop work by its stopSignal {signal}, and sends SIGTERM: for another signal give \
+             --options '--stop-signal NAME'"
+        ));
+        return None;
+    }
+    report.change(format!("the candidate stops the work by its stopSignal {signal}"));
+    // Kubernetes has second names for three signals.
+    let signal = match signal {
+        "SIGCLD" => "SIGCHLD",
+        "SIGIOT" => "SIGABRT",
+        "SIGPOLL" => "SIGIO",
+        other => other,
+    };
+    Some(signal.to_owned())
+}
+
+/// Names each field whose meaning changes because the container now runs a candidate, too.
+pub(crate) fn warn_of_changes(pod: &Value, work: &Value, settings: &Settings, report: &mut Report) {
+    let grace = grace_seconds(pod);
+    let drain = drain_seconds(pod, work, settings);
+    if items(&work["env"]).iter().any(|variable| fields::name(variable) == DRAIN_VARIABLE) {
+        report.warn(format!(
+            "the container sets {DRAIN_VARIABLE}: keep it at or below {drain}s, or the kubelet may kill the candidate \
+             before it has released the lease (terminationGracePeriodSeconds is {grace})"
+        ));
+    } else if grace > MAX_DRAIN_SECONDS + RELEASE_SECONDS && drain == MAX_DRAIN_SECONDS {
+        report.warn(format!(
+            "terminationGracePeriodSeconds is {grace}, but the work gets at most an hour to stop"
+        ));
+    } else if !settings.promotes() && sleep_seconds(work) >= drain.max(1) {
+        report.warn(format!(
+            "the preStop hook sleeps for {} s, and hook and work together have {drain} s to stop: raise \
+             terminationGracePeriodSeconds",
+            sleep_seconds(work)
+        ));
+    }
+    for key in ["startupProbe", "livenessProbe"] {
+        if work[key]["terminationGracePeriodSeconds"].as_u64().is_some_and(|own| own > grace) {
+            report.warn(format!(
+                "the terminationGracePeriodSeconds of the {key} is longer than the pod's, and the work gets only \
+                 {drain} s to stop: raise the pod's"
+            ));
+        }
+    }
+    let hook = &work["lifecycle"]["preStop"];
+    if settings.promotes() && hook.is_object() {
+        report.warn(
+            "with --promote the kubelet runs the preStop hook, within the grace period and not at a handover: use \
+             --demote for that",
+        );
+    }
+    if work["terminationMessagePolicy"] == "FallbackToLogsOnError" {
+        report.warn("terminationMessagePolicy: the end of the log also has lines of the candidate");
+    }
+    if !items(&work["restartPolicyRules"]).is_empty() {
+        report
+            .warn("restartPolicyRules also see the candidate's own exit codes, such as 75 for a lost lease");
+    }
+}
+
+/// The same for the limits of a Job, whose `spec` this takes.
+pub(crate) fn warn_of_job_limits(job: &Value, report: &mut Report) {
+    if [job, &job["template"]["spec"]].iter().any(|spec| spec["activeDeadlineSeconds"].is_number()) {
+        report.warn("activeDeadlineSeconds also counts the time for which a pod waits for the lease");
+    }
+    if !items(&job["podFailurePolicy"]["rules"]).is_empty() {
+        report.warn("podFailurePolicy also sees the candidate's own exit codes, such as 75 for a lost lease");
+    }
+}

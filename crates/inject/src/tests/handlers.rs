@@ -1,0 +1,98 @@
+//! Each field of the work's probes, hooks and termination is kept, or reported by name.
+
+use serde_json::{Value, json};
+
+use super::candidates::words;
+use super::{deployment, former, injected, pod, removed, settings, work};
+use crate::Settings;
+use crate::fields::items;
+
+fn option(object: &Value, flag: &str) -> Value {
+    let mut words = items(&work(object)["command"]).iter().filter_map(Value::as_str);
+    words.find_map(|word| word.strip_prefix(flag)?.strip_prefix('=')).unwrap().parse().unwrap()
+}
+
+fn warnings(fields: &Value) -> String {
+    let (_, report) = injected(&deployment(fields), &settings());
+    report.lines().filter(|line| line.contains("warning: ") && !line.contains("old pods")).collect()
+}
+
+fn shell(line: &str) -> Value {
+    json!({"exec": {"command": ["sh", "-c", line]}})
+}
+
+#[test]
+fn probes_hooks_and_the_stop_signal_move_to_the_candidate_and_back() {
+    let request = |port: Value| json!({"httpGet": {"port": port, "scheme": "HTTPS"}, "periodSeconds": 2});
+    let fields = json!({
+        "ports": [{"name": "web", "containerPort": 8443}],
+        "startupProbe": {"grpc": {"port": 81, "service": "db"}},
+        "livenessProbe": request("web".into()),
+        "readinessProbe": {"tcpSocket": {"port": 82}, "successThreshold": 2},
+        "lifecycle": {"postStart": {"sleep": {"seconds": 1}}, "preStop": shell("drain $(X)"), "stopSignal": "SIGQUIT"},
+    });
+    let before = deployment(&fields);
+    let (object, _) = injected(&before, &settings());
+    assert_eq!(option(&object, "--startup-probe"), fields["startupProbe"]);
+    assert_eq!(option(&object, "--liveness-probe"), request(8443.into()));
+    assert_eq!(option(&object, "--readiness-probe"), fields["readinessProbe"]);
+    assert_eq!(option(&object, "--post-start"), fields["lifecycle"]["postStart"]);
+    assert_eq!(option(&object, "--pre-stop"), shell("drain $$(X)"));
+    assert!(words(&work(&object)["command"]).contains(" --probe-host=$(POD_IP) --stop-signal=SIGQUIT "));
+    assert_eq!(work(&object)["lifecycle"], json!({"stopSignal": "SIGTERM"}));
+    for key in ["startupProbe", "livenessProbe", "readinessProbe"] {
+        assert_eq!(work(&object)[key]["httpGet"]["port"], 9797);
+    }
+    assert_eq!(removed(&object), before);
+    assert_eq!(injected(&injected(&before, &former()).0, &settings()).0, object);
+}
+
+#[test]
+fn a_field_that_changes_its_meaning_is_named() {
+    let secret = json!([{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]);
+    let patient = json!({"tcpSocket": {"port": 80}, "terminationGracePeriodSeconds": 60});
+    for (fields, named) in [
+        (json!({"livenessProbe": {"httpGet": {"port": "gone"}}}), "the livenessProbe is left out"),
+        (json!({"livenessProbe": patient}), "terminationGracePeriodSeconds of the livenessProbe"),
+        (json!({"livenessProbe": shell("check $(KEY)"), "env": secret}), "the value of $(KEY)"),
+        (json!({"lifecycle": {"stopSignal": "SIGRTMIN+3"}}), "stopSignal SIGRTMIN+3"),
+        (json!({"lifecycle": {"preStop": {"sleep": {"seconds": 29}}}}), "sleeps for 29 s"),
+        (json!({"terminationMessagePolicy": "FallbackToLogsOnError"}), "terminationMessagePolicy"),
+        (json!({"restartPolicyRules": [{}]}), "restartPolicyRules"),
+    ] {
+        assert!(warnings(&fields).contains(named), "{fields}: {}", warnings(&fields));
+    }
+}
+
+#[test]
+fn a_command_that_would_find_the_candidate_is_named() {
+    let of_hook = |line| warnings(&json!({"lifecycle": {"preStop": shell(line)}}));
+    for line in
+        ["pkill -f worker", "kill $(/usr/bin/pgrep -of worker)", "ps ax|grep worker", "kill -INT 1; wait"]
+    {
+        assert!(of_hook(line).contains("the preStop may take the candidate for the work"), "{line}");
+    }
+    for line in ["pkill -x worker; rm -f ready", "kill $(cat pid) && sleep 1", "drain --steps 1"] {
+        assert_eq!(of_hook(line), "", "{line}");
+    }
+}
+
+#[test]
+fn the_annotation_for_eviction_and_pull_secrets_are_added_to_those_of_the_pod_and_removed_again() {
+    const KEY: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+    let mut before = deployment(&json!({}));
+    before["spec"]["template"]["metadata"] = json!({"annotations": {KEY: "cache"}});
+    before["spec"]["template"]["spec"]["imagePullSecrets"] = json!([{"name": "own"}]);
+    let (object, _) =
+        injected(&before, &Settings { pull_secrets: vec!["own".into(), "new".into()], ..settings() });
+    let is_on_disk =
+        |volume: &&Value| volume["emptyDir"].is_object() && volume["emptyDir"]["medium"] != "Memory";
+    let on_disk: Vec<_> =
+        items(&pod(&object)["volumes"]).iter().filter(is_on_disk).map(crate::fields::name).collect();
+    assert_eq!(
+        object["spec"]["template"]["metadata"]["annotations"][KEY],
+        format!("cache,{}", on_disk.join(","))
+    );
+    assert_eq!(pod(&object)["imagePullSecrets"], json!([{"name": "own"}, {"name": "new"}]));
+    assert_eq!(removed(&object), before);
+}

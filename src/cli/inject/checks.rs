@@ -1,0 +1,138 @@
+//! Refuses flags of `quorate inject` that contradict each other, or that every pod would refuse at its start.
+
+use std::os::fd::AsRawFd;
+
+use clap::Parser;
+use quorate_config::keys::{self, CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS};
+use quorate_config::{ElectionName, Environment, Flags, load_with};
+use quorate_inject::{Mode, Readiness, Settings, Voters};
+use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook};
+use rustix::fs::{MemfdFlags, memfd_create};
+
+use super::InjectArguments;
+use crate::cli::{Arguments, Command, mask};
+
+impl InjectArguments {
+    pub(super) fn refuse_conflicts(&self, settings: &Settings) -> Result<(), String> {
+        let own = [
+            ("--election", "--election"),
+            ("--voter", "--voter"),
+            ("--former-voter", "--former-voter"),
+            ("--readiness", "--readiness"),
+            ("--listen", "--port"),
+            ("--", "--command"),
+        ];
+        if let Some((option, flag)) = own.iter().find(|(option, _)| settings.has_option(option)) {
+            return Err(format!("--options must not have {option}: give {flag} to inject itself"));
+        }
+        if settings.mode == Mode::Agent {
+            self.refuse_for_agent(settings)?;
+        }
+        let is_sidecar = settings.mode == Mode::Sidecar;
+        let mut voters = self.voter.iter().chain(&self.former_voter);
+        let refusal = if is_sidecar && settings.has_option("--health-cmd") {
+            "a sidecar has no shell, and cannot run --health-cmd: give --health-http"
+        } else if is_sidecar && self.command.is_some() {
+            "a sidecar does not run the command of the work: leave --command out"
+        } else if voters.any(|voter| voter.contains('@') || has_password_in_query(voter)) {
+            "--voter has a login in its URL, which all could read in the manifests: give --secret NAME, and \
+             --options '--username USER'; for Sentinels --secret sentinel=NAME"
+        } else if self.release.is_none() && settings.secrets.keys().any(|purpose| purpose.contains('-')) {
+            "--secret for a single voter needs --release: with --voter there are auth, sentinel and tls"
+        } else if self.release.is_some() && settings.secrets.contains_key("sentinel") {
+            "--secret sentinel needs --voter: with --release write sentinel-N, for voter N of its list"
+        } else if settings.secrets.len() < self.secret.len() {
+            "--secret names two Secrets for one use: write auth=NAME for the password, tls=NAME for the authorities"
+        } else {
+            return Ok(());
+        };
+        Err(refusal.into())
+    }
+
+    fn refuse_for_agent(&self, settings: &Settings) -> Result<(), String> {
+        let of_candidates = [
+            ("--election", self.election.is_some()),
+            ("--command", self.command.is_some()),
+            ("--readiness leader", settings.readiness == Readiness::Leader),
+            ("--health-http", self.health_http.is_some()),
+            ("--health-cmd", self.health_cmd.is_some()),
+        ];
+        if let Some((flag, _)) = of_candidates.iter().find(|(_, is_given)| *is_given) {
+            return Err(format!(
+                "{flag} does not go with an agent: the application names its leases, and keeps them while it is \
+                 healthy. Leave the flag out"
+            ));
+        }
+        match ["--socket", "--socket-mode"].iter().find(|option| settings.has_option(option)) {
+            Some(option) => Err(format!("--options must not have {option}: inject sets up the socket")),
+            None => Ok(()),
+        }
+    }
+
+    /// The flags of the configuration among the options, as the candidate will read them.
+    pub(super) fn candidate_flags(&self, settings: &Settings) -> Result<Flags, String> {
+        let (name, end): (_, &[&str]) = match settings.mode {
+            Mode::Exec => ("exec", &["--", "work"]),
+            Mode::Sidecar => ("run", &[]),
+            Mode::Agent => ("agent", &[]),
+        };
+        // The options may adjust what is derived from the workload: a health check, or trials.
+        let has_check = settings.converts_probes && settings.health_option().is_some();
+        let check = (has_check && !settings.has_health_check() && settings.mode != Mode::Agent)
+            .then_some("--health-http=http://localhost");
+        let election = self.election.as_ref().map(|name| format!("--election={name}"));
+        let options = settings.options.iter().chain(&election).map(String::as_str);
+        let line = ["quorate", name].into_iter().chain(options).chain(check).chain(end.iter().copied());
+        match Arguments::try_parse_from(line).map(|arguments| arguments.command) {
+            Ok(Command::Exec(exec)) => Ok(exec.config.0),
+            Ok(Command::Agent(agent)) => Ok(agent.config.0),
+            Ok(Command::Run(run)) => Ok(run.config.0),
+            Ok(_) => Ok(Flags::default()),
+            Err(mut error) => {
+                mask(&mut error);
+                let error = error.to_string();
+                let reason = error.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ");
+                Err(format!("`quorate {name}` would refuse its options: {reason}"))
+            }
+        }
+    }
+}
+
+/// Reads a probe or hook as a pod would.
+pub(super) fn validate_handler(flag: &str, json: &str) -> Result<(), String> {
+    let parsed = if flag.ends_with("-probe") {
+        json.parse::<ContainerProbe>().map(drop)
+    } else {
+        json.parse::<Hook>().map(drop)
+    };
+    parsed.map_err(|error| error.to_string())
+}
+
+/// The variables that say the same as these flags. The election has its variable already.
+pub(super) fn variables(flags: &Flags) -> Vec<(String, String)> {
+    let file = flags.file.iter().map(|file| (CONFIG_ENVIRONMENT.to_owned(), file.display().to_string()));
+    let values = flags.values.iter().filter(|(key, _)| key.path != ELECTION);
+    let values = values.map(|(key, text)| (keys::environment_name(key.path), text.clone()));
+    let former = (!flags.former_voters.is_empty())
+        .then(|| (keys::environment_name(FORMER_VOTERS), flags.former_voters.join(",")));
+    file.chain(values).chain(former).collect()
+}
+
+/// Loads the configuration as a pod would. Files, and what the release sets, are known only there.
+pub(super) fn try_configuration(mut flags: Flags, settings: &Settings) -> Result<(), String> {
+    // The configuration file of this host is not that of the pods.
+    let empty = memfd_create("empty", MemfdFlags::CLOEXEC).ok();
+    flags.file = empty.as_ref().map(|empty| format!("/proc/self/fd/{}", empty.as_raw_fd()).into());
+    flags.values.retain(|(key, _)| !key.path.starts_with("auth.") && !key.path.ends_with("File"));
+    flags.voters = match &settings.voters {
+        Voters::Own(voters) => voters.clone(),
+        Voters::Release { .. } => ["a", "b", "c"].map(|name| format!("{name}=redis://{name}")).into(),
+    };
+    let readiness = (settings.readiness == Readiness::Leader).then_some(("QUORATE_READINESS", "leader"));
+    let environment = Environment::new(readiness, Some("pod"));
+    load_with(&flags, &environment, ElectionName::Optional).map(drop).map_err(|refused| refused.to_string())
+}
+
+fn has_password_in_query(url: &str) -> bool {
+    url.split(['?', '&']).skip(1).any(|option| option.trim_start_matches("sentinel_").starts_with("pass"))
+}
