@@ -156,8 +156,13 @@ fn print_clap_error(mut error: clap::Error, line: &[OsString]) -> Exit {
     }
 }
 
-/// Masks passwords in the error, because the refused argument may be a URL with one.
+/// Masks passwords in the error, because the refused argument may be a URL with one, or a probe with a header.
 fn mask(error: &mut clap::Error) {
+    if error.kind() == ErrorKind::ValueValidation
+        && matches!(error.get(ContextKind::InvalidArg), Some(ContextValue::String(flag)) if flag.ends_with("<JSON>"))
+    {
+        error.insert(ContextKind::InvalidValue, ContextValue::String("…".to_owned()));
+    }
     for kind in [ContextKind::InvalidArg, ContextKind::InvalidSubcommand, ContextKind::InvalidValue] {
         let Some(ContextValue::String(text)) = error.get(kind) else { continue };
         if let Cow::Owned(masked) = masked(text) {

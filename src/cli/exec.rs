@@ -2,11 +2,15 @@
 
 mod child;
 mod commands;
+mod crash_loop;
 mod follow;
 mod hold;
+mod lifecycle;
 mod link;
+mod outcome;
 mod program;
 mod roles;
+mod rollout;
 mod slots;
 
 use std::ffi::{OsStr, OsString};
@@ -22,11 +26,13 @@ use quorate_agent::TakenPort;
 use quorate_agent::{AgentContext, AgentExtension};
 use quorate_config::{Config, Loaded, Watchdog};
 use quorate_supervisor::gate::runner::{
-    self, Acquire, Backoffs, CommandPlan, ExecOutcome, FORWARDED, Obstacle, OnExit, OnLost,
+    self, Acquire, Backoffs, CommandPlan, FORWARDED, OnExit, OnLost, Slots,
 };
-use quorate_supervisor::guardian::{DeadlineSender, Isolation, Task};
+use quorate_supervisor::guardian::{DeadlineSender, Isolation, StopSignals, Task};
 use quorate_supervisor::processes;
 
+use self::crash_loop::CrashLoop;
+use self::outcome::ExitPolicy;
 use super::flags::{ConfigFlags, positive, time};
 use super::health_flags::HealthFlags;
 use super::{Exit, Supervision, interpreter, output, supervision};
@@ -38,13 +44,20 @@ pub(super) use follow::ChildArguments;
 #[command(after_help = EXAMPLES)]
 pub(super) struct ExecArguments {
     /// The signal that asks the command to stop. A shell passes none on: let it start a server by `exec`, above all for WINCH,
-    /// which does not even end the shell
-    #[arg(long, value_name = "SIGNAL", default_value = "TERM", value_parser = signal)]
-    stop_signal: Signal,
+    /// which does not even end the shell [default: TERM]
+    #[arg(long, value_name = "SIGNAL", value_parser = signal)]
+    stop_signal: Option<Signal>,
     /// After the command has ended by itself: hand over, campaign and run it again; or end with its exit code; or go
     /// on leading without it
     #[arg(long, value_enum, default_value_t = WhenExited::Release)]
     on_exit: WhenExited,
+    /// After the command has ended with an error, or has failed a probe or hook: do as after any other end;
+    /// or hand over and end with its exit code, so that a container restarts. Of several elections, none ends the others
+    #[arg(long, value_enum, default_value_t = WhenFailed::Continue)]
+    on_failure: WhenFailed,
+    /// A directory that outlives this process, for the count of its crashes and for which revisions are proven
+    #[arg(long, value_name = "DIRECTORY")]
+    state_dir: Option<PathBuf>,
     /// After leadership was lost: campaign again, or end with 75. A leader that was killed because it could not run in
     /// time ends with 75 anyway [default: restandby; with --acquire-timeout and --on-exit exit: exit, also after a
     /// handover, so that a job never begins twice]
@@ -82,13 +95,17 @@ pub(super) struct ExecArguments {
     )]
     limit: usize,
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once; auto: if
-    /// one can be made, and shows no more of /proc than this process sees
+    /// one can be made, shows no more of /proc than this process sees, and no probe or hook is a command
     #[arg(long, value_enum, default_value_t = Namespace::Auto)]
     pid_namespace: Namespace,
     #[command(flatten)]
     roles: roles::RoleFlags,
     #[command(flatten)]
     health: HealthFlags,
+    #[command(flatten)]
+    lifecycle: lifecycle::LifecycleFlags,
+    #[command(flatten)]
+    rollout: rollout::RolloutFlags,
     #[command(flatten)]
     pub(super) config: ConfigFlags,
     /// The command with its arguments, after --
@@ -101,6 +118,12 @@ enum WhenExited {
     Release,
     Exit,
     Hold,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum WhenFailed {
+    Continue,
+    Exit,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -164,6 +187,21 @@ fn stops() -> Vec<Signal> {
     [Signal::SIGTERM].into_iter().chain(interrupts).collect()
 }
 
+/// The signals by which a container runtime may stop a pod. If such a signal were only forwarded, the work would stop
+/// without its hook, and the kubelet might kill the container before the lease is released.
+fn container_stops(arguments: &ExecArguments, is_set: bool) -> Vec<Signal> {
+    /// Those of nginx and php-fpm, of haproxy, and of httpd.
+    const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
+    // The commands of a set, and those with roles, get the image's signal only if it is forwarded.
+    let gets_its_signal = arguments.stop_signal.is_some() || !is_set && arguments.roles.roles().is_none();
+    let is_in_pod = arguments.state_dir.is_some();
+    if is_in_pod && gets_its_signal || arguments.lifecycle.lifecycle().pre_stop.is_some() {
+        stops().into_iter().chain(OF_IMAGES).chain(arguments.stop_signal).collect()
+    } else {
+        Vec::new()
+    }
+}
+
 pub(super) fn execute(
     loaded: Loaded,
     arguments: &ExecArguments,
@@ -179,6 +217,7 @@ pub(super) fn execute(
         output::print_error(sentence);
         return Ok(Exit::Configuration);
     }
+    let lifecycle = arguments.lifecycle.lifecycle();
     if supervision.is_alone() {
         // Checked before the election, because a leadership without a command would be useless.
         let command = program::can_be_run(arguments.command.first().map_or(OsStr::new(""), |name| name));
@@ -187,32 +226,56 @@ pub(super) fn execute(
             output::print_error(&sentence);
             return Ok(Exit::Command(code));
         }
-        return supervision::guard(&loaded.config, &stops());
+        let from_runtime = &container_stops(arguments, is_set);
+        return supervision::guard(&loaded.config, StopSignals { kinds: &stops(), from_runtime });
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &FORWARDED)?;
     // The command must not inherit an ignored stop signal.
-    processes::unignore(arguments.stop_signal).context("--stop-signal cannot be used")?;
-    let isolation = choose_isolation(arguments.pid_namespace)?;
+    processes::unignore(arguments.stop_signal.unwrap_or(Signal::SIGTERM))
+        .context("--stop-signal cannot be used")?;
+    let isolation = choose_isolation(arguments.pid_namespace, lifecycle.runs_commands())?;
     let (mut config, _written_at_the_end) = quorate_agent::begin(loaded)?;
     supervision::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
     if arguments.limit > 1 {
         config.election_set = Some(slots::elections(&config.election, arguments.limit));
     }
-    let is_lock = arguments.acquire_timeout.is_some();
+    let options = quorate_agent::CampaignOptions {
+        is_lock: arguments.acquire_timeout.is_some(),
+        work_policy: Some(rollout::policy(arguments, &config)),
+    };
     quorate_agent::campaign(
         &config,
         TakenPort::Replace,
         stops,
-        is_lock,
+        options,
         |AgentContext { address, shutdown, .. }| {
-            let plan = plan(&config, arguments, isolation, address);
+            let mut plan = plan(&config, arguments, isolation, address);
             if is_set {
-                commands::extension(plan, config.log, shutdown)
-            } else if arguments.limit > 1 {
-                Ok(slots::extension(plan, &config.election, arguments, deadline_sender, shutdown))
-            } else {
-                Ok(single_extension(plan, arguments, deadline_sender))
+                return commands::extension(plan, config.log, shutdown);
             }
+            plan.exits_on_failure = arguments.on_failure == WhenFailed::Exit;
+            let crash_loop =
+                arguments.state_dir.as_deref().filter(|_| plan.exits_on_failure).map(CrashLoop::load);
+            if let Some(crash_loop) = &crash_loop {
+                crash_loop.log_pause(&config.election);
+                plan.first_pause = crash_loop.first_pause();
+            }
+            let policy = ExitPolicy {
+                on_exit: arguments.on_exit,
+                conflict_code: arguments.conflict_exit_code,
+                crash_loop,
+            };
+            Ok(if arguments.limit > 1 {
+                slots::extension(
+                    plan,
+                    Slots::builder(&config.election, arguments.limit),
+                    policy,
+                    deadline_sender,
+                    shutdown,
+                )
+            } else {
+                single_extension(plan, policy, deadline_sender)
+            })
         },
     )
 }
@@ -220,10 +283,9 @@ pub(super) fn execute(
 /// The runner of a single election is a thread of this process.
 fn single_extension(
     mut plan: CommandPlan,
-    arguments: &ExecArguments,
+    policy: ExitPolicy,
     deadline_sender: DeadlineSender,
 ) -> AgentExtension<'static> {
-    let ExecArguments { on_exit, conflict_exit_code, .. } = *arguments;
     // For the election's thread, and for the command's thread, which it starts. The other threads already run.
     plan.task.nice = processes::raise_priority();
     let (started, is_started) = tokio::sync::oneshot::channel();
@@ -239,32 +301,20 @@ fn single_extension(
     });
     let companion = Box::pin(async move {
         let Ok(outcome) = is_started.await?.await else { bail!("the thread of the command broke") };
-        Ok(exit(outcome, on_exit, conflict_exit_code))
+        Ok(policy.exit(outcome))
     });
     AgentExtension { gates, companion, outlasts: true }
-}
-
-fn exit(outcome: ExecOutcome, on_exit: WhenExited, conflict_code: Option<u8>) -> Exit {
-    match outcome {
-        // A job succeeds only if its command does. A service succeeds if it was asked to stop.
-        ExecOutcome::ShutDown if on_exit == WhenExited::Exit => Exit::NotElected,
-        ExecOutcome::ShutDown => Exit::Success,
-        ExecOutcome::Command(ended) => Exit::Command(ended.code),
-        ExecOutcome::NotElected(Obstacle::Holder) => conflict_code.map_or(Exit::NotElected, Exit::Command),
-        ExecOutcome::NotElected(Obstacle::Itself) => Exit::Configuration,
-        ExecOutcome::NotElected(Obstacle::NoQuorum) => Exit::NoQuorum,
-        ExecOutcome::NotElected(Obstacle::Other) | ExecOutcome::Lost => Exit::NotElected,
-    }
 }
 
 fn watchdog(config: &Config) -> Watchdog {
     config.watchdog.unwrap_or(Watchdog::Kill)
 }
 
-fn choose_isolation(wanted: Namespace) -> anyhow::Result<Isolation> {
+/// A probe or hook that is a command would not find the work under its own PIDs in a namespace.
+fn choose_isolation(wanted: Namespace, has_command_probe: bool) -> anyhow::Result<Isolation> {
     // If parts of `/proc` are hidden from this process, they have to stay hidden from the command, too.
     let is_wanted = match wanted {
-        Namespace::Auto => !supervision::is_proc_masked(),
+        Namespace::Auto => !has_command_probe && !supervision::is_proc_masked(),
         Namespace::Always => true,
         Namespace::Never => false,
     };
@@ -293,19 +343,23 @@ fn plan(
     ];
     CommandPlan {
         task: Task {
-            stop_signal: *stop_signal,
+            stop_signal: stop_signal.unwrap_or(Signal::SIGTERM),
             drain_timeout: config.timing.drain_timeout,
             stop_grace: config.timing.stop_grace,
             // Set by the process that raises its priority, and starts the command.
             nice: 0,
             command: arguments.command.clone(),
         },
+        is_stop_signal_given: stop_signal.is_some(),
         environment,
         on_exit: match on_exit {
             WhenExited::Release => OnExit::Release,
             WhenExited::Exit => OnExit::Exit,
             WhenExited::Hold => OnExit::Hold,
         },
+        // Set unless there are several commands.
+        exits_on_failure: false,
+        first_pause: Duration::ZERO,
         on_lost: match on_lost {
             None | Some(WhenLost::Exit) if is_job => OnLost::ExitJob,
             None | Some(WhenLost::Restandby) => OnLost::Restandby,
@@ -318,6 +372,7 @@ fn plan(
         hold_at_least: arguments.hold_at_least,
         hold_at_most: arguments.hold_at_most,
         health: health.check(),
+        lifecycle: arguments.lifecycle.lifecycle(),
         backoffs: Backoffs::new(health.backoff),
     }
 }

@@ -1,6 +1,6 @@
 //! The flags for health checks, which `run` and `exec` share.
 
-use std::str::FromStr;
+use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use clap::Args;
@@ -14,10 +14,10 @@ use super::flags::{positive, time};
 pub(super) struct HealthFlags {
     /// Check this URL; a status from 200 to 399 is healthy. Under `exec` with several elections, {election} in its path or query
     /// is the name
-    #[arg(long = "health-http", group = "probe", value_name = "URL", value_parser = HealthTarget::from_str)]
+    #[arg(long = "health-http", group = "probe", value_name = "URL", value_parser = |url: &str| without_ipv4_brackets(url).parse::<HealthTarget>())]
     http: Option<HealthTarget>,
     /// Check that this port accepts connections
-    #[arg(long = "health-tcp", group = "probe", value_name = "HOST:PORT", value_parser = HealthPort::from_str)]
+    #[arg(long = "health-tcp", group = "probe", value_name = "HOST:PORT", value_parser = |address: &str| without_ipv4_brackets(address).parse::<HealthPort>())]
     tcp: Option<HealthPort>,
     /// Run this with sh -c; code 0 is healthy. Under `exec` in the environment of the command, but outside of its PID namespace
     #[arg(long = "health-cmd", group = "probe", value_name = "LINE")]
@@ -52,5 +52,14 @@ impl HealthFlags {
             failures: self.failures,
             start_period: self.start_period,
         })
+    }
+}
+
+/// A manifest writes `[$(POD_IP)]` as the host, because it cannot know whether the address will be one of IPv6.
+fn without_ipv4_brackets(text: &str) -> String {
+    let scheme = if text.starts_with("http://") { "http://" } else { "" };
+    match text[scheme.len()..].strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        Some((host, rest)) if host.parse::<Ipv4Addr>().is_ok() => format!("{scheme}{host}{rest}"),
+        _ => text.to_owned(),
     }
 }

@@ -73,7 +73,7 @@ Candidates that are started meanwhile wait, too. `quorate status`, /status and t
 election, why and until when; the metric quorate_paused is 1, and the alert for no leader is silent. Another pause replaces the \
 first one.
 
-With --all it waits for every election of the key prefix that somebody leads. Locks go on: one that is held for longer counts as an \
+It waits for every slot of `exec --limit`. With --all it waits for every election of the key prefix that somebody leads. Locks go on: one that is held for longer counts as an \
 election that is still led. It does not wait, and says so, if the voters' user may not list the elections (HSCAN).
 
 Ends with 0 when nobody leads, 69 if fewer than a quorum of voters answer, and 75 if somebody still leads although the time to \
@@ -119,7 +119,7 @@ struct PauseReport<'a> {
     is_dry_run: bool,
     /// The pause that begins or ends; null: there was none to end.
     pause: Option<&'a Pause>,
-    /// The leader before the pause, or after it.
+    /// The leader before the pause, or after it; of several slots, that of the lowest.
     leader: Option<&'a Leader>,
     /// From the request until nobody led, or somebody led again.
     took_ms: Option<u64>,
@@ -138,7 +138,9 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
     let PauseArguments { lasts, reason, common: CommonArguments { all, dry_run, output: shape, .. } } =
         arguments;
     let client = AdminClient::new(config).await;
-    let before = client.poll().await;
+    // This poll looks up the voters' names and connects, so that the later ones have their whole timeout.
+    client.poll().await;
+    let before = if *all { Vec::new() } else { waiting::poll_slots(&client).await };
     let requests = match client.read_from_quorum().await {
         Ok(requests) => requests,
         Err(exit) => return Ok(exit),
@@ -148,14 +150,14 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
         output::print_error("too many elections are paused one by one: give --all, or resume some of them");
         return Ok(Exit::Failed);
     }
-    if !all && !may_be_led(&before) && requests.pause(&client.election, now.at).is_none() {
+    if !all && !before.iter().any(may_be_led) && requests.pause(&client.election, now.at).is_none() {
         output::print_error(
             "nobody leads this election now; `quorate history --all` shows the names of others",
         );
     }
     let pause = Pause::new(myself(), reason.clone(), now.wall_us, *lasts);
-    let led = leader(&before).filter(|_| !all);
-    let awaited = if *dry_run { None } else { waiting::awaited(&client, *all).await };
+    let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
+    let awaited = if *dry_run { None } else { waiting::elections(&client, *all).await };
     let note = requests.to_pause(now, election, &pause, *lasts);
     if !*dry_run
         && let Err(exit) = client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await
@@ -163,15 +165,15 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
         return Ok(exit);
     }
     if *shape == OutputFormat::Text {
-        let (would, has) = if *dry_run { ("would be ", "would have") } else { ("", "has") };
-        let led = led.as_ref().map_or_else(String::new, |led| format!("; {} {has} to stop", named(led)));
-        output::print(&format!("{}: {would}{}{led}\n", subject(election), pause.sentence()))?;
+        let would = if *dry_run { "would be " } else { "" };
+        let stopping = who_stops(&leaders, *dry_run);
+        output::print(&format!("{}: {would}{}{stopping}\n", subject(election), pause.sentence()))?;
     }
     let mut took_ms = None;
     if let Some(awaited) = awaited {
         let patience = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
         let is_over = async || is_over(&client, *all).await;
-        match waiting::nobody_leads(&client, awaited, now.at, patience.min(*lasts), is_over).await {
+        match waiting::nobody_leads(&client, *all, awaited, now.at, patience.min(*lasts), is_over).await {
             Ok(took) => took_ms = Some(whole_ms(took)),
             Err(led) => {
                 let is_time_up = clock::now().at.observer_elapsed(now.at) >= *lasts;
@@ -189,7 +191,7 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
     }
     match (shape, took_ms) {
         (OutputFormat::Json, _) => {
-            let (pause, leader) = (Some(&pause), led.as_ref());
+            let (pause, leader) = (Some(&pause), leaders.first());
             output::print_json(&PauseReport { election, is_dry_run: *dry_run, pause, leader, took_ms })?;
         }
         (OutputFormat::Text, Some(took)) => output::print(&format!("nobody leads, seen after {took} ms\n"))?,
@@ -205,6 +207,17 @@ async fn is_over(client: &AdminClient, all: bool) -> bool {
     let now = clock::now().at;
     let pause = if all { requests.pause_of_all(now) } else { requests.pause(&client.election, now) };
     is_read && pause.is_none()
+}
+
+/// The end of the line that announces a pause.
+fn who_stops(leaders: &[Leader], is_dry_run: bool) -> String {
+    let has = match (is_dry_run, leaders.len()) {
+        (_, 0) => return String::new(),
+        (true, _) => "would have",
+        (false, 1) => "has",
+        (false, _) => "have",
+    };
+    format!("; {} {has} to stop", leaders.iter().map(named).collect::<Vec<_>>().join(" and "))
 }
 
 fn named(leader: &Leader) -> String {

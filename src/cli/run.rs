@@ -14,7 +14,7 @@ use quorate_supervisor::gate::fence;
 use quorate_supervisor::gate::health::Probe;
 use quorate_supervisor::gate::runner::ELECTION;
 use quorate_supervisor::gate::worker_health::WorkerHealth;
-use quorate_supervisor::guardian::Task;
+use quorate_supervisor::guardian::{StopSignals, Task};
 use quorate_supervisor::processes;
 
 use super::flags::ConfigFlags;
@@ -94,32 +94,38 @@ pub(super) fn execute(
         return Ok(Exit::Command(code));
     }
     if kind == Watchdog::Kill && supervision.is_alone() {
-        return supervision::guard(&loaded.config, &stops());
+        return supervision::guard(&loaded.config, StopSignals { kinds: &stops(), from_runtime: &[] });
     }
     let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
     let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
-    quorate_agent::campaign(&config, TakenPort::Refuse, stops, false, |AgentContext { directory, .. }| {
-        let only = directory.all().pop().filter(|_| !is_set);
-        let watchdog = async move {
-            let Some(only) = only else { return pending().await };
-            fence::run_watchdog(only.handle.clone(), kind, deadline_sender)
-                .await
-                .context("the kernel refuses a timer")
-        };
-        let checks = worker_health(&config, &arguments.health).map(|health| health.start(directory));
-        let checks = checks.transpose().context("cannot start the thread for health checks")?;
-        let companion = Box::pin(async move {
-            tokio::select! {
-                ended = watchdog => ended.map(|()| Exit::NotElected),
-                Some(_) = OptionFuture::from(checks) => {
-                    tracing::error!("the thread for health checks has ended: handing over");
-                    Ok(Exit::Bug)
+    quorate_agent::campaign(
+        &config,
+        TakenPort::Refuse,
+        stops,
+        quorate_agent::CampaignOptions::default(),
+        |AgentContext { directory, .. }| {
+            let only = directory.all().pop().filter(|_| !is_set);
+            let watchdog = async move {
+                let Some(only) = only else { return pending().await };
+                fence::run_watchdog(only.handle.clone(), kind, deadline_sender)
+                    .await
+                    .context("the kernel refuses a timer")
+            };
+            let checks = worker_health(&config, &arguments.health).map(|health| health.start(directory));
+            let checks = checks.transpose().context("cannot start the thread for health checks")?;
+            let companion = Box::pin(async move {
+                tokio::select! {
+                    ended = watchdog => ended.map(|()| Exit::NotElected),
+                    Some(_) = OptionFuture::from(checks) => {
+                        tracing::error!("the thread for health checks has ended: handing over");
+                        Ok(Exit::Bug)
+                    }
                 }
-            }
-        });
-        // Programs that ask before each action have stopped when a leadership ends.
-        Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
-    })
+            });
+            // Programs that ask before each action have stopped when a leadership ends.
+            Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
+        },
+    )
 }
 
 fn worker_health(config: &Config, flags: &HealthFlags) -> Option<WorkerHealth> {

@@ -11,7 +11,7 @@ use quorate_agent::telemetry;
 use quorate_config::{Config, Log, Watchdog};
 use quorate_host::files;
 use quorate_supervisor::guardian::{
-    self, DeadlineSender, Guarded, Input, Isolation, Stops, Task, work_command,
+    self, DeadlineSender, Guarded, Input, Isolation, StopSignals, Stops, Task, work_command,
 };
 use quorate_supervisor::processes;
 use serde_json::Value;
@@ -50,7 +50,7 @@ impl Supervision {
 
 /// Runs the same command line in a child, which these signals end cleanly. Returns its exit code, when nothing of it is
 /// left.
-pub(super) fn guard(config: &Config, stops: &[Signal]) -> anyhow::Result<Exit> {
+pub(super) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
     let ended = guard_elector(config.log, &config.election, stops, Input::Kept)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
         take_back(path, config);
@@ -62,7 +62,7 @@ pub(super) fn guard(config: &Config, stops: &[Signal]) -> anyhow::Result<Exit> {
 pub(super) fn guard_elector(
     log: Log,
     election: &str,
-    stops: &[Signal],
+    stops: StopSignals<'_>,
     input: Input,
 ) -> anyhow::Result<Option<Exit>> {
     telemetry::begin_without_threads(log)?;

@@ -1,19 +1,20 @@
 //! `quorate switchover`: hand over to a chosen candidate.
 
+use std::pin::pin;
 use std::time::Duration;
 
 use clap::Args;
 use quorate_config::{Config, Loaded};
 use quorate_host::clock;
 use quorate_runtime::steering::{
-    OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest,
-    begin_switchover, gap_before, read_history,
+    AwaitedWork, OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome, SwitchoverPlan,
+    SwitchoverRequest, WorkOutcome, begin_switchover, gap_before, read_history,
 };
 use quorate_runtime::{Leader, Tenure};
 use serde::Serialize;
 
 use super::admin_client::{AdminClient, LOOK_INTERVAL, leader, may_be_led, myself};
-use super::flags::{ConfigFlags, of_asking};
+use super::flags::{ConfigFlags, of_asking, positive};
 use super::output::OutputFormat;
 use super::{Exit, block_on, output, warned};
 
@@ -27,6 +28,9 @@ pub(super) struct SwitchoverArguments {
     /// Say whether it could lead, and change nothing
     #[arg(long)]
     dry_run: bool,
+    /// How long to wait until the work of the new leader is ready
+    #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "10m", value_parser = positive)]
+    ready_timeout: Duration,
     /// Sentences for people, or JSON for programs
     #[arg(short, long, value_enum, default_value_t = OutputFormat::Text)]
     output: OutputFormat,
@@ -50,8 +54,8 @@ leading. Then the leader stops its work as for `quorate resign`, and the others 
 If it has not taken over by then, anybody may. It leads until its leadership ends: a candidate with a higher priority does not \
 take it back.
 
-Ends with 0 if that candidate leads, 1 if it is refused, 69 if fewer than a quorum of voters answer, and 75 if the candidate \
-did not take over in time, or did not stay the leader.";
+Ends with 0 if that candidate leads and its work is ready, 1 if it is refused, 69 if fewer than a quorum of voters answer, and \
+75 if the candidate did not take over in time, did not stay the leader, or its work is not ready after --ready-timeout.";
 
 /// The longest `timing.drainTimeout` plus a ttl.
 const STOP_LIMIT: Duration = Duration::from_mins(70);
@@ -81,7 +85,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &SwitchoverArguments) -> anyhow
 }
 
 async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow::Result<Exit> {
-    let SwitchoverArguments { to, dry_run, output: shape, config: _ } = arguments;
+    let SwitchoverArguments { to, dry_run, ready_timeout, output: shape, config: _ } = arguments;
     let client = AdminClient::new(config).await;
     let order = SwitchoverRequest { to: to.clone(), by: myself(), is_dry_run: *dry_run };
     let leads = leader(&client.poll().await);
@@ -103,12 +107,13 @@ async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow
     let mut present = None;
     let mut outcome = SwitchoverOutcome { is_done: true, sentence: plan.sentence(), nobody_led_ms: None };
     if let Some(next) = next {
-        let history = history_with_gap(&client, &next).await;
+        let work = work_outcome(&client, &plan, &next, *ready_timeout).await;
+        let history = settled_history(&client, &next, work).await;
         // The work of the new leader may have failed at once. Voters that cannot be read prove nothing.
         let report = client.poll().await;
         let now = leader(&report).or_else(|| may_be_led(&report).then(|| next.clone()));
         let election = &client.election;
-        let succession = Succession { election, next: &next, present: now.as_ref(), history: &history };
+        let succession = Succession { election, next: &next, present: now.as_ref(), history: &history, work };
         outcome = succession.outcome(&plan);
         present = now;
     }
@@ -185,12 +190,45 @@ async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration)
     }
 }
 
-/// The history, once the next leader has recorded for how long nobody led, or has had the time to.
-async fn history_with_gap(client: &AdminClient, next: &Leader) -> Vec<Tenure> {
+/// Waits for the work of the chosen candidate, if that is the next leader.
+async fn work_outcome(
+    client: &AdminClient,
+    plan: &SwitchoverPlan,
+    next: &Leader,
+    timeout: Duration,
+) -> WorkOutcome {
+    if next.identity.as_ref() != Some(&plan.to.identity) {
+        return WorkOutcome::Ready;
+    }
+    let note_store = &client.note_store.of_leader(Some(next)).await;
+    let awaited =
+        AwaitedWork { note_store, election: &client.election, candidate: &plan.to.id, term: next.term };
+    let still_leads = || async {
+        let report = client.poll().await;
+        leader(&report).map_or_else(|| may_be_led(&report), |leader| leader.term == next.term)
+    };
+    let mut outcome = pin!(awaited.outcome(timeout, still_leads));
+    if let Ok(outcome) = tokio::time::timeout(SILENCE, &mut outcome).await {
+        return outcome;
+    }
+    output::print_error(&format!("{} leads; waiting until its work is ready", plan.to.identity));
+    outcome.await
+}
+
+/// The history, once the next leader has recorded for how long nobody led, and why its leadership has ended if it has.
+/// Or once it has had the time to.
+async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome) -> Vec<Tenure> {
     let begun = clock::now().at;
     loop {
         let history = read_history(&client.note_store, Some(&client.election)).await.unwrap_or_default();
-        let is_reported = gap_before(&history, &client.election, next.term).is_some();
+        let has_reason = |one: &Tenure| {
+            one.term == next.term && one.to.is_some() && one.ended.as_deref() != Some("expired")
+        };
+        let is_reported = if work == WorkOutcome::Ended {
+            history.iter().any(has_reason)
+        } else {
+            gap_before(&history, &client.election, next.term).is_some()
+        };
         if is_reported || clock::now().at.observer_elapsed(begun) >= GAP_PATIENCE {
             return history;
         }

@@ -7,7 +7,7 @@ use nix::unistd::Pid;
 use quorate_testkit::candidate::{boot, eventually, since};
 
 use crate::TTL;
-use crate::harness::not_tested;
+use quorate_testkit::not_tested;
 
 /// Version 1 delivers a SIGKILL at the thaw only.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

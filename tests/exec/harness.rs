@@ -1,7 +1,6 @@
 //! The processes that descend from one `quorate exec`, observed from outside.
 
 use std::fs::{self, File};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -10,6 +9,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{Agent, Launch, Voters, children, count, eventually, has_lease, is_held};
+use quorate_testkit::not_tested;
 use quorate_testkit::process::quorate;
 use serde_json::Value;
 use tempfile::TempDir;
@@ -31,11 +31,6 @@ pub fn shelters() -> Vec<[&'static str; 2]> {
         can
     });
     if *CAN_UNSHARE { vec![GROUP, NAMESPACE] } else { vec![GROUP] }
-}
-
-/// Says so where nobody captures it.
-pub fn not_tested(what: &str) {
-    std::io::stderr().write_all(format!("NOT TESTED HERE: {what}\n").as_bytes()).unwrap();
 }
 
 /// As much of both as fits in the ttl: a machine that is busy building kills late.

@@ -11,15 +11,21 @@ mod guarded;
 mod harness;
 mod health;
 mod jobs;
+mod lifecycle;
 mod limits;
+mod paused;
+mod pod_stops;
+mod probes;
 mod roles;
 mod set_options;
 mod several;
 mod signalled;
 mod stops;
 mod stuck;
+mod trials;
 mod under;
 mod waits;
+mod work_state;
 
 use std::time::Duration;
 

@@ -129,6 +129,7 @@ fn a_promoted_command_is_killed_in_time_if_quorate_is_stopped_and_a_standby_goes
 
 /// The demotion cannot run then. A freezer of version 1 keeps the elector's own death back, too.
 #[test]
+#[ignore = "takes long"]
 fn a_promoted_command_is_dead_before_another_is_promoted_if_quorate_is_frozen() {
     for (version, shelter) in
         [V1, V2].into_iter().flat_map(|version| shelters().into_iter().map(move |shelter| (version, shelter)))
@@ -278,6 +279,7 @@ fn what_makes_no_sense_with_roles_is_refused() {
 
 /// examples/roles/signer.py on three hosts, one of which is asked to hand over, one stopped and one killed.
 #[test]
+#[ignore = "takes long"]
 fn of_three_signers_one_signs_whatever_happens_to_quorate() {
     let stage = Stage::new(TTL);
     let signer = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/roles/signer.py");

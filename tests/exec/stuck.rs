@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{Agent, Launch, boot, count, eventually, lines, 
 use quorate_testkit::wall_clock::compiled;
 
 use crate::freezer::{Freezer, Version};
-use crate::harness::{GROUP, NAMESPACE, Stage, not_tested, send, shelters};
+use crate::harness::{GROUP, NAMESPACE, Stage, send, shelters};
 use crate::{STEADY, TTL};
 
 static HUNG_FILES: LazyLock<PathBuf> = LazyLock::new(|| compiled("hung_files"));
@@ -254,7 +254,7 @@ fn a_job_keeps_its_exit_code_if_a_process_that_it_left_behind_has_to_be_killed()
 #[test]
 fn a_command_that_may_not_be_killed_still_works_and_keeps_the_lease() {
     if !shelters().contains(&NAMESPACE) {
-        return not_tested("a command of another user: run as root");
+        return quorate_testkit::not_tested("a command of another user: run as root");
     }
     let stage = Stage::new(TTL);
     let line = "exec setpriv --reuid 65534 --regid 65534 --clear-groups sleep 60";

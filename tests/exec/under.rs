@@ -9,7 +9,7 @@ use crate::STEADY;
 use crate::harness::{GROUP, NAMESPACE, Stage, send, shelters};
 
 /// In a PID namespace as its process 1, without a terminal: as the entry point of a container.
-const ENTRY_POINT: [&str; 4] = ["--pid", "--mount-proc", "--fork", "setsid"];
+pub const ENTRY_POINT: [&str; 4] = ["--pid", "--mount-proc", "--fork", "setsid"];
 
 /// nginx and php-fpm have SIGQUIT as their image's STOPSIGNAL, haproxy has SIGUSR1. They end with 0.
 #[test]

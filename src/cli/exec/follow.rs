@@ -18,13 +18,14 @@ use quorate_proto::{EndReason, Moment, Term};
 use quorate_runtime::{BoxFuture, CandidateInfo, ElectionHandle, ElectionReason, Margins};
 use quorate_supervisor::gate::Gate;
 use quorate_supervisor::gate::runner::{self, ElectionLink, ExecOutcome, FORWARDED, Report};
-use quorate_supervisor::guardian::{self, DeadlineSender, Input, StopListener};
+use quorate_supervisor::guardian::{self, DeadlineSender, Input, StopListener, StopSignals};
 use quorate_supervisor::processes;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
-use super::{WhenExited, exit, stops};
+use super::outcome::ExitPolicy;
+use super::{WhenExited, stops};
 use crate::cli::{Exit, Supervision, supervision};
 
 /// The hidden subcommand of a child.
@@ -57,7 +58,8 @@ impl ChildArguments {
     /// Runs the child: its guardian, or the elector below that.
     pub(in crate::cli) fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
         if supervision.is_alone() {
-            let ended = supervision::guard_elector(self.log, &self.election, &stops(), Input::Released)?;
+            let stops = StopSignals { kinds: &stops(), from_runtime: &[] };
+            let ended = supervision::guard_elector(self.log, &self.election, stops, Input::Released)?;
             return Ok(ended.unwrap_or(Exit::NotElected));
         }
         let socket = guardian::take_input().context("cannot take over the connection to the parent")?;
@@ -73,7 +75,8 @@ impl ChildArguments {
             let stops = stops.listen().context("cannot listen for signals")?;
             let follower = Follower::start(self.election, *assignment, link, deadline_sender)
                 .context("no thread for the command")?;
-            Ok(exit(follower.follow(stops).await?, WhenExited::Exit, None))
+            let policy = ExitPolicy { on_exit: WhenExited::Exit, conflict_code: None, crash_loop: None };
+            Ok(policy.exit(follower.follow(stops).await?))
         })
     }
 }
@@ -170,6 +173,7 @@ impl Follower {
         self.link.send(&FromChild::Exiting(match outcome {
             ExecOutcome::ShutDown | ExecOutcome::NotElected(_) => ChildOutcome::Done,
             ExecOutcome::Command(ended) => ChildOutcome::Command(ended.code),
+            ExecOutcome::Failed(code) => ChildOutcome::Command(code),
             ExecOutcome::Lost => ChildOutcome::Lost,
         }));
         self.link.finish().await;

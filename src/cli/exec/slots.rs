@@ -4,13 +4,14 @@ use anyhow::{Context, bail};
 use quorate_agent::AgentExtension;
 use quorate_config::{Config, ElectionSet};
 use quorate_redis::{MOST_SLOTS, slot_name};
-use quorate_supervisor::gate::runner::{CommandPlan, ExecOutcome, Slots};
+use quorate_supervisor::gate::runner::{CommandPlan, ExecOutcome, SlotsBuilder};
 use quorate_supervisor::guardian::DeadlineSender;
 use quorate_supervisor::processes;
 use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
-use super::{ExecArguments, exit};
+use super::ExecArguments;
+use super::outcome::ExitPolicy;
 
 /// Parses `--limit`.
 pub(super) fn limit(text: &str) -> Result<usize, String> {
@@ -53,16 +54,14 @@ pub(super) fn elections(name: &str, limit: usize) -> ElectionSet {
 /// The one runner is a thread of this process. It starts when the last election has begun.
 pub(super) fn extension(
     mut plan: CommandPlan,
-    name: &str,
-    arguments: &ExecArguments,
+    mut builder: SlotsBuilder,
+    policy: ExitPolicy,
     deadline_sender: DeadlineSender,
     shutdown: CancellationToken,
 ) -> AgentExtension<'static> {
-    let ExecArguments { on_exit, conflict_exit_code, limit, .. } = *arguments;
     // For the command's thread, which this one starts.
     plan.task.nice = processes::raise_priority();
     let (started, is_started) = oneshot::channel();
-    let mut builder = Slots::builder(name, limit);
     let mut unstarted = Some((plan, deadline_sender, started));
     let gates = Box::new(move |context| {
         let gate = builder.add(context).context("an election is no slot")?;
@@ -78,14 +77,14 @@ pub(super) fn extension(
     let companion = Box::pin(async move {
         let Ok((slots, outcome)) = is_started.await else {
             // The process was asked to end before its last election began.
-            return Ok(exit(ExecOutcome::ShutDown, on_exit, None));
+            return Ok(policy.exit(ExecOutcome::ShutDown));
         };
         let outcome = tokio::select! {
             outcome = outcome => outcome,
             never = slots.campaign(&shutdown) => match never {},
         };
         let Ok(outcome) = outcome else { bail!("the thread of the command broke") };
-        Ok(exit(outcome, on_exit, conflict_exit_code))
+        Ok(policy.exit(outcome))
     });
     AgentExtension { gates, companion, outlasts: true }
 }

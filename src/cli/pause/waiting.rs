@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_redis::Survey;
+use quorate_redis::{MOST_SLOTS, Survey, slot_name};
 
 use super::named;
 use crate::cli::admin_client::{AdminClient, LOOK_INTERVAL, leader, may_be_led};
@@ -17,22 +17,28 @@ use crate::cli::style::some_of;
 const SILENCE: Duration = Duration::from_secs(2);
 
 /// An election that has to be free.
-pub(super) struct Awaited {
+struct Awaited {
     election: String,
     /// Nobody led it when last polled.
     was_free: bool,
 }
 
-impl Awaited {
-    fn new(election: &str) -> Self {
-        Self { election: election.to_owned(), was_free: false }
-    }
+/// The slots of the configured name. The voters do not know its `--limit`, so these are all that it can have.
+fn slots(client: &AdminClient) -> Vec<String> {
+    (0..MOST_SLOTS).map(|slot| slot_name(&client.election, slot)).collect()
 }
 
-/// The configured election, or all of the key prefix that somebody holds; `None` if the voters do not list these.
-pub(super) async fn awaited(client: &AdminClient, all: bool) -> Option<Vec<Awaited>> {
+/// Polls every slot of the configured name, in their order.
+pub(super) async fn poll_slots(client: &AdminClient) -> Vec<Report> {
+    let slots = slots(client);
+    client.voters.reports(&slots.iter().map(String::as_str).collect::<Vec<_>>()).await
+}
+
+/// The slots of the configured name, or all elections of the key prefix that somebody holds; `None` if the voters do
+/// not list these.
+pub(super) async fn elections(client: &AdminClient, all: bool) -> Option<Vec<String>> {
     if !all {
-        return Some(vec![Awaited::new(&client.election)]);
+        return Some(slots(client));
     }
     let (timeout, none) = (client.voters.timeout, BTreeSet::new());
     // The memory lists elections with a record of format 1, too.
@@ -46,28 +52,38 @@ pub(super) async fn awaited(client: &AdminClient, all: bool) -> Option<Vec<Await
         records.filter(|(_, record)| !record.is_released).map(|(election, _)| election).collect();
     let is_quorum =
         client.voters.all().first()?.scope.lists().is_quorum(surveys.iter().map(|(name, _)| *name));
-    is_quorum.then(|| held.into_iter().map(Awaited::new).collect())
+    is_quorum.then(|| held.into_iter().map(str::to_owned).collect())
 }
 
 /// Returns how long it took until nobody led any; or who still leads, if it takes too long or the pause ends.
 pub(super) async fn nobody_leads(
     client: &AdminClient,
-    mut awaited: Vec<Awaited>,
+    all: bool,
+    listed: Vec<String>,
     begun: Moment,
     patience: Duration,
     is_over: impl AsyncFn() -> bool,
 ) -> Result<Duration, String> {
+    let mut awaited: Vec<_> =
+        listed.into_iter().map(|election| Awaited { election, was_free: false }).collect();
     let mut is_printed = false;
+    let mut is_listed_again = false;
     loop {
         let polled = clock::now().at;
-        let elections: Vec<&str> = awaited.iter().map(|one| one.election.as_str()).collect();
-        let (reports, is_over) = tokio::join!(client.voters.reports(&elections), is_over());
+        let names: Vec<&str> = awaited.iter().map(|one| one.election.as_str()).collect();
+        let (reports, is_over) = tokio::join!(client.voters.reports(&names), is_over());
         // A candidate that does not know of the pause yet may take over from one that does, so one poll is not enough.
         let still = awaited.into_iter().zip(&reports).filter_map(|(one, report)| {
             let was_free = !may_be_led(report);
             (!was_free || !one.was_free).then_some(Awaited { was_free, ..one })
         });
         awaited = still.collect();
+        if awaited.is_empty() && !std::mem::replace(&mut is_listed_again, true) {
+            // Such a candidate may also have won an election that was free. Once more is enough, because leaders hand
+            // over only when all others know of the pause. Locks go on, so further lists might never be empty.
+            let listed = elections(client, all).await.unwrap_or_default();
+            awaited = listed.into_iter().map(|election| Awaited { election, was_free: true }).collect();
+        }
         let now = clock::now().at;
         let took = now.observer_elapsed(begun);
         if awaited.is_empty() {

@@ -1,7 +1,11 @@
 //! A candidate in a report.
 
-use quorate_runtime::steering::CandidateStatus;
+use std::collections::BTreeSet;
+
+use quorate_runtime::steering::{CandidateStatus, RevisionStanding, RevisionStatus};
 use serde::Serialize;
+
+use crate::cli::style::Mark;
 
 /// A candidate, as it describes itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -12,11 +16,15 @@ pub(in crate::cli) struct CandidateReport {
     priority: u16,
     /// Why it could not lead now.
     unable: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    revision: Option<RevisionStatus>,
 }
 
 impl From<CandidateStatus> for CandidateReport {
-    fn from(CandidateStatus { identity, address, priority, unable, .. }: CandidateStatus) -> Self {
-        Self { identity, address, priority, unable }
+    fn from(candidate: CandidateStatus) -> Self {
+        let revision = candidate.revision_status();
+        let CandidateStatus { identity, address, priority, unable, .. } = candidate;
+        Self { identity, address, priority, unable, revision }
     }
 }
 
@@ -31,5 +39,22 @@ impl CandidateReport {
         } else {
             format!("{} ({})", self.identity, more.join("; "))
         }
+    }
+}
+
+/// Shows each revision that has candidates, once.
+pub(super) fn revision_lines(candidates: &[CandidateReport], fact: &mut impl FnMut(&str, &str, Mark)) {
+    let mut shown = BTreeSet::new();
+    for candidate in candidates {
+        let Some(revision) = candidate.revision.as_ref().filter(|revision| shown.insert(&revision.name))
+        else {
+            continue;
+        };
+        let mark = match revision.standing {
+            RevisionStanding::Proven => Mark::None,
+            RevisionStanding::Failed => Mark::Bad,
+            RevisionStanding::Pending | RevisionStanding::Trial | RevisionStanding::Untried => Mark::Warn,
+        };
+        fact("rollout", &revision.message(&candidate.identity), mark);
     }
 }

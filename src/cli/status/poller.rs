@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::TrustServers;
-use quorate_runtime::steering::OperatorRequests;
+use quorate_runtime::steering::{CandidateStatus, OperatorRequests};
 use quorate_runtime::{Leader, Pause, VoterChangeStatus};
 use serde::Serialize;
 
@@ -81,6 +81,7 @@ impl<'a> ElectionPoller<'a> {
         let Some(set) = &config.election_set else {
             let notes = notes.of_leader(first.leader.as_ref().map(|shown| &shown.leader)).await;
             let candidates = tokio::join!(notes.candidates(), notes.read(&mut requests)).0;
+            first = with_work(first, &candidates);
             first.candidates = candidates.into_iter().map(CandidateReport::from).collect();
             return StatusReport::One(Box::new(with_pause(first, &requests)));
         };
@@ -90,7 +91,8 @@ impl<'a> ElectionPoller<'a> {
         let (others, candidates, _) =
             tokio::join!(voters.reports(&others), notes.candidates(), notes.read(&mut requests));
         let all = config.named_election().map(|_| first).into_iter().chain(others);
-        let all: Vec<Report> = all.map(|report| with_pause(report, &requests)).collect();
+        let all: Vec<Report> =
+            all.map(|report| with_pause(with_work(report, &candidates), &requests)).collect();
         let has_quorum = has_quorum && all.iter().all(Report::has_quorum);
         StatusReport::Several(SetReport::new(
             all,
@@ -99,6 +101,14 @@ impl<'a> ElectionPoller<'a> {
             config.trust_servers,
         ))
     }
+}
+
+fn with_work(mut report: Report, candidates: &[CandidateStatus]) -> Report {
+    report.work = report.leader.as_ref().and_then(|shown| {
+        let leader = CandidateStatus::of_leader(candidates.iter(), &report.election, &shown.leader)?;
+        leader.work_state(&report.election, shown.leader.term)
+    });
+    report
 }
 
 fn with_pause(mut report: Report, requests: &OperatorRequests) -> Report {
@@ -188,6 +198,9 @@ impl SetReport {
             format!("{all}; too few voters answer to say who leads {without} of them")
         };
         fact("elections", &state, mark);
+        if let Some(unready) = self.unready_work() {
+            fact("work", &unready, Mark::Bad);
+        }
         if let Some(first) = self.elections.first() {
             fact("voters", &table::voters(first), first.margin.may_fail.map_or(Mark::Bad, |_| Mark::None));
             change::line(first, &mut fact);
@@ -196,6 +209,7 @@ impl SetReport {
             let named: Vec<_> = self.candidates.iter().map(CandidateReport::named).collect();
             fact("processes", &named.join(", "), Mark::None);
         }
+        super::candidate::revision_lines(&self.candidates, &mut fact);
         super::trust::line(self.trust_servers, &mut fact);
         let rows = self.leaders.iter().map(|share| {
             let names: Vec<_> = share.elections.iter().map(String::as_str).collect();
@@ -228,6 +242,14 @@ impl SetReport {
         text
     }
 
+    /// Names the elections whose work is known not to be ready, if there are any.
+    fn unready_work(&self) -> Option<String> {
+        let describe = |report: &Report| Some(format!("{} ({})", report.election, report.unready_work()?));
+        let unready: Vec<_> = self.elections.iter().filter_map(describe).collect();
+        let names: Vec<_> = unready.iter().map(String::as_str).collect();
+        (!names.is_empty()).then(|| format!("not ready: {}", some_of(&names)))
+    }
+
     fn sentence(&self) -> String {
         let shares = self.leaders.iter().map(|share| format!("{} {}", share.named, share.elections.len()));
         let without: Vec<_> = self.without_leader.iter().map(String::as_str).collect();
@@ -238,8 +260,9 @@ impl SetReport {
             format!("; {} {state}: {}", without.len(), some_of(&without))
         };
         let change = self.elections.first().map(change::summary).unwrap_or_default();
+        let work = self.unready_work().map_or_else(String::new, |unready| format!("; work {unready}"));
         format!(
-            "{} elections: {}{without}{change}",
+            "{} elections: {}{without}{work}{change}",
             self.elections.len(),
             shares.collect::<Vec<_>>().join(", ")
         )

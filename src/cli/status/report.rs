@@ -11,7 +11,7 @@ use quorate_proto::{
     VoterSet, observer_wait, whole_ms,
 };
 use quorate_redis::{Details, VoterLists};
-use quorate_runtime::{ForeignKey, Leader, Pause, VoterChangeStatus, printable, voter_change};
+use quorate_runtime::{ForeignKey, Leader, Pause, VoterChangeStatus, WorkState, printable, voter_change};
 use serde::Serialize;
 
 pub(in crate::cli) use super::candidate::CandidateReport;
@@ -202,6 +202,9 @@ pub(in crate::cli) struct Report {
     pub(in crate::cli) voters_held: usize,
     pub(in crate::cli) margin: Margin,
     pub(in crate::cli) leader: Option<LeaderReport>,
+    /// The state of the leader's work, if it publishes one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(in crate::cli) work: Option<WorkState>,
     /// The last holder of the lease, if it is not certain that somebody leads.
     pub(in crate::cli) last_holder: Option<LeaderReport>,
     pub(in crate::cli) voter: Vec<VoterReport>,
@@ -261,11 +264,17 @@ impl Report {
             leader,
             voter,
             notes: notes::notes(polls, &conditions),
+            work: None,
             candidates: Vec::new(),
             pause: None,
             last_transitions: (),
             history: (),
         }
+    }
+
+    /// The state of the leader's work, unless that is ready or unknown.
+    pub(in crate::cli) fn unready_work(&self) -> Option<&'static str> {
+        self.work.filter(|state| *state != WorkState::Ready).map(WorkState::word)
     }
 
     /// Whether a quorum of voters responded.

@@ -22,6 +22,9 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
     let is_well = report.state == State::Leading;
     fact("election", &report.election, Mark::Bold);
     fact("leader", &verdict(report), if is_well { Mark::Good } else { Mark::Bad });
+    if let Some(state) = report.work {
+        fact("work", state.word(), report.unready_work().map_or(Mark::Good, |_| Mark::Bad));
+    }
     if let Some(pause) = &report.pause {
         fact("paused", &pause.details(), Mark::Warn);
     }
@@ -36,6 +39,7 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
         let names: Vec<_> = report.candidates.iter().map(CandidateReport::named).collect();
         fact("candidates", &names.join(", "), Mark::None);
     }
+    super::candidate::revision_lines(&report.candidates, &mut fact);
     fact("voters", &voters(report), if report.margin.may_fail.is_some() { Mark::None } else { Mark::Bad });
     if let Some(spare) = report.margin.spare {
         let held = report.voters_held;
@@ -62,8 +66,9 @@ pub(super) fn line(report: &Report, wall_us: u64) -> String {
         report.voter.iter().filter(|voter| !matches!(voter.state, Condition::Member | Condition::Retired));
     let odd: Vec<_> = odd.map(|voter| format!(", {} {}", voter.name, voter.state.word())).collect();
     let pause = report.pause.as_ref().map_or_else(String::new, |pause| format!(", {}", pause.sentence()));
+    let work = report.unready_work().map_or_else(String::new, |state| format!(", work {state}"));
     format!(
-        "{at}{}{term}{pause}; {}{}{}\n",
+        "{at}{}{term}{work}{pause}; {}{}{}\n",
         verdict(report),
         voters(report),
         odd.concat(),

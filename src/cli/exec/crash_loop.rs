@@ -1,0 +1,66 @@
+//! Counts the processes of a pod that a failure has ended soon, and lets the next one stay up for a while.
+//!
+//! Containers in a crash loop run for seconds, and are down for minutes. Prometheus would scrape none of them, and no alert
+//! on failed work could fire.
+
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use quorate_host::{clock, files};
+use quorate_proto::{Moment, whole_ms};
+
+/// In `--state-dir`.
+const FILE: &str = "crashes";
+/// So many crashes in a row show in Kubernetes without any delay.
+const QUICK_CRASHES: u32 = 3;
+/// Longer than the usual 30 s between two scrapes.
+const STAY_UP: Duration = Duration::from_secs(45);
+
+/// The crashes in a row before this process.
+pub(super) struct CrashLoop {
+    file: PathBuf,
+    crashes: u32,
+    begun: Moment,
+}
+
+impl CrashLoop {
+    /// A missing or damaged file counts as no crash.
+    pub(super) fn load(state_dir: &Path) -> Self {
+        let file = state_dir.join(FILE);
+        let text = files::read(&file).ok().and_then(files::text);
+        let crashes = text.and_then(|text| text.trim().parse().ok()).unwrap_or(0);
+        // A process that is killed after weeks of good work must not leave the count behind. `save` reports errors.
+        let _ = std::fs::remove_file(&file);
+        Self { file, crashes, begun: clock::now().at }
+    }
+
+    /// How long this process does not campaign at first.
+    pub(super) fn first_pause(&self) -> Duration {
+        if self.crashes < QUICK_CRASHES { Duration::ZERO } else { STAY_UP }
+    }
+
+    pub(super) fn log_pause(&self, election: &str) {
+        if !self.first_pause().is_zero() {
+            tracing::warn!(
+                election,
+                crashes = self.crashes,
+                pause_ms = whole_ms(self.first_pause()),
+                "the work has failed at each of its last starts: staying up without campaigning, so that metrics can show it"
+            );
+        }
+    }
+
+    /// Notes how this process ends.
+    pub(super) fn save(&self, has_failed: bool) {
+        let is_soon = clock::now().at.is_before(self.begun.plus(self.first_pause() + STAY_UP));
+        let crashes = self.crashes.saturating_add(1);
+        if has_failed
+            && is_soon
+            && let Err(error) = files::replace(&self.file, |file| writeln!(file, "{crashes}"))
+        {
+            tracing::warn!(file = %self.file.display(), %error,
+                "cannot store that the work has failed: give --state-dir a writable directory");
+        }
+    }
+}

@@ -1,0 +1,44 @@
+//! The flags for the probes and hooks of a container, which `quorate inject` and the chart write.
+
+use std::str::FromStr;
+
+use clap::Args;
+use quorate_supervisor::gate::lifecycle::{ContainerProbe, Hook, Lifecycle};
+
+#[derive(Debug, Args)]
+#[command(
+    next_help_heading = "Probes and hooks of the work (as in a pod's manifest, in JSON, with numbers for ports)"
+)]
+pub(super) struct LifecycleFlags {
+    /// Holds the other probes back after each start of the command. If it fails, hand over
+    #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
+    startup_probe: Option<ContainerProbe>,
+    /// If it fails, hand over
+    #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
+    liveness_probe: Option<ContainerProbe>,
+    /// While it fails, the command runs on, but is not ready
+    #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
+    readiness_probe: Option<ContainerProbe>,
+    /// Runs after each start of the command. If it fails, hand over
+    #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = Hook::from_str)]
+    post_start: Option<Hook>,
+    /// Runs before the stop signal at each handover, within timing.drainTimeout. It is left out if renewals fail
+    #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = Hook::from_str)]
+    pre_stop: Option<Hook>,
+    /// The host of probes and hooks that name none
+    #[arg(long, value_name = "HOST", default_value = "localhost")]
+    probe_host: String,
+}
+
+impl LifecycleFlags {
+    pub(super) fn lifecycle(&self) -> Lifecycle {
+        Lifecycle {
+            startup: self.startup_probe.clone(),
+            liveness: self.liveness_probe.clone(),
+            readiness: self.readiness_probe.clone(),
+            post_start: self.post_start.clone(),
+            pre_stop: self.pre_stop.clone(),
+            host: self.probe_host.trim_matches(['[', ']']).to_owned(),
+        }
+    }
+}

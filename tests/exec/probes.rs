@@ -1,0 +1,144 @@
+//! Probes send the kubelet's requests, and come to its verdicts. The crate `supervisor` tests those by gRPC.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpListener;
+use std::sync::Arc;
+use std::sync::mpsc::{Receiver, Sender, channel};
+
+use quorate_testkit::candidate::{Agent, count, eventually};
+use rustls::pki_types::PrivateKeyDer;
+use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use serde_json::{Value, json};
+
+use crate::STEADY;
+use crate::harness::Stage;
+use crate::lifecycle::{WORK, serves};
+
+/// A web server that ends with the process. Returns its port, and the heads of its requests.
+fn server(tls: Option<Arc<ServerConfig>>) -> (u16, Receiver<String>) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = listener.local_addr().unwrap().port();
+    let (sender, requests) = channel();
+    std::thread::spawn(move || {
+        for stream in listener.incoming().flatten() {
+            match tls.clone() {
+                Some(tls) => respond(StreamOwned::new(ServerConnection::new(tls).unwrap(), stream), &sender),
+                None => respond(stream, &sender),
+            }
+        }
+    });
+    (port, requests)
+}
+
+/// Closes as Python's `http.server` does: without a length of the body, and without the `close_notify` of TLS.
+fn respond(mut stream: impl Read + Write, requests: &Sender<String>) {
+    let lines = BufReader::new(&mut stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty());
+    let head = lines.collect::<Vec<_>>().join("\n");
+    let response = match head.split(' ').nth(1).unwrap_or_default() {
+        "/up" => "200 OK",
+        "/short" => "200 OK\r\nContent-Length: 100",
+        "/to-up?a=b" => "302 Found\r\nLocation: /up",
+        "/to-down" => "302 Found\r\nLocation: /down",
+        "/to-other-host" => "302 Found\r\nLocation: http://localhost:0/down",
+        _ => "503 Service Unavailable",
+    };
+    // The test or the candidate may have ended.
+    let _ = requests.send(head);
+    let _ = write!(stream, "HTTP/1.1 {response}\r\n\r\nbody").and_then(|()| stream.flush());
+}
+
+fn probed(stage: &Stage, flag: &str, mut probe: Value) -> Agent {
+    for (key, value) in [("periodSeconds", 1), ("timeoutSeconds", 20), ("failureThreshold", 1)] {
+        probe[key] = value.into();
+    }
+    stage.exec("one", &[flag, &probe.to_string(), "--probe-host=127.0.0.1"], WORK)
+}
+
+fn passes(stage: &Stage, probe: Value) {
+    let agent = probed(stage, "--readiness-probe", probe);
+    eventually("it serves", || serves(&agent));
+    agent.end();
+}
+
+#[test]
+fn an_http_probe_sends_its_headers_and_follows_redirects_on_its_host() {
+    let stage = Stage::new(STEADY);
+    let (port, requests) = server(None);
+    let headers =
+        json!([{"name": "Host", "value": "shop"}, {"name": "X-Key", "value": "7"}, {"name": "Accept"}]);
+    passes(&stage, json!({"httpGet": {"port": port, "path": "to-up?a=b", "httpHeaders": headers}}));
+    for line in ["GET /to-up?a=b ", "GET /up "] {
+        let head = requests.try_recv().unwrap();
+        let parts = [line, "\nHost: shop", "\nX-Key: 7", "\nUser-Agent: kube-probe/"];
+        assert!(parts.iter().all(|part| head.contains(part)) && !head.contains("Accept"), "{head}");
+    }
+    passes(&stage, json!({"httpGet": {"port": port, "path": "/to-other-host"}}));
+    let agent = probed(&stage, "--readiness-probe", json!({"httpGet": {"port": port, "path": "/to-down"}}));
+    assert!(agent.logged("a probe of the work failed")[0].to_string().contains("it answers 503"));
+    assert!(!serves(&agent));
+}
+
+#[test]
+fn an_https_probe_accepts_any_certificate_and_a_close_without_notice() {
+    let made = rcgen::generate_simple_self_signed(["shop.test".to_owned()]).unwrap();
+    let key = PrivateKeyDer::Pkcs8(made.signing_key.serialize_der().into());
+    let config = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+        .with_safe_default_protocol_versions()
+        .unwrap()
+        .with_no_client_auth()
+        .with_single_cert(vec![made.cert.der().clone()], key)
+        .unwrap();
+    let (port, _) = server(Some(Arc::new(config)));
+    passes(&Stage::new(STEADY), json!({"httpGet": {"port": port, "path": "/up", "scheme": "HTTPS"}}));
+}
+
+#[test]
+fn a_tcp_probe_passes_once_its_port_listens() {
+    let stage = Stage::new(STEADY);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_io().build().unwrap();
+    let _entered = runtime.enter();
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+    let probe = json!({"tcpSocket": {"port": socket.local_addr().unwrap().port()}});
+    let agent = probed(&stage, "--readiness-probe", probe);
+    agent.logged("a probe of the work failed");
+    assert!(!serves(&agent));
+    let _listener = socket.listen(128).unwrap();
+    eventually("it serves", || serves(&agent));
+}
+
+#[test]
+fn work_is_ready_only_after_its_success_threshold() {
+    let (port, requests) = server(None);
+    passes(&Stage::new(STEADY), json!({"httpGet": {"port": port, "path": "/up"}, "successThreshold": 3}));
+    assert!(requests.try_iter().count() >= 3);
+}
+
+#[test]
+fn a_missing_program_and_a_response_that_breaks_off_do_not_end_the_work() {
+    let stage = Stage::new(STEADY);
+    let (port, _) = server(None);
+    for probe in [
+        json!({"httpGet": {"port": port, "path": "/short"}}),
+        json!({"exec": {"command": [stage.file("missing")]}}),
+    ] {
+        let agent = probed(&stage, "--liveness-probe", probe);
+        agent.logged("a probe of the work neither passes nor fails");
+        let (_, log) = agent.end();
+        assert_eq!(count(&log, "the work is unhealthy"), 0, "{log}");
+    }
+}
+
+#[test]
+fn the_grace_period_of_a_probe_shortens_the_time_to_stop() {
+    let stage = Stage::new(STEADY);
+    let probe = json!({
+        "exec": {"command": ["test", "!", "-e", stage.file("deaf")]},
+        "periodSeconds": 1, "timeoutSeconds": 20, "failureThreshold": 1, "terminationGracePeriodSeconds": 1,
+    });
+    let options = ["--on-failure=exit", "--liveness-probe", &probe.to_string()];
+    let launch = stage.launch("one", &options, "trap '' TERM; touch deaf; exec sleep 600");
+    let agent = launch.environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start();
+    agent.logged("the work is unhealthy");
+    assert_eq!(agent.ended().0, Some(137));
+}

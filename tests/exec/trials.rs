@@ -1,0 +1,81 @@
+//! What proves a revision, and where the proof is kept.
+
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Agent, Launch, eventually, throughout};
+
+use crate::STEADY;
+use crate::harness::Stage;
+use crate::lifecycle::{needs, serves};
+use crate::work_state::switch_over;
+
+const STAYS: &str = "exec sleep 600";
+const QUICK: &str = "--min-ready=200ms";
+
+/// A pod whose name begins with its revision. Each start of its work adds the revision to the file `runs`.
+fn pod(stage: &Stage, name: &str, more: &[&str], line: &str) -> Launch {
+    let revision = name.split('-').next().unwrap();
+    let options = ["--workload=shop/deployment/billing", "--revision", revision];
+    stage.launch(name, &[&options, more].concat(), &format!("echo {revision} >> runs; {line}"))
+}
+
+fn ready(launch: Launch) -> Agent {
+    let agent = launch.start();
+    eventually("it is Ready", || agent.code("/readyz") == 200);
+    agent
+}
+
+#[test]
+fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
+    let stage = Stage::new(STEADY);
+    let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
+    let usage = pod(&stage, "usage", &["--readiness-probe", &needs(&stage, "never", 1)], "true").start();
+    eventually("the old one works again", || stage.text("runs").ends_with("usage\nold\n"));
+    eventually("the trial was in vain", || usage.ask("/readyz").1.contains("is not proven after"));
+    usage.end();
+    ready(pod(&stage, "brief", &[], "true"));
+}
+
+#[test]
+fn a_switchover_to_an_unproven_revision_fails_if_its_work_crashes_soon() {
+    let stage = Stage::new(STEADY);
+    // The priority keeps the new revision from asking for a trial itself.
+    let _old = ready(pod(&stage, "old", &[QUICK], STAYS).environment("QUORATE_PRIORITY", "1"));
+    let _new = pod(&stage, "new", &["--min-ready=1m"], "sleep 4; exit 1").start();
+    let (code, message) = switch_over(&stage, "new", &[]);
+    assert_eq!(code, Some(75), "{message}");
+}
+
+#[test]
+fn with_leader_readiness_a_release_may_lower_the_priority() {
+    let stage = Stage::new(STEADY);
+    let options = [QUICK, "--readiness=leader"];
+    let preferred = pod(&stage, "old", &options, STAYS).environment("QUORATE_PRIORITY", "1");
+    let _old = ready(preferred.environment("QUORATE_FAILBACK", "after 1s"));
+    let _new = ready(pod(&stage, "new", &options, STAYS));
+    eventually("the work has moved once", || stage.text("runs") == "old\nnew\n");
+}
+
+#[test]
+fn with_a_limit_one_slot_is_the_trial() {
+    let stage = Stage::new(STEADY);
+    let options = [QUICK, "--limit=2"];
+    let old = ["old-1", "old-2"].map(|name| ready(pod(&stage, name, &options, STAYS)));
+    eventually("both work", || stage.text("runs") == "old\nold\n");
+    let _new = ready(pod(&stage, "new", &options, STAYS));
+    eventually("one slot has moved", || stage.text("runs") == "old\nold\nnew\n");
+    throughout(Duration::from_secs(1), || assert_eq!(stage.text("runs"), "old\nold\nnew\n"));
+    eventually("one old pod works on", || old.iter().filter(|one| serves(one)).count() == 1);
+}
+
+#[test]
+fn a_proof_outlives_the_process_and_the_voters_in_its_file_and_a_damaged_file_is_replaced() {
+    let stage = Stage::new(STEADY);
+    let volume = format!("--state-dir={}", stage.file(""));
+    std::fs::write(stage.path("revisions.json"), "damaged").unwrap();
+    let first = ready(pod(&stage, "one", &[QUICK, &volume], STAYS));
+    first.logged("cannot read which revisions are proven");
+    first.end();
+    let other_voters = Stage::new(STEADY);
+    ready(pod(&other_voters, "one", &["--min-ready=1h", &volume], STAYS));
+}

@@ -1,0 +1,94 @@
+//! Everything that shows or waits for the leader answers from the state of its work.
+
+use std::fs;
+use std::io::{Write, read_to_string};
+use std::net::TcpStream;
+
+use quorate_testkit::candidate::{eventually, leader_and_standby};
+use quorate_testkit::process::outcome;
+
+use crate::STEADY;
+use crate::harness::{Stage, patient_quorate};
+use crate::lifecycle::{WORK, needs, serves};
+
+fn await_ability(stage: &Stage, to: &str) {
+    let mut rehearsal =
+        patient_quorate(&["switchover", "--election=orders", "--dry-run", "--to", to], &stage.voters);
+    eventually("it could lead", || rehearsal.output().unwrap().status.success());
+}
+
+/// Waits until the candidate is able to lead. Returns the exit code of a switchover to it, and all that this printed.
+pub fn switch_over(stage: &Stage, to: &str, more: &[&str]) -> (Option<i32>, String) {
+    let mut command = patient_quorate(&["switchover", "--election=orders", "--to", to], &stage.voters);
+    await_ability(stage, to);
+    let output = command.args(more).output().unwrap();
+    (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+#[test]
+fn status_and_metrics_show_the_state_of_the_work() {
+    let stage = Stage::new(STEADY);
+    let agent = stage.exec("one", &["--readiness-probe", &needs(&stage, "ready", 1)], WORK);
+    let status = |format| {
+        let mut command = patient_quorate(&["status", "--election=orders", "-o", format], &stage.voters);
+        outcome(command.output().unwrap()).unwrap_or_else(|text| text).replace(' ', "")
+    };
+    let shows = |state: &str| {
+        eventually(state, || {
+            agent.status()["work"] == state
+                && agent.metric(&format!("quorate_work_state{{state=\"{state}\"}}")) > 0.0
+                && status("json").contains(&format!("\"work\":\"{state}\""))
+                && status("table").contains(&format!("\nwork{state}\n"))
+        });
+    };
+    shows("starting");
+    fs::write(stage.path("ready"), "").unwrap();
+    shows("ready");
+    fs::remove_file(stage.path("ready")).unwrap();
+    shows("unready");
+    assert!(agent.metric("quorate_work_state{state=\"ready\"}") < 1.0);
+}
+
+#[test]
+fn a_switchover_fails_if_the_promotion_does() {
+    let stage = Stage::new(STEADY);
+    let options = ["--promote=test $QUORATE_IDENTITY = leader || { sleep 3; false; }", "--demote=true"];
+    let [leader, _standby] = leader_and_standby(|name| stage.launch(name, &options, WORK));
+    eventually("it serves", || serves(&leader));
+    let (code, message) = switch_over(&stage, "standby", &[]);
+    assert!(code == Some(75) && message.contains("its leadership has ended already"), "{message}");
+
+    eventually("it serves again", || serves(&leader));
+    await_ability(&stage, "standby");
+    let mut stream = TcpStream::connect(leader.address).unwrap();
+    stream
+        .write_all(b"POST /switchover?to=standby HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        .unwrap();
+    let response = read_to_string(stream).unwrap();
+    assert!(response.starts_with("HTTP/1.1 409") && response.contains("has ended already"), "{response}");
+}
+
+#[test]
+fn a_switchover_waits_for_ready_work_until_its_timeout() {
+    let stage = Stage::new(STEADY);
+    fs::write(stage.path("leader"), "").unwrap();
+    let [leader, _standby] =
+        leader_and_standby(|name| stage.launch(name, &["--readiness-probe", &needs(&stage, name, 1)], WORK));
+    let (code, message) = switch_over(&stage, "standby", &["--ready-timeout=1s"]);
+    assert!(code == Some(75) && message.contains("its work is still starting"), "{message}");
+    let (code, message) = switch_over(&stage, "leader", &[]);
+    assert!(code == Some(0) && serves(&leader), "{message}");
+}
+
+#[test]
+fn work_that_stays_unready_moves_to_a_standby() {
+    let stage = Stage::new(STEADY);
+    let [leader, standby] = leader_and_standby(|name| {
+        fs::write(stage.path(name), "").unwrap();
+        stage.launch(name, &["--readiness-probe", &needs(&stage, name, 1), "--unready-timeout=1s"], WORK)
+    });
+    eventually("it serves", || serves(&leader));
+    fs::remove_file(stage.path("leader")).unwrap();
+    eventually("the standby serves", || serves(&standby));
+    leader.logged("the work has not been ready for --unready-timeout");
+}
