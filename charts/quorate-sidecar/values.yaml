@@ -151,12 +151,12 @@ startupProbe:
   ## @param startupProbe.periodSeconds Seconds between probes
   periodSeconds: 1
   ## @param startupProbe.timeoutSeconds Seconds that a probe may take
-  timeoutSeconds: 1
+  timeoutSeconds: 5
   ## @param startupProbe.failureThreshold Failed probes before a restart
   failureThreshold: 60
-## @param livenessProbe Timings of this probe, over `{periodSeconds: 10, failureThreshold: 3}`
+## @param livenessProbe Timings of this probe, over `{periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 3}`
 livenessProbe: {}
-## @param readinessProbe Timings of this probe, over `{periodSeconds: 5, failureThreshold: 1}`; the period is 1 with `readiness: leader`
+## @param readinessProbe Timings of this probe, over `{periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 1}`; the period is 1 with `readiness: leader`
 readinessProbe: {}
 ## @param securityContext Over the restricted one: `{runAsUser: 1000}`
 securityContext: {}

@@ -60,8 +60,24 @@ work:
   command: []
   ## @param work.args Appended to `work.command`
   args: []
-  ## @param work.options Options of `quorate exec`: `["--health-http", "http://localhost:8080/healthz"]`, `["--stop-signal", "INT"]`
+  ## @param work.options Options of `quorate exec`, such as `["--on-exit", "exit"]`. Each replaces the same option that the chart derives from a value
   options: []
+  ## @param work.startupProbe A Kubernetes probe that holds the other two back after each start of the work. Ports are numbers, or names from `work.ports`
+  startupProbe: {}
+  ## @param work.livenessProbe A Kubernetes probe of the running work. If it fails, the candidate hands over and the container restarts
+  livenessProbe: {}
+  ## @param work.readinessProbe A Kubernetes probe of the running work. While it fails, the leader gets no traffic
+  readinessProbe: {}
+  ## @param work.lifecycle `postStart`, `preStop` and `stopSignal` as in Kubernetes, for each start and stop of the work. `preStop` is part of `timing.drainTimeout`
+  lifecycle: {}
+  ## @param work.trials A new revision is Ready only after its work has run and become ready in one Pod (`docs/rollouts.md`)
+  trials: true
+  ## @param work.trialTimeout How long work on trial may take to get ready; empty: what its probes allow, plus 2m
+  trialTimeout: ""
+  ## @param work.unreadyTimeout How long work may stay unready before a standby takes over; empty: 5m
+  unreadyTimeout: ""
+  ## @param work.wrapping `"0.1"` for an image of Quorate 0.1.0 under another tag: no trials, and none of the work's probes and hooks. The tag `0.1.0` implies it
+  wrapping: ""
   ## @param work.statusFile Keep a status file for the work, at `/run/quorate/status`
   statusFile: false
   ## @param work.ports Ports of the work, `{name, containerPort, protocol}`; `…-leader` leads to them where there is one
@@ -204,8 +220,8 @@ timing:
   stopGrace: ""
   ## @param timing.fenceMargin Kept free before the lease ends; a twentieth of the ttl
   fenceMargin: ""
-  ## @param timing.drainTimeout Time for the work to stop when a candidate shuts down
-  drainTimeout: 30s
+  ## @param timing.drainTimeout Time for `work.lifecycle.preStop` and for the work to stop, at a handover or when a candidate shuts down. Empty: 30s, or in mode `exec` what `terminationGracePeriodSeconds` leaves
+  drainTimeout: ""
 ## @param readiness Which Pods are Ready: `candidate`, or `leader` for the leader alone. Readiness gates traffic, and stops no work
 readiness: candidate
 ## @param watchdog What ends work that has not stopped in time: `none`, `exit` or `kill`; empty: `kill` in mode `exec`, else `none`
@@ -270,23 +286,23 @@ resources:
   limits:
     ## @param resources.limits.memory What each candidate may use. Work that has no `work.resources` gets any limit but this default
     memory: 64Mi
-## @param startupProbe Timings of a startup probe, such as `{failureThreshold: 30}`; empty: there is none
+## @param startupProbe Timings of the candidate's startup probe, over Kubernetes' defaults and `{timeoutSeconds: 5}`; empty: every second, for a minute
 startupProbe: {}
-## @param livenessProbe Timings of this probe, over `{periodSeconds: 10, failureThreshold: 3}`
+## @param livenessProbe Timings of this probe, over `{periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 3}`
 livenessProbe: {}
-## @param readinessProbe Timings of this probe, over `{periodSeconds: 5, failureThreshold: 1}`; the period is 1 with `readiness: leader`
+## @param readinessProbe Timings of this probe, over `{periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 1}`; the period is 1 with `readiness: leader`
 readinessProbe: {}
-## @param lifecycle Hooks of the candidate's container. Add the time of `preStop` to `terminationGracePeriodSeconds`
+## @param lifecycle Hooks that the kubelet runs in every candidate's container, also in standbys. Those of the work are `work.lifecycle`
 lifecycle: {}
-## @param terminationGracePeriodSeconds Empty: as long as `timing.drainTimeout` and `timing.stopGrace` need
+## @param terminationGracePeriodSeconds Empty: as long as `lifecycle.preStop`, `timing.drainTimeout` and `timing.stopGrace` need. A shorter one shortens the work's time to stop; a longer one extends it, unless `timing.drainTimeout` is set
 terminationGracePeriodSeconds: ""
-## @param strategy Over `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`, or `{type: Recreate}`. With `readiness: leader`, `maxUnavailable` is and must be 100%
+## @param strategy Over `{type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}`, or `{type: Recreate}`. `maxUnavailable` is 0 for a single replica in mode `exec`. With `readiness: leader` it is 99% if there are trials, and else must be 100%
 strategy: {}
 ## @param updateStrategy Another name for `strategy`
 updateStrategy: {}
 ## @param revisionHistoryLimit How many old ReplicaSets are kept; empty: Kubernetes' 10
 revisionHistoryLimit: ""
-## @param minReadySeconds How long a new candidate must have been Ready before a rollout goes on
+## @param minReadySeconds How long a new candidate must have been Ready before a rollout goes on, and its work ready to pass a trial
 minReadySeconds: 0
 ## @param progressDeadlineSeconds How long a rollout may make no progress before it counts as failed; empty: Kubernetes' 600. Not used with `readiness: leader`
 progressDeadlineSeconds: ""

@@ -36,6 +36,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: nightly}
+      annotations: {cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: program}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -50,7 +51,7 @@ spec:
       initContainers:
         # Brings Quorate's program to the work's image.
         - name: install
-          image: quorate:0.1.0
+          image: quorate:0.2.0
           args: [install, /opt/quorate]
           resources: {requests: {cpu: 20m, memory: 24Mi}, limits: {memory: 64Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
@@ -59,18 +60,39 @@ spec:
       containers:
         - name: work
           image: docker.io/library/busybox:1.36.1
-          command: [/opt/quorate/quorate, exec, --, sh, /etc/quorate/schedule.sh]
+          command:
+            - /opt/quorate/quorate
+            - exec
+            # A crash restarts the container, and a new revision is Ready only after its work has run: docs/rollouts.md.
+            - --on-failure=exit
+            - --state-dir=/run/quorate-state
+            - --revision=$(POD_REVISION)
+            - --workload=$(POD_NAMESPACE)/deployment/nightly
+            - --
+            - sh
+            - /etc/quorate/schedule.sh
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: POD_REVISION
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
           ports:
             - {name: http, containerPort: 9797}
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            timeoutSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 60
           livenessProbe:
             httpGet: {path: /livez, port: http}
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: http}
+            timeoutSeconds: 5
             periodSeconds: 5
             failureThreshold: 1
           # No CPU limit: throttling loses leases.
@@ -78,11 +100,14 @@ spec:
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: program, mountPath: /opt/quorate, readOnly: true}
+            - {name: state, mountPath: /run/quorate-state}
             - {name: configuration, mountPath: /etc/quorate, readOnly: true}
             - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}
       volumes:
         - name: program
           emptyDir: {sizeLimit: 64Mi}
+        - name: state
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
         - name: configuration
           configMap: {name: nightly}
         - name: secrets

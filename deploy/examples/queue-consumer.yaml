@@ -75,7 +75,7 @@ spec:
       initContainers:
         # A native sidecar: starts before the worker, and gives the lease back after the worker has ended.
         - name: quorate
-          image: quorate:0.1.0
+          image: quorate:0.2.0
           args: [run]
           restartPolicy: Always
           env:
@@ -87,12 +87,15 @@ spec:
             - {name: quorate, containerPort: 9797}
           startupProbe:
             httpGet: {path: /livez, port: quorate}
+            timeoutSeconds: 5
             periodSeconds: 1
             failureThreshold: 60
           livenessProbe:
             httpGet: {path: /livez, port: quorate}
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: quorate}
+            timeoutSeconds: 5
             periodSeconds: 5
             failureThreshold: 1
           # No CPU limit: throttling loses leases.

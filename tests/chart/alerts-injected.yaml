@@ -53,3 +53,20 @@ tests:
               summary: No candidate is scraped.
               description: No pod of n/my-billing can be scraped, so no other alert can fire for its election.
       - {eval_time: 10m, alertname: QuorateMetricsAbsent}
+
+  - name: the work of one Deployment never gets ready, and a revision of another has failed
+    interval: 1m
+    input_series:
+      - {series: 'quorate_work_state{namespace="n",quorate_dev_release="release",election="billing",pod="a",state="starting"}', values: '1x6'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",quorate_dev_release="release",election="billing",pod="a"}', values: '0+60x6'}
+      - {series: 'quorate_revision_failed{namespace="n",quorate_dev_release="release",election="billing",pod="a"}', values: '0x6'}
+      - {series: 'quorate_work_state{namespace="n",quorate_dev_release="release",election="mail",pod="b",state="ready"}', values: '1x6'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",quorate_dev_release="release",election="mail",pod="b"}', values: '0x6'}
+      - {series: 'quorate_revision_failed{namespace="n",quorate_dev_release="release",election="mail",pod="c"}', values: '1x6'}
+      - {series: 'quorate_revision_failed{namespace="n",quorate_dev_release="other",election="x",pod="d"}', values: '1x6'}
+    promql_expr_test:
+      - expr: 'group by (alertname, election, quorate_dev_release) (ALERTS{alertstate="firing"})'
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="QuorateWorkNotReady",election="billing",quorate_dev_release="release"}', value: 1}
+          - {labels: '{alertname="QuorateRevisionFailed",election="mail",quorate_dev_release="release"}', value: 1}

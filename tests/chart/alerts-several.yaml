@@ -149,3 +149,16 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="QuorateNoStandby"}', value: 1}
+
+  - name: in one pod some shard is always starting; in another one shard of many stays unready
+    interval: 1m
+    input_series:
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="a",state="starting"}', values: '1x10'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",election="l",pod="a"}', values: '20x10'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="b",state="ready"}', values: '30x10'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="b",state="unready"}', values: '1x10'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",election="l",pod="b"}', values: '0+60x10'}
+    promql_expr_test:
+      - expr: 'group by (pod, state) (count_over_time(ALERTS{alertname="QuorateWorkNotReady"}[1h]))'
+        eval_time: 10m
+        exp_samples: [{labels: '{pod="b",state="unready"}', value: 1}]

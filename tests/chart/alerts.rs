@@ -149,6 +149,13 @@ fn every_threshold_and_window_can_be_set() {
 }
 
 #[test]
+fn work_that_starts_slowly_can_be_given_more_time() {
+    let spec = spec(&["--set=prometheusRule.alerts.WorkNotReady.threshold=900"]);
+    let rule = alert(&spec, "WorkNotReady");
+    assert!(rule["expr"].as_str().unwrap().ends_with(") > 900"), "{rule}");
+}
+
+#[test]
 fn labels_and_annotations_of_one_alert_win_over_those_of_all() {
     let values = json!({
         "alertLabels": {"team": "payments", "page": "true"},

@@ -305,6 +305,53 @@ tests:
               summary: A candidate cannot be elected.
               description: a of n/l stays inert (electorate). If the others end, nobody takes over.
 
+  - name: work that stays unready fires, until it is ready again
+    interval: 15s
+    input_series:
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="a",state="unready"}', values: '0x3 1x15 0x8'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="a",state="ready"}', values: '1x3 0x15 1x8'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",election="l",pod="a"}', values: '0x3 0+15x15 0x8'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="b",state="stopped"}', values: '1x28'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",election="l",pod="b"}', values: '0x28'}
+    alert_rule_test:
+      - {eval_time: 3m, alertname: QuorateWorkNotReady}
+      - eval_time: 4m
+        alertname: QuorateWorkNotReady
+        exp_alerts:
+          - exp_labels: {severity: critical, namespace: n, election: l, pod: a, state: unready}
+            exp_annotations:
+              summary: A candidate leads, but its work is not ready.
+              description: a leads n/l, but its work has been unready for 3m 0s.
+      - {eval_time: 5m, alertname: QuorateWorkNotReady}
+
+  - name: a long drain, and then a start of 90 s, are no work that is not ready
+    interval: 15s
+    input_series:
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="a",state="stopping"}', values: '1x20 stale'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="a",state="starting"}', values: '0x20 stale'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",election="l",pod="a"}', values: '0+15x20 stale'}
+      - {series: 'quorate_work_state{namespace="n",election="l",pod="b",state="starting"}', values: '0x20 1x6 0x8'}
+      - {series: 'quorate_work_not_ready_seconds{namespace="n",election="l",pod="b"}', values: '0x20 0+15x6 0x8'}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertname="QuorateWorkNotReady"}[1h])', eval_time: 9m, exp_samples: []}
+
+  - name: a revision fails three trials and is rolled back; another passes its second trial
+    interval: 15s
+    input_series:
+      - {series: 'quorate_revision_failed{namespace="n",election="l",pod="old"}', values: '0x48'}
+      - {series: 'quorate_revision_failed{namespace="n",election="l",pod="new"}', values: '0 1 1 0 1x3 0 1x30 stale'}
+      - {series: 'quorate_revision_failed{namespace="m",election="l",pod="new"}', values: '0 1 1 0x45'}
+    alert_rule_test:
+      - {eval_time: 7m, alertname: QuorateRevisionFailed}
+      - eval_time: 8m
+        alertname: QuorateRevisionFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: n, election: l}
+            exp_annotations:
+              summary: A new revision does not work, and its rollout has stalled.
+              description: A revision of n/l has failed its trials. `quorate status` names it, and `quorate history` shows how each trial ended.
+      - {eval_time: 10m, alertname: QuorateRevisionFailed}
+
   - name: a gate without rights, and one that only misses the API server for a while
     interval: 15s
     input_series:

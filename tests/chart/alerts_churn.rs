@@ -1,205 +1,10 @@
 //! Which histories of a workload fire the churn alert. A model writes the series that Prometheus would scrape, and promtool
 //! runs the rendered rules on them: real rollouts of ten pods over minutes would take too long. `monitored` has real ones of three.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value, json};
 
 use super::alerts::{INJECTED, SEVERAL, assert_cases, spec};
-
-const SCRAPE_SECONDS: usize = 15;
-
-#[derive(Default)]
-struct Pod {
-    name: String,
-    /// Tells it from an earlier pod of the same name.
-    address: usize,
-    started: usize,
-    won: usize,
-    won_after_expiry: usize,
-}
-
-/// The successor of a leader is always the oldest pod, which a rollout deletes next: the most handovers that there can be.
-#[derive(Default)]
-struct Workload {
-    election: &'static str,
-    /// Empty for a single election.
-    shards: Vec<String>,
-    is_stateful: bool,
-    revision: usize,
-    /// The oldest first.
-    pods: Vec<Pod>,
-    /// For each election the address of its leader, and the term.
-    leaders: Vec<(usize, usize)>,
-    made: usize,
-    scrapes: usize,
-    series: BTreeMap<String, BTreeMap<usize, usize>>,
-}
-
-impl Workload {
-    fn deployment(election: &'static str) -> Self {
-        Self { election, leaders: vec![(0, 0)], ..Self::default() }
-    }
-
-    fn stateful_set() -> Self {
-        Self { is_stateful: true, ..Self::deployment("l") }
-    }
-
-    fn set(size: usize) -> Self {
-        let shards = (0..size).map(|number| format!("shard-{number}")).collect();
-        Self { shards, leaders: vec![(0, 0); size], ..Self::deployment("l") }
-    }
-
-    fn installed(mut self, replicas: usize) -> Self {
-        for ordinal in 0..replicas {
-            self.add(ordinal);
-            self.scrape();
-        }
-        self
-    }
-
-    fn rolled_out(mut self) -> Self {
-        self.revision += 1;
-        for ordinal in 0..self.pods.len() {
-            if self.is_stateful {
-                self.delete(0);
-            }
-            self.add(ordinal);
-            self.scrape();
-            if !self.is_stateful {
-                self.delete(0);
-            }
-            self.scrape();
-        }
-        self
-    }
-
-    /// Runs of a `CronJob`, each scraped once.
-    fn scheduled(mut self, runs: usize) -> Self {
-        for run in 0..runs {
-            self.add(0);
-            self.pods[0].name = format!("{}-{}-x2k9q", self.election, 29_971_200 + run);
-            self.scrape();
-            self.delete(0);
-            self.scrape();
-        }
-        self
-    }
-
-    /// `kubectl delete pod` for the leader of the first election, once per scrape.
-    fn leader_deleted(mut self, times: usize) -> Self {
-        for _ in 0..times {
-            let leader = self.leader();
-            self.delete(leader);
-            self.add(self.made);
-            self.scrape();
-        }
-        self
-    }
-
-    /// SIGKILL for the leader of the first election, once per scrape. Its container restarts.
-    fn leader_killed(mut self, times: usize) -> Self {
-        for _ in 0..times {
-            let Pod { name, address, .. } = self.pods.remove(self.leader());
-            self.pods.push(Pod { name, address, started: self.now(), ..Pod::default() });
-            self.pods[0].won_after_expiry += self.hand_over(address);
-            self.scrape();
-        }
-        self
-    }
-
-    /// The work of this election fails wherever it runs, once per scrape.
-    fn failing(mut self, election: usize, times: usize) -> Self {
-        for time in 0..times {
-            self.elect(election, time % self.pods.len());
-            self.scrape();
-        }
-        self
-    }
-
-    fn now(&self) -> usize {
-        self.scrapes * SCRAPE_SECONDS
-    }
-
-    fn leader(&self) -> usize {
-        self.pods.iter().position(|pod| pod.address == self.leaders[0].0).unwrap()
-    }
-
-    fn elect(&mut self, election: usize, pod: usize) {
-        self.pods[pod].won += 1;
-        self.leaders[election] = (self.pods[pod].address, self.leaders[election].1 + 1);
-    }
-
-    /// Returns how many elections the pod at this address had led.
-    fn hand_over(&mut self, address: usize) -> usize {
-        let led: Vec<_> = (0..self.leaders.len()).filter(|&one| self.leaders[one].0 == address).collect();
-        for &election in &led {
-            self.elect(election, 0);
-        }
-        led.len()
-    }
-
-    fn add(&mut self, ordinal: usize) {
-        self.made += 1;
-        let name = if self.is_stateful {
-            format!("{}-{ordinal}", self.election)
-        } else {
-            format!("{}-5d4f6b7c8{}-x{:04}", self.election, self.revision + 4, self.made)
-        };
-        self.pods.push(Pod { name, address: self.made, started: self.now(), ..Pod::default() });
-        if self.pods.len() == 1 {
-            (0..self.leaders.len()).for_each(|election| self.elect(election, 0));
-        } else if let Some(last) = self.shards.len().checked_sub(1) {
-            // Each new pod of a set takes the same shard: again the most that there can be.
-            self.elect(last, self.pods.len() - 1);
-        }
-    }
-
-    fn delete(&mut self, pod: usize) {
-        let gone = self.pods.remove(pod);
-        if !self.pods.is_empty() {
-            self.hand_over(gone.address);
-        }
-    }
-
-    fn scrape(&mut self) {
-        for pod in &self.pods {
-            let target = format!(
-                r#"namespace="n",quorate_dev_release="release",pod="{}",instance="{}""#,
-                pod.name, pod.address
-            );
-            let mut note = |name: &str, election: &str, more: &str, value| {
-                let series = format!(r#"quorate_{name}{{{target},election="{election}"{more}}}"#);
-                self.series.entry(series).or_default().insert(self.scrapes, value);
-            };
-            note("start_timestamp_seconds", self.election, "", pod.started);
-            note("set_size", self.election, "", self.leaders.len());
-            note("elections_total", self.election, r#",result="won""#, pod.won);
-            note("transitions_total", self.election, r#",reason="elected_expired""#, pod.won_after_expiry);
-            for (number, (_, term)) in self.leaders.iter().enumerate() {
-                note("term", self.shards.get(number).map_or(self.election, String::as_str), "", *term);
-            }
-        }
-        self.scrapes += 1;
-    }
-
-    /// In promtool's notation. The pods that are left go on unchanged until `end`.
-    fn input(mut self, end: usize) -> Vec<Value> {
-        (self.scrapes..=end).for_each(|_| self.scrape());
-        let text = |samples: &BTreeMap<usize, usize>| {
-            let word = |at: usize| match samples.get(&at) {
-                Some(value) => value.to_string(),
-                None if at > 0 && samples.contains_key(&(at - 1)) => "stale".to_owned(),
-                None => "_".to_owned(),
-            };
-            (0..=end).map(word).collect::<Vec<_>>().join(" ")
-        };
-        self.series
-            .iter()
-            .map(|(series, samples)| json!({"series": series, "values": text(samples)}))
-            .collect()
-    }
-}
+use super::churn_model::{SCRAPE_SECONDS, Workload};
 
 /// The alert has fired with these labels, and with no others, until `quiet` scrapes after the last event.
 fn case(name: &str, workloads: Vec<Workload>, quiet: usize, fired: &[&str]) -> Value {
@@ -277,6 +82,22 @@ fn a_leader_that_is_killed_in_a_loop_is_churn_and_a_rollout_is_none() {
 }
 
 #[test]
+fn a_crash_loop_is_churn_although_no_crashing_process_is_scraped() {
+    assert_all(
+        &["--set=prometheusRule.alerts.LeaseChurn.window=3m"],
+        &[
+            quiet("two crashes", of(3).crashing(2)),
+            quiet("three crashes", of(1).crashing(3)),
+            fires("four crashes of one replica", of(1).crashing(4)),
+            fires("four crashes of three replicas", of(3).crashing(4)),
+            fires("crashes after a rollout", of(3).rolled_out().crashing(4)),
+            quiet("a rollout after two crashes", of(3).crashing(2).idle(2).rolled_out()),
+            quiet("crashes further apart than the window", of(1).crashing(2).idle(12).crashing(2)),
+        ],
+    );
+}
+
+#[test]
 fn the_alert_of_a_set_names_the_shard() {
     let set = |replicas| Workload::set(4).installed(replicas);
     assert_all(
@@ -304,6 +125,7 @@ fn each_injected_deployment_churns_by_itself() {
     let of = |election| Workload::deployment(election).installed(3);
     let workloads = vec![
         of("billing").leader_deleted(4),
+        of("import").crashing(4),
         of("mail").rolled_out(),
         of("reports").leader_killed(2),
         of("search").leader_killed(2),
@@ -311,6 +133,11 @@ fn each_injected_deployment_churns_by_itself() {
     ];
     assert_all(
         &INJECTED,
-        &[case("four Deployments and a CronJob", workloads, 2, &[r#"{election="billing"}"#])],
+        &[case(
+            "five Deployments and a CronJob",
+            workloads,
+            2,
+            &[r#"{election="billing"}"#, r#"{election="import"}"#],
+        )],
     );
 }

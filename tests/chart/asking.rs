@@ -45,7 +45,11 @@ fn notes_say_who_leads_and_what_to_expect() {
     let wrapped = notes("wrapped-work");
     assert!(wrapped.contains("--container work -- /opt/quorate/quorate resign"), "{wrapped}");
     assert!(!wrapped.contains("/leaderz"), "{wrapped}");
-    for words in ["its Pod is not Ready until the work may be tried again", "| grep 'command failed'"] {
+    for words in ["CrashLoopBackOff", "logs POD --container work --previous", "on trial"] {
         assert!(wrapped.contains(words), "{wrapped}");
+    }
+    let former = notes_with("wrapped-work", &["--set=image.tag=0.1.0"]);
+    for words in ["its Pod is not Ready until the work may be tried again", "| grep 'command failed'"] {
+        assert!(former.contains(words), "{former}");
     }
 }

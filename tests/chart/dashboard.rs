@@ -51,7 +51,9 @@ fn every_series_of_a_panel_exists() {
     assert!(absent.is_empty(), "{absent:?}");
     assert!(named.len() > 20, "{named:?}");
     assert!(recorded().is_subset(&named), "the figure of the churn alert, and its threshold");
-    assert!(named.contains("quorate_worker_failures_total"));
+    for name in ["quorate_worker_failures_total", "quorate_work_state", "quorate_revision_failed"] {
+        assert!(named.contains(name), "{name}");
+    }
 }
 
 #[test]
@@ -69,7 +71,7 @@ fn it_follows_the_conventions() {
         .filter(|panel| panel["type"] == "row")
         .map(|row| row["title"].as_str().unwrap())
         .collect();
-    assert_eq!(rows, ["Now", "Leadership", "Renewal", "Voters", "Safety", "Process"]);
+    assert_eq!(rows, ["Now", "Leadership", "Work", "Renewal", "Voters", "Safety", "Process"]);
     let mut ids = BTreeSet::new();
     for panel in panels(&dashboard) {
         let title = panel["title"].as_str().unwrap();

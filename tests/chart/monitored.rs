@@ -150,6 +150,21 @@ fn a_crash_loop_of_a_new_pod_is_churn() {
     }
 }
 
+/// Each crash ends its process before Prometheus knows of it. Only a later candidate is scraped.
+#[test]
+fn crashes_that_were_never_scraped_are_churn() {
+    let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
+    let voters = Voters::experienced(3, TTL);
+    for _ in 0..4 {
+        let work = ["sh", "-c", "exit 3"];
+        Launch::exec("orders-1", voters.urls(), TTL, &["--on-failure=exit"], &work).refused(3);
+    }
+    let pod = Launch::new("orders-1", voters.urls(), TTL).start();
+    monitoring.scrape(&[("orders-1", pod.address)]);
+    eventually("the alert fires", || monitoring.fired().iter().any(|alert| alert == "QuorateLeaseChurn"));
+    assert!(!monitoring.query("quorate:lease_churn == 4").is_empty());
+}
+
 /// Lets more happen, so that every row has something to show, and draws the dashboard.
 fn draw(monitoring: &Monitoring, deployment: &mut Deployment, begun: Duration, picture: &Path) {
     deployment.voters.stop(2..3);

@@ -35,6 +35,10 @@ fn the_command_runs_under_the_program_that_was_brought() {
         json!([
             "/opt/quorate/quorate",
             "exec",
+            "--on-failure=exit",
+            "--state-dir=/run/quorate-state",
+            "--revision=$(POD_REVISION)",
+            "--workload=$(POD_NAMESPACE)/deployment/release-quorate",
             "--health-http",
             "http://localhost:8080/healthz",
             "--stop-signal",

@@ -66,6 +66,13 @@ keep the installed ones in {{ (first .).Chart.Name }}.formerVoters
 {{- define "quorate-sidecar.replicas" -}}
 {{- end -}}
 
+{{/* A sidecar starts no work, so it neither supervises any nor has trials. */}}
+{{- define "quorate-sidecar.isSupervised" -}}
+{{- end -}}
+
+{{- define "quorate-sidecar.hasTrials" -}}
+{{- end -}}
+
 {{- define "quorate-sidecar.guards" -}}
 {{- if not .Values.voters -}}
 {{- fail (printf "quorate: no voters: name 3, 5, 7 or 9 independent Redis servers in %s.voters" .Chart.Name) -}}

@@ -92,25 +92,14 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
       valueFrom: {fieldRef: {fieldPath: metadata.name}}
     - name: POD_IP
       valueFrom: {fieldRef: {fieldPath: status.podIP}}
-    {{- with .Values.extraEnv }}
-    {{- include "quorate-sidecar.texts" . | nindent 4 }}
+    {{- with include "quorate-sidecar.withFlagVariables" (list .Values.extraEnv .Values.extraArgs) }}
+    {{- . | nindent 4 }}
     {{- end }}
   ports:
     - {name: {{ include "quorate-sidecar.name" . }}, containerPort: {{ .Values.service.port }}}
-  {{- if (default dict .Values.startupProbe).enabled | ne false }}
-  # The worker is started when its questions are answered.
-  startupProbe:
-    httpGet: {path: /livez, port: {{ .Values.service.port }}}
-    {{- mergeOverwrite (dict "periodSeconds" 1 "failureThreshold" 60) (omit (default dict .Values.startupProbe) "enabled") | toYaml | nindent 4 }}
-  {{- end }}
-  # /livez never fails because a voter is down: restarting a candidate would not help.
-  livenessProbe:
-    httpGet: {path: /livez, port: {{ .Values.service.port }}}
-    {{- mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 3) (default dict .Values.livenessProbe) | toYaml | nindent 4 }}
-  readinessProbe:
-    httpGet: {path: /readyz, port: {{ .Values.service.port }}}
-    {{- $period := eq (toString .Values.readiness) "leader" | ternary 1 5 }}
-    {{- mergeOverwrite (dict "periodSeconds" $period "failureThreshold" 1) (default dict .Values.readinessProbe) | toYaml | nindent 4 }}
+  {{- /* The startup probe holds the worker back until the sidecar responds. */}}
+  {{- $startup := mergeOverwrite (dict "enabled" true "periodSeconds" 1 "failureThreshold" 60) (default dict .Values.startupProbe) }}
+  {{- include "quorate-sidecar.probes" (list . .Values.service.port (ne $startup.enabled false | ternary (omit $startup "enabled") dict)) | trim | nindent 2 }}
   resources: {{- toYaml .Values.resources | nindent 4 }}
   securityContext: {{- include "quorate-sidecar.securityContext" . | nindent 4 }}
   volumeMounts:
@@ -152,6 +141,12 @@ quorate.dev/{{ include "quorate-sidecar.alias" . }}-configuration: {{ include "q
 - name: {{ include "quorate-sidecar.alias" $ }}-{{ $directory }}
   secret: {secretName: {{ $secret }}, defaultMode: 0444}
 {{- end }}
+{{- end -}}
+
+{{/* The name of the sidecar's emptyDir on disk, if it has one. It belongs into the Pod's annotation
+`cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes`, which the parent chart writes, because it also lists the parent's own. */}}
+{{- define "quorate-sidecar.localVolumes" -}}
+{{- if (.Values.health).command }}{{ include "quorate-sidecar.alias" . }}-program{{ end -}}
 {{- end -}}
 
 {{/* Under the worker's `env`: where it asks, and what it may read instead. */}}

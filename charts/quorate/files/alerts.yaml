@@ -48,6 +48,26 @@
     forTtls: 0
     summary: An election has no leader.
     description: No candidate of {{ $labels.namespace }}/{{ $labels.election }} sees a leader for each election. One has had none for {{ $value | humanizeDuration }}.
+- alert: WorkNotReady
+  # The leader measures the time, because `for` would add up the short starts of different elections of a set. Work that is stopping
+  # may use all of timing.drainTimeout.
+  expr: |
+    max by (namespace, election, pod, state) (
+        sgn(quorate_work_state{$scope,state=~"starting|unready"} > 0)
+      * ignoring (state) group_left ()
+        quorate_work_not_ready_seconds{$scope}
+    ) > $threshold
+  threshold: 120
+  severity: critical
+  summary: A candidate leads, but its work is not ready.
+  description: '{{ $labels.pod }} leads {{ $labels.namespace }}/{{ $labels.election }}, but its work has been {{ $labels.state }} for {{ $value | humanizeDuration }}.'
+- alert: RevisionFailed
+  # Kubernetes reports a stalled rollout later, and never with `readiness: leader`. Each further trial begins the wait again.
+  expr: max by (namespace, election) (quorate_revision_failed{$scope}) == 1
+  for: 5m
+  severity: warning
+  summary: A new revision does not work, and its rollout has stalled.
+  description: A revision of {{ $labels.namespace }}/{{ $labels.election }} has failed its trials. `quorate status` names it, and `quorate history` shows how each trial ended.
 - alert: SplitBrain
   # A candidate counts only if it was scraped as leader after the newest leader took over (the scrape's time less its
   # tenure): a clean handover between two scrapes never fires, and no candidate's wall clock is trusted. One second is
@@ -100,7 +120,7 @@
   severity: warning
   summary: Leadership changes hands too often.
   description: The leader of {{ $labels.namespace }}/{{ $labels.election }} changed {{ $value | humanize }} times in $words, not counting rollouts.
-  # The changes of leader, less one for each pod that a rollout replaced. Leases that expired always count.
+  # The changes of leader, less one for each pod that a rollout replaced. Leases that expired, and failures of the work, always count.
   # Changes are counted in two ways, and the larger count is taken: the winners' counters miss a leader that is killed before it
   # is scraped, and the terms that any candidate has seen miss a leadership between two scrapes. The first election is no change.
   figure:
@@ -132,8 +152,18 @@
           sum by (namespace, election, reason) (
             $increase(quorate_transitions_total{$scope,reason="elected_expired"}[$window])
           )
+        or
+          label_replace(
+            $failed
+          , "part", "failed", "", "")
       ), 0)
   parts:
+    # A crash may end its container before any scrape. Every candidate has the times of the last ten, so one scrape shows them all.
+    failed: |
+      count by (namespace, election) (
+        max by (namespace, election, rank) (max_over_time(quorate_recent_failure_timestamp_seconds{$scope}[$window]) > 0)
+          > time() - $seconds
+      )
     won: |
       sum by (namespace, election, result) (
         $increase(quorate_elections_total{$scope,result="won"}[$window])

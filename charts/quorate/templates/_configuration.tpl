@@ -51,6 +51,7 @@ tls: {{- include "quorate.tlsKeys" (list .Values.tls (printf "%s/tls" $secrets))
 {{- end }}
 timing:
 {{- range $key, $value := .Values.timing }}
+{{- if eq $key "drainTimeout" }}{{ $value = default "30s" $value }}{{ end }}
 {{- if and $value (not (and (eq $key "preset") $.Values.timing.ttl)) }}
   {{ $key }}: {{ $value }}
 {{- end }}

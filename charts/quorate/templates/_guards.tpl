@@ -21,6 +21,7 @@ could not correct. Other mistakes are left to values.schema.json, to the API ser
 {{- end -}}
 {{- end -}}
 {{- include "quorate.guardTiming" . -}}
+{{- include "quorate.guardWork" . -}}
 {{- include "quorate.guardVoters" . -}}
 {{- include "quorate.guardHooks" . -}}
 {{- include "quorate.guardElections" (list . "") -}}

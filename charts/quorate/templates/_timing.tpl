@@ -29,6 +29,6 @@
 {{- define "quorate.leastGrace" -}}
 {{- $ttl := include "quorate.ttl" . | float64 -}}
 {{- $stop := default (mulf $ttl 0.3 | int64) (and .Values.timing.stopGrace (include "quorate.milliseconds" .Values.timing.stopGrace)) -}}
-{{- $drain := include "quorate.milliseconds" .Values.timing.drainTimeout -}}
+{{- $drain := include "quorate.milliseconds" (default "30s" .Values.timing.drainTimeout) -}}
 {{- addf 2 (divf (addf $stop $drain) 1000) | ceil | int64 -}}
 {{- end -}}

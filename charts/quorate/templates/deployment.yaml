@@ -2,6 +2,7 @@
 {{- $isGated := eq .Values.readiness "leader" }}
 {{- $replicas := include "quorate.replicas" . | int }}
 {{- $image := include "quorate.image" (list . .Values.image .Chart.AppVersion) }}
+{{- $isSupervised := include "quorate.isSupervised" . }}
 {{- $work := .Values.work -}}
 apiVersion: apps/v1
 kind: Deployment
@@ -37,15 +38,15 @@ spec:
       annotations:
         # Only Secrets are read again while a candidate runs; any other change rolls it.
         quorate.dev/configuration: {{ include "quorate.configuration" . | sha256sum }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
+        {{- with include "quorate.podAnnotations" . }}
+        {{- . | nindent 8 }}
         {{- end }}
     spec:
       serviceAccountName: {{ include "quorate.serviceAccount" . }}
       # For gates, and for work that asks for it.
       automountServiceAccountToken: {{ include "quorate.hasToken" . | default false }}
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ default (include "quorate.leastGrace" .) .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ include "quorate.gracePeriod" . }}
       {{- with include "quorate.everyPod" . }}
       {{- . | trim | nindent 6 }}
       {{- end }}
@@ -78,7 +79,7 @@ spec:
         - name: work
           image: {{ include "quorate.image" (list . $work.image "") }}
           imagePullPolicy: {{ $work.image.pullPolicy }}
-          command: {{- concat (list "/opt/quorate/quorate" "exec") $work.options (list "--") $work.command (default list $work.args) | toYaml | nindent 12 }}
+          command: {{- concat (list "/opt/quorate/quorate" "exec") (include "quorate.execOptions" . | fromYamlArray) (list "--") $work.command (default list $work.args) | toYaml | nindent 12 }}
           resources: {{- $work.resources | default (include "quorate.resources" . | fromYaml) | toYaml | nindent 12 }}
           securityContext: {{- include "quorate.candidateSecurity" (list . $work.securityContext) | nindent 12 }}
         {{- else }}
@@ -105,26 +106,16 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POD_IPS
               valueFrom: {fieldRef: {fieldPath: status.podIPs}}
-            {{- with concat (default list .Values.extraEnv) (default list $work.env) }}
-            {{- include "quorate.texts" . | nindent 12 }}
+            {{- with include "quorate.moreEnv" . }}
+            {{- . | nindent 12 }}
             {{- end }}
           ports:
             - {name: http, containerPort: {{ .Values.service.port }}}
             {{- with $work.ports }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.startupProbe }}
-          startupProbe:
-            httpGet: {path: /livez, port: http}
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-          # /livez never fails because a voter is down: restarting a candidate would not help.
-          livenessProbe:
-            httpGet: {path: /livez, port: http}
-            {{- mergeOverwrite (dict "periodSeconds" 10 "failureThreshold" 3) (default dict .Values.livenessProbe) | toYaml | nindent 12 }}
-          readinessProbe:
-            httpGet: {path: /readyz, port: http}
-            {{- mergeOverwrite (dict "periodSeconds" (ternary 1 5 $isGated) "failureThreshold" 1) (default dict .Values.readinessProbe) | toYaml | nindent 12 }}
+          {{- $startup := .Values.startupProbe | default (dict "periodSeconds" 1 "failureThreshold" 60) }}
+          {{- include "quorate.probes" (list . "http" $startup) | trim | nindent 10 }}
           {{- with .Values.lifecycle }}
           lifecycle: {{- toYaml . | nindent 12 }}
           {{- end }}
@@ -132,6 +123,9 @@ spec:
             - {name: configuration, mountPath: /etc/quorate, readOnly: true}
             {{- if $isExec }}
             - {name: program, mountPath: /opt/quorate, readOnly: true}
+            {{- end }}
+            {{- if $isSupervised }}
+            - {name: quorate-state, mountPath: /run/quorate-state}
             {{- end }}
             {{- with include "quorate.statusFile" . }}
             - {name: status, mountPath: {{ dir . }}}
@@ -151,6 +145,11 @@ spec:
         {{- if $isExec }}
         - name: program
           emptyDir: {sizeLimit: 64Mi}
+        {{- end }}
+        {{- if $isSupervised }}
+        # What the candidate remembers when its container restarts.
+        - name: quorate-state
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
         {{- end }}
         {{- if include "quorate.statusFile" . }}
         - name: status

@@ -27,6 +27,7 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: ledger}
+      annotations: {cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: program}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -41,7 +42,7 @@ spec:
       initContainers:
         # Brings Quorate's program to the work's image.
         - name: install
-          image: quorate:0.1.0
+          image: quorate:0.2.0
           args: [install, /opt/quorate]
           resources: {requests: {cpu: 20m, memory: 24Mi}, limits: {memory: 64Mi}}
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
@@ -53,6 +54,11 @@ spec:
           command:
             - /opt/quorate/quorate
             - exec
+            # A crash restarts the container, and a new revision is Ready only after its work has run: docs/rollouts.md.
+            - --on-failure=exit
+            - --state-dir=/run/quorate-state
+            - --revision=$(POD_REVISION)
+            - --workload=$(POD_NAMESPACE)/deployment/ledger
             - --
             - sh
             - -c
@@ -62,12 +68,23 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            - name: POD_REVISION
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['pod-template-hash']"}}
           ports:
             - {name: http, containerPort: 9797}
+          startupProbe:
+            httpGet: {path: /livez, port: http}
+            timeoutSeconds: 5
+            periodSeconds: 1
+            failureThreshold: 60
           livenessProbe:
             httpGet: {path: /livez, port: http}
+            timeoutSeconds: 5
           readinessProbe:
             httpGet: {path: /readyz, port: http}
+            timeoutSeconds: 5
             periodSeconds: 5
             failureThreshold: 1
           # No CPU limit: throttling loses leases.
@@ -75,11 +92,14 @@ spec:
           securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
           volumeMounts:
             - {name: program, mountPath: /opt/quorate, readOnly: true}
+            - {name: state, mountPath: /run/quorate-state}
             - {name: configuration, mountPath: /etc/quorate, readOnly: true}
             - {name: secrets, mountPath: /etc/quorate-secrets, readOnly: true}
       volumes:
         - name: program
           emptyDir: {sizeLimit: 64Mi}
+        - name: state
+          emptyDir: {medium: Memory, sizeLimit: 1Mi}
         - name: configuration
           configMap: {name: ledger}
         # The keys password and ca.crt.

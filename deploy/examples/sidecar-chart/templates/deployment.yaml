@@ -13,6 +13,8 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: orders, app.kubernetes.io/instance: {{ .Release.Name }}}
       annotations: {{- include "quorate-sidecar.annotations" .Subcharts.quorate | nindent 8 }}
+        # Without it, volumes on the node's disk keep cluster-autoscaler from removing the node.
+        cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: {{ list "alive" (include "quorate-sidecar.localVolumes" .Subcharts.quorate) | compact | join "," }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

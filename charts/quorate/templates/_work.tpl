@@ -1,0 +1,111 @@
+{{/* Mode `exec`: the options of `quorate exec` that keep for the work what the kubelet would have done for it. They are those that
+`quorate inject` writes. Values that are newer than chart 0.1.0 may be missing, after `helm upgrade --reuse-values`. */}}
+
+{{/* The setting that asks for the wrapping of Quorate 0.1.0, whose program knows none of these options. Empty if there is none. */}}
+{{- define "quorate.formerWrapping" -}}
+{{- if eq (toString .Values.work.wrapping) "0.1" -}}
+work.wrapping=0.1
+{{- else if eq (toString .Values.image.tag) "0.1.0" -}}
+image.tag=0.1.0
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if there is work, and it gets these options. */}}
+{{- define "quorate.isSupervised" -}}
+{{- if and (eq .Values.mode "exec") (not (include "quorate.formerWrapping" .)) }}true{{ end -}}
+{{- end -}}
+
+{{/* Not empty if `work.options` has a flag. Takes the root and the flag. */}}
+{{- define "quorate.hasOption" -}}
+{{- range (first .).Values.work.options -}}
+{{- if eq (splitList "=" . | first) (last $) }}true{{ end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Not empty if a new revision is Ready only after its work has run. A server with --promote runs in every Pod anyway. */}}
+{{- define "quorate.hasTrials" -}}
+{{- if and (include "quorate.isSupervised" .) (ne (toString .Values.work.trials) "false") (not (include "quorate.hasOption" (list . "--promote"))) -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{/* A probe or hook as JSON in an argument: with port numbers, and with each `$` hidden from the kubelet. Takes the root, the name of
+the value, and the value. */}}
+{{- define "quorate.handler" -}}
+{{- $name := index . 1 -}}
+{{- $handler := index . 2 | deepCopy -}}
+{{- $ports := dict -}}
+{{- range (first .).Values.work.ports }}{{ $_ := set $ports .name .containerPort }}{{ end -}}
+{{- range $kind, $action := pick $handler "httpGet" "tcpSocket" -}}
+{{- if kindIs "string" $action.port -}}
+{{- if not (hasKey $ports $action.port) -}}
+{{- fail (printf "quorate: %s.%s.port is %q, and work.ports has no port of that name: add it there, or give a number" $name $kind $action.port) -}}
+{{- end -}}
+{{- $_ := set $action "port" (get $ports $action.port) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $handler | replace "$" "$$" -}}
+{{- end -}}
+
+{{/* The options before `--`, as a list. A flag in `work.options` replaces the one that is derived from a value. */}}
+{{- define "quorate.execOptions" -}}
+{{- $work := .Values.work -}}
+{{- $hooks := default dict $work.lifecycle -}}
+{{- $derived := list -}}
+{{- if include "quorate.isSupervised" . -}}
+{{- range $key := list "startupProbe" "livenessProbe" "readinessProbe" -}}
+{{- with get $work $key -}}
+{{- $derived = append $derived (list (kebabcase $key) (include "quorate.handler" (list $ (print "work." $key) .))) -}}
+{{- end -}}
+{{- end -}}
+{{- range $key := list "postStart" "preStop" -}}
+{{- with get $hooks $key -}}
+{{- $derived = append $derived (list (kebabcase $key) (include "quorate.handler" (list $ (print "work.lifecycle." $key) .))) -}}
+{{- end -}}
+{{- end -}}
+{{- $derived = concat $derived (list
+      (list "probe-host" (empty $derived | ternary "" "$(POD_IP)"))
+      (list "stop-signal" $hooks.stopSignal)
+      (list "on-failure" (include "quorate.hasOption" (list . "--on-exit") | empty | ternary "exit" ""))
+      (list "state-dir" "/run/quorate-state")
+      (list "unready-timeout" $work.unreadyTimeout)) -}}
+{{- end -}}
+{{- if include "quorate.hasTrials" . -}}
+{{- $seconds := int64 .Values.minReadySeconds -}}
+{{/* The default of --min-ready is 5s. */}}
+{{- $derived = concat $derived (list
+      (list "revision" "$(POD_REVISION)")
+      (list "workload" (printf "$(POD_NAMESPACE)/deployment/%s" (include "quorate.fullname" .)))
+      (list "min-ready" (gt $seconds 5 | ternary (printf "%ds" $seconds) ""))
+      (list "trial-timeout" $work.trialTimeout)) -}}
+{{- end -}}
+{{- $options := list -}}
+{{- range $derived -}}
+{{- if and (last .) (not (include "quorate.hasOption" (list $ (print "--" (first .))))) -}}
+{{- $options = append $options (printf "--%s=%s" (first .) (last .)) -}}
+{{- end -}}
+{{- end -}}
+{{- concat $options $work.options | toYaml -}}
+{{- end -}}
+
+{{/* Refuses values of the work that would be dropped. */}}
+{{- define "quorate.guardWork" -}}
+{{- $work := .Values.work -}}
+{{- $hooks := default dict $work.lifecycle -}}
+{{- $handlers := dict "startupProbe" $work.startupProbe "livenessProbe" $work.livenessProbe "readinessProbe" $work.readinessProbe
+      "lifecycle.postStart" $hooks.postStart "lifecycle.preStop" $hooks.preStop -}}
+{{- $others := dict "lifecycle.stopSignal" $hooks.stopSignal "trialTimeout" $work.trialTimeout "unreadyTimeout" $work.unreadyTimeout -}}
+{{- range $key, $value := merge $others $handlers -}}
+{{- if and $value (include "quorate.formerWrapping" $) -}}
+{{- fail (printf "quorate: work.%s needs Quorate 0.2.0, and %s asks for the wrapping of 0.1.0: remove one of the two" $key (include "quorate.formerWrapping" $)) -}}
+{{- else if and $value (hasKey $handlers $key) (include "quorate.hasOption" (list $ "--promote")) -}}
+{{- fail (printf "quorate: work.%s is for work that runs only while its Pod leads, and with --promote it runs in every Pod: use %s" $key (hasSuffix "Probe" $key | ternary "--health-http or --health-cmd in work.options" "lifecycle, or --demote in work.options")) -}}
+{{- end -}}
+{{- end -}}
+{{- with (($hooks.preStop).sleep).seconds -}}
+{{- $drain := include "quorate.fittedDrain" $ | default $.Values.timing.drainTimeout | default "30s" -}}
+{{- if ge (mul . 1000) (include "quorate.milliseconds" $drain | int64) -}}
+{{- fail (printf "quorate: work.lifecycle.preStop sleeps for %ds, and hook and work together have %s to stop: raise timing.drainTimeout, and terminationGracePeriodSeconds if it is set" (int64 .) $drain) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

@@ -1,0 +1,59 @@
+//! The `quorate inject` line that a release prints gives Pods what the release's own have.
+
+use serde_json::{Value, json};
+
+use super::harness::object;
+use super::injected::{injected, template};
+use super::work_release::{WorkRelease, option, options};
+
+fn injected_pod(all: &[Value]) -> Value {
+    template(&injected(all, &[]))["spec"].clone()
+}
+
+#[test]
+fn injected_pods_get_the_image_and_the_pull_secrets_of_the_release() {
+    let digest = format!("sha256:{}", "ab".repeat(32));
+    for values in [
+        json!({}),
+        json!({"image": {"repository": "registry.example.internal/quorate", "tag": "7-own"}}),
+        json!({"image": {"digest": digest, "pullPolicy": "Always"}, "imagePullSecrets": ["a", {"name": "b"}]}),
+        json!({"global": {"imageRegistry": "mirror.example.internal", "imagePullSecrets": ["mirror"]}}),
+        json!({"image": {"tag": "latest"}}),
+    ] {
+        let all = WorkRelease::new(&values).objects();
+        let (own, injected) =
+            (&object(&all, "Deployment", "")["spec"]["template"]["spec"], injected_pod(&all));
+        assert_eq!(injected["imagePullSecrets"], own["imagePullSecrets"], "{values}");
+        let (own, injected) = (&own["initContainers"][0], &injected["initContainers"][0]);
+        assert_eq!(injected["image"], own["image"], "{values}");
+        let default = if values["image"]["tag"] == "latest" { "Always" } else { "IfNotPresent" };
+        assert_eq!(
+            own["imagePullPolicy"],
+            injected["imagePullPolicy"].as_str().unwrap_or(default),
+            "{values}"
+        );
+    }
+}
+
+#[test]
+fn injected_pods_get_the_wrapping_of_the_release() {
+    let digest = format!("sha256:{}", "ab".repeat(32));
+    for (values, is_former) in [
+        (json!({}), false),
+        (json!({"image": {"tag": "0.1.0"}}), true),
+        (json!({"image": {"tag": "0.1.0", "digest": digest}}), true),
+        (json!({"image": {"tag": "own"}, "work": {"wrapping": "0.1"}}), true),
+    ] {
+        let options = options(&injected_pod(&WorkRelease::new(&values).objects())["containers"][0]);
+        assert_eq!(option(&options, "--revision").is_none(), is_former, "{values}: {options:?}");
+    }
+}
+
+#[test]
+fn the_notes_print_the_whole_line() {
+    let values = json!({"replicas": 0, "image": {"tag": "own"}, "imagePullSecrets": ["registry"]});
+    let notes = WorkRelease::new(&values).notes();
+    let line =
+        "| quorate inject --release release --image quorate:own --image-pull-secret registry | kubectl";
+    assert!(notes.contains(line), "{notes}");
+}

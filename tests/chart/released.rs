@@ -1,0 +1,59 @@
+//! Mode `exec` after an upgrade from chart 0.1.0: with the image 0.1.0, and with the values of that chart.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use super::harness::{HELMS, chart, copied, object, objects, package, rendered_with, values};
+use super::work_release::{WorkRelease, option, options};
+
+/// The program 0.1.0 would refuse any new option. The candidate's own probes are newer, and need no new program.
+#[test]
+fn the_image_0_1_0_gets_the_pods_and_the_strategy_of_its_chart() {
+    let text = fs::read_to_string(package().join("tests/chart/released-deployment.yaml")).unwrap();
+    let released: Value = serde_yaml::from_str(&text).unwrap();
+    for (set, image) in
+        [("image.tag=0.1.0", "quorate:0.1.0"), ("image.tag=own,work.wrapping=0.1", "quorate:own")]
+    {
+        let all = objects(&rendered_with("helm-4", &values("wrapped-work"), &["--set", set]));
+        let spec = &object(&all, "Deployment", "")["spec"];
+        assert_eq!(spec["strategy"], released["strategy"], "{set}");
+        let mut pod = spec["template"]["spec"].clone();
+        assert_eq!(pod["initContainers"][0].as_object_mut().unwrap().remove("image").unwrap(), image);
+        let container = pod["containers"][0].as_object_mut().unwrap();
+        container.retain(|key, _| !key.ends_with("Probe"));
+        assert_eq!(pod, released["pod"], "{set}");
+        let configuration = &spec["template"]["metadata"]["annotations"]["quorate.dev/configuration"];
+        assert_eq!(*configuration, released["configuration"], "{set}");
+    }
+}
+
+#[test]
+fn the_former_wrapping_comes_with_a_warning_and_the_released_strategy() {
+    for (mut values, cause) in [
+        (json!({"image": {"tag": "0.1.0"}}), "image.tag=0.1.0"),
+        (json!({"work": {"wrapping": 0.1}}), "work.wrapping=0.1"),
+    ] {
+        values["replicas"] = 1.into();
+        let release = WorkRelease::new(&values);
+        assert!(release.notes().contains(&format!("WARNING: with {cause} the work is wrapped as by")));
+        assert_eq!(release.deployment()["strategy"]["rollingUpdate"]["maxUnavailable"], 1);
+    }
+    assert!(!WorkRelease::new(&json!({})).notes().contains("WARNING"));
+}
+
+/// `helm upgrade --reuse-values` brings no default of a new value, such as `work.trials: true`.
+#[test]
+fn reused_values_get_trials_and_take_a_probe() {
+    let folder = tempfile::tempdir().unwrap();
+    copied(&chart(), folder.path());
+    let reused = folder.path().join("quorate");
+    fs::copy(package().join("tests/chart/released-values.yaml"), reused.join("values.yaml")).unwrap();
+    let release = WorkRelease::new(&json!({"work": {"livenessProbe": {"tcpSocket": {"port": 80}}}}));
+    for helm in HELMS {
+        let all = objects(&release.rendered_by(helm, &reused).unwrap());
+        let options = options(&object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]);
+        assert_eq!(options, release.options(), "{helm}");
+        assert!(option(&options, "--revision").and(option(&options, "--liveness-probe")).is_some());
+    }
+}

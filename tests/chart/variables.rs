@@ -1,0 +1,66 @@
+//! `quorate status` in a Pod cannot see the flags of its candidate, so the charts repeat them as variables.
+
+use std::process::Command;
+
+use quorate_config::keys::{KEYS, environment_name};
+use quorate_testkit::process::said;
+use serde_json::{Value, json};
+
+use super::harness::{in_the_box, object, objects};
+use super::sidecar::Consumer;
+use super::work_release::{WorkRelease, variable};
+
+fn container(options: &[&str]) -> Value {
+    WorkRelease::new(&json!({"work": {"options": options}})).container()
+}
+
+#[test]
+fn every_flag_of_the_configuration_has_its_variable() {
+    let keys: Vec<_> = KEYS.iter().filter_map(|key| Some((key.flag?, environment_name(key.path)))).collect();
+    assert!(keys.len() > 25);
+    let options: Vec<_> = keys.iter().map(|(flag, _)| format!("{flag}=of{flag}")).collect();
+    let container = container(&options.iter().map(String::as_str).collect::<Vec<_>>());
+    for (flag, name) in keys {
+        assert_eq!(variable(&container, &name)["value"], format!("of{flag}"), "{name}");
+    }
+}
+
+#[test]
+fn the_program_reads_the_same_configuration_from_the_variables_as_from_the_flags() {
+    let lists = "--election a,b --election=c --voter a=redis://a --voter=b=redis://b --voter c=redis://c";
+    let single = "--election=a --voter=a=redis://a --allow-single-voter --priority 7 --ttl=20s";
+    for flags in [lists, single] {
+        let flags: Vec<_> = flags.split(' ').collect();
+        let print = || {
+            let mut command = Command::new(env!("CARGO_BIN_EXE_quorate"));
+            command.env_clear().args(["run", "--print-config", "--identity=a"]);
+            command
+        };
+        let container = container(&flags);
+        let variables = container["env"].as_array().unwrap().iter();
+        let variables = variables.filter_map(|one| Some((one["name"].as_str()?, one["value"].as_str()?)));
+        // Comments name the source of each value.
+        let parsed = |command: &mut Command| serde_yaml::from_str::<Value>(&said(command)).unwrap();
+        assert_eq!(parsed(print().envs(variables)), parsed(print().args(&flags)));
+    }
+}
+
+#[test]
+fn a_flag_replaces_a_variable_unless_it_refers_to_it() {
+    let env =
+        json!([{"name": "QUORATE_CLUSTER", "value": "east"}, {"name": "QUORATE_LOG_LEVEL", "value": "warn"}]);
+    let options = ["--cluster=$(QUORATE_CLUSTER)-1", "--log-level=debug"];
+    let container = WorkRelease::new(&json!({"extraEnv": env, "work": {"options": options}})).container();
+    assert_eq!(variable(&container, "QUORATE_CLUSTER")["value"], "east");
+    assert_eq!(variable(&container, "QUORATE_LOG_LEVEL")["value"], "debug");
+}
+
+#[test]
+fn extra_arguments_of_both_charts_become_variables() {
+    let standalone = in_the_box("helm-4", &["--set=extraArgs={--cluster,east}"]);
+    let sidecar = Consumer::new("helm-4").rendered("helm-4", &["--set=quorate.extraArgs={--cluster,east}"]);
+    for (all, place) in [(standalone, "/containers/0"), (objects(&sidecar), "/initContainers/1")] {
+        let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
+        assert_eq!(variable(pod.pointer(place).unwrap(), "QUORATE_CLUSTER")["value"], "east");
+    }
+}

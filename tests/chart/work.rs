@@ -1,0 +1,212 @@
+//! Mode `exec` keeps for the work what Kubernetes would have given it: probes, hooks, and a rollout that stalls if it is broken.
+
+use std::fs;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Voters, eventually};
+use serde_json::{Value, json};
+
+use super::examples::Running;
+use super::harness::{HELMS, chart, object, objects, validate};
+use super::work_release::{WorkRelease, option, options, variable};
+
+const STATE: &str = "--state-dir=/run/quorate-state";
+const REVISION: &str = "--revision=$(POD_REVISION)";
+const WORKLOAD: &str = "--workload=$(POD_NAMESPACE)/deployment/release-quorate";
+
+fn options_for(work: &Value) -> Vec<String> {
+    WorkRelease::new(&json!({"work": work})).options()
+}
+
+#[test]
+fn by_default_a_crash_ends_the_container_and_a_revision_has_trials() {
+    let pod = &WorkRelease::new(&json!({})).deployment()["template"]["spec"];
+    let container = &pod["containers"][0];
+    assert_eq!(options(container), ["--on-failure=exit", STATE, REVISION, WORKLOAD]);
+    let label = &variable(container, "POD_REVISION")["valueFrom"]["fieldRef"]["fieldPath"];
+    assert_eq!(label, "metadata.labels['pod-template-hash']");
+    let mount = json!({"name": "quorate-state", "mountPath": "/run/quorate-state"});
+    assert!(container["volumeMounts"].as_array().unwrap().contains(&mount), "{container}");
+    let volume = json!({"name": "quorate-state", "emptyDir": {"medium": "Memory", "sizeLimit": "1Mi"}});
+    assert!(pod["volumes"].as_array().unwrap().contains(&volume), "{pod}");
+}
+
+#[test]
+fn probes_and_hooks_become_options_with_all_their_fields() {
+    let http = |port: Value| json!({"port": port, "path": "/a?b=1&c=2", "scheme": "HTTPS", "httpHeaders": [{"name": "X", "value": "y z"}]});
+    let startup = json!({"grpc": {"port": 9000, "service": "orders"}, "initialDelaySeconds": 3, "failureThreshold": 30});
+    let liveness =
+        |word: &str| json!({"exec": {"command": ["test", word]}, "terminationGracePeriodSeconds": 4});
+    let release = WorkRelease::new(&json!({"work": {
+        "ports": [{"name": "web", "containerPort": 8080}],
+        "startupProbe": startup,
+        "livenessProbe": liveness("$(HOME)"),
+        "readinessProbe": {"tcpSocket": {"port": "web"}, "successThreshold": 2},
+        "lifecycle": {"postStart": {"sleep": {"seconds": 1}}, "preStop": {"httpGet": http("web".into())}, "stopSignal": "SIGINT"},
+    }}));
+    for helm in HELMS {
+        let text = release.rendered_by(helm, &chart()).unwrap();
+        validate(&text, &[]).unwrap();
+        let all = objects(&text);
+        let container = &object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0];
+        let options = options(container);
+        for (flag, expected) in [
+            ("--startup-probe", startup.clone()),
+            // The kubelet turns each `$$` into `$`.
+            ("--liveness-probe", liveness("$$(HOME)")),
+            ("--readiness-probe", json!({"tcpSocket": {"port": 8080}, "successThreshold": 2})),
+            ("--post-start", json!({"sleep": {"seconds": 1}})),
+            ("--pre-stop", json!({"httpGet": http(8080.into())})),
+        ] {
+            let written: Value = serde_json::from_str(option(&options, flag).unwrap()).unwrap();
+            assert_eq!(written, expected, "{helm} {flag}");
+        }
+        assert_eq!(option(&options, "--probe-host"), Some("$(POD_IP)"));
+        assert_eq!(option(&options, "--stop-signal"), Some("SIGINT"));
+        assert!(container["lifecycle"].is_null(), "the kubelet would run them in standbys");
+    }
+}
+
+#[test]
+fn trials_take_their_times_from_values() {
+    let work = json!({"trialTimeout": "10m", "unreadyTimeout": "1m30s"});
+    let options = WorkRelease::new(&json!({"work": work, "minReadySeconds": 6})).options();
+    let times = ["--trial-timeout", "--unready-timeout", "--min-ready"].map(|flag| option(&options, flag));
+    assert_eq!(times, ["10m", "1m30s", "6s"].map(Some));
+    let short = WorkRelease::new(&json!({"minReadySeconds": 5})).options();
+    assert_eq!(option(&short, "--min-ready"), None, "it never shortens the default");
+}
+
+#[test]
+fn there_are_no_trials_if_they_are_turned_off_or_the_work_runs_in_every_pod() {
+    let without = WorkRelease::new(&json!({"work": {"trials": false}, "minReadySeconds": 9})).container();
+    assert_eq!(options(&without), ["--on-failure=exit", STATE]);
+    assert!(variable(&without, "POD_REVISION").is_null());
+    let server = options_for(&json!({"options": ["--promote", "promote.sh"]}));
+    assert_eq!(server, ["--on-failure=exit", STATE, "--promote", "promote.sh"]);
+}
+
+/// The program refuses a flag that is given twice.
+#[test]
+fn an_option_of_ones_own_replaces_the_derived_one() {
+    let own = ["--on-exit=restart", "--stop-signal", "QUIT", "--revision=v7"];
+    let options = options_for(&json!({"options": own, "lifecycle": {"stopSignal": "SIGINT"}}));
+    assert_eq!(options, [&[STATE, WORKLOAD][..], &own].concat());
+}
+
+#[test]
+fn what_would_be_dropped_or_could_not_work_is_refused() {
+    let tcp = json!({"tcpSocket": {"port": 80}});
+    let promote = json!(["--promote=promote.sh"]);
+    for (work, words) in [
+        (
+            json!({"livenessProbe": {"httpGet": {"port": "web"}}}),
+            "work.livenessProbe.httpGet.port is \"web\"",
+        ),
+        (json!({"readinessProbe": tcp, "options": promote}), "use --health-http or --health-cmd"),
+        (json!({"lifecycle": {"preStop": {"sleep": {"seconds": 1}}}, "options": promote}), "--demote"),
+        (json!({"lifecycle": {"preStop": {"sleep": {"seconds": 30}}}}), "sleeps for 30s"),
+        (json!({"startupProbe": tcp, "wrapping": "0.1"}), "work.startupProbe needs Quorate 0.2.0"),
+        (json!({"trialTimeout": "1m", "wrapping": 0.1}), "work.trialTimeout needs Quorate 0.2.0"),
+        // By the schema.
+        (json!({"livenessProbe": {"periodSeconds": 3}}), "livenessProbe"),
+        (json!({"livenessProbe": {"tcpSocket": {"port": 80}, "grpc": {"port": 80}}}), "livenessProbe"),
+        (json!({"lifecycle": {"preStop": tcp}}), "tcpSocket"),
+        (json!({"trialTimeout": "10"}), "trialTimeout"),
+        (json!({"wrapping": "0.3"}), "wrapping"),
+    ] {
+        let release = WorkRelease::new(&json!({"work": work}));
+        for helm in HELMS {
+            let Err(refusal) = release.rendered_by(helm, &chart()) else { panic!("{helm} took {work}") };
+            assert!(refusal.contains(words), "{helm} {work}: {refusal}");
+        }
+    }
+}
+
+#[test]
+fn a_rollout_keeps_the_last_good_pod_unless_it_would_never_end() {
+    let scaled = json!({"enabled": true, "maxReplicas": 101});
+    for (values, expected) in [
+        (json!({}), json!(1)),
+        (json!({"replicas": 1}), json!(0)),
+        (json!({"replicas": 1, "strategy": {"rollingUpdate": {"maxSurge": 0}}}), json!(1)),
+        (json!({"replicas": 1, "strategy": {"rollingUpdate": {"maxUnavailable": 1}}}), json!(1)),
+        (json!({"strategy": {"rollingUpdate": {"maxUnavailable": 0}}}), json!(0)),
+        (json!({"readiness": "leader"}), json!("99%")),
+        (
+            json!({"readiness": "leader", "strategy": {"rollingUpdate": {"maxUnavailable": "100%"}}}),
+            json!("100%"),
+        ),
+        (json!({"readiness": "leader", "work": {"trials": false}}), json!("100%")),
+        (json!({"readiness": "leader", "autoscaling": scaled}), json!("100%")),
+    ] {
+        let strategy = &WorkRelease::new(&values).deployment()["strategy"];
+        assert_eq!(strategy["rollingUpdate"]["maxUnavailable"], expected, "{values}");
+    }
+    let strategy = json!({"rollingUpdate": {"maxUnavailable": "99%"}});
+    let stuck = json!({"readiness": "leader", "work": {"trials": false}, "strategy": strategy});
+    assert!(
+        WorkRelease::new(&stuck).rendered_by("helm-4", &chart()).unwrap_err().contains("would never end")
+    );
+}
+
+#[test]
+fn the_volume_of_the_program_does_not_keep_its_node() {
+    const KEY: &str = "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes";
+    for (own, expected) in [(json!({}), "program"), (json!({KEY: "cache"}), "cache,program")] {
+        let template = &WorkRelease::new(&json!({"podAnnotations": own})).deployment()["template"];
+        assert_eq!(template["metadata"]["annotations"][KEY], expected);
+        let volumes = template["spec"]["volumes"].as_array().unwrap().iter();
+        let on_disk =
+            volumes.filter(|one| one["emptyDir"].is_object() && one["emptyDir"]["medium"] != "Memory");
+        assert_eq!(on_disk.map(|one| &one["name"]).collect::<Vec<_>>(), ["program"]);
+    }
+}
+
+/// The rendered command line, expanded as by the kubelet, with real voters.
+#[test]
+fn the_program_runs_the_rendered_probes_and_hooks() {
+    let (voters, folder) = (Voters::experienced(3, Duration::from_mins(1)), tempfile::tempdir().unwrap());
+    let urls: Vec<_> =
+        voters.urls().into_iter().map(|(name, url)| json!({"name": name, "url": url})).collect();
+    let touch = |name: &str| json!({"exec": {"command": ["sh", "-c", format!("touch \"$MARKS/{name}\"")]}});
+    let work = json!({
+        "command": ["sleep", "1000"], "trialTimeout": "5m", "unreadyTimeout": "5m",
+        "startupProbe": touch("startup"), "livenessProbe": touch("liveness"), "readinessProbe": touch("readiness"),
+        "lifecycle": {"postStart": touch("postStart"), "preStop": touch("preStop"), "stopSignal": "SIGINT"},
+    });
+    let values = json!({"bundledVoters": {"enabled": false}, "voters": urls, "election": "orders",
+        "timing": {"ttl": "1m"}, "minReadySeconds": 6, "work": work});
+    let all = WorkRelease::new(&values).objects();
+    let configuration = folder.path().join("quorate.yaml");
+    fs::write(&configuration, all.iter().find_map(|one| one["data"]["quorate.yaml"].as_str()).unwrap())
+        .unwrap();
+    let command = &object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]["command"];
+    let expanded = command.as_array().unwrap().iter().skip(1).map(|word| {
+        let text = word.as_str().unwrap().replace("/run/quorate-state", folder.path().to_str().unwrap());
+        let known = [
+            ("$(POD_IP)", "127.0.0.1"),
+            ("$(POD_NAMESPACE)", "space"),
+            ("$(POD_REVISION)", "7c9d"),
+            ("$$", "$"),
+        ];
+        known.iter().fold(text, |text, (name, value)| text.replace(name, value))
+    });
+    let mut program = Command::new(env!("CARGO_BIN_EXE_quorate"));
+    program
+        .args(expanded)
+        .env("MARKS", folder.path())
+        .env("QUORATE_CONFIG", configuration)
+        .stderr(Stdio::null());
+    program.envs([("POD_NAME", "release-quorate-0"), ("QUORATE_HTTP_LISTEN", "127.0.0.1:0")]);
+    let mut running = Running(program.spawn().unwrap());
+    let has_run = |name: &str| folder.path().join(name).exists();
+    eventually("probes and postStart have run", || {
+        ["postStart", "startup", "liveness", "readiness"].into_iter().all(has_run)
+    });
+    assert!(!has_run("preStop"));
+    running.terminate();
+    eventually("it has ended", || running.0.try_wait().unwrap().is_some());
+    assert!(has_run("preStop"));
+}
