@@ -13,9 +13,10 @@ for values in deploy/values/*.yaml; do
         printf '# Rendered from charts/quorate with %s by scripts/render-manifests.sh: change those, not this.\n' "$values"
         grep '^#' "$values"
         # The test, the labels of a release and what its upgrades compare have no meaning without Helm. The namespace is left to
-        # kubectl or Kustomize.
+        # kubectl or Kustomize. Versions of Helm differ in the blank lines that they leave at the end of a document.
         .tools/chart/bin/helm-4 template quorate charts/quorate --namespace default --values "$values" --skip-tests |
             sed -e '/helm.sh\/chart:/d' -e '/app.kubernetes.io\/managed-by:/d' -e '/^  namespace: /d' \
-                -e '/^  annotations:$/{N;/What the next upgrade/{N;N;N;d}}'
+                -e '/^  annotations:$/{N;/What the next upgrade/{N;N;N;d}}' |
+            sed --null-data --regexp-extended 's/\n[ \n]*\n(---\n|$)/\n\1/g'
     } >"$folder/$name.yaml"
 done
