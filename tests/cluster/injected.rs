@@ -69,6 +69,18 @@ fn until_old_pods_are_gone(space: &Space, selector: &str) {
     });
 }
 
+/// Two pods whose work crashes at once. Each crash ends the candidate's process, and its counters with it.
+fn start_crash_loop(terminal: &Terminal, space: &Space) {
+    let mut crashing = workload("Deployment", "crashing");
+    let billing: Value = serde_yaml::from_str(include_str!("billing.yaml")).unwrap();
+    let (pod, restricted) = (&mut crashing["spec"]["template"]["spec"], &billing["spec"]["template"]["spec"]);
+    pod["securityContext"] = restricted["securityContext"].clone();
+    pod["containers"][0]["securityContext"] = restricted["containers"][0]["securityContext"].clone();
+    pod["containers"][0]["command"] = json!(["sh", "-c", "exit 3"]);
+    terminal.run(&format!("echo '{crashing}' | quorate inject --release leader | kubectl apply -f -"));
+    eventually("its pods exist", PATIENT, || space.pods("app=crashing").len() == 2);
+}
+
 #[test]
 fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let space = Space::new("singleton");
@@ -110,16 +122,21 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     for pod in space.pods(BILLING) {
         assert_eq!(pod["status"]["containerStatuses"][0]["restartCount"], 0, "no probe kills a standby");
     }
-    assert_eq!(prometheus.firing(CHURN), None, "an installation and a rollout are no churn");
+    assert_eq!(prometheus.firing(CHURN), [""; 0], "an installation and a rollout are no churn");
+
+    start_crash_loop(&terminal, &space);
+    prometheus.discover();
+    let has_churn =
+        |name: &str| prometheus.firing(CHURN).contains(&format!("{}/deployment/{name}", space.name));
 
     acts.kill("worker");
     let mut kills = 0;
-    while prometheus.firing(CHURN).is_none() {
+    while !has_churn("billing") {
         kills += 1;
         assert!(kills <= 15, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
         acts.kill("parent");
     }
-    assert_eq!(prometheus.firing(CHURN).unwrap()["election"], format!("{}/deployment/billing", space.name));
+    eventually("the alert fires for the crash loop", 2 * PATIENT, || has_churn("crashing"));
 
     let mut turns = acts.all();
     turns.dedup();

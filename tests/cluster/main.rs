@@ -5,6 +5,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where something is not what it must be")]
 
 mod agent;
+mod compared;
 mod documented;
 mod faults;
 mod gates;

@@ -51,25 +51,55 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
     let crashes = "--set=work.command={sh,-c,exit 3}";
     let told = release.refused(&["install", "elector", chart, &values, crashes, "--wait", "--timeout=30s"]);
     assert!(told.contains("deadline exceeded"), "{told}");
-    let has_failed = |pod: &Value| {
-        let log = words(&space.kubectl(&["logs", &name(pod), "--container=work"]).output().unwrap());
-        log.lines().any(|line| line.contains("the command failed") && line.contains(r#""code":3"#))
-    };
-    eventually("the command has failed in each pod, and none is Ready", PATIENT, || {
+    let was_restarted =
+        |pod: &Value| pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3;
+    eventually("each container was restarted with the command's code, and none is Ready", PATIENT, || {
         let pods = release.candidates();
-        pods.len() == 3 && pods.iter().all(|pod| !is_ready(pod) && has_failed(pod))
+        pods.len() == 3 && pods.iter().all(|pod| !is_ready(pod) && was_restarted(pod))
     });
     let told = release.failed(&["--wait", "--timeout=20s"]);
     assert!(told.contains("deadline exceeded"), "{told}");
-
-    release.helm(&["upgrade", "elector", chart, "--reuse-values", "--set=work.options={--on-exit,exit}"]);
     eventually("a container waits for its next start", PATIENT, || {
-        release.candidates().iter().any(|pod| {
-            let work = &pod["status"]["containerStatuses"][0];
-            work["state"]["waiting"]["reason"] == "CrashLoopBackOff"
-                && work["lastState"]["terminated"]["exitCode"] == 3
-        })
+        let waits = |pod: &Value| {
+            pod["status"]["containerStatuses"][0]["state"]["waiting"]["reason"] == "CrashLoopBackOff"
+        };
+        release.candidates().iter().any(waits)
     });
+}
+
+/// One replica is the hardest case: the chart's strategy has to keep the only good pod.
+#[test]
+fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_rollback() {
+    let values = format!("--values={}", package().join("tests/cluster/wrapped.yaml").display());
+    let line =
+        r#"while :; do redis-cli -h sink rpush acts \"$QUORATE_TERM $HOSTNAME acts\"; sleep 0.5; done"#;
+    let command = format!(r#"--set-json=work.command=["sh", "-c", "{line}"]"#);
+    let team = Team::of("broken", |space| {
+        let values = [values.as_str(), &command, "--set=replicas=1"];
+        Release::of(space, HELMS[0]).install_chart(&package().join("charts/quorate"), &values);
+    });
+    let pods = || team.space.pods(CANDIDATES);
+    let good = team.last().unwrap();
+    for helm in HELMS {
+        let crashes = format!("--set=work.command={{sh,-c,echo {helm}; exit 3}}");
+        let release = Release::of(&team.space, helm);
+        let before = team.last().unwrap();
+        let told = release.failed(&[&crashes, "--wait", "--timeout=20s"]);
+        assert!(told.contains("deadline exceeded"), "{told}");
+        eventually("the trial has failed, and the old pod works again", PATIENT, || {
+            team.last().is_some_and(|act| act.term > before.term)
+                && pods().iter().any(|pod| {
+                    pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3
+                })
+        });
+        release.helm(&["rollback", "elector", "1", "--wait", "--timeout=5m"]);
+        eventually(
+            "only the old pod is left, and Ready",
+            PATIENT,
+            || matches!(&pods()[..], [pod] if name(pod) == good.pod && is_ready(pod)),
+        );
+    }
+    assert_eq!((team.last().unwrap().pod, team.late()), (good.pod, Vec::new()));
 }
 
 /// A probe that times out is killed, and its children become orphans.

@@ -20,7 +20,7 @@ impl Ours {
     pub fn or_not_tested(what: &str) -> Option<Self> {
         let ours = env::var("CLUSTER").ok().map(|name| Self { name, _alone: None });
         if ours.is_none() {
-            eprintln!("NOT TESTED HERE: {what}: only on a cluster of make cluster-up");
+            quorate_testkit::not_tested(&format!("{what}: only on a cluster of make cluster-up"));
         }
         ours
     }

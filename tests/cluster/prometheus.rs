@@ -5,6 +5,7 @@
 
 use std::fs;
 use std::process::{Command, Stdio};
+use std::sync::Mutex;
 use std::sync::mpsc::Receiver;
 
 use quorate_testkit::process::Process;
@@ -41,7 +42,8 @@ pub fn define_kinds(space: &Space) {
 pub struct Listening {
     pub address: String,
     _process: Process,
-    _lines: Receiver<String>,
+    /// Keeps its output open. The mutex lets threads share this value.
+    _lines: Mutex<Receiver<String>>,
 }
 
 impl Listening {
@@ -56,11 +58,15 @@ impl Listening {
                 break address.to_owned();
             }
         };
-        Self { address, _process: process, _lines: lines }
+        Self { address, _process: process, _lines: Mutex::new(lines) }
     }
 
     pub fn get(&self, path: &str) -> Option<String> {
-        let request = ureq::get(format!("http://{}{path}", self.address)).header("Accept", "text/html");
+        self.get_as("text/html", path)
+    }
+
+    pub fn get_as(&self, media_type: &str, path: &str) -> Option<String> {
+        let request = ureq::get(format!("http://{}{path}", self.address)).header("Accept", media_type);
         request.call().ok()?.body_mut().read_to_string().ok()
     }
 }
@@ -138,9 +144,10 @@ impl<'a> Prometheus<'a> {
         response["data"]["result"].as_array().cloned().unwrap_or_default()
     }
 
-    /// The labels of this alert, if it fires.
-    pub fn firing(&self, alert: &str) -> Option<Value> {
-        let mut all = self.query("ALERTS").into_iter().map(|series| series["metric"].clone());
-        all.find(|labels| labels["alertname"] == alert && labels["alertstate"] == "firing")
+    /// The elections for which this alert fires.
+    pub fn firing(&self, alert: &str) -> Vec<String> {
+        let all = self.query("ALERTS").into_iter().map(|series| series["metric"].clone());
+        let firing = all.filter(|labels| labels["alertname"] == alert && labels["alertstate"] == "firing");
+        firing.map(|labels| labels["election"].as_str().unwrap().to_owned()).collect()
     }
 }

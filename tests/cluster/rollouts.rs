@@ -69,7 +69,7 @@ fn an_update_of_the_voters_waits_for_one_that_is_rejoining() {
 /// The chart of the version before; none where the repository's history is missing.
 fn released_chart() -> Option<TempDir> {
     if !package().join("target/cluster-images/released.tar").exists() {
-        println!("LEFT OUT: there is no image of the released version");
+        quorate_testkit::not_tested("upgrades: there is no image of the released version");
         return None;
     }
     let folder = tempfile::tempdir().unwrap();

@@ -1,0 +1,186 @@
+//! The same workloads with and without Quorate: a singleton keeps every protection that Kubernetes gave it.
+//!
+//! Each row of the table runs twice, side by side with other rows. Both workloads of a row have to end up looking the same to
+//! their user. With Quorate, two pods never work at once.
+
+mod reports;
+mod stories;
+mod workload;
+
+use std::ops::RangeInclusive;
+use std::sync::Mutex;
+use std::thread;
+
+use quorate_testkit::alone::Alone;
+use serde_json::{Value, json};
+
+use self::workload::{Seen, Shared, WORK, Workload};
+
+/// How many workloads run side by side. If all started their pods at once, two processors would not keep the leases.
+const AT_ONCE: usize = 8;
+
+struct Row {
+    name: &'static str,
+    /// Changes the manifest, a Deployment of two pods with a readiness probe.
+    shape: fn(&mut Value),
+    /// Of `quorate inject`.
+    flags: &'static str,
+    story: fn(&Workload<'_>),
+    end: End,
+    /// How often the work is started in another term, in the election in which that happens most often.
+    handovers: RangeInclusive<usize>,
+}
+
+/// How a story ends.
+#[derive(Clone, Copy)]
+enum End {
+    /// Only this release has pods. None was restarted.
+    Runs(u32),
+    /// The same for release 1, but a container was restarted after SIGTERM.
+    Restarted,
+    /// This release works, and a pod of the next one is not Ready.
+    Stalled(u32),
+    /// The same, and that pod is restarted with the exit code of its work.
+    Crashing(u32),
+}
+
+impl End {
+    fn seen(self) -> Seen {
+        let (good, present, restart) = match self {
+            Self::Runs(good) => (good, good..=good, None),
+            Self::Restarted => (1, 1..=1, Some(143)),
+            Self::Stalled(good) => (good, good..=good + 1, None),
+            Self::Crashing(good) => (good, good..=good + 1, Some(3)),
+        };
+        Seen {
+            working: [good].into(),
+            ready: [good].into(),
+            present: present.collect(),
+            restarts: restart.into_iter().collect(),
+        }
+    }
+}
+
+/// A failed trial is two handovers. A story sees one to three of them, unless it waits for the last.
+const TRIALS: RangeInclusive<usize> = 2..=6;
+
+/// The rows that take longest are among the first.
+#[rustfmt::skip]
+static ROWS: [Row; 13] = [
+    row("good",        as_it_is,      "",                                 stories::good_release,                         End::Runs(2),     1..=1),
+    row("crash",       as_it_is,      "",                                 stories::crashing_release_to_its_last_trial,   End::Crashing(1), 6..=6),
+    // The rollout deletes old standbys, never the leader.
+    row("one-ready",   as_it_is,      "--readiness leader",               stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=7),
+    // The second injection replaces the leader, and may replace the next one.
+    row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, End::Crashing(1), 3..=8),
+    row("never-ready", as_it_is,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        End::Stalled(1),  TRIALS),
+    row("rollback",    as_it_is,      "",                                 stories::rollback,                             End::Runs(1),     2..=4),
+    row("slow-start",  slow_starter,  "",                                 stories::slow_release,                         End::Runs(2),     1..=1),
+    row("hang",        with_liveness, "",                                 stories::hang,                                 End::Restarted,   1..=1),
+    row("unready",     as_it_is,      "",                                 stories::passing_unreadiness,                  End::Runs(1),     0..=0),
+    row("drain",       with_pre_stop, "",                                 stories::drain,                                End::Runs(2),     1..=1),
+    row("one-replica", one_replica,   "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=7),
+    // Kubernetes deletes a pod first, which may be the leader.
+    row("stateful",    stateful_set,  "",                                 stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=9),
+    // The first pod may have led both names before the second came.
+    row("set",         without_probe, "--election 'shard-{0..1}'",        stories::good_release_and_a_crashing_one,      End::Crashing(2), 3..=12),
+];
+
+const fn row(
+    name: &'static str,
+    shape: fn(&mut Value),
+    flags: &'static str,
+    story: fn(&Workload<'_>),
+    end: End,
+    handovers: RangeInclusive<usize>,
+) -> Row {
+    Row { name, shape, flags, story, end, handovers }
+}
+
+fn container(manifest: &mut Value) -> &mut Value {
+    &mut manifest["spec"]["template"]["spec"]["containers"][0]
+}
+
+fn as_it_is(_: &mut Value) {}
+
+fn slow_starter(manifest: &mut Value) {
+    let probe = |failures: u32| json!({"tcpSocket": {"port": "server"}, "periodSeconds": 2, "timeoutSeconds": 5, "failureThreshold": failures});
+    container(manifest)["startupProbe"] = probe(60);
+    container(manifest)["livenessProbe"] = probe(2);
+}
+
+fn with_liveness(manifest: &mut Value) {
+    container(manifest)["livenessProbe"] = json!({
+        "exec": {"command": ["redis-cli", "-p", "8080", "ping"]},
+        "initialDelaySeconds": 10, "periodSeconds": 5, "timeoutSeconds": 5, "failureThreshold": 3,
+    });
+}
+
+fn with_pre_stop(manifest: &mut Value) {
+    container(manifest)["lifecycle"] =
+        json!({"preStop": {"exec": {"command": ["bash", "-c", WORK, "work", "drain"]}}});
+}
+
+fn one_replica(manifest: &mut Value) {
+    manifest["spec"]["replicas"] = 1.into();
+}
+
+fn stateful_set(manifest: &mut Value) {
+    manifest["kind"] = "StatefulSet".into();
+}
+
+/// A pod without a probe is Ready until it crashes, so only `minReadySeconds` protects its rollout.
+fn without_probe(manifest: &mut Value) {
+    manifest["spec"]["minReadySeconds"] = 10.into();
+    let container = container(manifest).as_object_mut().unwrap();
+    container.remove("readinessProbe");
+    container["env"].as_array_mut().unwrap().retain(|variable| variable["name"] != "SERVER");
+}
+
+impl Row {
+    fn run(&self, shared: &Shared, name: String, has_quorate: bool) {
+        let workload = Workload::install(shared, name, self.shape, has_quorate.then_some(self.flags));
+        (self.story)(&workload);
+        let mut expected = self.end.seen();
+        // In a set, the crash of one name's work does not end the container (docs/exec.md).
+        if has_quorate && self.flags.contains("--election") {
+            expected.restarts.clear();
+        }
+        workload.until(&format!("{expected:?}"), || workload.look() == expected);
+        if has_quorate {
+            let reports = workload.reports();
+            let turns = reports::turns(&reports);
+            let handovers = turns.values().map(|turns| turns.len() - 1).max().unwrap();
+            assert!(self.handovers.contains(&handovers), "{handovers} handovers: {turns:?}");
+            println!("measured: without work, {}: {:.1?}", self.name, reports::times_without_work(&reports));
+        }
+    }
+}
+
+#[test]
+fn a_singleton_keeps_the_protections_that_its_workload_has_without_quorate() {
+    // Its pods leave other tests too little of the processors.
+    let _alone = Alone::new();
+    let shared = Shared::new();
+    let waiting = Mutex::new(ROWS.iter().flat_map(|row| [(row, true), (row, false)]));
+    let next = || waiting.lock().unwrap().next();
+    let failed = Mutex::new(Vec::new());
+    let run_some = || {
+        while let Some((row, has_quorate)) = next() {
+            let name = format!("{}-{}", row.name, if has_quorate { "with" } else { "without" });
+            // A thread of its own puts the name into the message of a failure, and lets the other rows go on.
+            let builder = thread::Builder::new().name(name.clone());
+            let run = || row.run(&shared, name.clone(), has_quorate);
+            if thread::scope(|scope| builder.spawn_scoped(scope, run).unwrap().join().is_err()) {
+                failed.lock().unwrap().push(name);
+            }
+        }
+    };
+    thread::scope(|scope| {
+        for _ in 0..AT_ONCE {
+            scope.spawn(run_some);
+        }
+    });
+    let failed = failed.into_inner().unwrap();
+    assert!(failed.is_empty(), "these workloads did not behave as expected: {failed:?}");
+}

@@ -1,0 +1,115 @@
+//! What happens to the compared workloads. Each story runs with and without Quorate, and has to hold for both.
+
+use std::collections::BTreeMap;
+use std::thread::sleep;
+use std::time::Duration;
+
+use super::workload::Workload;
+use crate::kubernetes::name;
+
+pub fn good_release(workload: &Workload<'_>) {
+    workload.release(2, "well");
+    workload.rolls_out_to(2);
+}
+
+/// It takes longer than the liveness probe would allow.
+pub fn slow_release(workload: &Workload<'_>) {
+    workload.release(2, "slowly");
+    workload.rolls_out_to(2);
+}
+
+pub fn crashing_release(workload: &Workload<'_>) {
+    workload.release(2, "crash");
+    workload.stalls_at(2);
+}
+
+pub fn crashing_release_to_its_last_trial(workload: &Workload<'_>) {
+    let old: Vec<String> = workload.pods().iter().map(name).collect();
+    crashing_release(workload);
+    workload.until("the log of the crash is kept", || {
+        let log = |pod: &String| workload.try_kubectl(&["logs", pod, "--container=work", "--previous"]);
+        workload.restarted().iter().any(|pod| log(pod).contains("this release is broken"))
+    });
+    if workload.has_quorate() {
+        workload
+            .until("three trials", || workload.reports().iter().filter(|one| one.release == 2).count() >= 3);
+        let status = ["exec", &old[0], "--container=work", "--", "/opt/quorate/quorate", "status"];
+        workload.until("the status says why", || workload.try_kubectl(&status).contains("has failed"));
+    }
+    assert!(old.iter().all(|pod| workload.is_ready(pod)), "an old pod was replaced");
+}
+
+pub fn release_that_never_gets_ready(workload: &Workload<'_>) {
+    workload.release(2, "never");
+    workload.stalls_at(2);
+}
+
+pub fn rollback(workload: &Workload<'_>) {
+    let pods = || workload.pods().iter().map(name).collect::<Vec<_>>();
+    let old = pods();
+    workload.release(2, "crash");
+    workload.until("the new pod has crashed", || !workload.restarted().is_empty());
+    workload.kubectl(&["rollout", "undo", &workload.object]);
+    workload.rolls_out_to(1);
+    assert_eq!(pods(), old);
+}
+
+pub fn good_release_and_a_crashing_one(workload: &Workload<'_>) {
+    good_release(workload);
+    workload.release(3, "crash");
+    workload.stalls_at(3);
+}
+
+/// The manifest of version 0.1.0 has run with the present image until now.
+pub fn new_injection_and_a_crashing_release(workload: &Workload<'_>) {
+    if workload.has_quorate() {
+        let has_trials =
+            || workload.kubectl(&["get", &workload.object, "-o=jsonpath={.spec}"]).contains("--revision");
+        assert!(!has_trials());
+        workload.inject_again();
+        assert!(has_trials());
+        workload.rolls_out_to(1);
+    }
+    crashing_release(workload);
+}
+
+/// Runs a command at the server of a pod's work.
+fn command(workload: &Workload<'_>, pod: &str, line: &str) {
+    let words = ["exec", pod, "--container=work", "--", "redis-cli"].into_iter().chain(line.split(' '));
+    assert_eq!(workload.kubectl(&words.collect::<Vec<_>>()).trim(), "OK");
+}
+
+pub fn hang(workload: &Workload<'_>) {
+    let pod = workload.worker();
+    command(workload, &pod, "-p 8080 client pause 3600000 all");
+    workload.until("its container is restarted", || !workload.restarted().is_empty());
+    workload.until("it is Ready again", || workload.is_ready(&pod));
+    assert_eq!(workload.restarted(), [pod]);
+}
+
+pub fn passing_unreadiness(workload: &Workload<'_>) {
+    let pod = workload.worker();
+    command(workload, &pod, "-p 8080 config set port 8081");
+    workload.until("it gets no traffic", || !workload.is_ready(&pod));
+    sleep(Duration::from_secs(10));
+    command(workload, &pod, "-p 8081 config set port 8080");
+    workload.until("it is Ready again", || workload.is_ready(&pod));
+    let interruptions = workload.reports().into_iter().filter(|one| one.pod == pod && one.event == "stops");
+    assert_eq!(interruptions.count(), 0);
+}
+
+/// A standby runs no hook, and so reports nothing.
+pub fn drain(workload: &Workload<'_>) {
+    good_release(workload);
+    let mut by_pod: BTreeMap<String, Vec<String>> = BTreeMap::new();
+    for report in workload.reports().into_iter().filter(|one| one.release == 1) {
+        by_pod.entry(report.pod).or_default().push(report.event);
+    }
+    for (pod, mut events) in by_pod {
+        events.dedup();
+        let works_in_the_hook = events.windows(3).any(|three| three == ["drains", "works", "drained"]);
+        assert!(works_in_the_hook, "{pod}: {events:?}");
+        events.retain(|event| event != "works");
+        assert_eq!(events, ["starts", "drains", "drained", "stops"], "{pod}");
+    }
+}
