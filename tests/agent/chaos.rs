@@ -1,5 +1,5 @@
 //! Real candidates and real servers on hosts of their own, with faults of all kinds: one leader at a time, growing
-//! terms, and a leader again soon after the faults end.
+//! terms, no leader inside another's validity, steady readiness, and a leader while a majority is healthy.
 //!
 //! All hosts are on this machine, so they share `CLOCK_BOOTTIME`. `make chaos` runs for `CHAOS_SECONDS` from
 //! `CHAOS_SEED`; without them the test is short. The same seed gives the same faults in the same order; how real
@@ -7,25 +7,28 @@
 
 mod change;
 mod faults;
+mod liveness;
 mod network;
 mod observer;
+mod planted;
+mod readiness;
 mod resource;
+mod stalls;
+mod validity;
 mod world;
 
-use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
 use change::Change;
-use faults::{Count, Dice, storm};
+use faults::{Count, Dice};
 use observer::Observer;
-use quorate_proto::observer_wait;
-use quorate_testkit::PATIENT;
-use quorate_testkit::candidate::{boot, since};
+use quorate_testkit::candidate::{boot, eventually, since};
 use quorate_testkit::lockers::Holds;
 use quorate_testkit::onlookers::{Asked, Yes, never_two_leaders};
 use resource::Resource;
-use world::{CANDIDATES, TTL, World};
+use stalls::Stalls;
+use world::{CANDIDATES, World};
 
 const SHORT: u64 = 11;
 const STORM: Duration = Duration::from_secs(9);
@@ -33,27 +36,109 @@ const STORM: Duration = Duration::from_secs(9);
 const RESET_AFTER: usize = 3;
 /// Every so many storms hit a change of the voters, unless the test is short.
 const CHANGE_EVERY: usize = 2;
-/// Says that this process is in a network namespace of its own.
-const INSIDE: &str = "CHAOS_INSIDE";
+/// Even a short run on a slow machine has so many storms.
+const MIN_STORMS: usize = 2;
 
 fn asked(variable: &str) -> Option<u64> {
     std::env::var(variable).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{variable}: {text:?}")))
 }
 
-/// The longest way after a storm: a voter that forgot is waited for, and so is the ballot of a leader that died.
-fn calm_bound() -> Duration {
-    3 * observer_wait(TTL) + 2 * PATIENT
+fn seed() -> u64 {
+    asked("CHAOS_SEED").unwrap_or(1)
 }
 
-fn is_calm_again(world: &World) -> Duration {
-    let begun = boot();
-    while world.leader().is_none() {
-        assert!(since(begun) < calm_bound(), "no leader {:?} after the storm", since(begun));
-        std::thread::sleep(Duration::from_millis(10));
+struct Run {
+    world: World,
+    dice: Dice,
+    stalls: Stalls,
+    /// One for all rounds: terms grow through resets, too.
+    resource: Arc<Resource>,
+    holds: Holds,
+    totals: Totals,
+}
+
+#[derive(Default)]
+struct Totals {
+    faults: Count,
+    responses: usize,
+    events: usize,
+    validities: usize,
+    quiet: Duration,
+    slowest_recovery: Duration,
+    slowest_failover: Duration,
+}
+
+impl Run {
+    fn new(seed: u64) -> Self {
+        let run = Self {
+            world: World::new(),
+            dice: Dice::of_seed(seed),
+            stalls: Stalls::measure(),
+            resource: Arc::default(),
+            holds: Holds::default(),
+            totals: Totals::default(),
+        };
+        run.recover();
+        run
     }
-    let took = since(begun);
-    world.wait_until_all_remember();
-    took
+
+    /// Waits until all is healthy. Returns how long there was no leader.
+    fn recover(&self) -> Duration {
+        let took = liveness::leader(&self.world, &self.stalls).took;
+        self.world.wait_until_all_remember();
+        for agent in self.world.agents() {
+            eventually("every candidate is ready", || agent.code("/readyz") == 200);
+        }
+        took
+    }
+
+    /// Observes a storm, a quiet period and an outage. The last two give each check a case with any seed.
+    fn round(&mut self, storm: impl FnOnce(&mut Self)) {
+        let observer = Observer::at(&self.world.addresses(), &self.resource);
+        self.world.has_changed_voters = false;
+        storm(self);
+        let quiet = readiness::Quiet::wait(&self.world);
+        self.outage();
+        observer.wait_for_leader();
+        let (seen, losses) = observer.finish();
+        self.totals.validities += validity::check(&seen, &self.world.terms_given_up());
+        readiness::check(&losses, &quiet, &self.world, &self.stalls);
+        let events = seen.iter().filter(|yes| yes.asked == Asked::Watch).count();
+        assert!(0 < events && events < seen.len(), "nobody was seen to lead");
+        self.totals.events += events;
+        self.totals.responses += seen.len() - events;
+        self.totals.quiet += self.stalls.undisturbed(&quiet.period);
+    }
+
+    fn storm(&mut self, changes_voters: bool, resets: bool) {
+        let Self { world, dice, holds, totals, .. } = self;
+        let change = changes_voters.then(|| Change::begin(world, holds, dice, &mut totals.faults));
+        faults::storm(world, dice, STORM, &mut totals.faults);
+        self.totals.slowest_recovery = self.totals.slowest_recovery.max(self.recover());
+        if let Some(change) = change {
+            change.finish(&mut self.world, &self.holds);
+            self.recover();
+        }
+        if resets {
+            *self.totals.faults.entry(reset(&mut self.world)).or_default() += 1;
+            self.recover();
+        }
+    }
+
+    /// The faults last until another candidate leads.
+    fn outage(&mut self) {
+        let leader = liveness::leader(&self.world, &self.stalls).candidate;
+        let faults = faults::outage(&mut self.dice, leader, self.world.present);
+        for fault in &faults {
+            fault.begin(&mut self.world, &mut self.totals.faults);
+        }
+        let took = liveness::successor(&self.world, &self.stalls, leader).took;
+        self.totals.slowest_failover = self.totals.slowest_failover.max(took);
+        for fault in faults {
+            fault.end(&mut self.world);
+        }
+        self.recover();
+    }
 }
 
 /// As the manual has it: all candidates are stopped, the voters' data is removed, the candidates are started again. Returns what
@@ -71,75 +156,48 @@ fn reset(world: &mut World) -> &'static str {
         "nothing else keeps it from removing everything: {reset:?}"
     );
     (0..CANDIDATES).for_each(|candidate| world.start(candidate));
-    is_calm_again(world);
     if is_behind { "resets refused, because terms are ahead of the clocks" } else { "resets of everything" }
 }
 
 fn go_on_for(whole: Duration, seed: u64) {
-    network::build_bridges();
-    let mut world = World::new();
-    let (mut dice, mut count) = (Dice::of_seed(seed), Count::new());
-    // One for all storms: terms grow through resets, too.
-    let (resource, holds) = (Arc::new(Resource::default()), Holds::default());
-    is_calm_again(&world);
+    let mut run = Run::new(seed);
     let begun = boot();
-    let (mut storms, mut slowest, mut yeses) = (0, Duration::ZERO, [0, 0]);
-    while since(begun) < whole {
-        let observer = Observer::at(&world.addresses(), &resource);
-        let changes = whole.as_secs() > SHORT && storms % CHANGE_EVERY == 0;
-        let change = changes.then(|| Change::begin(&mut world, &holds, &mut dice, &mut count));
-        storm(&mut world, &mut dice, STORM, &mut count);
-        slowest = slowest.max(is_calm_again(&world));
-        if let Some(change) = change {
-            change.finish(&mut world, &holds);
-            is_calm_again(&world);
-        }
+    let mut storms = 0;
+    while storms < MIN_STORMS || since(begun) < whole {
+        let changes_voters = whole.as_secs() > SHORT && storms % CHANGE_EVERY == 0;
         storms += 1;
-        if storms % RESET_AFTER == 0 {
-            *count.entry(reset(&mut world)).or_default() += 1;
-        }
-        let told = observer.finish();
-        assert!(told.iter().all(|times| *times > 0), "nobody was seen to lead: {told:?}");
-        yeses = [yeses[0] + told[0], yeses[1] + told[1]];
+        run.round(|run| run.storm(changes_voters, storms % RESET_AFTER == 0));
     }
-    let (struck, took) = (count.values().sum::<usize>(), since(begun).as_secs());
-    assert!(struck > 0, "nothing befell anybody");
-    let ([responses, events], (acts, refused)) = (yeses, resource.counts());
+    let Totals { faults, responses, events, validities, quiet, slowest_recovery, slowest_failover } =
+        run.totals;
+    let (struck, took) = (faults.values().sum::<usize>(), since(begun).as_secs());
+    let (acts, refused) = run.resource.counts();
     println!(
         "{struck} faults in {storms} storms survived in {took} s, never two leaders by {responses} answers,"
     );
     println!("{events} events and {acts} acts; {refused} late acts refused;");
-    println!("a lock held {} times while the voters changed, never by two;", holds.count());
-    println!("a leader at most {slowest:?} after a storm");
-    for (kind, times) in count {
+    println!("a lock held {} times while the voters changed, never by two;", run.holds.count());
+    println!("{validities} successors waited for the reported validity;");
+    println!("steady readiness in {quiet:.1?} without faults or stalls;");
+    println!(
+        "a leader at most {slowest_recovery:.1?} after a storm, and {slowest_failover:.1?} into an outage"
+    );
+    for (kind, times) in faults {
         println!("{times:>6}  {kind}");
     }
 }
 
 #[test]
+#[ignore = "needs network namespaces"]
 fn one_leader_at_a_time_whatever_befalls_processes_clocks_and_network() {
-    let seed = asked("CHAOS_SEED").unwrap_or(1);
-    if std::env::var_os(INSIDE).is_some() {
-        go_on_for(Duration::from_secs(asked("CHAOS_SECONDS").unwrap_or(SHORT)), seed);
-        return;
-    }
-    println!("seed {seed}");
-    // Whoever is not root is so in a namespace of users, where the system lets everybody make one.
-    let may_already = Command::new("unshare").args(["--net", "true"]).stderr(Stdio::null()).status().unwrap();
-    let as_root: &[&str] = if may_already.success() { &[] } else { &["--user", "--map-root-user"] };
-    let inside = Command::new("unshare")
-        .args(as_root)
-        .args(["--net", "--"])
-        .arg(std::env::current_exe().unwrap())
-        .args([
-            "--nocapture",
-            "--exact",
-            "chaos::one_leader_at_a_time_whatever_befalls_processes_clocks_and_network",
-        ])
-        .env(INSIDE, "1")
-        .status()
-        .unwrap();
-    assert!(inside.success(), "again: make chaos CHAOS_SEED={seed}");
+    let seconds = asked("CHAOS_SECONDS").unwrap_or(SHORT);
+    let replay = format!("replay with: make chaos CHAOS_SEED={} CHAOS_SECONDS={seconds}", seed());
+    let test = "chaos::one_leader_at_a_time_whatever_befalls_processes_clocks_and_network";
+    let has_passed = network::in_namespace(test, &[], || {
+        println!("{replay}");
+        go_on_for(Duration::from_secs(seconds), seed());
+    });
+    assert!(has_passed, "{replay}");
 }
 
 /// What the observer would make of these: who, in which term, asked and answered when, in milliseconds.

@@ -22,6 +22,7 @@ impl Change {
     /// whole storm.
     pub fn begin(world: &mut World, holds: &Holds, dice: &mut Dice, count: &mut Count) -> Self {
         (world.former, world.present) = (world.present, VOTERS + FEWER - world.present);
+        world.has_changed_voters = true;
         for new in &world.voters[world.former..] {
             new.server.command(&["FLUSHALL"]).unwrap();
         }

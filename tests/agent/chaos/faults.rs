@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::RestartData;
-use quorate_testkit::candidate::{boot, eventually};
+use quorate_testkit::candidate::{boot, eventually, since};
 
 use crate::chaos::world::{CANDIDATES, TTL, VOTERS, World};
 
@@ -75,7 +75,9 @@ impl Fault {
         }
     }
 
-    fn begin(self, world: &mut World) {
+    pub fn begin(self, world: &mut World, count: &mut Count) {
+        println!("{:>9.3} s  {self:?}", boot().as_secs_f64());
+        *count.entry(self.kind()).or_default() += 1;
         match self {
             Self::VoterKilled { voter, memory_is_lost } => {
                 let server = &mut world.voters[voter].server;
@@ -110,7 +112,7 @@ impl Fault {
         }
     }
 
-    fn end(self, world: &mut World) {
+    pub fn end(self, world: &mut World) {
         match self {
             Self::VoterKilled { voter, memory_is_lost } => {
                 world.restart(voter, if memory_is_lost { RestartData::Empty } else { RestartData::Saved });
@@ -189,35 +191,46 @@ impl Dice {
 /// How many of each kind there were.
 pub type Count = BTreeMap<&'static str, usize>;
 
-/// Lets faults strike for a while, several at a time; then all is as it was.
+/// Injects faults for a while, several at a time, and ends them all.
+///
+/// The order follows a planned time and not the clock. So a slow machine makes a storm longer, and leaves out no fault.
 pub fn storm(world: &mut World, dice: &mut Dice, lasts: Duration, count: &mut Count) {
     let first = dice.below(VOTERS);
     let losing_data = [first, if world.fewest_voters() == VOTERS { (first + 1) % VOTERS } else { first }];
-    let over = boot() + lasts;
     let mut going_on: Vec<(Duration, Fault)> = Vec::new();
-    let mut next = boot();
-    while boot() < over {
-        if boot() >= next {
+    let mut planned = Duration::ZERO;
+    let mut next_fault = Duration::ZERO;
+    while planned < lasts {
+        let begun = boot();
+        going_on.extract_if(.., |(ends, _)| *ends <= planned).for_each(|(_, fault)| fault.end(world));
+        if planned == next_fault {
             let fault = dice.fault(losing_data);
-            let ends = boot() + dice.duration(TTL / 20, 2 * TTL);
-            next = boot() + dice.duration(TTL / 20, TTL / 2);
+            let ends = planned + dice.duration(TTL / 20, 2 * TTL);
+            next_fault += dice.duration(TTL / 20, TTL / 2);
             // The command of a change is no candidate that a reset would see.
             let is_allowed = world.former == 0 || !matches!(fault, Fault::ResetTried { .. });
             if is_allowed && going_on.iter().all(|(_, other)| other.victim() != fault.victim()) {
-                println!("{:>9.3} s  {fault:?}", boot().as_secs_f64());
-                fault.begin(world);
-                *count.entry(fault.kind()).or_default() += 1;
+                fault.begin(world, count);
                 going_on.push((ends, fault));
             }
         }
-        end_those(world, &mut going_on, |ends| ends <= boot());
-        std::thread::sleep(Duration::from_millis(5));
+        let next = going_on.iter().map(|(ends, _)| *ends).fold(next_fault.min(lasts), Duration::min);
+        std::thread::sleep(next.saturating_sub(planned + since(begun)));
+        planned = next;
     }
-    end_those(world, &mut going_on, |_| true);
-}
-
-fn end_those(world: &mut World, going_on: &mut Vec<(Duration, Fault)>, is_over: impl Fn(Duration) -> bool) {
-    for (_, fault) in going_on.extract_if(.., |(ends, _)| is_over(*ends)) {
+    for (_, fault) in going_on {
         fault.end(world);
     }
+}
+
+/// Faults that take out the leader without a handover, and leave a bare majority of the voters.
+pub fn outage(dice: &mut Dice, leader: usize, voters: usize) -> Vec<Fault> {
+    let first = dice.below(voters);
+    let minority = (0..voters / 2).map(|nth| Fault::VoterStopped { voter: (first + nth) % voters });
+    let of_leader = match dice.below(3) {
+        0 => Fault::CandidateKilled { candidate: leader },
+        1 => Fault::CandidateStopped { candidate: leader },
+        _ => Fault::CandidateIsolated { candidate: leader },
+    };
+    minority.chain([of_leader]).collect()
 }

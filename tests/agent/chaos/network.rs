@@ -6,6 +6,7 @@
 //! hold the namespaces, however this one ends.
 
 use std::fs::File;
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -13,6 +14,8 @@ use nix::sched::{CloneFlags, setns};
 use quorate_testkit::process::{Process, said};
 
 const NOBODY: &str = "02:00:00:00:00:01";
+/// Set for a test that runs in its own namespace. It names a file to create when the test has passed.
+const INSIDE: &str = "CHAOS_INSIDE";
 
 /// One host.
 pub struct Host {
@@ -104,8 +107,41 @@ impl Host {
     }
 }
 
+/// Starts the calling test again in a new network namespace, and runs `body` there. Returns whether it has passed.
+pub fn in_namespace(test: &str, environment: &[(&str, &str)], body: impl FnOnce()) -> bool {
+    if let Some(passed) = std::env::var_os(INSIDE) {
+        build_bridges();
+        body();
+        File::create(passed).unwrap();
+        return true;
+    }
+    // An ordinary user becomes root in a user namespace, if the system allows that.
+    let may_already = Command::new("unshare").args(["--net", "true"]).stderr(Stdio::null()).status().unwrap();
+    let as_root: &[&str] = if may_already.success() { &[] } else { &["--user", "--map-root-user"] };
+    let directory = tempfile::tempdir().unwrap();
+    let passed = directory.path().join("passed");
+    let (output, input) = std::io::pipe().unwrap();
+    let inside = Command::new("unshare")
+        .args(as_root)
+        .args(["--net", "--"])
+        .arg(std::env::current_exe().unwrap())
+        .args(["--nocapture", "--include-ignored", "--exact", test])
+        .envs(environment.iter().copied())
+        .env(INSIDE, &passed)
+        .stdout(input.try_clone().unwrap())
+        .stderr(input)
+        .spawn();
+    let mut inside = Process(inside.unwrap());
+    // The test harness captures only what this thread prints.
+    for line in BufReader::new(output).lines() {
+        println!("{}", line.unwrap());
+    }
+    // A name that matches no test gives success, too.
+    inside.wait().unwrap().success() && passed.exists()
+}
+
 /// The two bridges, in the namespace of this process, which must be one of its own.
-pub fn build_bridges() {
+fn build_bridges() {
     for (bridge, net) in [("data", 77), ("watch", 78)] {
         run(&["ip", "link", "add", "name", bridge, "type", "bridge"]);
         run(&["ip", "addr", "add", &format!("10.{net}.0.254/24"), "dev", bridge]);

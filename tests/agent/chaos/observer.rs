@@ -4,13 +4,14 @@
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use quorate_testkit::candidate::{ask, boot, send, since};
+use quorate_testkit::candidate::{ask, boot, eventually, send, since};
 use quorate_testkit::onlookers::{Asked, Onlookers, Yes, never_two_leaders};
 
+use crate::chaos::readiness::{self, Loss};
 use crate::chaos::resource::{Act, Resource};
 use crate::chaos::world::TTL;
 
@@ -29,7 +30,10 @@ const LATE: Duration = TTL.saturating_mul(2);
 pub struct Observer {
     onlookers: Onlookers,
     watchers: Vec<JoinHandle<Vec<Yes>>>,
+    probes: Vec<JoinHandle<Vec<Loss>>>,
     workers: Vec<JoinHandle<()>>,
+    /// How many events have shown a leader.
+    events: Arc<AtomicUsize>,
     is_over: Arc<AtomicBool>,
 }
 
@@ -37,37 +41,50 @@ impl Observer {
     /// Of whoever is, or will be, at these addresses.
     pub fn at(candidates: &[(String, SocketAddr)], resource: &Arc<Resource>) -> Self {
         let is_over = Arc::new(AtomicBool::new(false));
+        let events = Arc::new(AtomicUsize::new(0));
         let watcher = |(identity, address): &(String, SocketAddr)| {
             let (identity, address, is_over) = (identity.clone(), *address, Arc::clone(&is_over));
-            std::thread::spawn(move || watch(&identity, address, &is_over))
+            let events = Arc::clone(&events);
+            std::thread::spawn(move || watch(&identity, address, &events, &is_over))
         };
         let worker = |(identity, address): &(String, SocketAddr)| {
             let (identity, address, is_over) = (identity.clone(), *address, Arc::clone(&is_over));
             let resource = Arc::clone(resource);
             std::thread::spawn(move || work(&identity, address, &resource, &is_over))
         };
+        let probe = |(candidate, &(_, address)): (usize, &(String, SocketAddr))| {
+            let is_over = Arc::clone(&is_over);
+            std::thread::spawn(move || readiness::probe(candidate, address, &is_over))
+        };
         Self {
+            probes: candidates.iter().enumerate().map(probe).collect(),
             watchers: candidates.iter().map(watcher).collect(),
             workers: candidates.iter().map(worker).collect(),
             onlookers: Onlookers::at(candidates.to_vec()),
+            events,
             is_over,
         }
     }
 
-    /// How often who was told to lead, by answers and by `/watch`. Panics where two led at once, terms fell or came
-    /// twice, or the resource had to refuse who leads.
-    pub fn finish(self) -> [usize; 2] {
+    /// Waits until it sees a leader once more, so that a stall cannot leave it without any.
+    pub fn wait_for_leader(&self) {
+        let before = self.events.load(Ordering::SeqCst);
+        eventually("/watch shows a leader", || self.events.load(Ordering::SeqCst) > before);
+    }
+
+    /// Returns each claim to lead and each loss of readiness. Panics if two led at once, terms fell or came twice, or
+    /// the resource had to refuse the leader.
+    pub fn finish(self) -> (Vec<Yes>, Vec<Loss>) {
         self.is_over.store(true, Ordering::SeqCst);
         self.workers.into_iter().for_each(|worker| worker.join().unwrap());
         let told: Vec<_> = self.watchers.into_iter().flat_map(|watcher| watcher.join().unwrap()).collect();
-        let answered = self.onlookers.finish();
-        let counts = [answered.len(), told.len()];
-        never_two_leaders(&[answered, told].concat());
-        counts
+        let seen = [self.onlookers.finish(), told].concat();
+        never_two_leaders(&seen);
+        (seen, self.probes.into_iter().flat_map(|probe| probe.join().unwrap()).collect())
     }
 }
 
-fn watch(identity: &str, address: SocketAddr, is_over: &AtomicBool) -> Vec<Yes> {
+fn watch(identity: &str, address: SocketAddr, events: &AtomicUsize, is_over: &AtomicBool) -> Vec<Yes> {
     let mut told = Vec::new();
     while !is_over.load(Ordering::SeqCst) {
         let begun = boot();
@@ -79,7 +96,12 @@ fn watch(identity: &str, address: SocketAddr, is_over: &AtomicBool) -> Vec<Yes> 
                 match lines.read_until(b'\n', &mut line) {
                     // What has been read of a line stays.
                     Err(error) if error.kind() == std::io::ErrorKind::WouldBlock => continue,
-                    Ok(1..) => told.extend(leads(&line, identity, begun)),
+                    Ok(1..) => {
+                        if let Some(yes) = leads(&line, identity, begun) {
+                            told.push(yes);
+                            events.fetch_add(1, Ordering::SeqCst);
+                        }
+                    }
                     Ok(0) | Err(_) => break,
                 }
                 line.clear();

@@ -1,18 +1,21 @@
 //! Voters and candidates on hosts of their own, and the faults that they can have.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::{LocalServer, RestartData, ServerOptions};
 use quorate_testkit::Version;
-use quorate_testkit::candidate::{Agent, LETTERS, Launch, eventually, field};
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, boot, eventually, field};
 use quorate_testkit::failover::follow;
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::wall_clock::WallClock;
 
 use crate::chaos::network::Host;
+use crate::chaos::validity;
 
 pub const VOTERS: usize = 5;
 pub const CANDIDATES: usize = 3;
@@ -81,12 +84,14 @@ pub struct Candidate {
     pub wall_clock: WallClock,
     pub host: Host,
     identity: String,
+    /// When its processes were ended, from the signal to the exit.
+    ends: Vec<Range<Duration>>,
 }
 
 impl Candidate {
     fn new(index: usize) -> Self {
         let (host, wall_clock) = (Host::new(VOTERS + index + 1), WallClock::new());
-        Self { agent: None, wall_clock, host, identity: format!("candidate-{index}") }
+        Self { agent: None, wall_clock, host, identity: format!("candidate-{index}"), ends: Vec::new() }
     }
 }
 
@@ -100,6 +105,10 @@ pub struct World {
     pub present: usize,
     /// The same for `formerVoters`.
     pub former: usize,
+    /// Whether the voters have changed in this round.
+    pub has_changed_voters: bool,
+    /// The terms that ended processes had given up.
+    given_up: BTreeSet<u64>,
 }
 
 impl World {
@@ -107,7 +116,15 @@ impl World {
     pub fn new() -> Self {
         let voters = (0..VOTERS).map(Voter::new).collect();
         let candidates = (0..CANDIDATES).map(Candidate::new).collect();
-        let mut world = Self { candidates, voters, reset: None, present: VOTERS, former: 0 };
+        let mut world = Self {
+            candidates,
+            voters,
+            reset: None,
+            present: VOTERS,
+            former: 0,
+            has_changed_voters: false,
+            given_up: BTreeSet::new(),
+        };
         (0..CANDIDATES).for_each(|candidate| world.start(candidate));
         world
     }
@@ -138,11 +155,24 @@ impl World {
 
     /// It is gone at once, or hands over first.
     pub fn end(&mut self, candidate: usize, hands_over: bool) {
-        match self.candidates[candidate].agent.take() {
-            Some(agent) if hands_over => drop(agent.end()),
-            Some(agent) => agent.crash(),
-            None => {}
-        }
+        let Some(agent) = self.candidates[candidate].agent.take() else { return };
+        let begun = boot();
+        // A kill would lose the lines that are not written yet.
+        agent.log();
+        agent.signal(if hands_over { Signal::SIGTERM } else { Signal::SIGKILL });
+        self.given_up.extend(validity::given_up(&agent.ended().1));
+        self.candidates[candidate].ends.push(begun..boot());
+    }
+
+    pub fn was_ended(&self, candidate: usize, within: &Range<Duration>) -> bool {
+        self.candidates[candidate].ends.iter().any(|end| end.start < within.end && within.start < end.end)
+    }
+
+    /// See [`validity::given_up`].
+    pub fn terms_given_up(&self) -> BTreeSet<u64> {
+        let mut terms = self.given_up.clone();
+        terms.extend(self.agents().flat_map(|agent| validity::given_up(&agent.log())));
+        terms
     }
 
     /// What either of them sends to the other is lost, or both.
@@ -222,8 +252,12 @@ impl World {
         }
     }
 
-    pub fn leader(&self) -> Option<&Agent> {
-        self.candidates.iter().filter_map(|candidate| candidate.agent.as_ref()).find(|agent| agent.leads())
+    pub fn agents(&self) -> impl Iterator<Item = &Agent> {
+        self.candidates.iter().filter_map(|candidate| candidate.agent.as_ref())
+    }
+
+    pub fn leads(&self, candidate: usize) -> bool {
+        self.candidates[candidate].agent.as_ref().is_some_and(Agent::leads)
     }
 }
 

@@ -1,0 +1,38 @@
+//! The chaos test notices the bugs of `crates/agent/src/planted.rs`, each by the check that is meant for it.
+
+use super::{Run, liveness, network, readiness, validity};
+
+/// One round is enough, unless a stall of the machine hides the bug.
+const MAX_ROUNDS: usize = 10;
+
+fn is_noticed(test: &str, bug: &str, violation: &str) {
+    let has_passed = network::in_namespace(&format!("chaos::planted::{test}"), &[(bug, "1")], || {
+        let outcome = std::panic::catch_unwind(|| {
+            let mut run = Run::new(super::seed());
+            for _ in 0..MAX_ROUNDS {
+                run.round(|_| {});
+            }
+        });
+        let message = outcome.unwrap_err().downcast::<String>().unwrap();
+        assert!(message.starts_with(violation), "{message}");
+    });
+    assert!(has_passed, "{bug} with CHAOS_SEED={} was not reported as: {violation}", super::seed());
+}
+
+#[test]
+#[ignore = "needs network namespaces"]
+fn a_validity_that_is_too_long_is_noticed() {
+    is_noticed("a_validity_that_is_too_long_is_noticed", "PLANTED_VALIDITY_TOO_LONG", validity::VIOLATION);
+}
+
+#[test]
+#[ignore = "needs network namespaces"]
+fn readiness_that_flaps_is_noticed() {
+    is_noticed("readiness_that_flaps_is_noticed", "PLANTED_READINESS_FLAPS", readiness::VIOLATION);
+}
+
+#[test]
+#[ignore = "needs network namespaces"]
+fn standbys_that_give_up_are_noticed() {
+    is_noticed("standbys_that_give_up_are_noticed", "PLANTED_STANDBY_GIVES_UP", liveness::VIOLATION);
+}

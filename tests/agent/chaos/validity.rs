@@ -1,0 +1,62 @@
+//! No other candidate leads within the validity that a leader has reported, unless that leader gave up its term first.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use quorate_testkit::onlookers::{Asked, Yes};
+use serde_json::Value;
+
+pub const VIOLATION: &str = "a leader inside another's validity";
+
+/// The terms that one process released early: in a handover, or because it no longer trusted its clocks or voters.
+pub fn given_up(log: &str) -> BTreeSet<u64> {
+    let is_early = |line: &Value| {
+        line["message"] == "releasing" || (line["message"] == "lost" && line["reason"] != "lapsed")
+    };
+    let lines = log.lines().filter_map(|line| serde_json::from_str(line).ok());
+    lines.filter(is_early).filter_map(|line| line["term"].as_u64()).collect()
+}
+
+/// Returns how many leaderships were compared with a successor.
+///
+/// A validity counts from the request and a successor from the response, so no delay can cause a false alarm.
+pub fn check(seen: &[Yes], given_up: &BTreeSet<u64>) -> usize {
+    let end = |yes: &Yes| yes.sent + yes.validity;
+    let mut longest: BTreeMap<u64, &Yes> = BTreeMap::new();
+    for yes in seen {
+        let Some(term) = yes.term.filter(|term| !given_up.contains(term)) else { continue };
+        if longest.get(&term).is_none_or(|known| end(known) < end(yes)) {
+            longest.insert(term, yes);
+        }
+    }
+    let mut compared = 0;
+    for promise in longest.into_values() {
+        let later = seen.iter().filter(|yes| yes.term > promise.term && yes.identity != promise.identity);
+        if let Some(first) = later.min_by_key(|yes| yes.received) {
+            assert!(end(promise) <= first.received, "{VIOLATION}: {first:?} after {promise:?}");
+            compared += 1;
+        }
+    }
+    compared
+}
+
+#[test]
+fn a_successor_may_be_early_after_a_handover_but_not_after_a_crash_or_a_lapse() {
+    let yes = |identity: &str, term, second| Yes {
+        identity: identity.to_owned(),
+        asked: Asked::Status,
+        term: Some(term),
+        sent: Duration::from_secs(second),
+        received: Duration::from_secs(second),
+        validity: Duration::from_secs(2),
+    };
+    let is_accepted = |second, log: &str| {
+        let seen = [yes("a", 1, 0), yes("a", 1, 3), yes("b", 2, second)];
+        std::panic::catch_unwind(|| check(&seen, &given_up(log))).is_ok()
+    };
+    assert!(is_accepted(5, ""));
+    assert!(is_accepted(4, r#"{"message":"releasing","term":1}"#));
+    assert!(!is_accepted(4, ""));
+    assert!(!is_accepted(4, r#"{"message":"releasing","term":2}"#));
+    assert!(!is_accepted(4, r#"{"message":"lost","term":1,"reason":"lapsed"}"#));
+}
