@@ -6,12 +6,9 @@ SHELL := /bin/bash
 
 # One bound for the whole suite, so that a hung test is an answer and not a wait.
 TEST_LIMIT ?= 30m
-# So many test programs at a time, and so many tests of each: most of them wait, for a lease to lapse or for another process.
-TEST_PROGRAMS ?= 2
-TEST_THREADS ?= 6
 # How often `make test-busy` and `make test-python-busy` run the tests.
 RUNS ?= 1
-# The same on a cluster, where a test has some ten pods.
+# So many tests run at a time on a cluster, where a test has some ten pods.
 CLUSTER_THREADS ?= 3
 # How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
 SEEDS ?= 5000
@@ -27,9 +24,11 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 # Part of a test's name; empty runs all.
 TESTS ?=
-# The profile of what `install` and `static` build. `dev` is built in seconds after the tests or the demo.
-PROFILE ?= release
+# The profile of what `install`, `static` and `image` build. `dev` is not optimised, and is ready in seconds after the demo.
+PROFILE ?= quick
 BUILT = target/$(patsubst dev,debug,$(PROFILE))
+SAY_IF_UNOPTIMISED = [ '$(PROFILE)' != dev ] || \
+    printf 'This program is not optimised: it is for trying Quorate. For production, run make without PROFILE=dev.\n'
 
 .PHONY: help
 help: ## say what there is (this)
@@ -51,41 +50,72 @@ demo-live: ## the same live, and you break it: keys kill, stop and restart leade
 	cargo build --locked
 	PATH="$$PATH:$(CURDIR)/.tools/valkey-8.1" ./target/debug/quorate demo
 
-RUN_TESTS = scripts/bounded.sh $(TEST_LIMIT) scripts/run-tests.py --programs $(TEST_PROGRAMS) --threads $(TEST_THREADS)
-# As in scripts/run-tests.py: the package with its crates, but for the core, which alone plants bugs in its tests.
-WORKSPACE = --workspace $(addprefix --exclude=,quorate-proto quorate-proof quorate-python bench-quorate)
+# All tests are compiled as `cargo test --workspace` compiles them, so that nothing is compiled twice.
+CARGO_TEST = cargo test --locked --workspace
+RUN_TESTS = scripts/bounded.sh $(TEST_LIMIT) scripts/test.sh
 BUSY = scripts/busy.sh '$(RUNS)'
 
 .PHONY: test
-test: ## all Rust tests that need no Kubernetes, against Redis 6.2, Redis 7.0 and Valkey 8.1
-	@scripts/tools.sh rust servers neighbours resources chart network browser
-	cargo test --locked --features planted-bugs $(WORKSPACE) --no-run
-	cargo test --locked --package quorate-proto --no-run
-	cargo test --locked --profile proof --package quorate-proof --no-run
+# A test that needs another server fails here, even on a machine that has it.
+test: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-ignored-tests
+test: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-ignored-tests
+test: ## core, voters, agent, exec, inject and library on this machine's redis-server, and a short simulation
+	@scripts/tools.sh rust redis scripting
+	$(CARGO_TEST) --no-run
+	@scripts/dependencies.sh put
+	@rm -f target/not-tested && touch target/not-tested
+	$(RUN_TESTS) --tests -- $(TESTS)
+	@scripts/left-out.sh
+
+# What `make test-all` and .ci/run run after `make test`. Those that need a Kubernetes come last, because it is compiled meanwhile.
+SUITES = test-more test-chart test-servers test-proof spin test-python test-release test-go test-gates test-cluster
+
+.PHONY: test-all
+test-all: ## all tests, which takes an hour and needs root
+	@scripts/tools.sh root
+	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev; done
+
+.PHONY: test-more
+test-more: ## the examples of the API, and the Rust tests that take long or need more than one redis-server
+	@scripts/tools.sh rust namespaces nextest servers scripting neighbours resources chart network browser
+	$(CARGO_TEST) --no-run
 	@scripts/dependencies.sh put
 	@# Else the tests of upgrades would compile them next to the others. 3: the repository's history is missing.
-	@for commit in $(if $(TESTS),,1723ee8 8712a15); do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
-	$(RUN_TESTS) -- $(TESTS)
+	@for commit in $(if $(TESTS),,1723ee8 8712a15 a473ba2); do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
+	$(CARGO_TEST) --doc --quiet -- $(TESTS)
+	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) --tests -- --ignored $(TESTS)
+
+.PHONY: test-chart
+test-chart: ## the charts with Helm 3 and 4, and their alerts with Prometheus
+	@scripts/tools.sh rust servers chart
+	$(CARGO_TEST) --test chart --no-run
+	scripts/bounded.sh $(TEST_LIMIT) $(CARGO_TEST) --test chart -- --test-threads=4 $(TESTS)
+
+.PHONY: test-proof
+test-proof: ## thousands of simulations, exhaustive searches, and a planted bug for each safety rule
+	@scripts/tools.sh rust
+	scripts/bounded.sh $(TEST_LIMIT) cargo test --locked --profile proof --package quorate-proof --lib --test '*' -- \
+	    --test-threads=2 $(TESTS)
 
 .PHONY: test-busy
-test-busy: ## the Rust tests that involve time or processes, next to four busy processes (RUNS=10, TESTS=part_of_a_name)
-	@scripts/tools.sh rust servers neighbours resources chart network browser
-	cargo test --locked --features planted-bugs $(WORKSPACE) --no-run
-	$(BUSY) $(RUN_TESTS) --waiting -- $(TESTS)
+test-busy: ## the tests of `make test` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
+	@scripts/tools.sh rust redis scripting
+	$(CARGO_TEST) --no-run
+	$(BUSY) $(RUN_TESTS) --tests -- $(TESTS)
 
-# What a voter does. The tests name the servers that `make test` has: these take their places.
-SERVER_TESTS = --test voter
+# The tests name three servers: these take their places.
+SERVER_TESTS = $(RUN_TESTS) --test voter -- --include-ignored
 
 .PHONY: test-servers
 test-servers: ## what a voter does, on Redis 7.2, 7.4 and 8.8 and on Valkey 9.1, if there is a micromamba to install them
 	@scripts/tools.sh rust servers newer
-	cargo test --locked --features planted-bugs $(WORKSPACE) $(SERVER_TESTS) --no-run
+	$(CARGO_TEST) --test voter --no-run
 	shopt -s nullglob; \
 	for server in $(CURDIR)/.tools/redis-server-*/bin/redis-server; do \
-	    QUORATE_TEST_REDIS_70=$$server $(RUN_TESTS) $(SERVER_TESTS) -- --skip redis_6_2 --skip valkey_8_1; \
+	    QUORATE_TEST_REDIS_70=$$server $(SERVER_TESTS) --skip redis_6_2 --skip valkey_8_1; \
 	done; \
 	for server in $(CURDIR)/.tools/valkey-server-*/bin/valkey-server; do \
-	    QUORATE_TEST_VALKEY_81=$$server $(RUN_TESTS) $(SERVER_TESTS) -- valkey_8_1; \
+	    QUORATE_TEST_VALKEY_81=$$server $(SERVER_TESTS) valkey_8_1; \
 	done
 
 # Where `wheel` puts it, and where the tests unpack it.
@@ -101,10 +131,11 @@ NOT_FROM_SOURCE = --deselect 'tests/test_install.py::test_it_is_installed_from[i
 QUICK ?=
 # A command that runs the tests.
 AROUND =
-TYPED_SCRIPTS = scripts/run-tests.py scripts/notices.py
+TYPED_SCRIPTS = scripts/notices.py
 UNPACK = rm -rf $(PACKAGE) && .tools/python-tests/python -m zipfile -e $(WHEELS)/quorate-*.whl $(PACKAGE)
 
 .PHONY: wheel
+wheel: PROFILE = release
 wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: target/wheels
 	@scripts/tools.sh rust maturin
 	@# The test that installs a repository builds there, too, and cargo would take that library for this one.
@@ -115,8 +146,9 @@ wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: targ
 .PHONY: test-python
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
-test-python: wheel ## the Python package: types, style, tests with real servers and packages (TESTS=part_of_a_name)
+test-python: ## the Python package: types, style, tests with real servers and packages (TESTS=part_of_a_name)
 	@scripts/tools.sh servers neighbours python oldest
+	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
 	cargo build --locked
 	@scripts/dependencies.sh put
 	$(UNPACK)
@@ -142,11 +174,11 @@ test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, rea
 
 .PHONY: test-gates
 test-gates: ## what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
-	@scripts/tools.sh rust servers cluster
-	cargo test --locked --features planted-bugs --test kubernetes --no-run
+	@scripts/tools.sh root rust servers cluster
+	$(CARGO_TEST) --test kubernetes --no-run
 	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) scripts/bounded.sh $(TEST_LIMIT) \
-	    cargo test --locked --features planted-bugs --test kubernetes -- --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
+	    $(CARGO_TEST) --test kubernetes -- --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
 
 PROOF := cargo run --locked --profile proof --quiet --package quorate-proof --
 
@@ -188,29 +220,30 @@ mutants: ## leave out each safety rule and say which tests notice
 
 .PHONY: chaos
 chaos: ## real candidates and servers, killed, stopped, cut off and slowed at random (CHAOS_SECONDS=300, CHAOS_SEED=1)
-	@scripts/tools.sh rust servers network
-	cargo test --locked --features planted-bugs --test agent --no-run
-	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' cargo test --locked --features planted-bugs --test agent \
-	    -- --nocapture chaos::
+	@scripts/tools.sh rust namespaces servers network
+	$(CARGO_TEST) --test agent --no-run
+	CHAOS_SECONDS='$(CHAOS_SECONDS)' CHAOS_SEED='$(CHAOS_SEED)' $(CARGO_TEST) --test agent \
+	    -- --nocapture --ignored chaos::one_leader
 
 # A cluster has a name; two of different names run side by side.
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
-TEST_CLUSTER = scripts/bounded.sh $(TEST_LIMIT) cargo test --locked --features planted-bugs --test cluster -- \
+TEST_CLUSTER = scripts/bounded.sh $(TEST_LIMIT) $(CARGO_TEST) --test cluster -- \
     --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
 cluster-up: PROFILE = dev
-cluster-up: static ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
-	@scripts/tools.sh servers cluster
+cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-cluster` (CLUSTER=name)
+	@scripts/tools.sh root rust static notices servers cluster
+	@$(MAKE) --no-print-directory static PROFILE='$(PROFILE)'
 	scripts/cluster/images.sh
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
-	@scripts/tools.sh rust chart
-	cargo test --locked --features planted-bugs --test cluster --no-run
+	@scripts/tools.sh $(if $(findstring command,$(origin KUBECONFIG)),,root) rust chart
+	$(CARGO_TEST) --test cluster --no-run
 ifeq ($(origin KUBECONFIG),command line)
 	env --unset=CLUSTER KUBECONFIG='$(KUBECONFIG)' $(TEST_CLUSTER)
 else
@@ -234,7 +267,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, and what
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
 	cargo clippy --locked --lib --no-default-features -- -D warnings
 	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
-	.tools/actionlint/actionlint
+	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
 
 .PHONY: bench
@@ -252,28 +285,44 @@ bench-python: wheel ## Redis locks for Python side by side: alone, after a pause
 # Only the last step differs from the dynamic program, which finds names that need a library of the host's.
 .PHONY: static
 static: ## a binary that needs no C library, for any image: target/static/quorate
-	@scripts/tools.sh rust
+	@scripts/tools.sh rust static
 	mkdir -p target
 	cc -c -O2 -o target/built-in-names.o scripts/built-in-names.c
 	cargo rustc --locked --profile '$(PROFILE)' --bin quorate -- -C target-feature=+crt-static -C strip=symbols \
 	    -C link-arg=$(CURDIR)/target/built-in-names.o
 	install -D $(BUILT)/quorate target/static/quorate
-	scripts/alone.sh target/static/quorate
+	target/static/quorate version
 	@printf 'target/static/quorate\n'
 
 .PHONY: image
-image: static ## an image without a container engine, for docker, podman, kind, ctr and skopeo: target/quorate-image.tar
+image: ## an image without a container engine, for docker, podman, kind, ctr and skopeo: target/quorate-image.tar
+	@scripts/tools.sh rust notices
+	@$(MAKE) --no-print-directory static
 	SOURCE_DATE_EPOCH=$${SOURCE_DATE_EPOCH-$$(git log -1 --format=%ct)} scripts/image.sh target/quorate-image.tar
 	@printf 'target/quorate-image.tar\n'
+	@$(SAY_IF_UNOPTIMISED)
 
 .PHONY: dist
-dist: static wheel ## everything that a release has: archive, Debian package, image, charts, wheel, SBOM, checksums: target/dist
-	@scripts/tools.sh sbom
+dist: PROFILE = release
+dist: ## everything that a release has: archive, Debian package, image, charts, wheel, SBOM, checksums: target/dist
+	@scripts/tools.sh rust static notices namespaces network maturin sbom
+	@$(MAKE) --no-print-directory static wheel PROFILE='$(PROFILE)'
+	scripts/alone.sh target/static/quorate
 	WHEELS='$(WHEELS)' scripts/dist.sh
+
+.PHONY: test-release
+test-release: PROFILE = dev
+test-release: ## the demo, `make install`, and the files of `make dist`
+	$(MAKE) --no-print-directory demo
+	rm -rf target/installed
+	$(MAKE) --no-print-directory install PROFILE='$(PROFILE)' DESTDIR=target/installed PREFIX=/usr
+	cd target/installed/usr && bin/quorate version && test -s share/man/man1/quorate-resign.1 -a -s share/bash-completion/completions/quorate
+	$(MAKE) --no-print-directory dist PROFILE='$(PROFILE)'
+	$(MAKE) --no-print-directory test-dist
 
 .PHONY: test-dist
 test-dist: ## install from target/dist into an empty root, and run a worker there (after `make dist`)
-	@scripts/tools.sh servers chart network images systemd sbom
+	@scripts/tools.sh namespaces servers helm network images systemd sbom
 	scripts/test-dist.sh
 	scripts/test-image.sh target/dist/quorate-*-image-*.tar
 
@@ -288,7 +337,7 @@ recording: ## play the live demo and record it: docs/demo.svg
 picture: ## draw the dashboard from a real Prometheus that watched real candidates: docs/dashboard.png
 	@scripts/tools.sh rust servers chart picture
 	QUORATE_DASHBOARD_PICTURE=$(CURDIR)/docs/dashboard.png \
-	    cargo test --locked --features planted-bugs --test chart monitored
+	    $(CARGO_TEST) --test chart monitored
 
 .PHONY: deny
 deny: ## licences, duplicates and sources of everything that is built in
@@ -313,7 +362,7 @@ chart: ## regenerate what comes from the chart: tables of values, the library's 
 .PHONY: pages
 pages: ## write the tables of docs/configuration.md and docs/metrics.md from the code
 	@scripts/tools.sh rust
-	QUORATE_WRITE_PAGES=1 cargo test --locked --features planted-bugs $(WORKSPACE) --lib --test cli documented
+	QUORATE_WRITE_PAGES=1 $(CARGO_TEST) --tests documented
 
 .PHONY: doc
 doc: ## the library's documentation, in target/doc
@@ -329,6 +378,7 @@ install: ## the program, its manual, completions and pages, below PREFIX (/usr/l
 	@scripts/tools.sh rust
 	cargo build --locked --profile '$(PROFILE)'
 	scripts/install.sh $(BUILT)/quorate '$(DESTDIR)$(PREFIX)'
+	@$(SAY_IF_UNOPTIMISED)
 
 .PHONY: fmt
 fmt: ## format the code
@@ -336,8 +386,9 @@ fmt: ## format the code
 	cargo fmt --all
 
 .PHONY: tools
-tools: ## install what building and testing need, and only what is missing
-	@scripts/tools.sh rust servers neighbours resources chart browser
+tools: ## install what `make test-all` needs, and only what is missing
+	@scripts/tools.sh rust static notices nextest chart servers scripting neighbours resources network browser newer spin \
+	    maturin python oldest images systemd nodes sbom
 	@printf 'all there\n'
 
 .PHONY: clean

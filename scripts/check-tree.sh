@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What may not be committed: paths of one machine, hosts of package registries, work left for later, checks that
-# cannot fail.
+# cannot fail, targets without help.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -21,5 +21,14 @@ refuse 'the host of a package registry: clients know theirs' \
 refuse 'left for later: do it, or file it' \
     '\b(tod[o]!|unimplemente[d]!|db[g]!)|\b(TO[D]O|FIXM[E]|XX[X])\b|#\[ignor[e]\]' '*.rs' '*.go' '*.sh' '*.toml' '*.md' Makefile .ci
 refuse 'a check that cannot fail' '\|\| *true\b' '*.sh' Makefile .ci
+
+# `make` alone teaches; a target that it does not name is one that nobody finds.
+help=$(make --no-print-directory help)
+while read -r target; do
+    grep -q "make $target " <<<"$help" || {
+        printf 'make help does not name %s\n' "$target" >&2
+        failed=1
+    }
+done < <(sed -n 's/^\.PHONY: //p' Makefile)
 
 exit "$failed"

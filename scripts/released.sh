@@ -25,12 +25,17 @@ if ! sha256sum --check --status "$cache/checksum" 2>/dev/null; then
     printf 'released: building %s, once\n' "$commit" >&2
     source=$(mktemp -d)
     trap 'rm -rf "$source"' EXIT
-    git archive "$commit" | tar -x -C "$source"
+    # All releases share one folder for their dependencies. Cargo knows sources by their age, so they get the present time.
+    built=$PWD/target/releases
+    mkdir -p "$built"
+    exec 8>"$built/lock"
+    flock 8
+    git archive "$commit" | tar --extract --touch --directory "$source"
     # Compiled as this checkout compiles its dependencies, of which most are the same.
-    scripts/dependencies.sh get "$source/target/debug"
-    CARGO_TARGET_DIR=$source/target CARGO_PROFILE_DEV_BUILD_OVERRIDE_DEBUG=false cargo build --locked --quiet \
+    scripts/dependencies.sh get "$built/debug"
+    CARGO_TARGET_DIR=$built CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_BUILD_OVERRIDE_DEBUG=false cargo build --locked --quiet \
         --no-default-features --features cli --manifest-path "$source/Cargo.toml" >&2
-    install -m 755 "$source/target/debug/quorate" "$program.new"
+    install --strip -m 755 "$built/debug/quorate" "$program.new"
     mv "$program.new" "$program"
     sha256sum "$program" >"$cache/checksum"
 fi

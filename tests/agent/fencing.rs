@@ -82,6 +82,7 @@ fn whoever_claims_before_reading_cannot_be_overtaken(resource: &dyn Resource) {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn postgresql_refuses_what_comes_late() {
     let resource = Postgres::start();
     a_late_write_of_a_deposed_leader_is_refused(&resource);
@@ -94,6 +95,7 @@ fn redis_refuses_what_comes_late() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn an_http_service_refuses_what_comes_late() {
     let resource = Service::start();
     a_late_write_of_a_deposed_leader_is_refused(&resource);
@@ -106,6 +108,7 @@ fn a_file_behind_a_shell_script_refuses_what_comes_late() {
 }
 
 #[test]
+#[ignore = "needs PostgreSQL"]
 fn whoever_claims_first_reads_what_stays_so() {
     whoever_claims_before_reading_cannot_be_overtaken(&Postgres::start());
     whoever_claims_before_reading_cannot_be_overtaken(&Redis::start());

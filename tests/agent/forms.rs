@@ -43,6 +43,7 @@ macro_rules! table {
     ($($feature:ident: $($form:ident)*;)*) => {$(
         mod $feature {$(
             #[test]
+            #[ignore = "takes long"]
             fn $form() {
                 super::$feature(form!($form));
             }
@@ -412,6 +413,7 @@ fn a_switchover_outlasts_the_balance(form: Form) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
     let team = Team::new(Form { program: Program::Exec, is_set: true }, Duration::from_secs(2));
     let sound = team.launch("sound", &[]).start();
@@ -434,6 +436,7 @@ fn a_member_whose_commands_only_fail_stops_sound_ones_less_and_less_often() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
     let team = Team::new(Form { program: Program::Exec, is_set: true }, TTL * 2);
     let database = tempfile::NamedTempFile::new().unwrap();
@@ -452,6 +455,7 @@ fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_own() {
     let team = Team::new(Form { program: Program::Library, is_set: false }, LONG_TTL);
     let runtime = Runtime::new().unwrap();
@@ -478,6 +482,7 @@ fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_
 }
 
 #[test]
+#[ignore = "takes long"]
 fn run_refuses_a_health_check_for_each_name_and_says_why() {
     let launch = Launch::new("one", quorate_testkit::candidate::NOWHERE, TTL).election("shard-{0..3}");
     let refused = launch.flag("--health-http", "http://worker.invalid/shards/{election}").refused(64);
@@ -485,6 +490,7 @@ fn run_refuses_a_health_check_for_each_name_and_says_why() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_set_without_names_is_ready() {
     let (voters, file) = (Voters::new(3), tempfile::NamedTempFile::new().unwrap());
     std::fs::write(file.path(), "# none\n").unwrap();

@@ -9,6 +9,7 @@ mod forms;
 mod gates;
 mod hostile;
 mod http;
+mod kit;
 mod leases;
 mod names;
 mod one_voter;

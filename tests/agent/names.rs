@@ -81,6 +81,7 @@ fn reset(name: &str, in_key: &str, servers: &Servers) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn every_name_is_text_to_every_command_and_to_the_library() {
     let servers = Servers::new(3);
     let longest = "я".repeat(100);

@@ -27,18 +27,22 @@ macro_rules! beside_every_lock {
             use super::*;
             fn body($kind: Kind) $body
             #[test]
+            #[ignore = "needs Python packages"]
             fn redlock_py_over_three() {
                 body(Kind::RedlockPy { voters: 3 });
             }
             #[test]
+            #[ignore = "needs Python packages"]
             fn redlock_py_over_one() {
                 body(Kind::RedlockPy { voters: 1 });
             }
             #[test]
+            #[ignore = "needs Python packages"]
             fn redis_py_over_one() {
                 body(Kind::RedisPy);
             }
             #[test]
+            #[ignore = "needs Python packages"]
             fn tutorial_over_one() {
                 body(Kind::Tutorial);
             }
@@ -115,6 +119,7 @@ beside_every_lock! {
 
 /// The server that lost its memory is free for a moment; theirs takes what it can get, and it is not enough.
 #[test]
+#[ignore = "needs Python packages"]
 fn a_voter_that_forgot_while_quorate_leads_gives_redlock_py_no_majority_and_comes_back() {
     let mut voters = Voters::experienced(3, TTL);
     let agent = start(&voters, "quorate");
@@ -131,6 +136,7 @@ fn a_voter_that_forgot_while_quorate_leads_gives_redlock_py_no_majority_and_come
 
 /// Of the three only redis-py's own lock has no ttl unless told; Redis never ends such a key.
 #[test]
+#[ignore = "needs Python packages"]
 fn a_lock_without_ttl_stays_until_it_is_given_back_and_everybody_is_told() {
     let voters = Voters::experienced(1, TTL);
     let mut lock = Lock::of(Kind::RedisPy, &voters);

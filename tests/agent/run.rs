@@ -251,6 +251,7 @@ fn a_release_that_some_voters_did_not_hear_names_them() {
 
 /// `PUBLISH` is refused there, after the release was written.
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
     let rights = RIGHTS.replace(" &quorate:*", "");
     let user = |version: Version| version.options().line(format!("user quorate on >secret {rights}"));

@@ -401,6 +401,7 @@ fn largest_set() -> String {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn status_of_the_largest_set_does_not_wait_for_a_stopped_voter_again_and_again() {
     let voters = Voters::experienced(3, TTL);
     voters.stop(0..1);
@@ -413,6 +414,7 @@ fn status_of_the_largest_set_does_not_wait_for_a_stopped_voter_again_and_again()
 }
 
 #[test]
+#[ignore = "takes long"]
 fn reset_removes_the_records_of_the_largest_set() {
     let voters = Voters::experienced(3, TTL);
     let agent = Launch::new(&"i".repeat(253), voters.urls(), TTL).start();

@@ -8,3 +8,4 @@ mod steering;
 mod stored;
 mod trust;
 mod unused;
+mod work;

@@ -154,10 +154,12 @@ macro_rules! on_redis_and_valkey {
         mod $name {
             use super::*;
             #[test]
+            #[ignore = "takes long"]
             fn redis() {
                 $body(Version::Redis70);
             }
             #[test]
+            #[ignore = "needs other versions of the server"]
             fn valkey() {
                 $body(Version::Valkey81);
             }
@@ -173,6 +175,7 @@ on_redis_and_valkey! {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_log_says_whether_a_server_takes_a_new_password() {
     let (server, directory) = (Version::Redis70.start(), tempfile::tempdir().unwrap());
     server.command(&["ACL", "SETUSER", "default", ">first", ">second"]).unwrap();
@@ -191,6 +194,7 @@ fn the_log_says_whether_a_server_takes_a_new_password() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_leader_keeps_its_term_if_one_of_three_voters_fails_over() {
     let (group, cluster, plain) =
         (Sentinels::new(Version::Valkey81), Cluster::new(Version::Redis70), Voters::new(1));

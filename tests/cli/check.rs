@@ -93,6 +93,7 @@ impl Trio {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
     let trio =
         Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
@@ -154,6 +155,7 @@ fn beside_a_leader_it_tells_who_is_seen_and_disturbs_nobody() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn what_is_set_up_wrongly_is_found_by_voter_with_severity_and_remedy() {
     let trio = Trio::new();
     let [one, two, three] = trio.servers.as_slice() else { panic!("three servers") };
@@ -177,6 +179,7 @@ fn what_is_set_up_wrongly_is_found_by_voter_with_severity_and_remedy() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn another_list_of_voters_under_the_prefix_is_found_before_it_is_in_the_way() {
     let trio = Trio::new();
     let record = |election: &str, voters: &str| {
@@ -270,6 +273,7 @@ fn a_young_memory_is_judged_for_the_configured_ttl() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
     let trio =
         Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));
@@ -301,6 +305,7 @@ fn a_leader_of_format_1_is_found_also_by_a_user_who_may_not_scan() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn servers_that_are_no_independent_voters_are_found() {
     let trio = Trio::new();
     let mut urls = trio.urls.clone();
@@ -328,6 +333,7 @@ fn servers_that_are_no_independent_voters_are_found() {
 
 /// The server ends its backlog some time after the last replica, and a backup is one.
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_server_that_takes_a_backup_for_a_loss_of_data_is_found() {
     let trio = Trio::with(|version| version.options().line("repl-backlog-ttl 1"));
     let (verdict, _) = json(&trio.urls, &[]);
@@ -368,6 +374,7 @@ fn a_server_that_cannot_vote_is_found_by_its_name() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn servers_that_do_not_let_us_in_or_do_not_answer_are_found_and_a_lost_quorum_is_69() {
     let mut trio = Trio::new();
     let rights = RIGHTS.replace("+hset ", "").replace("+subscribe ", "");
@@ -416,6 +423,7 @@ fn a_voter_that_is_slower_than_the_timing_allows_is_found() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_full_server_that_would_not_vote_is_found() {
     let full = start(Version::Redis62.options().line("maxmemory 1"));
     let others = [Version::Redis70.start(), Version::Valkey81.start()];
@@ -427,6 +435,7 @@ fn a_full_server_that_would_not_vote_is_found() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
     let trio =
         Trio::with(|version| version.options().line(format!("user quorate on >secret {FORMER_RIGHTS}")));

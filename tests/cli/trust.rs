@@ -59,6 +59,7 @@ fn term_of(agent: &Agent, voters: usize) -> u64 {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() {
     let (voters, urls) = without_info();
     let (code, said) = ask(&urls, "none", &["status"]);
@@ -74,6 +75,7 @@ fn servers_without_info_are_refused_with_the_name_of_the_mode_that_opens_them() 
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn every_command_works_with_data_on_servers_without_info() {
     let (voters, urls) = without_info();
     let succeeds = |line: &[&str]| {
@@ -104,6 +106,7 @@ fn every_command_works_with_data_on_servers_without_info() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_server_has_saved() {
     let (mut voters, urls) = without_info();
     let first = candidate("first", &urls, "data", TTL);
@@ -133,6 +136,7 @@ fn data_waits_a_ttl_after_a_flush_or_a_restart_and_keeps_a_memory_that_the_serve
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
     let (mut voters, urls) = without_info();
     let (code, said) = ask(&urls, "all", &["status"]);
@@ -159,6 +163,7 @@ fn all_leads_at_once_on_new_flushed_and_restarted_servers_and_terms_grow() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_client_with_another_mode_stays_out_until_a_reset_changes_the_mode() {
     let voters = Voters { servers: vec![Version::Valkey81.start()] };
     let urls = voters.urls();

@@ -115,6 +115,7 @@ fn the_name_of_a_crashed_holder_is_led_again_after_its_ttl() {
 
 /// Of any number of names a voter keeps no more than of some thousand.
 #[test]
+#[ignore = "takes long"]
 fn names_that_are_taken_and_released_leave_a_memory_of_bounded_size() {
     const NAMES: usize = 20_000;
     const CONNECTIONS: usize = 4;

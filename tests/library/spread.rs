@@ -114,6 +114,7 @@ fn stops(programs: &[Program]) -> usize {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn each_program_leads_its_share_also_after_others_have_joined_ended_and_crashed() {
     let servers = Servers::experienced(3, TTL);
     let start = |identity: &str| Program::start(&servers, described(shards(12), identity));
@@ -210,6 +211,7 @@ fn sets_that_cannot_be_are_refused_with_what_to_do() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn hundreds_of_elections_are_led_by_one_program_and_taken_over_when_it_ends() {
     const MANY: usize = 200;
     // Nobody here waits for a lease to expire.

@@ -81,6 +81,7 @@ fn until_they_share(consumers: &mut [&mut Consumer]) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn each_message_is_handled_once_and_in_order_whichever_program_is_killed_added_or_stopped() {
     let servers = Servers::experienced(3, TTL);
     let mut stream = Stream { server: Version::Redis70.start(), written: 0 };

@@ -20,6 +20,7 @@ fn connect(server: &LocalServer, trust: TrustServers) -> Voters {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn all_gives_a_lock_at_once_and_again_when_its_lease_key_or_all_data_is_gone() {
     for version in [Version::Redis62, Version::Redis70, Version::Valkey81] {
         let server = without_info(version);
@@ -41,6 +42,7 @@ fn all_gives_a_lock_at_once_and_again_when_its_lease_key_or_all_data_is_gone() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn data_elects_without_info_and_other_modes_get_an_error_that_names_both() {
     let server = without_info(Version::Valkey81);
     block_on(async {

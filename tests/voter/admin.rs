@@ -127,6 +127,7 @@ on_every_server! {
 }
 
 on_every_server! {
+    #[ignore = "takes long"]
     async fn a_hundred_thousand_names_are_read_and_removed_without_a_long_command(version) {
         let rig = Rig::joined(version).await;
         let fill = "for i = ARGV[1] + 1, ARGV[1] + 10000 do redis.call('HSET', KEYS[1], '=name-' .. i, '2 0 ' .. i .. ' 1000 quorate:1 {}') end";

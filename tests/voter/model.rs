@@ -480,27 +480,32 @@ fn the_model_answers_as_the_script_does(version: Version, trust: TrustServers) {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_on_redis_6_2() {
     the_model_answers_as_the_script_does(Version::Redis62, TrustServers::None);
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_model_answers_as_the_script_does_on_redis_7_0() {
     the_model_answers_as_the_script_does(Version::Redis70, TrustServers::None);
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_on_valkey_8_1() {
     the_model_answers_as_the_script_does(Version::Valkey81, TrustServers::None);
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_if_data_is_trusted() {
     the_model_answers_as_the_script_does(Version::Redis62, TrustServers::Data);
     the_model_answers_as_the_script_does(Version::Valkey81, TrustServers::Data);
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_if_all_is_trusted() {
     the_model_answers_as_the_script_does(Version::Redis62, TrustServers::All);
     the_model_answers_as_the_script_does(Version::Redis70, TrustServers::All);

@@ -16,7 +16,7 @@ const SEEDS: &str = "QUORATE_MUTANTS_SEEDS";
 /// Bugs that this many simulations catch are tried in every run of the tests.
 const SOON: u64 = 100;
 
-/// The test programs of the core, which has the directed tests. `make test` has compiled them already.
+/// The test programs of the core, which has the directed tests.
 static PROGRAMS: LazyLock<Vec<PathBuf>> = LazyLock::new(|| {
     let built = Command::new(env!("CARGO"))
         .args(["test", "--locked", "--package", "quorate-proto", "--no-run", "--message-format=json"])

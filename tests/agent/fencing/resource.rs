@@ -141,12 +141,14 @@ impl Drop for Postgres {
     }
 }
 
-/// Where Debian has the server's programs, which are not in PATH.
+/// The folder of the server's programs. Debian does not have it in PATH.
 fn binaries() -> PathBuf {
+    let has_server = |folder: &PathBuf| folder.join("initdb").exists();
     let versions = std::fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten();
-    let newest =
-        versions.map(|entry| entry.path().join("bin")).filter(|path| path.join("initdb").exists()).max();
-    newest.unwrap_or_else(|| panic!("PostgreSQL is missing: run `scripts/tools.sh resources`"))
+    std::env::split_paths(&std::env::var_os("PATH").unwrap())
+        .find(has_server)
+        .or_else(|| versions.map(|entry| entry.path().join("bin")).filter(has_server).max())
+        .unwrap_or_else(|| panic!("PostgreSQL is missing: run `scripts/tools.sh resources`"))
 }
 
 /// The user and group that its server gets where we are root, as whom it refuses to run.

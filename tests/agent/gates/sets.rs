@@ -98,7 +98,6 @@ fn gates_that_show_one_leader_are_refused_for_a_set_with_the_reason() {
     }
 }
 
-#[cfg(feature = "planted-bugs")]
 #[test]
 fn an_agent_whose_kubernetes_thread_dies_hands_over_and_fails() {
     let (voters, stand_in) = (Voters::experienced(3, TTL), api_server());

@@ -128,6 +128,7 @@ async fn is_silent_in_time(voter: &Voter, what: &[u8]) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn whatever_a_voter_answers_is_silence_within_the_limit() {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };

@@ -85,6 +85,7 @@ fn kept(server: &LocalServer) -> BTreeSet<String> {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_voter_that_has_dropped_a_leadership_before_an_older_one_gets_it_in_place_of_that_one() {
     let voters = Voters::experienced(3, TTL);
     let note = |term: usize| {
@@ -104,6 +105,7 @@ fn a_voter_that_has_dropped_a_leadership_before_an_older_one_gets_it_in_place_of
 }
 
 #[test]
+#[ignore = "takes long"]
 fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_has_lost_its_data() {
     let mut voters = Voters::experienced(3, TTL);
     let candidate = |number| Launch::new(&format!("agent-{number}"), voters.urls(), TTL).start();

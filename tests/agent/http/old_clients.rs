@@ -31,6 +31,7 @@ fn asked_by(agent: &Agent) -> [String; 2] {
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn workers_for_the_leader_elector_sidecar_and_readers_of_the_metric_of_controllers_run_unchanged() {
     let voters = Voters::experienced(3, TTL);
     let one = Launch::new("one", voters.urls(), TTL).start();
@@ -44,6 +45,7 @@ fn workers_for_the_leader_elector_sidecar_and_readers_of_the_metric_of_controlle
 }
 
 #[test]
+#[ignore = "needs curl"]
 fn such_a_worker_may_ask_as_soon_as_exec_starts_it() {
     let voters = Voters::experienced(3, TTL);
     let work = ["sh", "-c", r#"curl --silent --fail "http://$QUORATE_ADDRESS/" | grep --quiet '"one"'"#];

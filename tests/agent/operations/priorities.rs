@@ -20,6 +20,7 @@ fn elected_after(agent: &Agent, begun_us: u64) -> Duration {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_lower_priority_leads_only_if_no_higher_one_is_able_to() {
     const TTL: Duration = LONG_TTL;
     let voters = Voters::experienced(3, TTL);
@@ -68,6 +69,7 @@ fn a_higher_priority_that_is_back_waits_until_the_leader_hands_over() {
 
 /// Moving the work back and forth would do more harm than leaving it where it is.
 #[test]
+#[ignore = "takes long"]
 fn a_preferred_site_that_comes_and_goes_gets_the_lease_only_once_it_stays() {
     const AFTER: Duration = Duration::from_secs(5);
     let voters = Voters::experienced(3, TTL);

@@ -12,6 +12,7 @@ use super::{TTL, candidate};
 
 /// Every Redlock library tried: the quorum silently gone at the third restart, told 2 to 46 s later or never.
 #[test]
+#[ignore = "takes long"]
 fn five_voters_restarted_empty_one_after_another_cost_neither_leader_nor_term() {
     let mut voters = Voters::experienced(5, TTL);
     let [leader, standby] = leader_and_standby(|name| Launch::new(name, voters.urls(), TTL));

@@ -64,6 +64,7 @@ fn url(server: &LocalServer) -> String {
 
 /// No library tells these apart; rslock and redlock-py fold them into "not acquired".
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_voter_without_rights_time_memory_or_data_is_told_once_and_counted() {
     let well = Voters::new(WELL);
     let rights = Version::Redis70.start();

@@ -7,6 +7,7 @@ use quorate_testkit::process::{quorate, said};
 use crate::upgrade::harness::{Program, TTL};
 
 #[test]
+#[ignore = "needs a released program"]
 fn the_released_program_stays_out_after_a_change_until_a_reset() {
     if !Program::are_there() {
         return;

@@ -56,16 +56,19 @@ fn reads_and_resets(writer: Program) {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn this_version_reads_and_resets_what_8712a15_stores() {
     reads_and_resets(Previous);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn the_commands_of_8712a15_read_and_reset_what_this_version_stores() {
     reads_and_resets(Present);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn a_leader_of_1723ee8_is_shown_fails_the_check_and_keeps_its_records() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
@@ -77,6 +80,7 @@ fn a_leader_of_1723ee8_is_shown_fails_the_check_and_keeps_its_records() {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn records_of_format_1_are_a_note_when_1723ee8_is_gone() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);

@@ -1,6 +1,5 @@
 //! The released programs, and candidates of one election that are of any program.
 
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
@@ -35,14 +34,12 @@ static PROGRAMS: LazyLock<Option<[PathBuf; 3]>> = LazyLock::new(|| {
     Some([released("1723ee8")?, released("8712a15")?, PathBuf::from(env!("CARGO_BIN_EXE_quorate"))])
 });
 
-/// A missing commit is reported past the harness, which shows nothing of a test that passes.
-#[expect(clippy::explicit_write, reason = "the harness would keep the words of a macro")]
-fn released(commit: &str) -> Option<PathBuf> {
+pub fn released(commit: &str) -> Option<PathBuf> {
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/released.sh");
     let built = Command::new(script).arg(commit).output().unwrap();
     let said = String::from_utf8_lossy(&built.stderr);
     if built.status.code() == Some(3) {
-        writeln!(io::stderr(), "NOT TESTED HERE: upgrades: {said}").unwrap();
+        quorate_testkit::not_tested(&format!("upgrades: {said}"));
         return None;
     }
     assert!(built.status.success(), "{said}");

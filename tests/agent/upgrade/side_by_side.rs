@@ -20,12 +20,14 @@ fn replace_forward_and_back(mut rollout: Rollout) {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn candidates_are_replaced_one_by_one_forward_and_back() {
     let Some(rollout) = Rollout::new(LONG_TTL) else { return };
     replace_forward_and_back(rollout);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn candidates_are_replaced_one_by_one_on_records_of_format_1() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     rollout.lead(Format1);
@@ -34,6 +36,7 @@ fn candidates_are_replaced_one_by_one_on_records_of_format_1() {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn each_follows_a_crashed_leader_of_the_other_and_not_too_early() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Previous);
@@ -70,16 +73,19 @@ fn keeps_leading_while_voters_restart(leader: Program) {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn a_leader_of_8712a15_stays_while_voters_restart_and_hands_over() {
     keeps_leading_while_voters_restart(Previous);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn a_leader_of_this_version_stays_while_voters_restart_and_hands_over() {
     keeps_leading_while_voters_restart(Present);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn records_are_converted_under_a_sitting_leader_of_8712a15() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     rollout.lead(Format1);
@@ -106,6 +112,7 @@ fn records_are_converted_under_a_sitting_leader_of_8712a15() {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn marks_on_a_record_that_8712a15_has_removed_do_not_stay() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     let has = |rollout: &Rollout, name| rollout.redis(&["HEXISTS", MEMORY, name]).iter().any(|is| is == "1");

@@ -10,6 +10,7 @@ use crate::upgrade::harness::Program::{Present, Previous};
 use crate::upgrade::harness::{Program, Rollout, TTL};
 
 #[test]
+#[ignore = "needs a released program"]
 fn a_single_election_is_switched_over_and_paused_by_the_commands_of_either() {
     /// The shortest with the longest voter timeout of tests. A pause may wait for it.
     const TTL: Duration = Duration::from_secs(5);
@@ -70,11 +71,13 @@ fn shares_and_pauses_a_set(first: Program) {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn this_version_joins_a_set_of_8712a15() {
     shares_and_pauses_a_set(Previous);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn a_member_of_8712a15_joins_a_set_of_this_version() {
     shares_and_pauses_a_set(Present);
 }

@@ -64,37 +64,44 @@ fn opens_after_a_crash(programs: &[Program]) {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn what_1723ee8_released_opens() {
     opens_after_a_clean_end(&[Format1]);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn what_1723ee8_held_when_it_was_killed_opens() {
     opens_after_a_crash(&[Format1]);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn what_8712a15_released_opens() {
     opens_after_a_clean_end(&[Previous]);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn what_8712a15_held_when_it_was_killed_opens() {
     opens_after_a_crash(&[Previous]);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn what_8712a15_released_in_format_1_opens() {
     opens_after_a_clean_end(&[Format1, Previous]);
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn what_8712a15_held_in_format_1_when_it_was_killed_opens() {
     opens_after_a_crash(&[Format1, Previous]);
 }
 
 /// The memory is new, but the record is not.
 #[test]
+#[ignore = "needs a released program"]
 fn a_name_that_1723ee8_released_is_free_at_once() {
     let Some(mut rollout) = Rollout::new(LONG_TTL) else { return };
     rollout.lead(Format1);
@@ -107,6 +114,7 @@ fn a_name_that_1723ee8_released_is_free_at_once() {
 }
 
 #[test]
+#[ignore = "needs a released program"]
 fn what_1723ee8_stored_opens_although_a_voter_has_restarted_since() {
     let Some(mut rollout) = Rollout::new(TTL) else { return };
     led_by(&mut rollout, &[Format1]);

@@ -5,6 +5,7 @@ use quorate_testkit::candidate::{Launch, eventually, field, throughout};
 use crate::upgrade::harness::{Program, Rollout, TTL};
 
 #[test]
+#[ignore = "needs a released program"]
 fn the_released_program_neither_leads_nor_writes_where_servers_are_trusted() {
     for trust in ["data", "all"] {
         let Some(Rollout { voters, .. }) = Rollout::new(TTL) else { return };

@@ -40,6 +40,7 @@ fn used_by(program: Program, version: Version) -> Rig {
 }
 
 on_every_server! {
+    #[ignore = "needs a released program"]
     async fn a_server_that_a_released_program_has_used_is_not_unused_without_its_data(version) {
         if !Program::are_there() {
             return;

@@ -6,6 +6,7 @@ use quorate_testkit::forwarder::Forwarder;
 use super::harness::{Lists, MEMORY, Servers, TTL, says};
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn each_refusal_has_its_cause_and_writes_nothing() {
     let servers = Servers::new("abc", "def", TTL);
     let refuses = |lists: &Lists, options: &[&str], cause: &str| {
@@ -56,6 +57,7 @@ fn each_refusal_has_its_cause_and_writes_nothing() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn of_two_different_changes_at_once_one_is_made() {
     let servers = Servers::new("abc", "de", 2 * TTL);
     // Both have passed their checks, and wait for the same holder.

@@ -10,6 +10,7 @@ use quorate_testkit::{FORMER_RIGHTS, RIGHTS};
 use super::harness::{Lists, Servers, TTL, says};
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed_and_for_one_without_the_new_voters() {
     let servers = Servers::new("abc", "def", 3 * TTL);
     let lists = servers.lists("abc", "def");
@@ -32,6 +33,7 @@ fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed_and_for_one_wi
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_dry_run_writes_nothing_and_says_whom_it_would_wait_for_and_what_it_may_not_check() {
     let mut servers = Servers::new("abc", "def", 60 * TTL);
     let lists = servers.lists("abc", "def");
@@ -94,6 +96,7 @@ fn at_a_terminal(lists: &Lists, answer: impl FnOnce() -> &'static str) -> u32 {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn nothing_is_written_until_the_user_has_agreed() {
     let servers = Servers::new("a", "bc", TTL);
     let (lists, before) = (servers.lists("a", "abc"), servers.writes());

@@ -76,6 +76,7 @@ fn advised<'a>(text: &'a str, beginning: &str) -> &'a str {
 
 /// Redis's `gen-test-certs.sh` makes `server.crt` without a subjectAltName, and `redis.crt` without any extension.
 #[test]
+#[ignore = "needs openssl"]
 fn the_certificates_of_the_redis_manual_work_after_the_advised_command() {
     let folder = Folder::new();
     folder.sign("server", "ca", "keyUsage=digitalSignature");
@@ -99,6 +100,7 @@ fn the_certificates_of_the_redis_manual_work_after_the_advised_command() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn ca_file_may_have_an_intermediate_authority_or_the_servers_own_certificate() {
     let folder = Folder::new();
     folder.sign("middle", "ca", "basicConstraints=CA:TRUE");
@@ -121,6 +123,7 @@ fn ca_file_may_have_an_intermediate_authority_or_the_servers_own_certificate() {
 }
 
 #[test]
+#[ignore = "needs openssl"]
 fn the_wrong_scheme_gets_the_url_to_write() {
     let folder = Folder::new();
     folder.sign("server", "ca", NAME);

@@ -6,6 +6,7 @@ use quorate_testkit::{Version, start};
 use super::{is_found, json};
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_disabled_command_is_named_and_is_as_bad_as_its_absence() {
     let cases = [
         (Version::Redis62, "HELLO", "failure"),

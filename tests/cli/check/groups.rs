@@ -98,6 +98,7 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn a_cluster_is_checked_as_one_voter_and_can_be_reset() {
     let cluster = Cluster::new(Version::Valkey81);
     let (verdict, code) = alone(&cluster.nodes[1].url(), &["--key-prefix", "other"]);

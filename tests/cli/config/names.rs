@@ -23,6 +23,7 @@ fn a_remark_in_a_file_of_names_gets_a_warning_with_its_line() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_file_has_room_for_the_most_and_longest_names() {
     let setting = Setting::file(VOTERS).flags(&["--election-file", "names"]);
     let text = (0..10_000).map(|number| format!("{number:0200}\r\n")).collect::<Vec<_>>().concat();

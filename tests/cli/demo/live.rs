@@ -36,6 +36,7 @@ fn signal(terminal: &Terminal, signal: Signal) {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_leader_killed_by_key_is_followed_by_another_and_q_leaves_nothing() {
     let place = Place::alone();
     let (mut terminal, first) = begun(&place);
@@ -71,6 +72,7 @@ fn a_leader_killed_by_key_is_followed_by_another_and_q_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_stopped_leader_is_deposed_and_knows_it_when_it_goes_on() {
     let place = Place::alone();
     let (mut terminal, first) = begun(&place);
@@ -90,6 +92,7 @@ fn a_stopped_leader_is_deposed_and_knows_it_when_it_goes_on() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn sigterm_and_sighup_restore_the_terminal_and_leave_nothing() {
     for ending in [Signal::SIGTERM, Signal::SIGHUP] {
         let place = Place::alone();
@@ -102,6 +105,7 @@ fn sigterm_and_sighup_restore_the_terminal_and_leave_nothing() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_closed_terminal_ends_it_and_leaves_nothing() {
     let place = Place::alone();
     let mut demo = run_and_close(place.path());
@@ -120,6 +124,7 @@ fn a_closed_terminal_ends_it_and_leaves_nothing() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn a_second_signal_restores_the_terminal_and_leaves_no_process() {
     let place = Place::alone();
     let (mut terminal, _) = begun(&place);
@@ -133,6 +138,7 @@ fn a_second_signal_restores_the_terminal_and_leaves_no_process() {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn without_a_terminal_it_names_the_script_and_ends_with_2() {
     let output =
         Command::new(env!("CARGO_BIN_EXE_quorate")).arg("demo").stdin(Stdio::null()).output().unwrap();

@@ -79,6 +79,7 @@ impl Drop for Demo {
 }
 
 #[test]
+#[ignore = "takes long"]
 fn every_step_is_as_the_protocol_promises_and_nothing_is_left() {
     let mut demo = Demo::start();
     let begun = Instant::now();

@@ -54,6 +54,7 @@ on_every_server! {
 }
 
 #[tokio::test]
+#[ignore = "needs other versions of the server"]
 async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
     let cluster = Cluster::new(quorate_testkit::Version::Valkey81);
     cluster.migrate(0, 1, || {});
@@ -66,6 +67,7 @@ async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
 }
 
 #[tokio::test]
+#[ignore = "needs other versions of the server"]
 async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_standalone_server() {
     let version = quorate_testkit::Version::Valkey81;
     let (cluster, standalone) = (Cluster::new(version), version.start());

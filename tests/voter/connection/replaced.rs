@@ -84,6 +84,7 @@ async fn a_server_that_has_revoked_a_right_is_left() {
 
 /// As Redis 6.2 does when its memory is full.
 #[tokio::test]
+#[ignore = "needs other versions of the server"]
 async fn a_server_that_answers_polls_and_refuses_writes_is_left() {
     let (mut old, new) = (Rig::joined(Version::Redis62).await, Rig::joined(Version::Redis62).await);
     let address = Forwarder::to(old.server.port());

@@ -112,6 +112,7 @@ impl Pair {
 }
 
 #[test]
+#[ignore = "needs other versions of the server"]
 fn the_model_answers_as_the_script_does_while_the_voters_are_changed() {
     for (version, trust) in [(Version::Redis62, TrustServers::None), (Version::Valkey81, TrustServers::All)] {
         let reached = for_sequences(Pair::new(version, trust), CASES, &Pair::take_all);
