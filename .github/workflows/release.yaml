@@ -1,4 +1,4 @@
-# Makes a release of a pushed tag such as v0.1.0: the files of `make dist` for amd64 and arm64, and the image and the charts in the
+# Makes a release of a pushed tag such as v0.2.0: the files of `make dist` for amd64 and arm64, and the image and the charts in the
 # repository's own registry. It is checked by actionlint (`make lint`) and has not run on GitHub yet.
 name: release
 on:
@@ -23,6 +23,7 @@ jobs:
       # What is built is tried in namespaces of its own, which Ubuntu refuses to users.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make dist
+      - uses: mamba-org/setup-micromamba@v2
       # The tools of this test are packaged for amd64 only.
       - if: matrix.architecture == 'amd64'
         run: make test-dist

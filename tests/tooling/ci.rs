@@ -1,0 +1,63 @@
+//! `.ci/run`, with stages that only note their names: the real ones take an hour, and one of them runs this test.
+
+use std::fs;
+
+use crate::Checkout;
+
+const MAKEFILE: &str = "\
+TESTS ?=
+SUITES = spin test-go
+lint deny test $(SUITES):
+\t@printf '$@$(TESTS) ' >>../ran; [ ! -e ../$@.sh ] || sh ../$@.sh
+";
+const ALL: &str = "lint deny test spin test-go";
+
+fn repository() -> Checkout {
+    let checkout = Checkout::with(&[".ci/run", ".gitignore"]);
+    fs::write(checkout.path("Makefile"), MAKEFILE).unwrap();
+    checkout.run(
+        "mkdir scripts go; for name in tools cluster bounded; do ln -s /bin/true scripts/$name.sh; done
+         git init; git add --all; git -c user.name=test -c user.email=test@example.invalid commit -m start",
+    );
+    checkout
+}
+
+/// Runs a line that ends with CI, and returns what it printed.
+#[track_caller]
+fn expect(checkout: &Checkout, line: &str, passes: bool, stages: &str) -> String {
+    let output = checkout.shell(line).output().unwrap();
+    let ran = checkout.run("cat ../ran; rm ../ran");
+    assert_eq!((output.status.success(), ran.trim()), (passes, stages), "{output:?}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+#[test]
+fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
+    let checkout = repository();
+    expect(&checkout, ".ci/run", true, ALL);
+    let summary = expect(&checkout, ".ci/run", true, "lint test");
+    assert!(summary.contains("skipped spin: passed on this machine"), "{summary}");
+    expect(&checkout, "touch go/new.go; .ci/run", true, "lint deny test test-go");
+    expect(&checkout, "touch unknown; .ci/run", true, ALL);
+    expect(&checkout, "HOME=$HOME/other .ci/run", true, ALL);
+}
+
+#[test]
+fn a_failed_run_resumes_at_its_failure() {
+    let checkout = repository();
+    expect(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL);
+    expect(&checkout, "rm ../test-go.sh; .ci/run", true, "lint test test-go");
+}
+
+#[test]
+fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
+    let checkout = repository();
+    expect(&checkout, "echo 'echo a case >target/not-tested' >../test-go.sh; .ci/run", false, ALL);
+    expect(&checkout, "echo 'touch new' >../test-go.sh; .ci/run", false, "lint test test-go");
+    expect(&checkout, "rm new ../test-go.sh; .ci/run", true, "lint test test-go");
+}
+
+#[test]
+fn variables_do_not_narrow_a_run() {
+    expect(&repository(), "TESTS=none MAKEFLAGS=-n .ci/run", true, ALL);
+}

@@ -1,0 +1,39 @@
+//! `scripts/tools.sh` on a system that is not Debian, which a short `PATH` imitates.
+
+use quorate_testkit::process::outcome;
+
+use crate::Checkout;
+
+fn other_system() -> Checkout {
+    let checkout = Checkout::with(&["scripts/tools.sh", "rust-toolchain.toml"]);
+    checkout.run("mkdir bin; ln -s $(type -P bash dirname flock grep ln mkdir sed) bin");
+    checkout
+}
+
+fn install(checkout: &Checkout, tool: &str) -> Result<String, String> {
+    outcome(checkout.shell(&format!("PATH=$PWD/bin scripts/tools.sh {tool}")).output().unwrap())
+}
+
+#[test]
+fn a_missing_tool_is_named_with_its_remedy() {
+    let checkout = other_system();
+    checkout.run("ln -s /bin/false bin/dnf; ln -s /bin/false bin/python3");
+    for (tool, remedy) in [
+        ("rust", "get rustup"),
+        ("redis", "sudo dnf install valkey-compat-redis"),
+        ("helm", "Put it into PATH as helm or helm-3"),
+        ("notices", "export LIBC_NOTICES="),
+        ("namespaces", "apparmor_restrict_unprivileged_userns=0"),
+    ] {
+        let message = install(&checkout, tool).unwrap_err();
+        assert!(message.contains(remedy), "{message}");
+    }
+}
+
+#[test]
+fn a_tool_in_the_path_is_used() {
+    let checkout = other_system();
+    checkout.run("echo 'echo v3.1.0' >bin/helm; echo 'echo v4.1.0' >bin/helm-4; chmod +x bin/helm*");
+    install(&checkout, "helm").unwrap();
+    assert_eq!(checkout.run(".tools/chart/bin/helm-3; .tools/chart/bin/helm-4"), "v3.1.0\nv4.1.0\n");
+}
