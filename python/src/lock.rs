@@ -5,11 +5,10 @@ use std::time::Duration;
 use pyo3::prelude::*;
 use quorate::{Lock, LockBuilder, LocksBuilder, NotAcquired, Voters};
 
+use crate::settings::item;
 use crate::voters::set_if_given;
 
 /// From a dictionary. Durations are in milliseconds.
-#[derive(FromPyObject)]
-#[pyo3(from_item_all)]
 pub struct LockSettings {
     wait: Option<u64>,
     pub only_if_free: bool,
@@ -19,6 +18,23 @@ pub struct LockSettings {
     ttl: u64,
     identity: Option<String>,
     key_prefix: String,
+}
+
+impl FromPyObject<'_, '_> for LockSettings {
+    type Error = PyErr;
+
+    fn extract(settings: Borrowed<'_, '_, PyAny>) -> PyResult<Self> {
+        Ok(Self {
+            wait: item(&settings, "wait")?,
+            only_if_free: item(&settings, "only_if_free")?,
+            hold_at_least: item(&settings, "hold_at_least")?,
+            hold_at_most: item(&settings, "hold_at_most")?,
+            limit: item(&settings, "limit")?,
+            ttl: item(&settings, "ttl")?,
+            identity: item(&settings, "identity")?,
+            key_prefix: item(&settings, "key_prefix")?,
+        })
+    }
 }
 
 /// A lock that is described, and not taken yet.

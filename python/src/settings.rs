@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use pyo3::exceptions::PyTypeError;
 use pyo3::prelude::*;
 use quorate::ElectionBuilder;
 
@@ -9,8 +10,6 @@ use crate::metrics::Metrics;
 use crate::voters::set_if_given;
 
 /// The settings of a candidate, from a dictionary. Durations are in milliseconds.
-#[derive(FromPyObject)]
-#[pyo3(from_item_all)]
 pub struct Settings {
     ttl: u64,
     stop_grace: Option<u64>,
@@ -20,6 +19,23 @@ pub struct Settings {
     priority: u16,
     failback_after: Option<u64>,
     metrics: Option<Py<Metrics>>,
+}
+
+impl FromPyObject<'_, '_> for Settings {
+    type Error = PyErr;
+
+    fn extract(settings: Borrowed<'_, '_, PyAny>) -> PyResult<Self> {
+        Ok(Self {
+            ttl: item(&settings, "ttl")?,
+            stop_grace: item(&settings, "stop_grace")?,
+            identity: item(&settings, "identity")?,
+            address: item(&settings, "address")?,
+            key_prefix: item(&settings, "key_prefix")?,
+            priority: item(&settings, "priority")?,
+            failback_after: item(&settings, "failback_after")?,
+            metrics: item(&settings, "metrics")?,
+        })
+    }
 }
 
 impl Settings {
@@ -41,4 +57,14 @@ impl Settings {
             builder.metrics(&metrics.get().of_this_process())
         })
     }
+}
+
+/// Reads one setting from a dictionary.
+///
+/// `derive(FromPyObject)` would cache the key by `intern!`, which can hang the child of a fork: see `block`.
+pub fn item<'py, T: FromPyObjectOwned<'py>>(settings: &Bound<'py, PyAny>, key: &str) -> PyResult<T> {
+    settings.get_item(key)?.extract::<T>().map_err(|error| {
+        let error: PyErr = error.into();
+        PyTypeError::new_err(format!("{key}: {}", error.value(settings.py())))
+    })
 }

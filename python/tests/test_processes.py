@@ -178,12 +178,42 @@ for number in range(6):
     time.sleep({moment / 2000})
     child = os.fork()
     if child == 0:
+        signal.alarm(60)
         with voters.lock(f"child-{{os.getpid()}}", wait=20):
             os._exit(7)
     assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == 7
 print("done")
 """)
         assert program.line() == "done"
+
+
+@pytest.mark.parametrize("call", ["lock(name, wait=20).acquire()", "election(name)"])
+def test_a_fork_during_the_first_call_does_not_hang(start: Callable[..., Program], call: str) -> None:
+    # The main thread forks where the other first lets go of the interpreter: on one processor it preempts that thread.
+    program = start(f"""
+import ctypes
+sleep_with_interpreter = ctypes.PyDLL(None).usleep
+def call():
+    name = f"first-{{os.getpid()}}"
+    voters.{call}
+def call_first():
+    os.nice(10)
+    is_about_to_call.set()
+    sleep_with_interpreter(200_000)
+    call()
+os.sched_setaffinity(0, [min(os.sched_getaffinity(0))])
+sys.setswitchinterval(60)
+is_about_to_call = threading.Event()
+threading.Thread(target=call_first, daemon=True).start()
+is_about_to_call.wait()
+sleep_with_interpreter(500_000)
+if os.fork() == 0:
+    signal.alarm(30)
+    call()
+    os._exit(7)
+print(os.waitstatus_to_exitcode(os.wait()[1]))
+""")
+    assert program.line() == "7"
 
 
 def test_threads_that_call_python_stay_attached_to_it(start: Callable[..., Program]) -> None:
