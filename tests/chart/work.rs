@@ -113,6 +113,8 @@ fn what_would_be_dropped_or_could_not_work_is_refused() {
         (json!({"livenessProbe": {"periodSeconds": 3}}), "livenessProbe"),
         (json!({"livenessProbe": {"tcpSocket": {"port": 80}, "grpc": {"port": 80}}}), "livenessProbe"),
         (json!({"lifecycle": {"preStop": tcp}}), "tcpSocket"),
+        (json!({"lifecycle": {"stopSignal": "SIGRTMIN+3"}}), "stopSignal"),
+        (json!({"lifecycle": {"stopSignal": "SIGKILL"}}), "stopSignal"),
         (json!({"trialTimeout": "10"}), "trialTimeout"),
         (json!({"wrapping": "0.3"}), "wrapping"),
     ] {
