@@ -315,7 +315,7 @@ test-release: PROFILE = dev
 test-release: ## the demo, `make install`, and the files of `make dist`
 	$(MAKE) --no-print-directory demo
 	rm -rf target/installed
-	$(MAKE) --no-print-directory install PROFILE='$(PROFILE)' DESTDIR=target/installed PREFIX=/usr
+	$(MAKE) --no-print-directory install PROFILE='$(PROFILE:release=quick)' DESTDIR=target/installed PREFIX=/usr
 	cd target/installed/usr && bin/quorate version && test -s share/man/man1/quorate-resign.1 -a -s share/bash-completion/completions/quorate
 	$(MAKE) --no-print-directory dist PROFILE='$(PROFILE)'
 	$(MAKE) --no-print-directory test-dist
