@@ -7,8 +7,9 @@ use clap::Args;
 use quorate_config::{Config, Loaded};
 use quorate_host::clock;
 use quorate_runtime::steering::{
-    AwaitedWork, OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome, SwitchoverPlan,
-    SwitchoverRequest, WorkOutcome, begin_switchover, gap_before, read_history,
+    AwaitedWork, CandidateStatus, OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome,
+    SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover, gap_before, read_history,
+    unready_leader,
 };
 use quorate_runtime::{Leader, Tenure};
 use serde::Serialize;
@@ -94,7 +95,7 @@ async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow
     {
         Ok(plan) => plan,
         Err(SwitchoverError::NoQuorum) => return Ok(client.report_no_quorum().await),
-        Err(refusal) => return refused(&client, &refusal, leads.as_ref(), arguments),
+        Err(refusal) => return refused(&client, &refusal, leads.as_ref(), arguments).await,
     };
     let next = if *dry_run { None } else { next_leader(&client, &plan, ttl).await };
     if next.is_none() && !*dry_run {
@@ -107,7 +108,7 @@ async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow
     let mut present = None;
     let mut outcome = SwitchoverOutcome { is_done: true, sentence: plan.sentence(), nobody_led_ms: None };
     if let Some(next) = next {
-        let work = work_outcome(&client, &plan, &next, *ready_timeout).await;
+        let work = work_outcome(&client, &plan.to, &next, *ready_timeout).await;
         let history = settled_history(&client, &next, work).await;
         // The work of the new leader may have failed at once. Voters that cannot be read prove nothing.
         let report = client.poll().await;
@@ -131,35 +132,45 @@ async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow
     Ok(if is_done { Exit::Success } else { Exit::NotElected })
 }
 
-fn refused(
+async fn refused(
     client: &AdminClient,
     refusal: &SwitchoverError,
     leads: Option<&Leader>,
     arguments: &SwitchoverArguments,
 ) -> anyhow::Result<Exit> {
-    match (refusal, leads, arguments.output) {
-        (SwitchoverError::LeadsAlready(_), Some(leader), OutputFormat::Json) => {
-            output::print_json(&SwitchoverReport {
-                election: &client.election,
-                is_dry_run: arguments.dry_run,
-                from: leader,
-                leader: Some(leader),
-                nobody_led_ms: None,
-            })?;
-        }
-        (SwitchoverError::LeadsAlready(_), ..) => {
-            output::print(&format!("election {}: {refusal}\n", client.election))?;
-        }
-        (SwitchoverError::TakenBack(_), ..) => {
-            output::print_error(&refusal.to_string());
-            return Ok(Exit::NoQuorum);
-        }
-        _ => {
-            output::print_error(&refusal.to_string());
-            return Ok(Exit::Failed);
-        }
+    if let (SwitchoverError::LeadsAlready(_), Some(leader)) = (refusal, leads) {
+        return confirm_leader(client, leader, &refusal.to_string(), arguments).await;
     }
-    Ok(Exit::Success)
+    output::print_error(&refusal.to_string());
+    Ok(if matches!(refusal, SwitchoverError::TakenBack(_)) { Exit::NoQuorum } else { Exit::Failed })
+}
+
+/// The chosen candidate leads already. A repeated switchover waits for its work as the first one did.
+async fn confirm_leader(
+    client: &AdminClient,
+    leader: &Leader,
+    message: &str,
+    arguments: &SwitchoverArguments,
+) -> anyhow::Result<Exit> {
+    let election = &client.election;
+    let note_store = client.note_store.of_leader(Some(leader)).await;
+    let work = match unready_leader(&note_store, election, leader).await {
+        Some(chosen) if !arguments.dry_run => {
+            work_outcome(client, &chosen, leader, arguments.ready_timeout).await
+        }
+        _ => WorkOutcome::Ready,
+    };
+    match arguments.output {
+        OutputFormat::Text => output::print(&format!("election {election}: {}\n", work.qualify(message)))?,
+        OutputFormat::Json => output::print_json(&SwitchoverReport {
+            election,
+            is_dry_run: arguments.dry_run,
+            from: leader,
+            leader: (work != WorkOutcome::Ended).then_some(leader),
+            nobody_led_ms: None,
+        })?,
+    }
+    Ok(if work == WorkOutcome::Ready { Exit::Success } else { Exit::NotElected })
 }
 
 /// The next leader. `None` if nobody leads for too long, or the leader stays because the chosen candidate has gone.
@@ -193,16 +204,16 @@ async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration)
 /// Waits for the work of the chosen candidate, if that is the next leader.
 async fn work_outcome(
     client: &AdminClient,
-    plan: &SwitchoverPlan,
+    chosen: &CandidateStatus,
     next: &Leader,
     timeout: Duration,
 ) -> WorkOutcome {
-    if next.identity.as_ref() != Some(&plan.to.identity) {
+    if next.identity.as_ref() != Some(&chosen.identity) {
         return WorkOutcome::Ready;
     }
     let note_store = &client.note_store.of_leader(Some(next)).await;
     let awaited =
-        AwaitedWork { note_store, election: &client.election, candidate: &plan.to.id, term: next.term };
+        AwaitedWork { note_store, election: &client.election, candidate: &chosen.id, term: next.term };
     let still_leads = || async {
         let report = client.poll().await;
         leader(&report).map_or_else(|| may_be_led(&report), |leader| leader.term == next.term)
@@ -211,7 +222,7 @@ async fn work_outcome(
     if let Ok(outcome) = tokio::time::timeout(SILENCE, &mut outcome).await {
         return outcome;
     }
-    output::print_error(&format!("{} leads; waiting until its work is ready", plan.to.identity));
+    output::print_error(&format!("{} leads; waiting until its work is ready", chosen.identity));
     outcome.await
 }
 

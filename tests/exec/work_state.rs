@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Write, read_to_string};
-use std::net::TcpStream;
+use std::net::{SocketAddr, TcpStream};
 
 use quorate_testkit::candidate::{eventually, leader_and_standby};
 use quorate_testkit::process::outcome;
@@ -23,6 +23,13 @@ pub fn switch_over(stage: &Stage, to: &str, more: &[&str]) -> (Option<i32>, Stri
     await_ability(stage, to);
     let output = command.args(more).output().unwrap();
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
+}
+
+fn post_switchover(address: SocketAddr, to: &str) -> String {
+    let mut stream = TcpStream::connect(address).unwrap();
+    write!(stream, "POST /switchover?to={to} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+        .unwrap();
+    read_to_string(stream).unwrap()
 }
 
 #[test]
@@ -60,11 +67,7 @@ fn a_switchover_fails_if_the_promotion_does() {
 
     eventually("it serves again", || serves(&leader));
     await_ability(&stage, "standby");
-    let mut stream = TcpStream::connect(leader.address).unwrap();
-    stream
-        .write_all(b"POST /switchover?to=standby HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
-        .unwrap();
-    let response = read_to_string(stream).unwrap();
+    let response = post_switchover(leader.address, "standby");
     assert!(response.starts_with("HTTP/1.1 409") && response.contains("has ended already"), "{response}");
 }
 
@@ -76,8 +79,29 @@ fn a_switchover_waits_for_ready_work_until_its_timeout() {
         leader_and_standby(|name| stage.launch(name, &["--readiness-probe", &needs(&stage, name, 1)], WORK));
     let (code, message) = switch_over(&stage, "standby", &["--ready-timeout=1s"]);
     assert!(code == Some(75) && message.contains("its work is still starting"), "{message}");
-    let (code, message) = switch_over(&stage, "leader", &[]);
-    assert!(code == Some(0) && serves(&leader), "{message}");
+    let (code, message) = switch_over(&stage, "standby", &["--ready-timeout=1s"]);
+    assert!(
+        code == Some(75) && message.contains("leads already; but its work is still starting"),
+        "{message}"
+    );
+    for _ in 0..2 {
+        let (code, message) = switch_over(&stage, "leader", &[]);
+        assert!(code == Some(0) && serves(&leader), "{message}");
+    }
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_switchover_over_http_is_only_accepted_while_the_work_starts() {
+    let stage = Stage::new(STEADY);
+    let [leader, _standby] =
+        leader_and_standby(|name| stage.launch(name, &["--readiness-probe", &needs(&stage, name, 1)], WORK));
+    await_ability(&stage, "standby");
+    let response = post_switchover(leader.address, "leader");
+    assert!(response.starts_with("HTTP/1.1 202") && response.contains("still starting"), "{response}");
+    fs::write(stage.path("leader"), "").unwrap();
+    let response = post_switchover(leader.address, "leader");
+    assert!(response.starts_with("HTTP/1.1 200") && serves(&leader), "{response}");
 }
 
 #[test]

@@ -48,7 +48,7 @@ pub use self::switching::{
     gap_before, switchover_channel,
 };
 use self::sync::Steering;
-pub use self::work_wait::{AwaitedWork, WorkOutcome};
+pub use self::work_wait::{AwaitedWork, WorkOutcome, unready_leader};
 use super::control::CandidateControl;
 use super::directory::Directory;
 use super::events::ElectionEvent;

@@ -9,9 +9,10 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use quorate_host::clock;
 use quorate_runtime::steering::{
-    AwaitedWork, Succession, SwitchoverError, SwitchoverRequest, WorkOutcome, gap_before,
+    AwaitedWork, CandidateStatus, Succession, SwitchoverError, SwitchoverRequest, WorkOutcome, gap_before,
+    unready_leader,
 };
-use quorate_runtime::{ElectionEntry, Tenure};
+use quorate_runtime::{ElectionEntry, Leader, Tenure};
 use url::form_urlencoded;
 
 use super::Endpoints;
@@ -57,7 +58,11 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     {
         Ok(plan) => plan,
         Err(told @ SwitchoverError::LeadsAlready(_)) => {
-            return text_response(StatusCode::OK, told.to_string());
+            let work = if is_rehearsal { WorkOutcome::Ready } else { present_work(entry).await };
+            return text_response(
+                status_code(work == WorkOutcome::Ready, work),
+                work.qualify(&told.to_string()),
+            );
         }
         Err(refusal) => return text_response(StatusCode::CONFLICT, refusal.to_string()),
     };
@@ -71,17 +76,7 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
             "the leader still leads: its work has not stopped yet, or the chosen candidate has dropped out";
         return text_response(StatusCode::ACCEPTED, sentence);
     };
-    let is_chosen = next.identity.as_ref() == Some(&plan.to.identity);
-    let mut work = WorkOutcome::Ready;
-    if let Some(note_store) = &entry.switcher.note_store().filter(|_| is_chosen) {
-        let election = &handle.candidate_info().election;
-        let awaited = AwaitedWork { note_store, election, candidate: &plan.to.id, term: next.term };
-        let still_leads = || {
-            let leader = handle.leader(clock::now().at);
-            std::future::ready(leader.is_some_and(|leader| leader.term == next.term))
-        };
-        work = awaited.outcome(PATIENCE, still_leads).await;
-    }
+    let work = work_outcome(entry, &plan.to, &next).await;
     if work == WorkOutcome::Ended {
         let has_reason = |one: &Tenure| one.term == next.term && one.ended.is_some();
         seen(GAP_PATIENCE, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
@@ -95,12 +90,40 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     let (election, history) = (status.election.as_str(), &status.history[..]);
     let outcome =
         Succession { election, next: &next, present: present.as_ref(), history, work }.outcome(&plan);
-    let code = match (outcome.is_done, work) {
+    text_response(status_code(outcome.is_done, work), outcome.sentence)
+}
+
+fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {
+    match (is_done, work) {
         (true, _) => StatusCode::OK,
         (false, WorkOutcome::NotYet(_)) => StatusCode::ACCEPTED,
         (false, _) => StatusCode::CONFLICT,
+    }
+}
+
+/// Waits for the work of the present leader, as a repeated switchover has to.
+async fn present_work(entry: &ElectionEntry) -> WorkOutcome {
+    let Some(leader) = entry.handle.leader(clock::now().at) else { return WorkOutcome::Ended };
+    let Some(note_store) = entry.switcher.note_store() else { return WorkOutcome::Ready };
+    match unready_leader(&note_store, &entry.handle.candidate_info().election, &leader).await {
+        Some(chosen) => work_outcome(entry, &chosen, &leader).await,
+        None => WorkOutcome::Ready,
+    }
+}
+
+/// Waits for the work of the chosen candidate, if that is the next leader.
+async fn work_outcome(entry: &ElectionEntry, chosen: &CandidateStatus, next: &Leader) -> WorkOutcome {
+    let is_chosen = next.identity.as_ref() == Some(&chosen.identity);
+    let Some(note_store) = &entry.switcher.note_store().filter(|_| is_chosen) else {
+        return WorkOutcome::Ready;
     };
-    text_response(code, outcome.sentence)
+    let election = &entry.handle.candidate_info().election;
+    let awaited = AwaitedWork { note_store, election, candidate: &chosen.id, term: next.term };
+    let still_leads = || {
+        let leader = entry.handle.leader(clock::now().at);
+        std::future::ready(leader.is_some_and(|leader| leader.term == next.term))
+    };
+    awaited.outcome(PATIENCE, still_leads).await
 }
 
 /// The next leader, and whether this is a dry run.

@@ -14,7 +14,6 @@ use super::operator_requests::{OperatorRequests, REMEMBERED, Switchover};
 use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
 use super::work_wait::WorkOutcome;
-use crate::WorkState;
 use crate::events::Leader;
 use crate::handle::ElectionHandle;
 
@@ -101,15 +100,7 @@ impl Succession<'_> {
         let is_current = |leader: &&Leader| self.work != WorkOutcome::Ended || leader.term != self.next.term;
         let present = self.present.filter(is_current);
         let (is_done, sentence) = if present.is_some_and(is_chosen) && self.work != WorkOutcome::Ended {
-            match self.work {
-                WorkOutcome::NotYet(WorkState::Ready) => {
-                    (false, format!("{took_over}; but its revision is not proven yet"))
-                }
-                WorkOutcome::NotYet(state) => {
-                    (false, format!("{took_over}; but its work is still {}", state.word()))
-                }
-                WorkOutcome::Ready | WorkOutcome::Ended => (true, took_over),
-            }
+            (self.work == WorkOutcome::Ready, self.work.qualify(&took_over))
         } else if is_chosen(self.next) || brief.is_some() {
             let why = brief.and_then(|one| one.ended.as_deref());
             let why = why.map_or_else(String::new, |why| format!(" ({why})"));

@@ -6,8 +6,9 @@ use quorate_proto::Term;
 
 use super::note_store::NoteStore;
 use super::rollout::RevisionStanding;
+use super::roster::CandidateStatus;
 use super::work_note::Listing;
-use crate::WorkState;
+use crate::{Leader, WorkState};
 
 /// The time between two reads of the leader's note, which it writes at most twice a second.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -21,6 +22,41 @@ pub enum WorkOutcome {
     NotYet(WorkState),
     /// It has failed, or its leadership has ended.
     Ended,
+}
+
+impl WorkOutcome {
+    fn of(leader: &CandidateStatus, state: Option<WorkState>) -> Self {
+        // Work without a probe is ready as soon as it runs, even if it crashes a second later.
+        let is_proven =
+            leader.revision_status().is_none_or(|status| status.standing == RevisionStanding::Proven);
+        match state.unwrap_or(WorkState::Ready) {
+            WorkState::Ready if is_proven => Self::Ready,
+            state => Self::NotYet(state),
+        }
+    }
+
+    /// Adds what is wrong with the work, if anything, to a message about its leader.
+    #[must_use]
+    pub fn qualify(self, message: &str) -> String {
+        match self {
+            Self::Ready => message.to_owned(),
+            Self::NotYet(WorkState::Ready) => format!("{message}; but its revision is not proven yet"),
+            Self::NotYet(state) => format!("{message}; but its work is still {}", state.word()),
+            Self::Ended => format!("{message}; but its leadership has ended before its work was ready"),
+        }
+    }
+}
+
+/// The candidate that is this leader, if its work is not ready yet.
+pub async fn unready_leader(
+    note_store: &NoteStore,
+    election: &str,
+    leader: &Leader,
+) -> Option<CandidateStatus> {
+    let candidates = note_store.candidates().await;
+    let candidate = candidates.into_iter().find(|one| Some(&one.identity) == leader.identity.as_ref())?;
+    let state = candidate.work.as_ref()?.state(election, leader.term);
+    (WorkOutcome::of(&candidate, state) != WorkOutcome::Ready).then_some(candidate)
 }
 
 /// The work of one leadership.
@@ -66,12 +102,6 @@ impl AwaitedWork<'_> {
         let leader = candidates.iter().find(|one| one.id == self.candidate)?;
         let Some(work) = &leader.work else { return Some(WorkOutcome::Ready) };
         let Listing::Listed(state) = work.listing(self.election, self.term) else { return None };
-        // Work without a probe is ready as soon as it runs, even if it crashes a second later.
-        let is_proven =
-            leader.revision_status().is_none_or(|status| status.standing == RevisionStanding::Proven);
-        Some(match state.unwrap_or(WorkState::Ready) {
-            WorkState::Ready if is_proven => WorkOutcome::Ready,
-            state => WorkOutcome::NotYet(state),
-        })
+        Some(WorkOutcome::of(leader, state))
     }
 }
