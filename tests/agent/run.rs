@@ -82,7 +82,7 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
         (&voter["name"], &voter["standing"], &voter["holdsUs"]),
         (&"a".into(), &"member".into(), &true.into())
     );
-    assert!(voter["version"].as_str().unwrap().starts_with("7."), "{voter}");
+    assert_eq!(voter["version"], Version::Redis70.number());
     assert_eq!(agent.code("/readyz"), 200);
     assert_eq!(agent.code("/livez"), 200);
     assert_eq!(agent.code(&format!("/verify?term={term}")), 200);

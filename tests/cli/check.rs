@@ -106,7 +106,7 @@ fn before_the_first_start_all_is_well_also_strictly_and_nothing_is_written() {
         "3 of 3 answer, quorum 2",
         "amnesia",
         "Redis 6.2.",
-        "Redis 7.0.",
+        &format!("Redis {}", Version::Redis70.number()),
         "Valkey 8.1.",
         // What is so of all is told once.
         "note     a, b, c: no data for this key prefix",

@@ -110,10 +110,8 @@ async fn a_leader_is_told_with_term_validity_and_margin_and_nothing_is_changed()
     let before = trio.everything();
     let (text, code) = trio.told();
     says(&text, &["orders-1 (eu, 10.1.2.3:9797)", "101", "2026-01-02T03:04:05.678Z", " left of 10.0 s"]);
-    says(
-        &text,
-        &["3 of 3 can vote, quorum 2: 1 more may fail", "3 hold the leader, 1 more than needed", "7.0."],
-    );
+    says(&text, &["3 of 3 can vote, quorum 2: 1 more may fail", "3 hold the leader, 1 more than needed"]);
+    says(&text, &[&Version::Redis70.number()]);
     assert!(!text.contains('\x1b'), "no colours where nobody can see them");
     assert_eq!(code, Some(0));
     trio.json();
@@ -131,7 +129,7 @@ async fn the_json_has_the_shape_of_slash_status() {
             assert!(voter[moving].is_number(), "{moving}: {voter}");
             voter[moving] = json!(0);
         }
-        assert!(voter["version"].as_str().unwrap().starts_with("7.0."));
+        assert_eq!(voter["version"], Version::Redis70.number());
         voter["version"] = json!("");
     }
     let voter = |name: &str| {

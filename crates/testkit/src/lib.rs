@@ -100,6 +100,13 @@ impl Version {
         if is_name || path.is_absolute() { path } else { Path::new(REPOSITORY).join(path) }
     }
 
+    /// The version number that the server's program reports, such as `7.0.15`.
+    pub fn number(self) -> String {
+        let output = std::process::Command::new(self.binary()).arg("--version").output().unwrap();
+        let text = String::from_utf8(output.stdout).unwrap();
+        text.split_whitespace().find_map(|word| word.strip_prefix("v=")).unwrap().to_owned()
+    }
+
     pub fn options(self) -> ServerOptions {
         ServerOptions::new(self.binary())
     }
