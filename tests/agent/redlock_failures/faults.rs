@@ -49,7 +49,8 @@ fn elections_with_a_hung_voter_do_not_wait_for_it() {
     };
     let voters = Voters::experienced(5, TTL);
     let mut leader = candidate("0", &voters);
-    eventually("a leader", || leader.leads());
+    // A new leader may hold only three voters, and cannot renew if one of those hangs.
+    eventually("all five held", || leader.holds(5));
     voters.stop(4..5);
     let mut took = Vec::new();
     for round in 1..=ROUNDS {
