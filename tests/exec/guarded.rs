@@ -50,6 +50,9 @@ fn a_standby_that_is_told_to_end_at_once_ends_well() {
 /// As an ordinary user has it with sudo: here by root without the right to signal others.
 #[test]
 fn work_that_became_another_users_is_told_of_and_waited_for() {
+    if shelters().len() < 2 {
+        return quorate_testkit::not_tested("a command of another user: run as root");
+    }
     let stage = Stage::for_stopping();
     let line = "touch ready; exec setpriv --reuid 65534 --regid 65534 --clear-groups sleep 60";
     let without_kill = ["--bounding-set", "-kill", "--inh-caps", "-kill"];

@@ -19,6 +19,16 @@ const OTHER_HOST: [&str; 7] =
     ["--user", "--map-root-user", "--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"];
 const JOB: [&str; 4] = ["--acquire-timeout", "0", "--on-exit", "exit"];
 
+/// Ubuntu 24.04, a chroot and most containers refuse user namespaces.
+fn has_other_host() -> bool {
+    let tried = Command::new("unshare").args(OTHER_HOST).arg("true").output();
+    let can = tried.is_ok_and(|output| output.status.success());
+    if !can {
+        quorate_testkit::not_tested("the clocks of another host: allow user and time namespaces");
+    }
+    can
+}
+
 /// One try. It is repeated only if a busy machine made it time out, which shows nothing about the name.
 fn try_once(servers: &Servers, name: &str, ttl: Duration) -> Result<(), NotAcquired> {
     let (begun, mut has_timed_out) = (boot(), false);
@@ -82,6 +92,9 @@ fn on_the_host_of_a_crashed_holder_the_first_try_after_the_ttl_succeeds() {
 
 #[test]
 fn on_another_host_the_first_try_says_when_the_next_one_succeeds() {
+    if !has_other_host() {
+        return;
+    }
     let servers = Servers::experienced(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL).under("unshare", &OTHER_HOST), &servers);
     eventually("its lease keys are gone", || !servers.servers.iter().any(has_lease));
@@ -100,6 +113,9 @@ fn on_another_host_the_first_try_says_when_the_next_one_succeeds() {
 fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_says_how_long_it_waits() {
     // The first job has to find the lease key.
     const TTL: Duration = Duration::from_secs(8);
+    if !has_other_host() {
+        return;
+    }
     let servers = Servers::experienced(3, TTL);
     let elsewhere = |name| job(&servers, TTL).election(name).under("unshare", &OTHER_HOST).start();
     crash(Launch::new("crashed", servers.urls(), TTL).election("unmarked"), &servers);
@@ -121,6 +137,9 @@ fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_say
 #[test]
 fn a_lock_that_is_cancelled_leaves_its_marks() {
     const TTL: Duration = Duration::from_mins(1);
+    if !has_other_host() {
+        return;
+    }
     let servers = Servers::experienced(3, TTL);
     crash(Launch::new("crashed", servers.urls(), TTL).under("unshare", &OTHER_HOST), &servers);
     let marks = |server: &LocalServer| server.command(&["HGET", "quorate:memory", "~orders"]).unwrap();
@@ -275,6 +294,9 @@ fn processes_of_one_host_share_a_clock_id_unless_their_clocks_differ_or_are_unkn
     };
     let own = format!("{:016x}", quorate_host::clock::now().clock.0);
     assert_eq!(id_under("env", &[]), own);
+    if !has_other_host() {
+        return;
+    }
     let container = ["--user", "--map-root-user", "--pid", "--fork", "--mount-proc"];
     assert_eq!(id_under("unshare", &container), own);
     let elsewhere = id_under("unshare", &OTHER_HOST);
