@@ -25,7 +25,8 @@ cgroups() { find /sys/fs/cgroup -depth -type d -path "*/$CGROUP*"; }
 thaw() {
     local freezer
     while read -r freezer; do
-        echo THAWED >"$freezer"
+        # A container may end meanwhile.
+        echo THAWED 2>/dev/null >"$freezer" || [ ! -e "$freezer" ] || die "cannot thaw $freezer"
     done < <(find /sys/fs/cgroup -path "*/$CGROUP*" -name freezer.state)
 }
 
