@@ -6,7 +6,16 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 PATH=$PATH:$PWD/.tools/nextest/bin
-runner=(cargo test)
-! type -P cargo-nextest >/dev/null || runner=(cargo nextest run)
+if type -P cargo-nextest >/dev/null; then
+    runner=(cargo nextest run)
+else
+    runner=(cargo test)
+    # Unlike nextest, cargo succeeds if no test has the name.
+    listed=$(cargo test --quiet --locked --workspace "$@" --list)
+    [[ $listed == *': test'* ]] || {
+        printf 'test: no test has that in its name\n' >&2
+        exit 1
+    }
+fi
 # A shell's background job ignores SIGINT and SIGQUIT, and so would all processes of the tests.
 exec env --default-signal "${runner[@]}" --locked --workspace --no-fail-fast "$@"
