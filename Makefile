@@ -60,7 +60,7 @@ BUSY = scripts/busy.sh '$(RUNS)'
 test: export QUORATE_TEST_REDIS_62 = redis-6.2-is-only-for-ignored-tests
 test: export QUORATE_TEST_VALKEY_81 = valkey-8.1-is-only-for-ignored-tests
 test: ## core, voters, agent, exec, inject and library on this machine's redis-server, and a short simulation
-	@scripts/tools.sh rust redis scripting
+	@scripts/tools.sh basics rust
 	$(CARGO_TEST) --no-run
 	@scripts/dependencies.sh put
 	@rm -f target/not-tested && touch target/not-tested
@@ -99,7 +99,7 @@ test-proof: ## thousands of simulations, exhaustive searches, and a planted bug 
 
 .PHONY: test-busy
 test-busy: ## the tests of `make test` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
-	@scripts/tools.sh rust redis scripting
+	@scripts/tools.sh basics rust
 	$(CARGO_TEST) --no-run
 	$(BUSY) $(RUN_TESTS) --tests -- $(TESTS)
 
@@ -374,7 +374,7 @@ doc: ## the library's documentation, in target/doc
 install: ## the program, its manual, completions and pages, below PREFIX (/usr/local) in DESTDIR (none)
 	@# Before minutes of compiling.
 	@mkdir -p '$(DESTDIR)$(PREFIX)/bin' && [ -w '$(DESTDIR)$(PREFIX)/bin' ] || \
-	    { printf 'install: cannot write there: run it as root, or with PREFIX=$$HOME/.local\n' >&2; exit 1; }
+	    { printf 'install: cannot write there: give PREFIX=$$HOME/.local, or run: sudo --preserve-env env "PATH=$$PATH" make install\n' >&2; exit 1; }
 	@scripts/tools.sh rust
 	cargo build --locked --profile '$(PROFILE)'
 	scripts/install.sh $(BUILT)/quorate '$(DESTDIR)$(PREFIX)'

@@ -11,6 +11,7 @@
 #   server      one redis-server or valkey-server                               (what the demo needs)
 #   redis       redis-server and redis-cli, of any version                      (what `make test` needs)
 #   scripting   Python, and what else the commands of tests call                (what `make test` needs)
+#   basics      those two and a C compiler, in one step                         (what `make test` needs)
 #   nextest     cargo-nextest, if there is a micromamba                         (what runs the tests faster)
 #   servers     that one, Redis 6.2 and Valkey 8.1                              (what the tests need)
 #   newer       Redis 7.2, 7.4 and 8.8 and Valkey 9.1, if there is a micromamba (what the tests of servers need)
@@ -128,6 +129,8 @@ install_debian() {
         die "apt-get could not install $*; its own words are above"
 }
 
+compiler() { have cc || debian gcc libc6-dev; }
+
 rust() {
     local channel
     channel=$(sed -n 's/^channel = "\(.*\)"/\1/p' rust-toolchain.toml)
@@ -138,7 +141,7 @@ rust() {
     elif ! have cargo || ! printf '%s\n' "$channel" "$(rustc --version | cut -d ' ' -f 2)" | sort --check=quiet --version-sort; then
         die "Quorate needs Rust $channel or later: get rustup from https://rustup.rs, then run make again"
     fi
-    have cc || debian gcc libc6-dev
+    compiler
     [ -d target/debug ] || scripts/dependencies.sh get
 }
 
@@ -163,7 +166,7 @@ namespaces() {
 }
 
 root() {
-    [ "$(id -u)" -eq 0 ] || die "the test cluster needs root. Run make by: sudo --preserve-env env \"PATH=\$PATH\" make …"
+    [ "$(id -u)" -eq 0 ] || die "the test cluster needs root. Put this before the command: sudo --preserve-env env \"PATH=\$PATH\""
 }
 
 nextest() { have cargo-nextest || ! have micromamba || conda cargo-nextest=0.9.132 nextest; }
@@ -186,6 +189,18 @@ scripting() {
     have git || debian git
     # Only root tries namespaces.
     [ "$(id -u)" -ne 0 ] || network
+}
+
+# Names all missing packages at once, so that a user without sudo asks an administrator only once.
+basics() {
+    local missing
+    mapfile -t missing < <(
+        debian() { printf '%s\n' "$@"; }
+        compiler
+        redis
+        scripting
+    )
+    [ ${#missing[@]} -eq 0 ] || debian "${missing[@]}"
 }
 
 python_with_pip() {

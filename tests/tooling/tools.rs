@@ -37,3 +37,11 @@ fn a_tool_in_the_path_is_used() {
     install(&checkout, "helm").unwrap();
     assert_eq!(checkout.run(".tools/chart/bin/helm-3; .tools/chart/bin/helm-4"), "v3.1.0\nv4.1.0\n");
 }
+
+#[test]
+fn all_that_make_test_lacks_is_named_at_once() {
+    let checkout = other_system();
+    checkout.run("ln -s $(type -P id) bin");
+    let message = install(&checkout, "basics").unwrap_err();
+    assert!(message.contains("missing: gcc libc6-dev redis-server redis-tools python3 git"), "{message}");
+}
