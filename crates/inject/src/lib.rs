@@ -76,8 +76,12 @@ pub fn inject(manifests: &str, only: &[String], settings: &Settings) -> Result<O
     let mut containers = Vec::new();
     let mut given_command = None;
     let output = change(manifests, only, |workload, object, report| {
+        let had_revision = rollout::has_revision(workload, object);
         let former = Record::undo(workload, object)?;
         let record = candidate::add(workload, object, settings, report)?;
+        if former.is_some() && !had_revision && rollout::has_revision(workload, object) {
+            rollout::warn_of_untried_upgrade(settings, report);
+        }
         if record.former_container.contains_key("command") {
             let image = workload.container(object, &record.container)?.get("image").cloned();
             let (first, its_image) =

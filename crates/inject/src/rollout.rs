@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::fields;
 use crate::record::{self, Record};
 use crate::workload::{Kind, Workload};
-use crate::{Report, Settings};
+use crate::{Readiness, Report, Settings};
 
 /// Up to so many replicas, 99 % rounds down to all but one.
 const MAX_REPLICAS_FOR_ALL_BUT_ONE: u64 = 100;
@@ -128,4 +128,21 @@ pub(crate) fn warn_of_old_pods(
     report.warn(format!(
         "{old}: during this rollout the old pods work on, next to the new leader. To avoid that, {remedy}"
     ));
+}
+
+/// Whether the candidate is told its revision, which trials need.
+pub(crate) fn has_revision(workload: &Workload, object: &Value) -> bool {
+    let containers = fields::items(&workload.template(object)["spec"]["containers"]).iter();
+    let mut words = containers.flat_map(|container| fields::items(&container["command"]));
+    words.any(|word| word.as_str().is_some_and(|word| word.starts_with("--revision=$(")))
+}
+
+/// A leader without a revision could be in another cluster, so the new pods may not interrupt it.
+pub(crate) fn warn_of_untried_upgrade(settings: &Settings, report: &mut Report) {
+    if settings.readiness != Readiness::Leader {
+        report.warn(
+            "its present pods have no revision, so this one rollout has no trial unless `cluster` is set. Change \
+             nothing else with it, and wait until the old pods are gone (docs/upgrading.md)",
+        );
+    }
 }

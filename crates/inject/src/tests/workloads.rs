@@ -151,3 +151,14 @@ fn each_workload_has_an_election_of_its_own_and_some_are_left_alone() {
     }
     assert!(only("sts/a").unwrap_err().to_string().contains("the input has deployment/a, cronjob/a"));
 }
+
+#[test]
+fn only_the_rollout_that_turns_trials_on_is_said_to_have_none() {
+    let plain = deployment(&json!({}));
+    let warns = |object, settings| injected(object, &settings).1.contains("this one rollout has no trial");
+    let released = injected(&plain, &former()).0;
+    let current = injected(&plain, &settings()).0;
+    assert!(warns(&released, settings()));
+    assert!(!warns(&released, former()) && !warns(&released, for_leader()));
+    assert!(!warns(&plain, settings()) && !warns(&current, settings()));
+}
