@@ -197,7 +197,18 @@ async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Ex
         (OutputFormat::Text, Some(took)) => output::print(&format!("nobody leads, seen after {took} ms\n"))?,
         (OutputFormat::Text, None) => {}
     }
+    warn_of_untried_releases(&client, leaders.first()).await;
     Ok(Exit::Success)
+}
+
+/// No work runs during a pause, so nothing shows that a release is broken.
+async fn warn_of_untried_releases(client: &AdminClient, leader: Option<&Leader>) {
+    let candidates = client.note_store.of_leader(leader).await.candidates().await;
+    if candidates.iter().any(|candidate| candidate.revision_status().is_some()) {
+        output::print_error(
+            "a release during the pause gets no trial: a broken one can replace the good pods",
+        );
+    }
 }
 
 /// Whether the pause has ended, perhaps by another operator.

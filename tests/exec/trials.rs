@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, eventually, throughout};
 
 use crate::STEADY;
-use crate::harness::Stage;
+use crate::harness::{Stage, patient_quorate};
 use crate::lifecycle::{needs, serves};
 use crate::work_state::switch_over;
 
@@ -54,6 +54,16 @@ fn with_leader_readiness_a_release_may_lower_the_priority() {
     let _old = ready(preferred.environment("QUORATE_FAILBACK", "after 1s"));
     let _new = ready(pod(&stage, "new", &options, STAYS));
     eventually("the work has moved once", || stage.text("runs") == "old\nnew\n");
+}
+
+#[test]
+fn a_pause_warns_that_releases_get_no_trial() {
+    let stage = Stage::new(STEADY);
+    let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
+    let output =
+        patient_quorate(&["pause", "--election=orders", "--for=1h"], &stage.voters).output().unwrap();
+    let warning = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.success() && warning.contains("gets no trial"), "{warning}");
 }
 
 #[test]
