@@ -61,11 +61,13 @@ impl RevisionStatus {
             }
             RevisionStanding::Failed => format!(
                 "revision {name} has failed: its work did not stay ready in {tries}. \
-                 `quorate switchover --to {identity}` tries it again. A slow start needs a longer --trial-timeout"
+                 `quorate switchover --to {identity}` tries it again. \
+                 That pod's log says why; if the work only starts slowly, raise --trial-timeout"
             ),
             RevisionStanding::Untried => format!(
-                "revision {name} is untried: the election is paused, this candidate is inert, or the leader has a \
-                 higher priority or is not known to belong to this workload. If the rollout waits, delete the last old pod"
+                "revision {name} is untried: its work has not run yet. There is no trial during a pause, while this \
+                 candidate cannot campaign, or if the leader has a higher priority or is not known to belong to this \
+                 workload (docs/rollouts.md#other-cases)"
             ),
         }
     }
