@@ -67,8 +67,9 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 	$(RUN_TESTS) --tests -- $(TESTS)
 	@scripts/left-out.sh
 
-# What `make test-all` and .ci/run run after `make test`. Those that need a Kubernetes come last, because it is compiled meanwhile.
-SUITES = test-more test-chart test-servers test-proof spin test-python test-release test-go test-gates test-cluster
+# What `make test-all` and .ci/run run after `make test`. In CI a Kubernetes is compiled during the first ones, and the last two run
+# beside the tests on it.
+SUITES = test-more test-chart test-servers test-python test-release test-go test-gates test-cluster test-proof spin
 
 .PHONY: test-all
 test-all: ## all tests, which takes an hour and needs root

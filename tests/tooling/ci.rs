@@ -58,6 +58,20 @@ fn a_stage_that_leaves_a_case_out_or_changes_a_file_has_not_passed() {
 }
 
 #[test]
+fn a_proof_that_runs_beside_the_cluster_runs_once_and_can_fail() {
+    let checkout = repository();
+    let makefile = MAKEFILE.replace("spin test-go", "test-cluster test-proof spin");
+    fs::write(checkout.path("Makefile"), makefile).unwrap();
+    checkout.run("rm scripts/bounded.sh; echo 'echo two lead; exit 1' >../spin.sh");
+    let bounded = concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/bounded.sh");
+    std::os::unix::fs::symlink(bounded, checkout.path("scripts/bounded.sh")).unwrap();
+    let output = checkout.run("! .ci/run");
+    assert!(output.contains("two lead") && output.contains("FAILED  spin"), "{output}");
+    assert_eq!(checkout.run("cat ../ran; rm ../ran").matches("spin").count(), 1);
+    expect(&checkout, "rm ../spin.sh; .ci/run", true, "lint test spin");
+}
+
+#[test]
 fn variables_do_not_narrow_a_run() {
     expect(&repository(), "TESTS=none MAKEFLAGS=-n .ci/run", true, ALL);
 }
