@@ -242,6 +242,7 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 	@$(CLUSTER_SH) up
 
 .PHONY: test-cluster
+test-cluster: TEST_LIMIT = 45m
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
 	@scripts/tools.sh $(if $(findstring command,$(origin KUBECONFIG)),,root) rust chart
 	$(CARGO_TEST) --test cluster --no-run
