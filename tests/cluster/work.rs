@@ -243,6 +243,10 @@ fn exec_whose_container_runs_out_of_memory_acts_no_more() {
 fn beside_a_native_sidecar_the_worker_stops_before_the_lease_is_released() {
     let team = Team::new("sidecar", include_str!("sidecar.yaml"));
     team.space.said(&["rollout", "status", "deployment/work", "--timeout=5m"]);
+    // A replacement could start just in time to win, without having seen how the lease ended.
+    for owner in ["deployment", "replicaset"] {
+        team.space.said(&["delete", owner, "--all", "--cascade=orphan"]);
+    }
     let former = team.last().unwrap();
     let asked = boot();
     team.space.said(&["delete", "pod", &former.pod, "--wait=false"]);
