@@ -116,7 +116,7 @@ struct HookFields {
 #[derive(Debug, thiserror::Error)]
 pub enum ManifestError {
     /// It is not JSON, or a field is unknown or has the wrong type.
-    #[error(r#"{0}. Write the fields of a pod's manifest as JSON, such as {{"exec":{{"command":["sleep","3"]}}}} or {{"httpGet":{{"port":8080}}}}. A port is a number"#)]
+    #[error(r#"{0}. Write the fields of a pod's manifest as JSON, with a number for the port, such as {{"exec":{{"command":["sleep","3"]}}}} or {{"httpGet":{{"port":8080}}}}"#)]
     Json(#[from] serde_json::Error),
     /// It has no action, or several.
     #[error("must have exactly one of {0}")]
