@@ -43,6 +43,29 @@ fn a_stage_is_skipped_only_with_the_inputs_that_it_has_passed() {
 }
 
 #[test]
+fn a_change_is_seen_next_to_a_nested_repository_or_the_lock_of_a_killed_run() {
+    let checkout = repository();
+    expect(&checkout, ".ci/run", true, ALL);
+    expect(&checkout, "git init scratch; touch go/one.go; .ci/run", true, "lint deny test test-go");
+    expect(&checkout, "touch target/ci/index.lock go/two.go; .ci/run", true, "lint deny test test-go");
+}
+
+#[test]
+fn nothing_runs_if_the_files_cannot_be_listed() {
+    let checkout = repository();
+    expect(&checkout, ".ci/run", true, ALL);
+    expect(&checkout, "touch ../ran; echo damaged >.git/index; .ci/run", false, "");
+}
+
+#[test]
+fn a_run_writes_nothing_into_the_repository() {
+    let checkout = repository();
+    let before = checkout.run("find .git -type f");
+    expect(&checkout, "echo new >go/new.go; .ci/run", true, ALL);
+    assert_eq!(checkout.run("find .git -type f"), before);
+}
+
+#[test]
 fn a_failed_run_resumes_at_its_failure() {
     let checkout = repository();
     expect(&checkout, "echo 'exit 1' >../test-go.sh; .ci/run", false, ALL);
