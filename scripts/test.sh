@@ -5,17 +5,23 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+die() {
+    printf 'test: %s\n' "$*" >&2
+    exit 1
+}
+
 PATH=$PATH:$PWD/.tools/nextest/bin
 if type -P cargo-nextest >/dev/null; then
     runner=(cargo nextest run)
 else
     runner=(cargo test)
-    # Unlike nextest, cargo succeeds if no test has the name.
+    # Unlike nextest, cargo succeeds if it has run no test.
     listed=$(cargo test --quiet --locked --workspace "$@" --list)
-    [[ $listed == *': test'* ]] || {
-        printf 'test: no test has that in its name\n' >&2
-        exit 1
-    }
+    [[ $listed == *': test'* ]] || die 'no test has that in its name'
+    if [[ " $* " != *' --ignored '* && " $* " != *' --include-ignored '* ]]; then
+        ignored=$(cargo test --quiet --locked --workspace "$@" --list --ignored)
+        [ "$listed" != "$ignored" ] || die 'all tests with that in their names are left to "make test-more"'
+    fi
 fi
 # A shell's background job ignores SIGINT and SIGQUIT, and so would all processes of the tests.
 exec env --default-signal "${runner[@]}" --locked --workspace --no-fail-fast "$@"
