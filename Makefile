@@ -75,14 +75,18 @@ SUITES = test-more test-chart test-servers test-python test-release test-go test
 test-all: ## all tests, which takes an hour and needs root
 	@scripts/tools.sh root
 	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev; done
+	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
+
+MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources chart network browser
+# Else the tests of upgrades would compile them next to the others. 3: the repository's history is missing.
+BUILD_RELEASED = for commit in $(if $(TESTS),,1723ee8 8712a15 a473ba2); do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
 
 .PHONY: test-more
 test-more: ## the examples of the API, and the Rust tests that take long or need more than one redis-server
-	@scripts/tools.sh rust namespaces nextest servers scripting neighbours resources chart network browser
+	@scripts/tools.sh $(MORE_TOOLS)
 	$(CARGO_TEST) --no-run
 	@scripts/dependencies.sh put
-	@# Else the tests of upgrades would compile them next to the others. 3: the repository's history is missing.
-	@for commit in $(if $(TESTS),,1723ee8 8712a15 a473ba2); do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
+	@$(BUILD_RELEASED)
 	$(CARGO_TEST) --doc --quiet -- $(TESTS)
 	CHAOS_SEED='$(CHAOS_SEED)' $(RUN_TESTS) --tests -- --ignored $(TESTS)
 
@@ -99,10 +103,11 @@ test-proof: ## thousands of simulations, exhaustive searches, and a planted bug 
 	    --test-threads=2 $(TESTS)
 
 .PHONY: test-busy
-test-busy: ## the tests of `make test` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
-	@scripts/tools.sh basics rust
+test-busy: ## the tests of `make test` and `make test-more` next to four busy processes (RUNS=10, TESTS=part_of_a_name)
+	@scripts/tools.sh $(MORE_TOOLS)
 	$(CARGO_TEST) --no-run
-	$(BUSY) $(RUN_TESTS) --tests -- $(TESTS)
+	@$(BUILD_RELEASED)
+	$(BUSY) $(RUN_TESTS) --tests -- --include-ignored $(TESTS)
 
 # The tests name three servers: these take their places.
 SERVER_TESTS = $(RUN_TESTS) --test voter -- --include-ignored
@@ -148,7 +153,7 @@ wheel: ## the Python package, for CPython 3.9 and later, not free-threaded: targ
 test-python: PROFILE = dev
 test-python: WHEELS = target/python
 test-python: ## the Python package: types, style, tests with real servers and packages (TESTS=part_of_a_name)
-	@scripts/tools.sh servers neighbours python oldest
+	@scripts/tools.sh rust redis neighbours python oldest maturin
 	@$(MAKE) --no-print-directory wheel PROFILE='$(PROFILE)' WHEELS='$(WHEELS)'
 	cargo build --locked
 	@scripts/dependencies.sh put
@@ -169,13 +174,13 @@ test-python-busy: test-python ## the Python tests next to four busy processes (R
 
 .PHONY: test-go
 test-go: ## the Go modules: gofmt, go vet, and tests with the race detector, real agents and an API server (TESTS=PartOfAName)
-	@scripts/tools.sh rust servers apiserver
+	@scripts/tools.sh rust redis apiserver
 	cargo build --locked
 	scripts/bounded.sh $(TEST_LIMIT) scripts/go.sh test '$(TESTS)'
 
 .PHONY: test-gates
 test-gates: ## what the leader shows in Kubernetes, on an API server started for it (TESTS=part_of_a_name)
-	@scripts/tools.sh root rust servers cluster
+	@scripts/tools.sh root rust redis cluster
 	$(CARGO_TEST) --test kubernetes --no-run
 	export CLUSTER=gates; trap 'scripts/cluster.sh down' EXIT; scripts/cluster.sh up --control-plane; \
 	    KUBECONFIG=$$(scripts/cluster.sh kubeconfig) scripts/bounded.sh $(TEST_LIMIT) \
@@ -244,11 +249,13 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 .PHONY: test-cluster
 test-cluster: TEST_LIMIT = 45m
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
-	@scripts/tools.sh $(if $(findstring command,$(origin KUBECONFIG)),,root) rust chart
-	$(CARGO_TEST) --test cluster --no-run
 ifeq ($(origin KUBECONFIG),command line)
+	@scripts/tools.sh rust chart
+	$(CARGO_TEST) --test cluster --no-run
 	env --unset=CLUSTER KUBECONFIG='$(KUBECONFIG)' $(TEST_CLUSTER)
 else
+	@scripts/tools.sh root rust chart static notices servers cluster
+	$(CARGO_TEST) --test cluster --no-run
 	@$(MAKE) --no-print-directory cluster-up
 	KUBECONFIG=$$($(CLUSTER_SH) kubeconfig) CLUSTER='$(CLUSTER)' $(TEST_CLUSTER)
 endif
@@ -307,7 +314,7 @@ image: ## an image without a container engine, for docker, podman, kind, ctr and
 .PHONY: dist
 dist: PROFILE = release
 dist: ## everything that a release has: archive, Debian package, image, charts, wheel, SBOM, checksums: target/dist
-	@scripts/tools.sh rust static notices namespaces network maturin sbom
+	@scripts/tools.sh rust static notices dpkg namespaces network maturin sbom
 	@$(MAKE) --no-print-directory static wheel PROFILE='$(PROFILE)'
 	scripts/alone.sh target/static/quorate
 	WHEELS='$(WHEELS)' scripts/dist.sh
@@ -315,6 +322,7 @@ dist: ## everything that a release has: archive, Debian package, image, charts, 
 .PHONY: test-release
 test-release: PROFILE = dev
 test-release: ## the demo, `make install`, and the files of `make dist`
+	@scripts/tools.sh rust static notices dpkg namespaces network maturin sbom servers helm images systemd
 	$(MAKE) --no-print-directory demo
 	rm -rf target/installed
 	$(MAKE) --no-print-directory install PROFILE='$(PROFILE:release=quick)' DESTDIR=target/installed PREFIX=/usr
@@ -390,7 +398,7 @@ fmt: ## format the code
 .PHONY: tools
 tools: ## install what `make test-all` needs, and only what is missing
 	@scripts/tools.sh rust static notices nextest chart servers scripting neighbours resources network browser newer spin \
-	    maturin python oldest images systemd nodes sbom
+	    maturin python oldest images systemd nodes golang dpkg sbom
 	@printf 'all there\n'
 
 .PHONY: clean

@@ -6,6 +6,7 @@
 #   rust        the toolchain of rust-toolchain.toml and a C compiler           (what building needs)
 #   static      the C library as an archive                                     (what the static program needs)
 #   notices     Python, certificate authorities, licences of the C libraries    (what the image needs)
+#   dpkg        dpkg, on a system whose C library it has installed              (what the Debian package needs)
 #   namespaces  the right to make user namespaces                               (what the tests of a release need)
 #   root        to be root                                                      (what the test cluster needs)
 #   server      one redis-server or valkey-server                               (what the demo needs)
@@ -158,6 +159,11 @@ notices() {
     fi
     [ -f "$(rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html" ] ||
         die "this Rust lacks the licence notices that the image has to contain: get rustup from https://rustup.rs, then run make again"
+}
+
+dpkg() {
+    { have dpkg-deb && dpkg-query --show libc6-dev >/dev/null 2>&1; } ||
+        die "a release has a Debian package, so it is built on Debian or Ubuntu. 'make static', 'make image' and 'make wheel' work here"
 }
 
 namespaces() {
@@ -326,7 +332,7 @@ network() { have ip || debian iproute2; }
 
 systemd() { have systemd-analyze || debian systemd; }
 
-browser() { have chromium || debian chromium; }
+browser() { have chromium || have chromium-browser || debian chromium; }
 
 # Debian starts Docker when it is installed.
 images() {
@@ -351,7 +357,7 @@ nodes() {
     have etcd || missing+=(etcd-server)
     have containerd || missing+=(containerd)
     have runc || missing+=(runc)
-    [ -x /usr/lib/cni/ptp ] || missing+=(containernetworking-plugins)
+    [ -x /usr/lib/cni/ptp ] || [ -x /usr/libexec/cni/ptp ] || missing+=(containernetworking-plugins)
     have iptables || missing+=(iptables)
     have ip || missing+=(iproute2)
     have openssl || missing+=(openssl)

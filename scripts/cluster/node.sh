@@ -53,6 +53,8 @@ load() { # node; an image on standard input
 }
 
 start_containerd() { # node
+    local plugins=/usr/lib/cni
+    [ -x "$plugins/ptp" ] || plugins=/usr/libexec/cni
     mkdir -p "node-$1/cni"
     cat >"node-$1/cni/10-pods.conflist" <<JSON
 {"cniVersion": "1.0.0", "name": "pods", "plugins": [{"type": "ptp", "ipMasq": false, "ipam": {
@@ -65,7 +67,7 @@ version = 2
   restrict_oom_score_adj = true
   sandbox_image = "quorate.test/pause:1"
   [plugins."io.containerd.grpc.v1.cri".cni]
-    bin_dir = "/usr/lib/cni"
+    bin_dir = "$plugins"
     conf_dir = "/run/cluster/state/node-$1/cni"
 TOML
     entrance "$1"
