@@ -3,8 +3,9 @@
 use std::fs;
 use std::io::{Write, read_to_string};
 use std::net::{SocketAddr, TcpStream};
+use std::time::Duration;
 
-use quorate_testkit::candidate::{eventually, leader_and_standby};
+use quorate_testkit::candidate::{eventually, leader_and_standby, throughout};
 use quorate_testkit::process::outcome;
 
 use crate::STEADY;
@@ -115,4 +116,16 @@ fn work_that_stays_unready_moves_to_a_standby() {
     fs::remove_file(stage.path("leader")).unwrap();
     eventually("the standby serves", || serves(&standby));
     leader.logged("the work has not been ready for --unready-timeout");
+}
+
+#[test]
+fn a_job_that_never_gets_ready_is_not_handed_over() {
+    let stage = Stage::new(STEADY);
+    let never = needs(&stage, "never", 1);
+    let options =
+        ["--readiness-probe", &never, "--trial-timeout=1s", "--unready-timeout=1s", "--on-exit=exit"];
+    let _both = leader_and_standby(|name| stage.launch(name, &options, WORK));
+    await_ability(&stage, "standby");
+    eventually("it runs", || !stage.text("events").is_empty());
+    throughout(Duration::from_secs(4), || assert_eq!(stage.text("events"), "start\n"));
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use quorate_config::{Config, Readiness};
 use quorate_runtime::steering::{Revision, WorkPolicy};
 
-use super::ExecArguments;
+use super::{ExecArguments, WhenExited};
 use crate::cli::flags::{positive, time};
 
 /// Work without a startup probe may take a while, too.
@@ -32,7 +32,7 @@ pub(super) struct RolloutFlags {
     /// without a startup probe it doubles for the second and for the third trial]
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", value_parser = positive)]
     trial_timeout: Option<Duration>,
-    /// Hand over to a standby if the work fails its readiness probe for this time
+    /// Hand over to a standby if the work fails its readiness probe for this time. Not with --on-exit exit, because a job would begin again
     #[arg(long, allow_hyphen_values = true, value_name = "DURATION", default_value = "5m", value_parser = positive)]
     unready_timeout: Duration,
 }
@@ -54,7 +54,7 @@ pub(super) fn policy(arguments: &ExecArguments, config: &Config) -> WorkPolicy {
         has_readiness: lifecycle.has_readiness(),
         trial_timeout: flags.trial_timeout.unwrap_or(lifecycle.start_allowance() + TRIAL_MARGIN),
         doubles_trial_timeout: flags.trial_timeout.is_none() && lifecycle.startup.is_none(),
-        unready_timeout: flags.unready_timeout,
+        unready_timeout: (arguments.on_exit != WhenExited::Exit).then_some(flags.unready_timeout),
         has_slots: arguments.limit > 1,
     }
 }

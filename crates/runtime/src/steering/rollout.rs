@@ -43,8 +43,8 @@ pub struct WorkPolicy {
     pub trial_timeout: Duration,
     /// That time is a guess, so it doubles for the second and for the third trial.
     pub doubles_trial_timeout: bool,
-    /// How long work may stay unready, while a proven candidate can take over.
-    pub unready_timeout: Duration,
+    /// How long work may stay unready, while a proven candidate can take over. `None`: for ever.
+    pub unready_timeout: Option<Duration>,
     /// The elections are the slots of one name, and a candidate leads at most one of them.
     pub has_slots: bool,
 }
@@ -154,16 +154,20 @@ impl Rollout {
         trial.or_else(|| self.give_away(facts))
     }
 
-    fn trial_timeout(&self) -> Duration {
-        let trials = self.trials.as_ref().filter(|_| self.policy.doubles_trial_timeout);
-        let doublings = trials.map_or(1, Trials::attempts).clamp(1, MAX_TRIALS) - 1;
+    /// The time that work has to get ready in the trial with this number.
+    fn trial_timeout(&self, attempt: u32) -> Duration {
+        let doublings = if self.policy.doubles_trial_timeout { attempt.clamp(1, MAX_TRIALS) - 1 } else { 0 };
         self.policy.trial_timeout.saturating_mul(1 << doublings)
     }
 
     /// Hands over work that has not been ready for too long, if a proven candidate can take it.
     fn give_away(&mut self, facts: &Facts<'_>) -> Option<Move> {
-        let trial_timeout = self.trial_timeout();
-        let WorkPolicy { unready_timeout, has_readiness, has_slots, .. } = self.policy;
+        let trial_timeout = self.trial_timeout(self.trials.as_ref().map_or(1, Trials::attempts));
+        let WorkPolicy { has_readiness, has_slots, .. } = self.policy;
+        let unready_timeout = self.policy.unready_timeout.unwrap_or(Duration::MAX);
+        // A start that a trial would allow is not too slow after a failover either.
+        let start_timeout = unready_timeout.max(self.trial_timeout(MAX_TRIALS));
+        let has_trials_left = self.trials.as_ref().is_none_or(Trials::has_trials_left);
         let growth = 1 << self.unready_handovers.min(MAX_UNREADY_DOUBLINGS);
         let has_lasted = |work: &OwnWork<'_>| work.is_ready() && work.state_for >= unready_timeout;
         if !facts.own_work.is_empty() && facts.own_work.iter().all(has_lasted) {
@@ -174,9 +178,10 @@ impl Rollout {
         let is_overdue = |work: &&OwnWork<'_>| {
             let timeout = match work.state {
                 Some(WorkState::Starting | WorkState::Unready) if is_on_trial => {
-                    return work.led_for >= trial_timeout;
+                    // A failed revision that has won an election only stands in until a proven candidate is back.
+                    return work.led_for >= trial_timeout || !has_trials_left && !work.is_chosen;
                 }
-                Some(WorkState::Starting) if has_readiness => unready_timeout.max(trial_timeout),
+                Some(WorkState::Starting) if has_readiness => start_timeout,
                 Some(WorkState::Unready) => unready_timeout,
                 _ => return false,
             };

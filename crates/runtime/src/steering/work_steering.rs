@@ -169,7 +169,7 @@ impl WorkSteering {
             }
             SwitchoverCause::Unready if self.rollout.is_unproven() => {
                 tracing::warn!(%election, term, to = to.identity,
-                "the work has not become ready within --trial-timeout: handing back to a proven candidate");
+                "the work has not become ready within --trial-timeout, or its revision has failed: handing back to a proven candidate");
             }
             SwitchoverCause::Unready => tracing::warn!(%election, term, to = to.identity,
                 "the work has not been ready for --unready-timeout: handing over to a standby"),

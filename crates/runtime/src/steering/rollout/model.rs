@@ -91,6 +91,28 @@ fn a_broken_revision_gets_three_trials_and_a_rollback_moves_nothing() {
 }
 
 #[test]
+fn a_failed_revision_stands_in_only_until_a_proven_pod_is_back() {
+    for mut world in all_deployments() {
+        world.roll_out(Behavior::NeverReady);
+        world.run(Duration::from_mins(20));
+        world.delete_leader();
+        world.run(Duration::from_secs(30));
+        assert!(world.has_ready_work(), "{world}");
+    }
+}
+
+#[test]
+fn a_start_that_the_last_trial_allows_is_not_interrupted_after_a_failover() {
+    let mut world = World::new(3, Strategy::Default, 1);
+    world.trial_timeout = Duration::from_mins(2);
+    world.roll_out(Behavior::ReadyAfter(Duration::from_mins(6)));
+    world.run(Duration::from_mins(7));
+    world.delete_leader();
+    world.run(Duration::from_mins(7));
+    assert!(world.has_ready_work() && world.handovers == 2, "{world}");
+}
+
+#[test]
 fn a_rollback_to_a_revision_that_has_stopped_working_since_stalls_too() {
     for mut world in all_deployments() {
         world.roll_out(GOOD);

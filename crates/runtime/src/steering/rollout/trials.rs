@@ -137,6 +137,10 @@ impl Trials {
         self.record().attempts
     }
 
+    pub(super) fn has_trials_left(&self) -> bool {
+        self.record().trials < MAX_TRIALS
+    }
+
     /// After the proof it takes a moment until this process has its share of a set. The last old pod may have a higher
     /// priority, and must not take the work back before it is deleted.
     pub(super) fn keeps_trial(&self, now: Moment) -> bool {
@@ -221,7 +225,9 @@ impl Trials {
         // One broken name of a set says nothing about the revision.
         let has_failed = facts.has_failed && ready.clone().next().is_none();
         let has_worked = facts.has_completed || ready.any(|work| work.state_for >= self.revision.min_ready);
-        let has_alternative = facts.others.iter().any(|one| self.peers().is_proven_relative(one));
+        // A candidate without a revision may be in another cluster, and then no trial could restore the proof.
+        let has_alternative =
+            facts.others.iter().any(|one| one.revision.is_some() && self.peers().is_proven_relative(one));
         let record = self.ledger.record_mut(self.lineage.revision);
         if has_failed && (has_alternative || !record.is_proven()) {
             record.set_proven(false);

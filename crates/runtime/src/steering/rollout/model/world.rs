@@ -73,6 +73,8 @@ struct Lease {
     revision: usize,
     term: Term,
     since: Moment,
+    /// It was won by a switchover to its holder.
+    is_chosen: bool,
     /// When it expires, if its holder was killed.
     expires: Option<Moment>,
 }
@@ -100,6 +102,7 @@ pub(super) struct World {
     voters: Voters,
     log: Vec<String>,
     pub(super) behaviors: Vec<Behavior>,
+    pub(super) trial_timeout: Duration,
     pub(super) handovers: u32,
     /// Trials that stopped ready work.
     pub(super) interruptions: u32,
@@ -123,6 +126,7 @@ impl World {
             voters: Voters::default(),
             log: Vec::new(),
             behaviors: Vec::new(),
+            trial_timeout: Duration::from_mins(1),
             handovers: 0,
             interruptions: 0,
             was_broken_pod_ready: false,
@@ -157,6 +161,13 @@ impl World {
         self.has_disturbed_pods = true;
         self.remove_pod(number % self.pods.len());
         self.scale();
+    }
+
+    pub(super) fn delete_leader(&mut self) {
+        let leader = self.voters.lease.as_ref().map(|lease| &lease.identity);
+        if let Some(index) = self.pods.iter().position(|pod| Some(&pod.name) == leader) {
+            self.delete_pod(index);
+        }
     }
 
     pub(super) fn flush_voters(&mut self) {
@@ -273,9 +284,9 @@ impl World {
         let policy = WorkPolicy {
             revision: Some(revision),
             has_readiness: true,
-            trial_timeout: Duration::from_mins(1),
+            trial_timeout: self.trial_timeout,
             doubles_trial_timeout: true,
-            unready_timeout: Duration::from_mins(5),
+            unready_timeout: Some(Duration::from_mins(5)),
             has_slots: false,
         };
         let rollout =
@@ -359,7 +370,7 @@ impl World {
                 led_for,
                 state: Some(state),
                 state_for,
-                is_chosen: false,
+                is_chosen: lease.is_chosen,
                 has_request,
             }
         });
@@ -430,11 +441,15 @@ impl World {
             self.record(&format!("{} leads", me.identity));
             self.handovers += 1;
             self.voters.last_term += 1;
-            self.voters.request = None;
-            let term = self.voters.last_term;
-            let identity = me.identity.clone();
-            self.voters.lease =
-                Some(Lease { id: me.id.clone(), identity, revision, term, since: now, expires: None });
+            self.voters.lease = Some(Lease {
+                id: me.id.clone(),
+                identity: me.identity.clone(),
+                revision,
+                term: self.voters.last_term,
+                since: now,
+                is_chosen: self.voters.request.take().is_some_and(|request| request.to == me.id),
+                expires: None,
+            });
         }
     }
 }
