@@ -108,7 +108,7 @@ async fn switch_over(config: &Config, arguments: &SwitchoverArguments) -> anyhow
     let mut present = None;
     let mut outcome = SwitchoverOutcome { is_done: true, sentence: plan.sentence(), nobody_led_ms: None };
     if let Some(next) = next {
-        let work = work_outcome(&client, &plan.to, &next, *ready_timeout).await;
+        let work = work_outcome(&client, &plan.to, &next, true, *ready_timeout).await;
         let history = settled_history(&client, &next, work).await;
         // The work of the new leader may have failed at once. Voters that cannot be read prove nothing.
         let report = client.poll().await;
@@ -156,7 +156,7 @@ async fn confirm_leader(
     let note_store = client.note_store.of_leader(Some(leader)).await;
     let work = match unready_leader(&note_store, election, leader).await {
         Some(chosen) if !arguments.dry_run => {
-            work_outcome(client, &chosen, leader, arguments.ready_timeout).await
+            work_outcome(client, &chosen, leader, false, arguments.ready_timeout).await
         }
         _ => WorkOutcome::Ready,
     };
@@ -206,14 +206,20 @@ async fn work_outcome(
     client: &AdminClient,
     chosen: &CandidateStatus,
     next: &Leader,
+    is_new: bool,
     timeout: Duration,
 ) -> WorkOutcome {
     if next.identity.as_ref() != Some(&chosen.identity) {
         return WorkOutcome::Ready;
     }
     let note_store = &client.note_store.of_leader(Some(next)).await;
-    let awaited =
-        AwaitedWork { note_store, election: &client.election, candidate: &chosen.id, term: next.term };
+    let awaited = AwaitedWork {
+        note_store,
+        election: &client.election,
+        candidate: &chosen.id,
+        term: next.term,
+        is_new,
+    };
     let still_leads = || async {
         let report = client.poll().await;
         leader(&report).map_or_else(|| may_be_led(&report), |leader| leader.term == next.term)

@@ -76,7 +76,7 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
             "the leader still leads: its work has not stopped yet, or the chosen candidate has dropped out";
         return text_response(StatusCode::ACCEPTED, sentence);
     };
-    let work = work_outcome(entry, &plan.to, &next).await;
+    let work = work_outcome(entry, &plan.to, &next, true).await;
     if work == WorkOutcome::Ended {
         let has_reason = |one: &Tenure| one.term == next.term && one.ended.is_some();
         seen(GAP_PATIENCE, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
@@ -106,19 +106,24 @@ async fn present_work(entry: &ElectionEntry) -> WorkOutcome {
     let Some(leader) = entry.handle.leader(clock::now().at) else { return WorkOutcome::Ended };
     let Some(note_store) = entry.switcher.note_store() else { return WorkOutcome::Ready };
     match unready_leader(&note_store, &entry.handle.candidate_info().election, &leader).await {
-        Some(chosen) => work_outcome(entry, &chosen, &leader).await,
+        Some(chosen) => work_outcome(entry, &chosen, &leader, false).await,
         None => WorkOutcome::Ready,
     }
 }
 
 /// Waits for the work of the chosen candidate, if that is the next leader.
-async fn work_outcome(entry: &ElectionEntry, chosen: &CandidateStatus, next: &Leader) -> WorkOutcome {
+async fn work_outcome(
+    entry: &ElectionEntry,
+    chosen: &CandidateStatus,
+    next: &Leader,
+    is_new: bool,
+) -> WorkOutcome {
     let is_chosen = next.identity.as_ref() == Some(&chosen.identity);
     let Some(note_store) = &entry.switcher.note_store().filter(|_| is_chosen) else {
         return WorkOutcome::Ready;
     };
     let election = &entry.handle.candidate_info().election;
-    let awaited = AwaitedWork { note_store, election, candidate: &chosen.id, term: next.term };
+    let awaited = AwaitedWork { note_store, election, candidate: &chosen.id, term: next.term, is_new };
     let still_leads = || {
         let leader = entry.handle.leader(clock::now().at);
         std::future::ready(leader.is_some_and(|leader| leader.term == next.term))

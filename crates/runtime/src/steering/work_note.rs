@@ -85,6 +85,12 @@ impl WorkNote {
             (Listing::Missing, Some(are_ready)) => are_ready.then_some(WorkState::Ready),
         }
     }
+
+    /// The same for one who waits: work for which there is no room counts as starting until all such work is ready.
+    pub(super) fn awaited_state(&self, election: &str, term: Term) -> Option<WorkState> {
+        let is_unknown = self.listing(election, term) == Listing::Missing && self.more == Some(false);
+        if is_unknown { Some(WorkState::Starting) } else { self.state(election, term) }
+    }
 }
 
 #[cfg(test)]
@@ -125,5 +131,6 @@ mod tests {
             work.state = Some(WorkState::Unready);
         }
         assert_eq!(WorkNote::new(&leads).state("shard-2", 3), None, "there is no room for it");
+        assert_eq!(WorkNote::new(&leads).awaited_state("shard-2", 3), Some(WorkState::Starting));
     }
 }

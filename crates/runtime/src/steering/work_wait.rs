@@ -55,7 +55,7 @@ pub async fn unready_leader(
 ) -> Option<CandidateStatus> {
     let candidates = note_store.candidates().await;
     let candidate = candidates.into_iter().find(|one| Some(&one.identity) == leader.identity.as_ref())?;
-    let state = candidate.work.as_ref()?.state(election, leader.term);
+    let state = candidate.work.as_ref()?.awaited_state(election, leader.term);
     (WorkOutcome::of(&candidate, state) != WorkOutcome::Ready).then_some(candidate)
 }
 
@@ -70,6 +70,8 @@ pub struct AwaitedWork<'a> {
     pub candidate: &'a str,
     /// The term that it leads.
     pub term: Term,
+    /// The term has only just begun, so a note that does not list it may be older than it.
+    pub is_new: bool,
 }
 
 impl AwaitedWork<'_> {
@@ -101,7 +103,7 @@ impl AwaitedWork<'_> {
         let candidates = self.note_store.candidates().await;
         let leader = candidates.iter().find(|one| one.id == self.candidate)?;
         let Some(work) = &leader.work else { return Some(WorkOutcome::Ready) };
-        let Listing::Listed(state) = work.listing(self.election, self.term) else { return None };
-        Some(WorkOutcome::of(leader, state))
+        let is_covered = !self.is_new || work.listing(self.election, self.term) != Listing::Missing;
+        is_covered.then(|| WorkOutcome::of(leader, work.awaited_state(self.election, self.term)))
     }
 }
