@@ -69,6 +69,45 @@ fn probes_and_hooks_become_options_with_all_their_fields() {
 }
 
 #[test]
+fn a_trial_waits_for_a_probe_of_each_other_container_or_the_notes_name_the_container() {
+    let tcp = |port: Value| json!({"tcpSocket": {"port": port}});
+    let release = WorkRelease::new(&json!({
+        "initContainers": [
+            {"name": "migration", "image": "a", "startupProbe": tcp(1.into())},
+            {"name": "tunnel", "image": "a", "restartPolicy": "Always", "startupProbe": tcp(2.into())},
+        ],
+        "extraContainers": [
+            {"name": "proxy", "image": "a", "ports": [{"name": "web", "containerPort": 3}],
+             "readinessProbe": tcp("web".into()), "livenessProbe": tcp(4.into())},
+            {"name": "cache", "image": "a", "readinessProbe": {"exec": {"command": ["true"]}}, "livenessProbe": tcp(5.into())},
+            {"name": "follower", "image": "a", "readinessProbe": tcp(9797.into())},
+            {"name": "logs", "image": "a"},
+        ],
+    }));
+    let probes = [2, 3, 5].map(|port| format!("--other-container-probe={}", tcp(port.into())));
+    for helm in HELMS {
+        let all = objects(&release.rendered_by(helm, &chart()).unwrap());
+        let options = options(&object(&all, "Deployment", "")["spec"]["template"]["spec"]["containers"][0]);
+        assert!(
+            options.starts_with(&probes) && options[3] == "--probe-host=$(POD_IP)",
+            "{helm}: {options:?}"
+        );
+    }
+    let notes = release.notes();
+    let unseen = notes.lines().filter_map(|line| line.strip_prefix("A trial cannot see whether container "));
+    assert_eq!(unseen.filter_map(|rest| rest.split(' ').next()).collect::<Vec<_>>(), ["follower", "logs"]);
+}
+
+#[test]
+fn a_variable_of_the_work_is_not_taken_for_the_revision() {
+    let own = json!({"name": "POD_REVISION", "value": "v1"});
+    let container = WorkRelease::new(&json!({"work": {"env": [own]}})).container();
+    assert_eq!(option(&options(&container), "--revision"), Some("$(POD_REVISION_FOR_QUORATE)"));
+    assert!(variable(&container, "POD_REVISION_FOR_QUORATE")["valueFrom"].is_object());
+    assert_eq!(*variable(&container, "POD_REVISION"), own);
+}
+
+#[test]
 fn trials_take_their_times_from_values() {
     let work = json!({"trialTimeout": "10m", "unreadyTimeout": "1m30s"});
     let options = WorkRelease::new(&json!({"work": work, "minReadySeconds": 6})).options();
@@ -141,6 +180,7 @@ fn a_rollout_keeps_the_last_good_pod_unless_it_would_never_end() {
             json!("100%"),
         ),
         (json!({"readiness": "leader", "work": {"trials": false}}), json!("100%")),
+        (json!({"readiness": "leader", "work": {"options": ["--acquire-timeout=1h"]}}), json!("100%")),
         (json!({"readiness": "leader", "autoscaling": scaled}), json!("100%")),
     ] {
         let strategy = &WorkRelease::new(&values).deployment()["strategy"];

@@ -38,6 +38,22 @@ fn manifests_go_to_standard_output_and_the_report_to_standard_error() {
 }
 
 #[test]
+fn options_become_variables_so_that_status_in_the_pod_has_the_settings_of_its_candidate() {
+    let output = inject(WORKLOAD.as_bytes(), &["--release=leader", "--command=work", "--options=--ttl=5s"]);
+    let object: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let variables = object["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
+    assert!(variables.contains(&json!({"name": "QUORATE_TIMING_TTL", "value": "5s"})), "{variables:?}");
+}
+
+#[test]
+fn work_with_an_acquire_timeout_gets_no_strategy_that_waits_for_a_trial() {
+    let flags =
+        ["--release=leader", "--command=work", "--readiness=leader", "--options=--acquire-timeout=1h"];
+    let object: Value = serde_json::from_slice(&inject(WORKLOAD.as_bytes(), &flags).stdout).unwrap();
+    assert_eq!(object["spec"]["strategy"]["rollingUpdate"]["maxUnavailable"], "100%");
+}
+
+#[test]
 fn the_agent_reads_sentinels_and_a_cluster_from_the_variables_that_it_gets() {
     let urls = ["redis+sentinel://s1:1,s2:2,s3:3/shop/2", "redis+cluster://n1:1,n2:2,n3:3", "redis://c:1"];
     let voters = [0, 1, 2].map(|number| format!("--voter=v{number}={}", urls[number]));

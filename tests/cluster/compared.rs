@@ -66,7 +66,7 @@ const TRIALS: RangeInclusive<usize> = 2..=6;
 
 /// The rows that take longest are among the first.
 #[rustfmt::skip]
-static ROWS: [Row; 13] = [
+static ROWS: [Row; 14] = [
     row("good",        as_it_is,      "",                                 stories::good_release,                         End::Runs(2),     1..=1),
     row("crash",       as_it_is,      "",                                 stories::crashing_release_to_its_last_trial,   End::Crashing(1), 6..=6),
     // The rollout deletes old standbys, never the leader.
@@ -74,6 +74,7 @@ static ROWS: [Row; 13] = [
     // The second injection replaces the leader, and may replace the next one.
     row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, End::Crashing(1), 3..=8),
     row("never-ready", as_it_is,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        End::Stalled(1),  TRIALS),
+    row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, End::Stalled(1), TRIALS),
     row("rollback",    as_it_is,      "",                                 stories::rollback,                             End::Runs(1),     2..=4),
     row("slow-start",  slow_starter,  "",                                 stories::slow_release,                         End::Runs(2),     1..=1),
     row("hang",        with_liveness, "",                                 stories::hang,                                 End::Restarted,   1..=1),
@@ -119,6 +120,18 @@ fn with_liveness(manifest: &mut Value) {
 fn with_pre_stop(manifest: &mut Value) {
     container(manifest)["lifecycle"] =
         json!({"preStop": {"exec": {"command": ["bash", "-c", WORK, "work", "drain"]}}});
+}
+
+fn with_proxy(manifest: &mut Value) {
+    let line = "[ $START != no-proxy ] && exec redis-server --port 8090 --save '' --hz 1";
+    let proxy = json!({
+        "name": "work-proxy",
+        "image": container(manifest)["image"],
+        "command": ["bash", "-c", line],
+        "env": [{"name": "START", "value": "well"}],
+        "readinessProbe": {"tcpSocket": {"port": 8090}, "periodSeconds": 2, "timeoutSeconds": 5},
+    });
+    manifest["spec"]["template"]["spec"]["containers"].as_array_mut().unwrap().push(proxy);
 }
 
 fn one_replica(manifest: &mut Value) {

@@ -37,6 +37,38 @@ fn an_end_with_0_proves_a_revision_only_if_its_work_was_ready() {
 }
 
 #[test]
+fn a_revision_is_proven_only_after_the_other_containers_of_its_pod_have_passed_their_probes() {
+    let stage = Stage::new(STEADY);
+    let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
+    let [up, down] =
+        ["runs", "proxy"].map(|file| format!("--other-container-probe={}", needs(&stage, file, 1)));
+    let broken = pod(&stage, "broken", &[QUICK, &up, &down, "--trial-timeout=2s"], STAYS).start();
+    eventually("the old one works again", || {
+        assert_ne!(broken.code("/readyz"), 200);
+        stage.text("runs") == "old\nbroken\nold\n"
+    });
+    broken.end();
+    std::fs::write(stage.path("proxy"), "").unwrap();
+    ready(pod(&stage, "good", &[QUICK, &up, &down], STAYS));
+}
+
+#[test]
+fn a_crash_keeps_the_proof_next_to_a_candidate_without_a_revision_that_may_be_in_another_cluster() {
+    let stage = Stage::new(STEADY);
+    let crashes_once = "while [ ! -e crash ]; do sleep 0.05; done; rm crash; exit 1";
+    let east = pod(&stage, "billing-east", &[QUICK], crashes_once).environment("QUORATE_CLUSTER", "east");
+    let east = ready(east.environment("QUORATE_PRIORITY", "1").environment("QUORATE_FAILBACK", "after 1s"));
+    let west = stage.launch("billing-west", &[], "echo west >> runs; exec sleep 600");
+    let _west = ready(west.environment("QUORATE_CLUSTER", "west"));
+    let mut status = patient_quorate(&["status", "--election=orders"], &stage.voters);
+    eventually("both are listed", || {
+        String::from_utf8(status.output().unwrap().stdout).unwrap().contains("billing-west")
+    });
+    std::fs::write(stage.path("crash"), "").unwrap();
+    eventually("the work fails back", || stage.text("runs") == "billing\nwest\nbilling\n" && serves(&east));
+}
+
+#[test]
 fn a_switchover_to_an_unproven_revision_fails_if_its_work_crashes_soon() {
     let stage = Stage::new(STEADY);
     // The priority keeps the new revision from asking for a trial itself.

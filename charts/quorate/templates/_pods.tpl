@@ -29,7 +29,7 @@
 {{- $own := concat (default list .Values.extraEnv) (default list .Values.work.env) -}}
 {{- $derived := dict -}}
 {{- if include "quorate.hasTrials" . -}}
-{{- $_ := set $derived "POD_REVISION" (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['pod-template-hash']"))) -}}
+{{- $_ := set $derived (include "quorate.revisionVariable" .) (dict "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['pod-template-hash']"))) -}}
 {{- end -}}
 {{- with include "quorate.fittedDrain" . }}{{ $_ := set $derived "QUORATE_TIMING_DRAIN_TIMEOUT" (dict "value" .) }}{{ end -}}
 {{- range $own }}{{ $_ := unset $derived (toString .name) }}{{ end -}}

@@ -22,11 +22,49 @@ image.tag=0.1.0
 {{- end -}}
 {{- end -}}
 
-{{/* Not empty if a new revision is Ready only after its work has run. A server with --promote runs in every Pod anyway. */}}
+{{/* Not empty if a new revision is Ready only after its work has run. A server with --promote runs in every Pod anyway, and work
+with --acquire-timeout is a job. */}}
 {{- define "quorate.hasTrials" -}}
-{{- if and (include "quorate.isSupervised" .) (ne (toString .Values.work.trials) "false") (not (include "quorate.hasOption" (list . "--promote"))) -}}
+{{- $isExempt := or (include "quorate.hasOption" (list . "--promote")) (include "quorate.hasOption" (list . "--acquire-timeout")) -}}
+{{- if and (include "quorate.isSupervised" .) (ne (toString .Values.work.trials) "false") (not $isExempt) -}}
 true
 {{- end -}}
+{{- end -}}
+
+{{/* The name of the variable for the Pod's revision. It is another if the values have the usual one for something else. */}}
+{{- define "quorate.revisionVariable" -}}
+{{- $name := "POD_REVISION" -}}
+{{- range concat (default list .Values.extraEnv) (default list .Values.work.env) -}}
+{{- if eq (toString .name) "POD_REVISION" }}{{ $name = "POD_REVISION_FOR_QUORATE" }}{{ end -}}
+{{- end -}}
+{{- $name -}}
+{{- end -}}
+
+{{/* The probe of another container that a trial waits for, as JSON in an argument; empty if it has no usable one. A command would run
+in the wrong container, and a probe of the candidate may wait for ready work. Takes the root and the container. */}}
+{{- define "quorate.otherProbe" -}}
+{{- $container := last . -}}
+{{- $ports := dict -}}
+{{- range $container.ports }}{{ $_ := set $ports (toString .name) .containerPort }}{{ end -}}
+{{- $usable := list -}}
+{{- range $key := list "readinessProbe" "startupProbe" "livenessProbe" -}}
+{{- $probe := get $container $key | default dict | deepCopy -}}
+{{- range $action := pick $probe "httpGet" "tcpSocket" "grpc" | values | compact -}}
+{{- $port := get $ports (toString $action.port) | default $action.port | int -}}
+{{- if and $port (ne $port (int (first $).Values.service.port)) -}}
+{{- $_ := set $action "port" $port -}}
+{{- $usable = append $usable (toJson $probe | replace "$" "$$") -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- first $usable | default "" -}}
+{{- end -}}
+
+{{/* The containers that run next to the work, as a list. */}}
+{{- define "quorate.otherContainers" -}}
+{{- $sidecars := list -}}
+{{- range .Values.initContainers }}{{ if eq (toString .restartPolicy) "Always" }}{{ $sidecars = append $sidecars . }}{{ end }}{{ end -}}
+{{- concat $sidecars (default list .Values.extraContainers) | toYaml -}}
 {{- end -}}
 
 {{/* A probe or hook as JSON in an argument: with port numbers, and with each `$` hidden from the kubelet. Takes the root, the name of
@@ -63,6 +101,11 @@ the value, and the value. */}}
 {{- $derived = append $derived (list (kebabcase $key) (include "quorate.handler" (list $ (print "work.lifecycle." $key) .))) -}}
 {{- end -}}
 {{- end -}}
+{{- if include "quorate.hasTrials" . -}}
+{{- range include "quorate.otherContainers" . | fromYamlArray -}}
+{{- with include "quorate.otherProbe" (list $ .) }}{{ $derived = append $derived (list "other-container-probe" .) }}{{ end -}}
+{{- end -}}
+{{- end -}}
 {{- $derived = concat $derived (list
       (list "probe-host" (empty $derived | ternary "" "$(POD_IP)"))
       (list "stop-signal" $hooks.stopSignal)
@@ -74,7 +117,7 @@ the value, and the value. */}}
 {{- $seconds := int64 .Values.minReadySeconds -}}
 {{/* The default of --min-ready is 5s. */}}
 {{- $derived = concat $derived (list
-      (list "revision" "$(POD_REVISION)")
+      (list "revision" (printf "$(%s)" (include "quorate.revisionVariable" .)))
       (list "workload" (printf "$(POD_NAMESPACE)/deployment/%s" (include "quorate.fullname" .)))
       (list "min-ready" (gt $seconds 5 | ternary (printf "%ds" $seconds) ""))
       (list "trial-timeout" $work.trialTimeout)) -}}

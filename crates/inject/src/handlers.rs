@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::fields::{self, Object, items};
 use crate::record::Record;
-use crate::{Report, Settings};
+use crate::{Report, Settings, other_containers};
 
 /// Flags with their values.
 pub(crate) type Options = Vec<(&'static str, String)>;
@@ -50,7 +50,8 @@ pub(crate) fn hooks(
 /// Whether the candidate gets a probe or a hook, from the container or from the user's options.
 pub(crate) fn is_any_given(derived: &Options, settings: &Settings) -> bool {
     let is_derived = |flag: &str| derived.iter().any(|(derived, _)| *derived == flag);
-    PROBES.iter().chain(&HOOKS).any(|(_, flag)| is_derived(flag) || settings.has_option(flag))
+    let mut flags = PROBES.iter().chain(&HOOKS).map(|(_, flag)| *flag).chain([other_containers::FLAG]);
+    flags.any(|flag| is_derived(flag) || settings.has_option(flag))
 }
 
 /// Names the probes that neither the kubelet nor the candidate runs as they are written.
@@ -120,7 +121,7 @@ fn finds_candidate(command: &str) -> bool {
 }
 
 /// The handler as JSON, with port numbers. The error says why the kubelet could not have run it either.
-fn argument(handler: &Value, work: &Value) -> Result<String, &'static str> {
+pub(crate) fn argument(handler: &Value, work: &Value) -> Result<String, &'static str> {
     let mut handler = fields::without_nulls(handler);
     let action = ACTIONS.into_iter().find(|key| handler[key].is_object()).ok_or("has no action")?;
     if let Some(port) = handler.get_mut(action).and_then(|action| action.get_mut("port")) {

@@ -9,6 +9,7 @@ mod handlers;
 mod health;
 mod live;
 mod manifests;
+mod other_containers;
 mod record;
 mod report;
 mod rollout;

@@ -106,10 +106,14 @@ impl Settings {
         flags.find(|flag| flag.starts_with("--health-"))
     }
 
-    /// Whether workloads other than Jobs get trials. The work of a sidecar, or with `--promote`, runs in every pod.
+    /// Whether workloads other than Jobs get trials. The work of a sidecar, or with `--promote`, runs in every pod. With
+    /// `--acquire-timeout` it is a job.
     #[must_use]
     pub fn has_trials(&self) -> bool {
-        self.allows_trials && self.is_supervised() && !self.promotes()
+        self.allows_trials
+            && self.is_supervised()
+            && !self.promotes()
+            && !self.has_option("--acquire-timeout")
     }
 
     pub(crate) fn is_current(&self) -> bool {

@@ -19,6 +19,9 @@ pub(super) struct LifecycleFlags {
     /// While it fails, the command runs on, but is not ready
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
     readiness_probe: Option<ContainerProbe>,
+    /// A probe of another container in the pod. The command is not ready until that has passed once. Repeatable
+    #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = ContainerProbe::from_str)]
+    other_container_probe: Vec<ContainerProbe>,
     /// Runs after each start of the command. If it fails, hand over
     #[arg(long, conflicts_with = "promote", value_name = "JSON", value_parser = Hook::from_str)]
     post_start: Option<Hook>,
@@ -36,6 +39,7 @@ impl LifecycleFlags {
             startup: self.startup_probe.clone(),
             liveness: self.liveness_probe.clone(),
             readiness: self.readiness_probe.clone(),
+            other_containers: self.other_container_probe.clone(),
             post_start: self.post_start.clone(),
             pre_stop: self.pre_stop.clone(),
             host: self.probe_host.trim_matches(['[', ']']).to_owned(),

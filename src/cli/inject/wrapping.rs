@@ -7,10 +7,11 @@ use super::values::{image, name};
 
 /// The tag whose program knows none of [`NEWER_OPTIONS`].
 const FORMER_TAG: &str = ":0.1.0";
-const NEWER_OPTIONS: [&str; 13] = [
+const NEWER_OPTIONS: [&str; 14] = [
     "--startup-probe",
     "--liveness-probe",
     "--readiness-probe",
+    "--other-container-probe",
     "--post-start",
     "--pre-stop",
     "--probe-host",

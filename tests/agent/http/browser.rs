@@ -38,7 +38,8 @@ impl Browser {
             mkfifo(&home.path().join(name), Mode::S_IRWXU).unwrap();
         }
         // It reads commands from descriptor 3, and answers to 4. The second name is Fedora's.
-        let start = r#"exec "$(command -v chromium || command -v chromium-browser)" "$@" 3<commands 4>answers"#;
+        let start =
+            r#"exec "$(command -v chromium || command -v chromium-browser)" "$@" 3<commands 4>answers"#;
         let child = without_priority("sh")
             .args(["-c", start, "chromium", "--headless", "--no-sandbox"])
             .args([

@@ -44,6 +44,12 @@ pub fn release_that_never_gets_ready(workload: &Workload<'_>) {
     workload.stalls_at(2);
 }
 
+/// Its work runs well, but another container of its pods does not.
+pub fn release_that_breaks_the_proxy(workload: &Workload<'_>) {
+    workload.release(2, "no-proxy");
+    workload.stalls_at(2);
+}
+
 pub fn rollback(workload: &Workload<'_>) {
     let pods = || workload.pods().iter().map(name).collect::<Vec<_>>();
     let old = pods();

@@ -1,7 +1,7 @@
 # The work of the compared workloads, for bash. It reports to the sink and sleeps without starting a process.
 #
-# RELEASE names the release. START is how it starts: well, slowly, crash or never. With SERVER it listens on that port once it
-# has started, for its probes.
+# RELEASE names the release. START is how it starts: well, no-proxy, slowly, crash or never. With SERVER it listens on that port
+# once it has started, for its probes.
 # shellcheck shell=bash
 exec 3<>"/dev/tcp/$SINK/6379"
 report() {
@@ -25,7 +25,7 @@ case $START in
     crash) echo 'this release is broken' && exit 3 ;;
     slowly) ready_at=15 ;;
     never) ready_at=86400 ;;
-    well) ready_at=0 ;;
+    well | no-proxy) ready_at=0 ;;
 esac
 while [ -z "$is_stopped" ] && ((SECONDS < ready_at)); do rest 0.1; done
 if [ -z "$is_stopped" ] && [ -n "${SERVER-}" ]; then

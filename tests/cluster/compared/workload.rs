@@ -110,7 +110,7 @@ impl<'a> Workload<'a> {
     /// Begins the rollout of a release that starts in this way.
     pub fn release(&self, release: u32, start: &str) {
         let (release, start) = (format!("RELEASE={release}"), format!("START={start}"));
-        self.kubectl(&["set", "env", &self.object, "--containers=work", &release, &start]);
+        self.kubectl(&["set", "env", &self.object, "--containers=work*", &release, &start]);
     }
 
     /// Waits until the rollout has ended, the old pods are gone, and this release works.

@@ -7,7 +7,7 @@ use super::{PROGRAM, options};
 use crate::fields::{self, Object, items};
 use crate::handlers::{self, Options};
 use crate::record::{self, Record};
-use crate::{Report, health, termination};
+use crate::{Report, health, other_containers, termination};
 
 /// The default of `--min-ready`.
 const MIN_READY_SECONDS: u64 = 5;
@@ -104,6 +104,9 @@ fn supervision(
     let mut derived = probes(parts, report)?;
     if !settings.promotes() {
         derived.extend(handlers::hooks(work, settings, container, record, report)?);
+    }
+    if parts.revision().is_some() && settings.converts_probes {
+        derived.extend(other_containers::probes(parts.pod, work, parts.port.into(), settings, report));
     }
     if handlers::is_any_given(&derived, settings) {
         derived.push(("--probe-host", parts.pod_ip()));

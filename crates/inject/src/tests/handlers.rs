@@ -96,3 +96,33 @@ fn the_annotation_for_eviction_and_pull_secrets_are_added_to_those_of_the_pod_an
     assert_eq!(pod(&object)["imagePullSecrets"], json!([{"name": "own"}, {"name": "new"}]));
     assert_eq!(removed(&object), before);
 }
+
+#[test]
+fn a_trial_waits_for_a_probe_of_each_other_container_or_names_the_container() {
+    let tcp = |port: Value| json!({"tcpSocket": {"port": port}});
+    let mut before = deployment(&json!({}));
+    let spec = &mut before["spec"]["template"]["spec"];
+    spec["initContainers"] = json!([
+        {"name": "migration", "startupProbe": tcp(1.into())},
+        {"name": "tunnel", "restartPolicy": "Always", "startupProbe": tcp(2.into())},
+    ]);
+    spec["containers"].as_array_mut().unwrap().extend([
+        json!({"name": "proxy", "ports": [{"name": "web", "containerPort": 3}],
+               "readinessProbe": tcp("web".into()), "livenessProbe": tcp(4.into())}),
+        json!({"name": "cache", "readinessProbe": shell("true"), "livenessProbe": tcp(5.into())}),
+        json!({"name": "follower", "readinessProbe": tcp(9797.into())}),
+        json!({"name": "logs"}),
+    ]);
+    let settings = Settings { containers: vec!["work".into()], ..settings() };
+    let (object, report) = injected(&before, &settings);
+    let options = [2, 3, 5].map(|port| format!("--other-container-probe={} ", tcp(port.into()))).concat();
+    let command = words(&work(&object)["command"]);
+    assert!(command.contains(&format!(" exec {options}--probe-host=$(POD_IP) ")), "{command}");
+    let unseen = report.lines().filter_map(|line| line.split_once("a trial cannot see whether container "));
+    let unseen: Vec<_> = unseen.filter_map(|(_, rest)| rest.split(' ').next()).collect();
+    assert_eq!(unseen, ["follower", "logs"]);
+    assert_eq!(removed(&object), before);
+
+    let (object, _) = injected(&before, &Settings { allows_trials: false, ..settings });
+    assert!(!words(&work(&object)["command"]).contains("--other-container-probe"));
+}

@@ -32,6 +32,9 @@ pub struct Lifecycle {
     pub liveness: Option<ContainerProbe>,
     /// Says whether the work is ready.
     pub readiness: Option<ContainerProbe>,
+    /// Probes of the pod's other containers. Each has to pass once before the work is ready, because a trial would
+    /// else prove a revision whose pods never get Ready.
+    pub other_containers: Vec<ContainerProbe>,
     /// Runs after each start of the work, before any probe.
     pub post_start: Option<Hook>,
     /// Runs before the stop signal.
@@ -50,7 +53,10 @@ impl Lifecycle {
     /// Whether the work has to pass something before it is ready.
     #[must_use]
     pub fn has_readiness(&self) -> bool {
-        self.startup.is_some() || self.readiness.is_some() || self.post_start.is_some()
+        self.startup.is_some()
+            || self.readiness.is_some()
+            || self.post_start.is_some()
+            || !self.other_containers.is_empty()
     }
 
     /// Whether a probe or hook is a command, which has to see the processes of the work.
@@ -73,7 +79,9 @@ impl Lifecycle {
             .as_ref()
             .or(self.liveness.as_ref())
             .map(|probe| probe.time_for(probe.failure_threshold));
-        hook + start.unwrap_or_default() + readiness.unwrap_or_default()
+        let others = self.other_containers.iter().map(|probe| probe.time_for(probe.failure_threshold));
+        (hook + start.unwrap_or_default()).max(others.max().unwrap_or_default())
+            + readiness.unwrap_or_default()
     }
 
     /// Replaces a placeholder in the paths of requests.
@@ -90,6 +98,6 @@ impl Lifecycle {
     fn actions(&self) -> impl Iterator<Item = &Action> {
         let probes = [&self.startup, &self.liveness, &self.readiness].into_iter().flatten();
         let hooks = [&self.post_start, &self.pre_stop].into_iter().flatten();
-        probes.map(|probe| &probe.action).chain(hooks.map(|hook| &hook.0))
+        probes.chain(&self.other_containers).map(|probe| &probe.action).chain(hooks.map(|hook| &hook.0))
     }
 }

@@ -49,6 +49,10 @@ impl Lifecycle {
             Prober::begin("liveness", probe, handlers, begun).await.until_dead().await
         };
         let readiness = async {
+            // Their initial delays do not apply, because these containers did not start with the work.
+            for probe in &self.other_containers {
+                Prober::new("other-container", probe, handlers).until_passed().await;
+            }
             let Some(probe) = &self.readiness else {
                 report(WorkState::Ready);
                 return pending().await;
@@ -76,6 +80,10 @@ struct Prober<'a> {
 }
 
 impl<'a> Prober<'a> {
+    fn new(kind: &'static str, probe: &'a ContainerProbe, handlers: &'a Handlers) -> Self {
+        Self { kind, probe, handlers, passed: 0, failed: 0, why: String::new(), has_logged_unknown: false }
+    }
+
     /// Waits for the end of the initial delay.
     async fn begin(
         kind: &'static str,
@@ -84,7 +92,7 @@ impl<'a> Prober<'a> {
         begun: Moment,
     ) -> Self {
         sleep(begun.plus(probe.initial_delay).observer_elapsed(clock::now().at)).await;
-        Self { kind, probe, handlers, passed: 0, failed: 0, why: String::new(), has_logged_unknown: false }
+        Self::new(kind, probe, handlers)
     }
 
     async fn until_started(mut self) -> Result<(), Failure> {
@@ -113,12 +121,16 @@ impl<'a> Prober<'a> {
         self.failure()
     }
 
-    async fn follow_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
-        let mut eager = ticks(EAGER_PERIOD);
+    async fn until_passed(&mut self) {
+        let mut ticks = ticks(EAGER_PERIOD);
         while self.passed == 0 {
-            eager.tick().await;
+            ticks.tick().await;
             self.attempt().await;
         }
+    }
+
+    async fn follow_readiness(mut self, report: impl Fn(WorkState)) -> Infallible {
+        self.until_passed().await;
         let (election, mut ticks) = (&self.handlers.election, ticks(self.probe.period));
         ticks.tick().await;
         let mut is_ready = false;

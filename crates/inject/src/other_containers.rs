@@ -1,0 +1,63 @@
+//! Lets a trial see the other containers of the pod.
+//!
+//! If a release breaks only one of those, its work runs well in a pod that never gets Ready. The candidate cannot read the
+//! pod's status, so it repeats one network probe of each. `charts/quorate/templates/_work.tpl` chooses the same probes.
+
+use serde_json::Value;
+
+use crate::fields::{self, items};
+use crate::handlers::{self, Options};
+use crate::{Report, Settings};
+
+pub(crate) const FLAG: &str = "--other-container-probe";
+
+/// First the one that says most about the pod's readiness.
+const PROBES: [&str; 3] = ["readinessProbe", "startupProbe", "livenessProbe"];
+/// A command would run in the wrong container.
+const NETWORK_ACTIONS: [&str; 3] = ["httpGet", "tcpSocket", "grpc"];
+
+/// One option for each container that has a usable probe. The others are named in a warning.
+pub(crate) fn probes(
+    pod: &Value,
+    work: &Value,
+    candidate_port: u64,
+    settings: &Settings,
+    report: &mut Report,
+) -> Options {
+    if settings.has_option(FLAG) {
+        return Options::new();
+    }
+    let sidecars =
+        items(&pod["initContainers"]).iter().filter(|container| container["restartPolicy"] == "Always");
+    let others =
+        sidecars.chain(items(&pod["containers"])).filter(|other| fields::name(other) != fields::name(work));
+    let mut options = Options::new();
+    for container in others {
+        let name = fields::name(container);
+        if let Some((key, json)) = usable_probe(container, candidate_port, settings) {
+            report.change(format!("the work is ready only after the {key} of container {name} has passed"));
+            options.push((FLAG, json));
+        } else {
+            report.warn(format!(
+                "a trial cannot see whether container {name} runs: a release that breaks only it takes the work. \
+                 Give it a probe by httpGet, tcpSocket or grpc"
+            ));
+        }
+    }
+    options
+}
+
+fn usable_probe(
+    container: &Value,
+    candidate_port: u64,
+    settings: &Settings,
+) -> Option<(&'static str, String)> {
+    PROBES.into_iter().find_map(|key| {
+        let probe = &container[key];
+        let action = NETWORK_ACTIONS.into_iter().find(|action| probe[action].is_object())?;
+        let port = handlers::port_number(&probe[action]["port"], container).ok()?;
+        // A probe of the candidate may wait for ready work, which would wait for that probe.
+        let json = handlers::argument(probe, container).ok().filter(|_| port != candidate_port)?;
+        (settings.validate_handler)(FLAG, &json).ok().map(|()| (key, json))
+    })
+}
