@@ -37,7 +37,7 @@ fn an_api_server_that_is_stopped_is_not_noticed() {
     let space = Space::new("api");
     let gates = "--set=gates.podLabel.enabled=true,gates.leaseMirror.enabled=true,gates.events.enabled=true";
     let release = Release::install(&space, HELMS[1], &[gates]);
-    let leader = release.leader().unwrap();
+    let leader = release.await_leader();
     let is_shown = || {
         let leases = space.get(&["leases"]);
         let events = space.get(&["events"]);
@@ -67,7 +67,7 @@ fn a_kubelet_that_is_stopped_is_not_noticed() {
     let Some(ours) = Ours::alone_or_not_tested("a kubelet stopped") else { return };
     let space = Space::new("kubelet");
     let release = Release::install(&space, HELMS[1], &[]);
-    let node = release.node_of(&release.leader().unwrap());
+    let node = release.node_of(&release.await_leader());
     let onlookers = Onlookers::of(&ours, &space, CANDIDATES);
     eventually("they see who leads", PATIENT, || onlookers.newest().is_some());
     let part = format!("kubelet-{}", number_of(&node));

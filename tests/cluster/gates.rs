@@ -25,7 +25,7 @@ fn the_leader_alone_wears_the_label_and_stays_when_its_deployment_shrinks() {
     let space = Space::new("label");
     let gates = "--set=gates.podLabel.enabled=true,gates.podDeletionCost.enabled=true";
     let release = Release::install(&space, HELMS[1], &[gates]);
-    let leader = release.leader().unwrap();
+    let leader = release.await_leader();
     eventually("it wears the label and is routed to", PATIENT, || {
         let targets: Vec<_> = routed(&space).into_iter().map(|(pod, _)| pod).collect();
         [labelled(&space), targets].iter().all(|pods| *pods == *std::slice::from_ref(&leader))
@@ -38,14 +38,14 @@ fn the_leader_alone_wears_the_label_and_stays_when_its_deployment_shrinks() {
     space.said(&["scale", "deployment/elector-quorate", "--replicas=1"]);
     eventually("one is left", PATIENT, || release.candidates().len() == 1);
     assert!(release.candidates().iter().all(|pod| name(pod) == leader));
-    assert_eq!((release.leader(), labelled(&space)), (Some(leader.clone()), vec![leader]));
+    assert_eq!((release.await_leader(), labelled(&space)), (leader.clone(), vec![leader]));
 }
 
 #[test]
 fn endpoints_go_to_the_leader_alone_and_to_the_next_one_when_its_pod_is_deleted() {
     let space = Space::new("slice");
     let release = Release::install(&space, HELMS[0], &["--set=gates.endpointSlice.enabled=true"]);
-    let leader = release.leader().unwrap();
+    let leader = release.await_leader();
     let address = space.get(&["pod", &leader])["status"]["podIP"].as_str().unwrap().to_owned();
     eventually("the leader is routed to", PATIENT, || routed(&space) == [(leader.clone(), address.clone())]);
     space.said(&["delete", "pod", &leader, "--wait=false"]);

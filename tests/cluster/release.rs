@@ -34,7 +34,7 @@ impl<'a> Release<'a> {
     pub fn over(space: &'a Space, helm: &'static str, values: &[&str]) -> Self {
         let release = Self::of(space, helm);
         release.install_chart(&package().join("charts/quorate"), values);
-        eventually("a leader", PATIENT, || release.leader().is_some());
+        release.await_leader();
         release
     }
 
@@ -92,6 +92,16 @@ impl<'a> Release<'a> {
         let output = self.space.kubectl(&asked).output().unwrap();
         let status: serde_json::Value = serde_json::from_slice(&output.stdout).ok()?;
         status["leader"]["identity"].as_str().map(str::to_owned)
+    }
+
+    /// Asks until a leader is named. On a busy machine one `quorate status` may time out at the voters.
+    pub fn await_leader(&self) -> String {
+        let mut leader = None;
+        eventually("a leader", PATIENT, || {
+            leader = self.leader();
+            leader.is_some()
+        });
+        leader.unwrap()
     }
 
     /// The node of a pod.

@@ -58,10 +58,10 @@ fn the_passive_cluster_takes_over_when_the_active_one_is_cut_off_and_its_service
     let ways = [&active, passive]
         .map(|cluster| voters.servers.iter().map(|server| cluster.reach(server.port())).collect::<Vec<_>>());
     let first = install(&spaces[0], &ways[0]);
-    let former = first.leader().unwrap();
+    let former = first.await_leader();
     eventually("its Service leads to it", PATIENT, || routed_pods(&spaces[0]) == [former.clone()]);
     let second = install(&spaces[1], &ways[1]);
-    assert_eq!(second.leader(), Some(former.clone()), "a second cluster takes nothing from the first");
+    assert_eq!(second.await_leader(), former, "a second cluster takes nothing from the first");
     assert!(routed_pods(&spaces[1]).is_empty());
 
     let onlookers = Onlookers::over(&[(&active, &spaces[0]), (passive, &spaces[1])], CANDIDATES);
@@ -75,7 +75,7 @@ fn the_passive_cluster_takes_over_when_the_active_one_is_cut_off_and_its_service
     eventually("its Service leads there", PATIENT, || routed_pods(&spaces[1]) == [next.clone()]);
     drop(cut_off);
     eventually("the one that was cut off leads nowhere", PATIENT, || routed_pods(&spaces[0]).is_empty());
-    assert_eq!(second.leader(), Some(next.clone()), "a cluster that comes back takes nothing");
+    assert_eq!(second.await_leader(), next, "a cluster that comes back takes nothing");
     let pods: Vec<_> = onlookers.end().into_iter().map(|leadership| leadership.pod).collect();
     assert_eq!(pods, [former, next]);
 }

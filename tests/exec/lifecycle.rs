@@ -141,7 +141,7 @@ fn a_broken_revision_hands_back_and_a_good_one_stays() {
     let good = pod("good", &[]);
     eventually("the good one is Ready", || good.code("/readyz") == 200);
     assert!(serves(&good));
-    assert_eq!(stage.text("runs"), "old\nbroken\nold\ngood\n");
+    eventually("the work has moved once more", || stage.text("runs") == "old\nbroken\nold\ngood\n");
 }
 
 #[test]
