@@ -72,7 +72,7 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 SUITES = test-more test-chart test-servers test-python test-release test-go test-gates test-cluster test-proof spin
 
 .PHONY: test-all
-test-all: ## all tests, which takes an hour and needs root
+test-all: ## all tests, which takes up to two hours on two cores and needs root
 	@scripts/tools.sh root
 	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev; done
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
