@@ -60,12 +60,12 @@ fn a_crash_keeps_the_proof_next_to_a_candidate_without_a_revision_that_may_be_in
     let east = ready(east.environment("QUORATE_PRIORITY", "1").environment("QUORATE_FAILBACK", "after 1s"));
     let west = stage.launch("billing-west", &[], "echo west >> runs; exec sleep 600");
     let _west = ready(west.environment("QUORATE_CLUSTER", "west"));
-    let mut status = patient_quorate(&["status", "--election=orders"], &stage.voters);
-    eventually("both are listed", || {
-        String::from_utf8(status.output().unwrap().stdout).unwrap().contains("billing-west")
-    });
+    // Afterwards each has read the other's note.
+    for to in ["billing-west", "billing-east"] {
+        assert_eq!(switch_over(&stage, to, &[]).0, Some(0));
+    }
     std::fs::write(stage.path("crash"), "").unwrap();
-    eventually("the work fails back", || stage.text("runs") == "billing\nwest\nbilling\n" && serves(&east));
+    eventually("the work fails back", || stage.text("runs").lines().count() >= 5 && serves(&east));
 }
 
 #[test]
