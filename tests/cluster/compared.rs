@@ -40,7 +40,9 @@ enum End {
     Restarted,
     /// This release works, and a pod of the next one is not Ready.
     Stalled(u32),
-    /// The same, and that pod is restarted with the exit code of its work.
+    /// The same, but only because of another container. Without Quorate the work of that pod runs, too.
+    StalledByProxy(u32),
+    /// As `Stalled`, and that pod is restarted with the exit code of its work.
     Crashing(u32),
 }
 
@@ -49,7 +51,7 @@ impl End {
         let (good, present, restart) = match self {
             Self::Runs(good) => (good, good..=good, None),
             Self::Restarted => (1, 1..=1, Some(143)),
-            Self::Stalled(good) => (good, good..=good + 1, None),
+            Self::Stalled(good) | Self::StalledByProxy(good) => (good, good..=good + 1, None),
             Self::Crashing(good) => (good, good..=good + 1, Some(3)),
         };
         Seen {
@@ -74,7 +76,7 @@ static ROWS: [Row; 14] = [
     // The second injection replaces the leader, and may replace the next one.
     row("upgraded",    without_probe, "--wrapping 0.1",                   stories::new_injection_and_a_crashing_release, End::Crashing(1), 3..=8),
     row("never-ready", as_it_is,      "--options '--trial-timeout 15s'",  stories::release_that_never_gets_ready,        End::Stalled(1),  TRIALS),
-    row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, End::Stalled(1), TRIALS),
+    row("proxy",       with_proxy,    "--container work --options '--trial-timeout 15s'", stories::release_that_breaks_the_proxy, End::StalledByProxy(1), TRIALS),
     row("rollback",    as_it_is,      "",                                 stories::rollback,                             End::Runs(1),     2..=4),
     row("slow-start",  slow_starter,  "",                                 stories::slow_release,                         End::Runs(2),     1..=1),
     row("hang",        with_liveness, "",                                 stories::hang,                                 End::Restarted,   1..=1),
@@ -158,6 +160,9 @@ impl Row {
         // In a set, the crash of one name's work does not end the container (docs/exec.md).
         if has_quorate && self.flags.contains("--election") {
             expected.restarts.clear();
+        }
+        if let (End::StalledByProxy(good), false) = (self.end, has_quorate) {
+            expected.working.insert(good + 1);
         }
         workload.until(&format!("{expected:?}"), || workload.look() == expected);
         if has_quorate {
