@@ -19,6 +19,8 @@ spec:
               echo $$$$ >/tmp/worker; echo $PPID >/tmp/parent
               while :; do redis-cli -h $(SINK) rpush acts "${QUORATE_TERM:-0} $HOSTNAME" >/dev/null; sleep 0.1; done
           env: [{name: SINK, value: sink}]
+          # Without a request the pods get no processor while those of other tests keep the nodes busy.
+          resources: {requests: {cpu: 100m}}
           # They fail where the command does not run.
           startupProbe:
             exec: {command: [cat, /tmp/worker]}
