@@ -17,13 +17,7 @@ const PROBES: [&str; 3] = ["readinessProbe", "startupProbe", "livenessProbe"];
 const NETWORK_ACTIONS: [&str; 3] = ["httpGet", "tcpSocket", "grpc"];
 
 /// One option for each container that has a usable probe. The others are named in a warning.
-pub(crate) fn probes(
-    pod: &Value,
-    work: &Value,
-    candidate_port: u64,
-    settings: &Settings,
-    report: &mut Report,
-) -> Options {
+pub(crate) fn probes(pod: &Value, work: &Value, settings: &Settings, report: &mut Report) -> Options {
     if settings.has_option(FLAG) {
         return Options::new();
     }
@@ -34,7 +28,7 @@ pub(crate) fn probes(
     let mut options = Options::new();
     for container in others {
         let name = fields::name(container);
-        if let Some((key, json)) = usable_probe(container, candidate_port, settings) {
+        if let Some((key, json)) = usable_probe(container, settings) {
             report.change(format!("the work is ready only after the {key} of container {name} has passed"));
             options.push((FLAG, json));
         } else {
@@ -47,17 +41,14 @@ pub(crate) fn probes(
     options
 }
 
-fn usable_probe(
-    container: &Value,
-    candidate_port: u64,
-    settings: &Settings,
-) -> Option<(&'static str, String)> {
+fn usable_probe(container: &Value, settings: &Settings) -> Option<(&'static str, String)> {
     PROBES.into_iter().find_map(|key| {
-        let probe = &container[key];
-        let action = NETWORK_ACTIONS.into_iter().find(|action| probe[action].is_object())?;
-        let port = handlers::port_number(&probe[action]["port"], container).ok()?;
-        // A probe of the candidate may wait for ready work, which would wait for that probe.
-        let json = handlers::argument(probe, container).ok().filter(|_| port != candidate_port)?;
+        let probe = container.get(key).filter(|probe| uses_network(probe))?;
+        let json = handlers::argument(probe, container).ok()?;
         (settings.validate_handler)(FLAG, &json).ok().map(|()| (key, json))
     })
+}
+
+fn uses_network(probe: &Value) -> bool {
+    NETWORK_ACTIONS.into_iter().any(|action| probe[action].is_object())
 }

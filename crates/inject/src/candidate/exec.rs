@@ -106,7 +106,7 @@ fn supervision(
         derived.extend(handlers::hooks(work, settings, container, record, report)?);
     }
     if parts.revision().is_some() && settings.converts_probes {
-        derived.extend(other_containers::probes(parts.pod, work, parts.port.into(), settings, report));
+        derived.extend(other_containers::probes(parts.pod, work, settings, report));
     }
     if handlers::is_any_given(&derived, settings) {
         derived.push(("--probe-host", parts.pod_ip()));

@@ -110,7 +110,7 @@ fn a_trial_waits_for_a_probe_of_each_other_container_or_names_the_container() {
         json!({"name": "proxy", "ports": [{"name": "web", "containerPort": 3}],
                "readinessProbe": tcp("web".into()), "livenessProbe": tcp(4.into())}),
         json!({"name": "cache", "readinessProbe": shell("true"), "livenessProbe": tcp(5.into())}),
-        json!({"name": "follower", "readinessProbe": tcp(9797.into())}),
+        json!({"name": "files", "readinessProbe": shell("true")}),
         json!({"name": "logs"}),
     ]);
     let settings = Settings { containers: vec!["work".into()], ..settings() };
@@ -120,7 +120,7 @@ fn a_trial_waits_for_a_probe_of_each_other_container_or_names_the_container() {
     assert!(command.contains(&format!(" exec {options}--probe-host=$(POD_IP) ")), "{command}");
     let unseen = report.lines().filter_map(|line| line.split_once("a trial cannot see whether container "));
     let unseen: Vec<_> = unseen.filter_map(|(_, rest)| rest.split(' ').next()).collect();
-    assert_eq!(unseen, ["follower", "logs"]);
+    assert_eq!(unseen, ["files", "logs"]);
     assert_eq!(removed(&object), before);
 
     let (object, _) = injected(&before, &Settings { allows_trials: false, ..settings });
