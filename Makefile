@@ -10,6 +10,8 @@ TEST_LIMIT ?= 30m
 RUNS ?= 1
 # So many tests run at a time on a cluster, where a test has some ten pods.
 CLUSTER_THREADS ?= 3
+# The Kubernetes of the tests, if not the usual one: a version that conda-forge has, or `source` to build the newest.
+KUBERNETES ?=
 # How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
 SEEDS ?= 5000
 SEED ?=

@@ -17,8 +17,7 @@ die() {
 }
 
 PATH=$("$(scripts/cluster/go.sh)" -C scripts/cluster/programs env GOROOT)/bin:$PATH
-# As scripts/cluster/build.sh: a third less time, and `bench` finds most packages compiled. In the environment, because a test
-# builds the operator.
+# Without inlining and debug information, compiling takes a third less time. In the environment, because a test builds the operator.
 export GOFLAGS="-buildvcs=false -trimpath '-gcflags=all=-l -dwarf=false' '-ldflags=-s -w'"
 
 with_races() { export CGO_ENABLED=1 GOFLAGS="$GOFLAGS -race"; }

@@ -31,7 +31,7 @@
 #   images      skopeo, Podman, containerd and Docker                           (what the test of a release needs)
 #   systemd     systemd-analyze                                                 (what the test of a release needs)
 #   nodes       containerd, etcd, and the tools of a network                    (what the test cluster needs)
-#   cluster     those, and a Kubernetes that is built here                      (what the test cluster needs)
+#   cluster     those, and Kubernetes                                           (what the test cluster needs)
 #   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
 #   golang      a Go, where there is none                                       (what building a Kubernetes needs)
 #   maturin     maturin                                                         (what building the wheel needs)
@@ -369,16 +369,41 @@ nodes() {
     [ ${#missing[@]} -eq 0 ] || debian "${missing[@]}"
 }
 
-# Kubernetes itself is no package here; building it says how far it is.
+# Makes .tools/cluster/bin lead to the programs of a cluster. KUBERNETES is a version that conda-forge has, or `source`.
+kubernetes() {
+    local version=${KUBERNETES:-1.34.3}
+    if [ "$version" = source ] || ! have micromamba; then
+        scripts/cluster/build.sh
+        return
+    fi
+    local name=kubernetes-$version pins
+    pins=$version$(declare -f fetch_kubernetes | cat - scripts/cluster/pause.c)
+    [ "$(cat "$tools/$name/installed" 2>/dev/null)" = "$pins" ] || cached "$name" "$pins" fetch_kubernetes "$version"
+    printf '%s' "$pins" >"$tools/$name/installed"
+    mkdir -p "$tools/cluster"
+    ln -sfn "../$name" "$tools/cluster/bin"
+}
+
+fetch_kubernetes() { # version, folder
+    printf 'tools: fetching Kubernetes %s\n' "$1"
+    micromamba create --always-copy --quiet --yes --prefix "$2/conda" --channel conda-forge \
+        "kubernetes-server=$1" "kubernetes-client=$1" coredns=1.8.4 ||
+        die "conda-forge has no Kubernetes $1 for this machine: name another version in KUBERNETES, or KUBERNETES=source to build one"
+    mv "$2"/conda/bin/{kube-apiserver,kubectl,kube-controller-manager,kube-scheduler,kube-proxy,kubelet} "$2"
+    mv "$2/conda/bin/coredns" "$2/dns"
+    rm -r "$2/conda"
+    cc -static -Os -s -o "$2/pause" scripts/cluster/pause.c
+}
+
 cluster() {
     nodes
-    scripts/cluster/build.sh
+    locked kubernetes kubernetes
 }
 
 apiserver() {
     have etcd || debian etcd-server
-    have cc || debian gcc libc6-dev
-    scripts/cluster/build.sh
+    compiler
+    locked kubernetes kubernetes
 }
 
 # Python packages with pinned hashes, in a folder beside the Python that they are for, so that nobody has to find it again.
