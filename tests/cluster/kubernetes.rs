@@ -33,12 +33,16 @@ pub fn words(output: &Output) -> String {
     String::from_utf8_lossy(&[output.stdout.clone(), output.stderr.clone()].concat()).into_owned()
 }
 
-/// Waits for a condition.
+/// Waits for a condition. One that starts kubectl is tried less often, because the pods need the processors.
 pub fn eventually(what: &str, bound: Duration, mut condition: impl FnMut() -> bool) {
     let begun = boot();
-    while !condition() {
+    loop {
+        let tried = boot();
+        if condition() {
+            return;
+        }
         assert!(since(begun) < bound, "not within {bound:?}: {what}");
-        std::thread::sleep(Duration::from_millis(100));
+        std::thread::sleep((5 * since(tried)).clamp(Duration::from_millis(100), Duration::from_secs(1)));
     }
 }
 

@@ -1,4 +1,5 @@
 # Three voters without a password, and a sink that keeps the reports of the work in the order of their arrival.
+# Without a CPU request they would starve next to pods that have one.
 apiVersion: v1
 kind: Service
 metadata: {name: voters}
@@ -23,6 +24,7 @@ spec:
       containers:
         - name: voter
           image: quorate.test/redis:7.0
+          resources: {requests: {cpu: 50m}}
           command:
             [redis-server, --protected-mode, "no", --save, "", --dir, /tmp, --maxmemory-policy, noeviction,
              --repl-backlog-ttl, "0"]
@@ -42,4 +44,5 @@ spec:
   containers:
     - name: sink
       image: quorate.test/redis:7.0
+      resources: {requests: {cpu: 50m}}
       command: [redis-server, --protected-mode, "no", --save, "", --dir, /tmp]

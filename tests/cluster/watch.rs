@@ -129,9 +129,12 @@ impl Asker {
         let path = format!("/api/v1/namespaces/{}/pods/{pod}:9797/proxy/status", self.space);
         while !self.ended.load(Ordering::Relaxed) {
             let asked = boot();
-            if let Some(status) = get(port, &path)
-                && status["role"] == "leader"
-            {
+            let status = get(port, &path).unwrap_or_default();
+            // The API server's own answer: the pod is gone.
+            if status["reason"] == "NotFound" {
+                return;
+            }
+            if status["role"] == "leader" {
                 let (answered, term) = (boot(), status["term"].as_u64().unwrap());
                 let reason = elected_for(&status, term);
                 self.seen.lock().unwrap().push(Yes { asked, answered, pod: pod.to_owned(), term, reason });
