@@ -236,8 +236,8 @@ chaos: ## real candidates and servers, killed, stopped, cut off and slowed at ra
 # A cluster has a name; two of different names run side by side.
 CLUSTER ?= quorate
 # Never a cluster that the environment happens to name: nodes are drained.
-TEST_CLUSTER = scripts/bounded.sh $(TEST_LIMIT) $(CARGO_TEST) --test cluster -- \
-    --nocapture --test-threads=$(CLUSTER_THREADS) $(TESTS)
+TEST_CLUSTER = NEXTEST_CONFIG=tests/cluster/nextest.toml NEXTEST_TEST_THREADS=$(CLUSTER_THREADS) \
+    RUST_TEST_THREADS=$(CLUSTER_THREADS) RUST_TEST_NOCAPTURE=1 $(RUN_TESTS) --test cluster -- $(TESTS)
 CLUSTER_SH = CLUSTER='$(CLUSTER)' scripts/cluster.sh
 
 .PHONY: cluster-up
@@ -252,11 +252,11 @@ cluster-up: ## a real Kubernetes with two nodes on this machine, for `make test-
 test-cluster: TEST_LIMIT = 45m
 test-cluster: ## the chart and real pods on that cluster, or on one of yours (KUBECONFIG=file, TESTS=part_of_a_name)
 ifeq ($(origin KUBECONFIG),command line)
-	@scripts/tools.sh rust chart
+	@scripts/tools.sh rust nextest chart
 	$(CARGO_TEST) --test cluster --no-run
 	env --unset=CLUSTER KUBECONFIG='$(KUBECONFIG)' $(TEST_CLUSTER)
 else
-	@scripts/tools.sh root rust chart static notices servers cluster
+	@scripts/tools.sh root rust nextest chart static notices servers cluster
 	$(CARGO_TEST) --test cluster --no-run
 	@$(MAKE) --no-print-directory cluster-up
 	KUBECONFIG=$$($(CLUSTER_SH) kubeconfig) CLUSTER='$(CLUSTER)' $(TEST_CLUSTER)

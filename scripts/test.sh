@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs Rust tests of the workspace: by cargo-nextest if it is there, which runs all test programs side by side, or else by cargo.
 #
-# usage: scripts/test.sh [OPTION OF CARGO…] -- [--ignored] [--include-ignored] [--skip NAME] [NAME…]
+# usage: [NEXTEST_CONFIG=FILE] scripts/test.sh [OPTION OF CARGO…] -- [--ignored] [--include-ignored] [--skip NAME] [NAME…]
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -12,7 +12,7 @@ die() {
 
 PATH=$PATH:$PWD/.tools/nextest/bin
 if type -P cargo-nextest >/dev/null; then
-    runner=(cargo nextest run)
+    runner=(cargo nextest run --config-file "${NEXTEST_CONFIG:-.config/nextest.toml}")
 else
     runner=(cargo test)
     # Unlike nextest, cargo succeeds if it has run no test.
