@@ -69,19 +69,24 @@ test: ## core, voters, agent, exec, inject and library on this machine's redis-s
 	$(RUN_TESTS) --tests -- $(TESTS)
 	@scripts/left-out.sh
 
-# What `make test-all` and .ci/run run after `make test`. In CI a Kubernetes is compiled during the first ones, and the last two run
-# beside the tests on it.
-SUITES = test-more test-chart test-servers test-python test-release test-go test-gates test-cluster test-proof spin
+# What `make test-all` and .ci/run run after `make test`. In CI the first ones mostly wait, while what later ones need is compiled.
+# The last two run beside the tests on the cluster.
+SUITES = test-servers test-gates test-chart test-go test-more test-python test-release test-cluster test-proof spin
 
 .PHONY: test-all
-test-all: ## all tests, which takes up to two hours on two cores and needs root
+test-all: ## all tests, which takes over an hour on two cores and needs root
 	@scripts/tools.sh root
 	for target in tools test $(SUITES); do $(MAKE) --no-print-directory $$target PROFILE=dev; done
 	@[ ! -s target/not-tested ] || { printf '\nSome tests could not try these cases here:\n'; sort --unique target/not-tested; }
 
 MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources chart network browser
-# Else the tests of upgrades would compile them next to the others. 3: the repository's history is missing.
-BUILD_RELEASED = for commit in $(if $(TESTS),,1723ee8 8712a15 a473ba2); do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
+# Else the tests of upgrades would compile them next to the others.
+BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
+
+# 3: the repository's history is missing.
+.PHONY: released
+released:
+	@for commit in 1723ee8 8712a15 a473ba2; do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
 
 .PHONY: test-more
 test-more: ## the examples of the API, and the Rust tests that take long or need more than one redis-server
