@@ -10,7 +10,7 @@ TEST_LIMIT ?= 30m
 RUNS ?= 1
 # So many tests run at a time on a cluster, where a test has some ten pods.
 CLUSTER_THREADS ?= 3
-# The Kubernetes of the tests, if not the usual one: a version that conda-forge has, or `source` to build the newest.
+# The Kubernetes of the tests, if not the usual one: a version that conda-forge has, or `source` to build 1.36.
 KUBERNETES ?=
 # How many seeds `make simulate` takes of each size, and the one it replays: 177, or 5:177 for five voters.
 SEEDS ?= 5000
@@ -83,7 +83,7 @@ MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources char
 # Else the tests of upgrades would compile them next to the others.
 BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 
-# 3: the repository's history is missing.
+# The programs that the tests of upgrades run. Exit code 3 means that the repository's history is missing.
 .PHONY: released
 released:
 	@for commit in 1723ee8 8712a15 a473ba2; do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done

@@ -33,7 +33,7 @@
 #   nodes       containerd, etcd, and the tools of a network                    (what the test cluster needs)
 #   cluster     those, and Kubernetes                                           (what the test cluster needs)
 #   apiserver   etcd, and the API server of that Kubernetes                     (what the Go operator needs)
-#   golang      a Go, where there is none                                       (what building a Kubernetes needs)
+#   golang      a Go, where there is none                                       (what the Go modules need)
 #   maturin     maturin                                                         (what building the wheel needs)
 #   python      mypy, ruff, pytest, and other people's packages                 (what the Python package needs)
 #   oldest      Python 3.9 with the tests' packages, if there is a micromamba   (what the Python package needs)
@@ -371,11 +371,14 @@ nodes() {
 
 # Makes .tools/cluster/bin lead to the programs of a cluster. KUBERNETES is a version that conda-forge has, or `source`.
 kubernetes() {
-    local version=${KUBERNETES:-1.34.3}
-    if [ "$version" = source ] || ! have micromamba; then
+    local version=source
+    ! have micromamba || version=1.34.3
+    version=${KUBERNETES:-$version}
+    if [ "$version" = source ]; then
         scripts/cluster/build.sh
         return
     fi
+    have micromamba || die "Kubernetes $version comes from conda-forge: install micromamba, or give KUBERNETES=source to build one"
     local name=kubernetes-$version pins
     pins=$version$(declare -f fetch_kubernetes | cat - scripts/cluster/pause.c)
     [ "$(cat "$tools/$name/installed" 2>/dev/null)" = "$pins" ] || cached "$name" "$pins" fetch_kubernetes "$version"

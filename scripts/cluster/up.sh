@@ -8,7 +8,7 @@ up() {
         --control-plane) nodes= ;;
         *) usage ;;
     esac
-    [ -x "$TOP/.tools/cluster/bin/kube-apiserver" ] || die 'its programs are not built: scripts/tools.sh cluster'
+    [ -x "$TOP/.tools/cluster/bin/kube-apiserver" ] || die 'its programs are missing: scripts/tools.sh cluster'
     if [ -d "$STATE" ] && { [ ! -e "$STATE/ready" ] || ! holder >/dev/null; }; then
         say "ending what is left of a half-made $CLUSTER"
         down

@@ -21,7 +21,7 @@ pub fn package() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// The kubectl that was built with the cluster, else the system's.
+/// The kubectl that came with the cluster, else the system's.
 pub fn kubectl() -> Command {
     assert!(env::var_os("KUBECONFIG").is_some(), "KUBECONFIG names no cluster: run make test-cluster");
     let built = package().join(".tools/cluster/bin/kubectl");

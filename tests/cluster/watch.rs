@@ -130,7 +130,7 @@ impl Asker {
         while !self.ended.load(Ordering::Relaxed) {
             let asked = boot();
             let status = get(port, &path).unwrap_or_default();
-            // The API server's own answer: the pod is gone.
+            // The pod is gone, and a Deployment does not use its name again.
             if status["reason"] == "NotFound" {
                 return;
             }
