@@ -83,9 +83,9 @@ MORE_TOOLS = rust namespaces nextest servers scripting neighbours resources char
 # Else the tests of upgrades would compile them next to the others.
 BUILD_RELEASED = $(if $(TESTS),:,$(MAKE) --no-print-directory released)
 
-# The programs that the tests of upgrades run. Exit code 3 means that the repository's history is missing.
+# Exit code 3 means that the repository's history is missing.
 .PHONY: released
-released:
+released: ## compile the earlier releases that the tests of upgrades run
 	@for commit in 1723ee8 8712a15 a473ba2; do scripts/released.sh $$commit >/dev/null || [ $$? -eq 3 ] || exit; done
 
 .PHONY: test-more
