@@ -55,11 +55,22 @@ impl Process {
 
     /// With `SIGSTOP`, returns when all threads have stopped.
     pub fn signal(&self, signal: Signal) {
+        assert!(
+            !(matches!(signal, Signal::SIGINT | Signal::SIGQUIT) && is_ignored_by_tests(signal)),
+            "the tests were started with {signal} ignored, as a script's background job is, and their processes \
+             inherit that; run `make test`, or `env --default-signal cargo test`"
+        );
         kill(self.pid(), signal).unwrap();
         if signal == Signal::SIGSTOP {
             crate::threads::wait_until_stopped(self.pid());
         }
     }
+}
+
+fn is_ignored_by_tests(signal: Signal) -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
+    u64::from_str_radix(mask.trim(), 16).unwrap() & (1 << (signal as i32 - 1)) != 0
 }
 
 impl Deref for Process {
