@@ -391,7 +391,8 @@ doc: ## the library's documentation, in target/doc
 install: ## the program, its manual, completions and pages, below PREFIX (/usr/local) in DESTDIR (none)
 	@# Before minutes of compiling.
 	@mkdir -p '$(DESTDIR)$(PREFIX)/bin' && [ -w '$(DESTDIR)$(PREFIX)/bin' ] || \
-	    { printf 'install: cannot write there: give PREFIX=$$HOME/.local, or run: sudo --preserve-env env "PATH=$$PATH" make install\n' >&2; exit 1; }
+	    { printf 'install: cannot write to %s. Give PREFIX=$$HOME/.local, or put this before the command: %s\n' \
+	        '$(DESTDIR)$(PREFIX)/bin' 'sudo --preserve-env env "PATH=$$PATH"' >&2; exit 1; }
 	@scripts/tools.sh rust
 	cargo build --locked --profile '$(PROFILE)'
 	scripts/install.sh $(BUILT)/quorate '$(DESTDIR)$(PREFIX)'

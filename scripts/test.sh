@@ -17,7 +17,7 @@ else
     runner=(cargo test)
     # Unlike nextest, cargo succeeds if it has run no test.
     listed=$(cargo test --quiet --locked --workspace "$@" --list)
-    [[ $listed == *': test'* ]] || die 'no test has that in its name'
+    [[ $listed == *': test'* ]] || die 'no test of this target has that in its name; "make" lists the other targets'
     if [[ " $* " != *' --ignored '* && " $* " != *' --include-ignored '* ]]; then
         ignored=$(cargo test --quiet --locked --workspace "$@" --list --ignored)
         [ "$listed" != "$ignored" ] || die 'all tests with that in their names are left to "make test-more"'

@@ -541,7 +541,7 @@ helm() {
             fi
         done
         have micromamba ||
-            die "Helm $major is missing. Put it into PATH as helm or helm-$major (https://helm.sh), or install micromamba, which fetches it"
+            die "Helm $major is missing. Put Helm 3 and 4 (https://helm.sh) into PATH as helm-3 and helm-4, or install micromamba (https://mamba.readthedocs.io), which fetches them"
         conda "kubernetes-helm=$version" "helm-$major"
         ln -sf "../../helm-$major/bin/helm" "$tools/chart/bin/helm-$major"
     done
