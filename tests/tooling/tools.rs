@@ -21,7 +21,7 @@ fn a_missing_tool_is_named_with_its_remedy() {
     for (tool, remedy) in [
         ("rust", "get rustup"),
         ("redis", "sudo dnf install valkey-compat-redis"),
-        ("helm", "Put it into PATH as helm or helm-3"),
+        ("helm", "into PATH as helm-3 and helm-4"),
         ("notices", "export LIBC_NOTICES="),
         ("namespaces", "apparmor_restrict_unprivileged_userns=0"),
     ] {
