@@ -3,11 +3,11 @@
 use std::fs;
 
 use nix::sys::signal::Signal;
-use quorate_testkit::candidate::{Agent, count, eventually, leader_and_standby};
+use quorate_testkit::candidate::{Agent, Launch, count, eventually, leader_and_standby};
 use serde_json::json;
 
 use crate::STEADY;
-use crate::harness::{Stage, elector, send};
+use crate::harness::{Stage, elector, send, shelters};
 
 pub const WORK: &str =
     "trap 'echo signal >> events; exit 0' TERM; echo start >> events; while :; do sleep 0.05; done";
@@ -173,4 +173,25 @@ fn a_job_that_fails_a_probe_or_hook_ends_with_an_error_and_does_not_run_again() 
         assert!(matches!(code, Some(1 | 143)), "{flag}: {code:?} {log}");
         assert!(election != "orders" || count(&log, "command started") == 1, "{log}");
     }
+}
+
+#[test]
+fn probes_and_hooks_run_where_there_is_no_shell() {
+    // Only root can hide the shells.
+    if shelters().len() < 2 {
+        return;
+    }
+    let stage = Stage::new(STEADY);
+    let touch = |file| json!({"exec": {"command": ["touch", stage.file(file)]}}).to_string();
+    let (post_start, pre_stop, readiness) = (touch("started"), touch("stopped"), needs(&stage, "started", 1));
+    let options = ["--post-start", &post_start, "--readiness-probe", &readiness, "--pre-stop", &pre_stop];
+    let voters = stage.voters.urls().into_iter().take(3);
+    let hide = "mount --bind /dev/null /bin/bash && mount --bind /dev/null /bin/sh && exec \"$@\"";
+    let agent = Launch::exec("one", voters, STEADY, &options, &["sleep", "600"])
+        .under("unshare", &["--mount", "sh", "-c", hide, "sh"])
+        .start();
+    eventually("it serves", || serves(&agent));
+    assert!(!stage.path("stopped").exists());
+    agent.end();
+    assert!(stage.path("stopped").exists());
 }
