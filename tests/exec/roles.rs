@@ -300,6 +300,10 @@ fn of_three_signers_one_signs_whatever_happens_to_quorate() {
             let Ok(text) = response.and_then(|mut response| response.body_mut().read_to_string()) else {
                 continue;
             };
+            // A signer that is killed between its headers and its line has signed nothing.
+            if text.is_empty() {
+                continue;
+            }
             signatures.push((text.split(' ').next().unwrap().parse().unwrap(), address.port().into()));
         }
         signatures.dedup();
