@@ -134,6 +134,20 @@ fn a_job_that_gives_up_on_another_host_leaves_its_marks_and_one_without_them_say
     assert!(told[0]["wait_ms"].as_u64().unwrap() > 4_000, "{told:?}");
 }
 
+/// Its turn in the queue comes at about the moment at which it gives up, so a single try would seldom show a fault.
+#[test]
+#[ignore = "takes long"]
+fn a_job_that_gives_up_always_says_when_to_try_again() {
+    const TTL: Duration = Duration::from_mins(1);
+    let servers = Servers::experienced(3, TTL);
+    crash(Launch::new("crashed", servers.urls(), TTL), &servers);
+    let begun = boot();
+    while since(begun) < TTL / 10 {
+        let (_, log) = job(&servers, TTL).start().ended();
+        assert!(lines(&log, "not elected: another candidate leads")[0]["retry_in_ms"].is_u64(), "{log}");
+    }
+}
+
 #[test]
 fn a_lock_that_is_cancelled_leaves_its_marks() {
     const TTL: Duration = Duration::from_mins(1);

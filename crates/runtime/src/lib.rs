@@ -65,7 +65,7 @@ pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, V
 pub use steering::{Pause, Preference, Tenure};
 pub use verify::Verifier;
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
-pub use waiting::seconds;
+pub use waiting::{Wait, seconds};
 pub use work_state::WorkState;
 
 use quorate_host::clock;

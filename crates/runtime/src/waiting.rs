@@ -18,10 +18,14 @@ pub struct Wait {
 }
 
 impl Wait {
+    /// How long until an attempt can succeed.
+    #[must_use]
     pub fn left(&self, now: Moment) -> Duration {
         self.ends.leader_elapsed(now)
     }
 
+    /// How long ago the holder last renewed, if a voter knows.
+    #[must_use]
     pub fn renewed_ago(&self, now: Moment) -> Option<Duration> {
         self.renewed.map(|renewed| now.leader_elapsed(renewed))
     }

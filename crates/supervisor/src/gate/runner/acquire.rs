@@ -1,16 +1,20 @@
 //! Waits to be elected for a limited time, and says why this candidate was not.
 
+use std::iter::zip;
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Now, Term, whole_ms};
-use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus};
+use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus, Wait};
 use serde::{Deserialize, Serialize};
 
 use super::nesting::{self, OuterLeases};
 
 /// Between two checks whether another candidate leads. An election takes less than a millisecond.
 const LOOK: Duration = Duration::from_millis(2);
+
+/// How long past its limit a candidate waits to learn when it can try again. That takes one poll.
+const TIME_TO_LEARN: Duration = Duration::from_millis(250);
 
 /// After this many ttls, new voters can vote, and the lease of a crashed leader of any version has expired.
 const TTLS_TO_DECIDE: u32 = 5;
@@ -55,21 +59,28 @@ pub(super) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<Electi
     let is_over = async {
         loop {
             tokio::time::sleep(limit.saturating_sub(waited()).max(LOOK)).await;
-            if slots.iter().all(|handle| is_decided(handle, limit, waited())) {
-                break;
+            if !slots.iter().all(|handle| is_decided(handle, limit, waited())) {
+                continue;
+            }
+            // A lock whose turn in the queue has come polls again, and knows no wait meanwhile.
+            let waits: Vec<_> = slots.iter().map(ElectionHandle::wait).collect();
+            let is_polling = zip(&slots, &waits)
+                .any(|(handle, wait)| wait.is_none() && handle.leader(clock::now().at).is_some());
+            if !is_polling || waited().saturating_sub(limit) > TIME_TO_LEARN {
+                break waits;
             }
         }
     };
-    let is_nested = tokio::select! {
-        () = outer.seen_to_hold(&slots) => true,
-        () = is_over => outer.hold(&slots),
+    let (is_nested, waits) = tokio::select! {
+        () = outer.seen_to_hold(&slots) => (true, Vec::new()),
+        waits = is_over => (outer.hold(&slots), waits),
     };
     if let Some(first) = slots.first().filter(|_| is_nested) {
         nesting::log_refusal(&first.candidate_info().election);
         // With a limit the wait would have ended in the same way, only later.
         return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
     }
-    let mut obstacles = slots.iter().map(|handle| explain(handle, begun.wall_us, hold));
+    let mut obstacles = zip(&slots, waits).map(|(handle, wait)| explain(handle, wait, begun.wall_us, hold));
     obstacles.find(|obstacle| *obstacle != Obstacle::Holder).unwrap_or(Obstacle::Holder)
 }
 
@@ -99,10 +110,10 @@ fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> boo
 }
 
 /// Logs why this candidate was not elected.
-fn explain(handle: &ElectionHandle, begun_wall_us: u64, hold: Duration) -> Obstacle {
+fn explain(handle: &ElectionHandle, wait: Option<Wait>, begun_wall_us: u64, hold: Duration) -> Obstacle {
     let now = clock::now();
     let snapshot = handle.snapshot(now);
-    let obstacle = log_obstacle(handle, &snapshot, now);
+    let obstacle = log_obstacle(handle, &snapshot, wait, now);
     if let Some(leader) = snapshot.leader.as_ref().filter(|_| obstacle == Obstacle::Holder)
         && let Some(age) = age_of_earlier_run(leader.term, begun_wall_us, hold)
     {
@@ -129,9 +140,8 @@ fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> Strin
 }
 
 /// Logs why this candidate was not elected: who leads and until when, or which voters are missing.
-fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, now: Now) -> Obstacle {
+fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>, now: Now) -> Obstacle {
     let election = &snapshot.election;
-    let wait = handle.wait();
     let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
     let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
     if let Some(inert_reason) = handle.inert_reason() {
