@@ -724,6 +724,21 @@ the same objects. Those without a name for the election would be candidates of o
 {{- end -}}
 {{- end -}}
 
+{{/* Removes an object that Helm does not know, by a hook of the same name: Helm deletes an object of that name before it makes the
+hook, and the hook at once when it is there. Takes the root, the API version, the object, and the hook's events. */}}
+{{- define "quorate-sidecar.removal" -}}
+---
+apiVersion: {{ index . 1 }}
+kind: {{ (index . 2).kind }}
+metadata:
+  name: {{ (index . 2).metadata.name }}
+  namespace: {{ (index . 0).Release.Namespace | quote }}
+  labels: {{- include "quorate-sidecar.labels" (index . 0) | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ index . 3 | trim }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end -}}
+
 {{/* By how much the counter ${2} has grown in the window, as the replacement of a regular expression; ${1} is the indentation.
 increase() misses the first value of a series, misses a restart after which the counter is as high as before, and extrapolates.
 This adds up steps of five seconds. From each sample it subtracts the first of these that exists:

@@ -1,7 +1,6 @@
 {{/* Removes what would route to a former leader, or keep this election from showing its own.
 
-Each is a hook with the name of what is to go: Helm deletes an object of that name before it makes the hook, and the hook at once
-when it is there. Takes the root and the objects that were found: `service`, `slices`, `leases`. */}}
+Takes the root and the objects that were found: `service`, `slices`, `leases`. */}}
 {{- define "quorate.leftovers" -}}
 {{- $root := index . 0 -}}
 {{- $seen := index . 1 -}}
@@ -43,17 +42,4 @@ pre-install,post-upgrade
 {{/* Candidates leave alone what belongs to another election. */}}
 pre-install,pre-upgrade
 {{- end -}}
-{{- end -}}
-
-{{- define "quorate.removal" -}}
----
-apiVersion: {{ index . 1 }}
-kind: {{ (index . 2).kind }}
-metadata:
-  name: {{ (index . 2).metadata.name }}
-  namespace: {{ (index . 0).Release.Namespace | quote }}
-  labels: {{- include "quorate.labels" (index . 0) | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ index . 3 | trim }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 {{- end -}}
