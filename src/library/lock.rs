@@ -5,6 +5,7 @@
 //! that releases it when it goes out of scope.
 
 mod holder;
+mod look_ahead;
 mod own;
 mod several;
 mod slots;
@@ -17,6 +18,7 @@ use std::time::Duration;
 use quorate_proto::EndReason;
 use quorate_runtime::CandidateInfo;
 
+pub(super) use self::look_ahead::WatchedNames;
 use self::own::HeldLock;
 pub(super) use self::own::HeldLocks;
 pub use self::several::{Locks, LocksBuilder};

@@ -14,7 +14,7 @@ use quorate_redis::{
 use quorate_runtime::Node;
 
 use super::error::Error;
-use super::lock::{HeldLocks, WaitingRooms};
+use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
 
 /// The independent Redis servers that grant leases, and one connection to each.
 ///
@@ -29,6 +29,8 @@ pub struct Voters {
     pub(super) held: Arc<HeldLocks>,
     /// Its tasks that wait for locks.
     pub(super) rooms: Arc<WaitingRooms>,
+    /// The names that its calls of `lock_all` watch before their turn.
+    pub(super) watched: Arc<WatchedNames>,
 }
 
 impl Voters {
@@ -49,7 +51,13 @@ impl Voters {
     }
 
     fn of(voters: impl Iterator<Item = Voter>) -> Self {
-        Self { all: voters.collect(), nodes: Arc::default(), held: Arc::default(), rooms: Arc::default() }
+        Self {
+            all: voters.collect(),
+            nodes: Arc::default(),
+            held: Arc::default(),
+            rooms: Arc::default(),
+            watched: Arc::default(),
+        }
     }
 
     /// The voters of a node that exists already.

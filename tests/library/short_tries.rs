@@ -5,8 +5,10 @@
 use std::process::Command;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use quorate::{Error, NotAcquired, Voters};
 use quorate_local::{LocalServer, RestartData};
+use quorate_proto::{Operation, PollOptions, VoterRequest};
 use quorate_testkit::candidate::{
     Agent, Launch, Voters as Servers, boot, count, eventually, has_lease, lines, since,
 };
@@ -107,6 +109,78 @@ fn on_another_host_the_first_try_says_when_the_next_one_succeeds() {
     assert!(retry_in > TTL / 2 && retry_in < TTL + TTL / 50, "{refused}");
     std::thread::sleep(retry_in + TTL / 10);
     try_once(&servers, "orders", TTL).unwrap();
+}
+
+const ACCOUNTS: [&str; 5] = ["account-1", "account-2", "account-3", "account-4", "account-5"];
+
+/// A holder of each of `ACCOUNTS`, on another host.
+fn hold_accounts(servers: &Servers) -> [Agent; 5] {
+    let launch =
+        |name| Launch::new("crashed", servers.urls(), TTL).election(name).under("unshare", &OTHER_HOST);
+    let holders = ACCOUNTS.map(|name| launch(name).start());
+    eventually("they hold all", || holders.iter().all(|holder| holder.holds(servers.servers.len())));
+    holders
+}
+
+/// For how long the marks of this host show each later account to be unchanged, at one voter.
+fn watched_for(servers: &Servers) -> Vec<Option<Duration>> {
+    let voter = quorate_redis::Voter::new(quorate_testkit::settings(&servers.servers[0].url()));
+    let ask = |name: &&str| {
+        let scope = quorate_redis::Scope::new("quorate", name, ["a", "b", "c"], "a");
+        let options = PollOptions { asks_marks: true, ..PollOptions::default() };
+        let sent = Some(quorate_host::clock::now().into());
+        let request = VoterRequest { sent, ..Operation::Observe { proposal: Some(1), options }.into() };
+        let voter = &voter;
+        async move {
+            quorate_testkit::observation(voter.ask(&scope, &request, "", PATIENCE).await.response).unchanged
+        }
+    };
+    block_on(join_all(ACCOUNTS[1..].iter().map(ask)))
+}
+
+#[test]
+fn lock_all_watches_the_later_names_while_it_waits_for_the_first_and_counts_only_from_their_crash() {
+    if !has_other_host() {
+        return;
+    }
+    let servers = Servers::experienced(3, TTL);
+    let [first, later @ ..] = hold_accounts(&servers);
+    let voters = connect(&servers);
+    let waiter = std::thread::spawn(move || {
+        block_on(async { voters.lock_all(ACCOUNTS).ttl(TTL).take().await.map(drop) })
+    });
+    std::thread::sleep(TTL);
+    let crashed = boot();
+    later.into_iter().for_each(|holder| holder.crash());
+    eventually("a ttl has been watched", || {
+        watched_for(&servers).iter().all(|watched| *watched >= Some(TTL))
+    });
+    // A holder that is starved may have renewed last some time before its crash, but not a whole ttl.
+    assert!(since(crashed) >= TTL / 4);
+    assert!(!waiter.is_finished());
+    drop(first);
+    eventually("it has all", || waiter.is_finished());
+    waiter.join().unwrap().unwrap();
+}
+
+#[test]
+fn after_a_crash_on_another_host_the_second_try_of_lock_all_gets_every_name() {
+    if !has_other_host() {
+        return;
+    }
+    let servers = Servers::experienced(3, TTL);
+    hold_accounts(&servers).into_iter().for_each(|holder| holder.crash());
+    eventually("they are gone", || !servers.servers.iter().any(is_heard));
+    let try_all =
+        || block_on(async { connect(&servers).lock_all(ACCOUNTS).ttl(TTL).try_take().await.map(drop) });
+    let is_locked = |tried: &Result<(), Error>| matches!(tried, Err(Error::Locked { .. }));
+    eventually("a try is refused", || is_locked(&try_all()));
+    // One try for each name would be needed without the marks. A busy machine may spoil one.
+    let succeeds_after_a_ttl = |_| {
+        std::thread::sleep(TTL + TTL / 5);
+        try_all().is_ok()
+    };
+    assert!((0..3).any(succeeds_after_a_ttl));
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod events;
 mod gate_metrics;
 mod handle;
 mod in_flight;
+mod marks;
 #[cfg(feature = "metrics")]
 pub mod metrics;
 mod metrics_sink;

@@ -13,6 +13,7 @@ use quorate_host::clock;
 use quorate_proto::{EndReason, Moment};
 use quorate_redis::check_election;
 
+use super::look_ahead::LookAhead;
 use super::slots::left_of;
 use super::{IfHeld, Lock, LockBuilder, is_one_try};
 use crate::library::error::{Error, NotAcquired};
@@ -85,7 +86,8 @@ impl LocksBuilder {
     }
 
     /// Takes all locks, as [`LockBuilder::take`] takes one. It keeps the earlier names while it waits for a later one.
-    /// If one of them is lost meanwhile, it releases the others and begins again.
+    /// If one of them is lost meanwhile, it releases the others and begins again. It watches all names at once, so a
+    /// holder that has crashed costs about one ttl, however many of them it had.
     ///
     /// # Errors
     ///
@@ -124,9 +126,15 @@ impl LocksBuilder {
     async fn acquire(&self, if_held: IfHeld) -> Result<Locks, NotAcquired> {
         self.each.check_hold()?;
         let (names, begun) = (self.ordered_names()?, clock::now().at);
+        let first = self.each.candidate.for_lock(names.first().map(String::as_str), 0);
+        let look_ahead = LookAhead::new(&self.each, first.lock_settings(&self.each.voters)?.timing, &names);
         loop {
             let mut locks = Locks { all: Vec::with_capacity(names.len()) };
-            let lost = match self.take_in_order(&names, if_held, begun, &mut locks).await {
+            let taken = tokio::select! {
+                taken = self.take_in_order(&names, if_held, begun, &mut locks, &look_ahead) => taken,
+                never = look_ahead.keep_marking() => match never {},
+            };
+            let lost = match taken {
                 Ok(None) => {
                     locks.iter().for_each(|lock| lock.leadership.hold_at_most(self.each.hold_at_most));
                     return Ok(locks);
@@ -135,6 +143,9 @@ impl LocksBuilder {
                 Err(refused) => Err(refused),
             };
             locks.release().await;
+            if matches!(lost, Err(NotAcquired { error: Error::Locked { .. }, .. })) {
+                look_ahead.mark_once().await;
+            }
             let (lock, waited) = (lost?, clock::now().at.leader_elapsed(begun));
             if is_one_try(if_held, self.each.wait) || self.each.wait.is_some_and(|limit| waited >= limit) {
                 return Err(Error::Undecided { lock, waited }.into());
@@ -145,14 +156,16 @@ impl LocksBuilder {
     /// Adds each lock to `locks`. Ends early with the name of a lock that was lost again.
     async fn take_in_order(
         &self,
-        names: &BTreeSet<String>,
+        names: &[String],
         if_held: IfHeld,
         begun: Moment,
         locks: &mut Locks,
+        look_ahead: &LookAhead<'_>,
     ) -> Result<Option<String>, NotAcquired> {
         // Of clones, so that `locks` can grow. They are dropped on return, before anything is released.
         let mut losses = FuturesUnordered::new();
-        for name in names {
+        for (index, name) in names.iter().enumerate() {
+            look_ahead.advance_to(index);
             let next = LockBuilder {
                 candidate: self.each.candidate.for_lock(Some(name), 0),
                 wait: left_of(self.each.wait, begun),
@@ -174,12 +187,12 @@ impl LocksBuilder {
     }
 
     /// The checked names. Two spellings of a name are one lock, so they are composed before they are compared.
-    fn ordered_names(&self) -> Result<BTreeSet<String>, Error> {
+    fn ordered_names(&self) -> Result<Vec<String>, Error> {
         let check = |name: &String| check_election(name).map_err(|unfit| Error::unfit("lock", name, unfit));
         let names = self.names.iter().map(check).collect::<Result<BTreeSet<_>, _>>()?;
         let remedy = match names.len() {
             0 => "give a name, or do not lock",
-            1..=MOST_NAMES => return Ok(names),
+            1..=MOST_NAMES => return Ok(names.into_iter().collect()),
             _ => "lock one name that stands for all of them",
         };
         Err(Error::setting("names", format!("must be 1 to {MOST_NAMES}, and are {}", names.len()), remedy))

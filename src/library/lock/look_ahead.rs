@@ -1,0 +1,119 @@
+//! Watches the later names of `lock_all` while it waits for an earlier one, so that a crashed holder costs one ttl in
+//! all, and not one for each name.
+//!
+//! It only leaves marks, from which the candidate for a name counts on. It takes nothing and has no place in a queue,
+//! so the order in which names are taken stays as it is.
+
+use std::collections::HashSet;
+use std::convert::Infallible;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use futures_util::future::{join, join_all};
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use quorate_proto::{Timing, VoterIndex, VoterSet};
+use quorate_runtime::ScopedVoter;
+
+use super::LockBuilder;
+use crate::library::election::REQUESTS_OF_ONE_TRY;
+
+/// The names that some task of a program is watching, each with its key prefix. Other tasks leave them out.
+#[derive(Default)]
+pub(in crate::library) struct WatchedNames(Mutex<HashSet<(String, String)>>);
+
+/// The names of one call that come after the one that it is taking.
+pub(super) struct LookAhead<'a> {
+    lock: &'a LockBuilder,
+    timing: Timing,
+    names: &'a [String],
+    /// The index of the first later name.
+    next: AtomicUsize,
+}
+
+/// Entries of [`WatchedNames`], until this is dropped.
+struct WatchedHere<'a> {
+    all: &'a WatchedNames,
+    prefix: &'a str,
+    names: Vec<String>,
+}
+
+impl WatchedNames {
+    /// Enters those of the names that no other task watches.
+    fn enter<'a>(&'a self, prefix: &'a str, names: &[String]) -> WatchedHere<'a> {
+        let mut entries = self.entries();
+        let is_new = |name: &&String| entries.insert((prefix.to_owned(), (*name).clone()));
+        WatchedHere { all: self, prefix, names: names.iter().filter(is_new).cloned().collect() }
+    }
+
+    fn entries(&self) -> MutexGuard<'_, HashSet<(String, String)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<'a> LookAhead<'a> {
+    pub(super) fn new(lock: &'a LockBuilder, timing: Timing, names: &'a [String]) -> Self {
+        Self { lock, timing, names, next: AtomicUsize::new(1) }
+    }
+
+    /// The call begins to take the name with this index.
+    pub(super) fn advance_to(&self, index: usize) {
+        self.next.store(index + 1, Ordering::Relaxed);
+    }
+
+    /// Marks the later names as often as a holder renews them, because each renewal voids the mark. A call that gets
+    /// its names within a voter timeout sends nothing.
+    pub(super) async fn keep_marking(&self) -> Infallible {
+        tokio::time::sleep(self.timing.voter_timeout).await;
+        loop {
+            let watched = self.lock.voters.watched.enter(self.lock.candidate.prefix(), self.later_names());
+            let marking = join_all(self.voters().map(|voter| self.mark_at(voter, &watched.names)));
+            join(marking, tokio::time::sleep(self.timing.renew_interval)).await;
+        }
+    }
+
+    /// Marks the later names for the next try of this host. Returns when a quorum has the marks, so that a silent
+    /// voter does not delay the error.
+    pub(super) async fn mark_once(&self) {
+        let names = self.later_names();
+        let list = self.lock.voters.node(self.lock.candidate.prefix()).lists().list();
+        let mut marking: FuturesUnordered<_> =
+            self.voters().map(|voter| self.mark_at(voter, names)).collect();
+        let at_quorum = async {
+            let mut marked = VoterSet::EMPTY;
+            while !list.is_quorum(marked)
+                && let Some(voter) = marking.next().await
+            {
+                voter.into_iter().for_each(|voter| marked.insert(voter));
+            }
+        };
+        let _ = tokio::time::timeout(self.timing.voter_timeout * REQUESTS_OF_ONE_TRY, at_quorum).await;
+    }
+
+    fn later_names(&self) -> &[String] {
+        self.names.get(self.next.load(Ordering::Relaxed)..).unwrap_or_default()
+    }
+
+    fn voters(&self) -> impl Iterator<Item = (VoterIndex, ScopedVoter)> {
+        let node = self.lock.voters.node(self.lock.candidate.prefix());
+        let voters: Vec<_> = node.scoped("").enumerate().filter(|(_, voter)| !voter.is_retired()).collect();
+        voters.into_iter()
+    }
+
+    /// Returns the voter's index if it has all marks.
+    async fn mark_at(
+        &self,
+        (index, voter): (VoterIndex, ScopedVoter),
+        names: &[String],
+    ) -> Option<VoterIndex> {
+        voter.mark_held(names, self.timing.voter_timeout).await.then_some(index)
+    }
+}
+
+impl Drop for WatchedHere<'_> {
+    fn drop(&mut self) {
+        let mut entries = self.all.entries();
+        for name in self.names.drain(..) {
+            entries.remove(&(self.prefix.to_owned(), name));
+        }
+    }
+}
