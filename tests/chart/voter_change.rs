@@ -254,3 +254,21 @@ fn the_library_chart_takes_both_lists() {
     let pod = &object(&all, "Deployment", "")["spec"]["template"]["spec"];
     assert_mounted(text, containers(pod).find(|it| it["name"] == "quorate").unwrap(), pod);
 }
+
+/// The cluster's tests show what the hook refuses.
+#[test]
+fn both_charts_have_a_hook_for_rollbacks_only_if_helm_installs_them() {
+    const ON_A_CLUSTER: &str = "--api-versions=v1/ConfigMap";
+    let hooks = |text: &str| {
+        let is_hook = |one: &Value| one["metadata"]["annotations"]["helm.sh/hook"] == "pre-rollback";
+        objects(text).into_iter().filter(is_hook).count()
+    };
+    for helm in HELMS {
+        let of_chart = |more: &[&str]| render(helm, &bundled(3, 5), more).unwrap();
+        validate(&of_chart(&[ON_A_CLUSTER]), &[]).unwrap();
+        assert_eq!(hooks(&of_chart(&[ON_A_CLUSTER])), 1);
+        assert_eq!(hooks(&of_chart(&[ON_A_CLUSTER, "--set=renderedOnly=true"])), 0);
+        assert_eq!(hooks(&of_chart(&[])), 0);
+        assert_eq!(hooks(&Consumer::new(helm).rendered(helm, &[ON_A_CLUSTER])), 1);
+    }
+}

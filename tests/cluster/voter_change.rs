@@ -79,6 +79,67 @@ fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over()
     assert_eq!(team.late(), []);
 }
 
+fn list_of(names: &str) -> String {
+    let voter = |name| serde_json::json!({"name": name, "url": format!("redis://{name}.invalid")});
+    serde_json::Value::from_iter(names.chars().map(voter)).to_string()
+}
+
+/// Neither candidates nor voters run: the guard needs only the API server.
+#[test]
+fn a_rollback_to_retired_voters_is_refused_and_others_are_not() {
+    const KEEP_ALL: &str = "--history-max=0";
+    let chart = package().join("charts/quorate");
+    for helm in HELMS {
+        let space = Space::new(&format!("back-{helm}"));
+        let release = Release::of(&space, helm);
+        let upgrade = |former: &str, voters: &str, stage: &str| {
+            let lists = format!("--set-json=formerVoters={},voters={}", list_of(former), list_of(voters));
+            let values = format!(
+                "--set=replicas=0,bundledVoters.enabled=false,voterChange.hook=false,voterChange.stage={stage}"
+            );
+            release.helm(&[
+                "upgrade",
+                "--install",
+                "elector",
+                chart.to_str().unwrap(),
+                &lists,
+                &values,
+                KEEP_ALL,
+            ]);
+        };
+        let installed = || space.get(&["configmap", "elector-quorate"])["data"].clone();
+        let roll_back = |revision: &str| release.helm(&["rollback", "elector", revision, KEEP_ALL]);
+        let is_refused = |revision: &str| {
+            let before = installed();
+            let error = release.refused(&["rollback", "elector", revision, KEEP_ALL]);
+            assert!(error.contains("voters-have-changed-since-this-revision"), "{error}");
+            assert_eq!(installed(), before);
+        };
+
+        upgrade("", "abc", ""); // 1
+        roll_back("1"); // 2
+        upgrade("abc", "def", ""); // 3
+        is_refused("1"); // 4
+        roll_back("3"); // 5, as the error says
+        upgrade("", "def", "finished"); // 6
+        is_refused("2"); // 7
+        roll_back("3"); // 8: both lists of the last change
+        roll_back("6"); // 9
+
+        upgrade("def", "abc", ""); // 10
+        is_refused("1"); // 11: these voters do not decide yet
+        is_refused("6"); // 12
+        roll_back("10"); // 13
+        upgrade("", "abc", "finished"); // 14
+        is_refused("3"); // 15
+        roll_back("1"); // 16: the same voters again
+
+        roll_back("14");
+        release.helm(&["uninstall", "elector"]);
+        assert!(!space.said(&["get", "configmaps"]).contains("elector"));
+    }
+}
+
 #[test]
 fn the_commands_of_the_page_stop_reset_and_start_with_other_voters() {
     let space = Space::new("reset");

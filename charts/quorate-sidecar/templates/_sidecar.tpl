@@ -17,6 +17,9 @@ metadata:
     {{- with include "quorate-sidecar.trust" . }}
     quorate.dev/trust-servers: {{ . }}
     {{- end }}
+    {{- if include "quorate-sidecar.guardsRollback" . }}
+    quorate.dev/voter-history: {{ include "quorate-sidecar.listHistory" . | quote }}
+    {{- end }}
 data:
   quorate.yaml: |
     {{- include "quorate-sidecar.configuration" . | nindent 4 }}
@@ -27,6 +30,7 @@ data:
 ---
 {{ . }}
 {{- end }}
+{{- include "quorate-sidecar.rollbackGuard" . }}
 {{- end -}}
 
 {{/* An object of its own: the alerts of this election. */}}

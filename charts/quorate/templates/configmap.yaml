@@ -13,6 +13,9 @@ metadata:
     {{- with include "quorate.trust" . }}
     quorate.dev/trust-servers: {{ . }}
     {{- end }}
+    {{- if include "quorate.guardsRollback" . }}
+    quorate.dev/voter-history: {{ include "quorate.listHistory" . | quote }}
+    {{- end }}
 data:
   quorate.yaml: |
     {{- include "quorate.configuration" . | nindent 4 }}
