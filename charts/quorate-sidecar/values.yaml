@@ -106,7 +106,7 @@ strategy: {}
 watchdog: ""
 ## @param hardFence The former name of `watchdog`
 hardFence: ""
-## @param onEpochReset `continue`, or `halt` until a person acts, if a majority of voters lost its data
+## @param onEpochReset `continue`, or `halt` until a person acts, if a majority of voters lost its data. A Pod that starts when all voters are empty does not halt
 onEpochReset: continue
 ## @param statusFile Keep a status file for workers that read files, in a volume of the Pod
 statusFile: true

@@ -228,7 +228,7 @@ readiness: candidate
 watchdog: ""
 ## @param hardFence The former name of `watchdog`
 hardFence: ""
-## @param onEpochReset `continue`, or `halt` until a person acts, if a majority of voters lost its data
+## @param onEpochReset `continue`, or `halt` until a person acts, if a majority of voters lost its data. A Pod that starts when all voters are empty does not halt
 onEpochReset: continue
 log:
   ## @param log.format `json` or `plain`

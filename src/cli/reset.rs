@@ -54,7 +54,8 @@ those that are held.
 
 `quorate change-voters` changes the voters while candidates run. Or stop all candidates, reset with the new list, start \
 them with it. With formerVoters, a reset undoes an unfinished change. After a halt \
-(onEpochReset: halt): stop all candidates, reset, start them. To uninstall: stop all candidates, reset; the memory \
+(onEpochReset: halt): stop all candidates, reset, start them; if all voters are empty, any candidate that starts \
+ends the halt. To uninstall: stop all candidates, reset; the memory \
 has no ttl and stays for ever otherwise.
 
 It watches the voters for a little more than the longest ttl known there. It refuses if anything changes meanwhile, \

@@ -134,7 +134,8 @@ impl ElectionBuilder {
     }
 
     /// What to do after a majority of voters lost its data: begin a new epoch above the highest known term, which is
-    /// the default, or wait for an operator.
+    /// the default, or wait for an operator. A candidate that starts when all voters are empty cannot tell that from a
+    /// first start, so it begins a new epoch in any case.
     pub fn on_epoch_reset(mut self, policy: ResetPolicy) -> Self {
         self.on_epoch_reset = policy;
         self

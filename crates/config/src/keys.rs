@@ -148,7 +148,7 @@ pub const KEYS: &[Key] = &[
     key(HARD_FENCE, "none", "`none`, `exit`, `kill`", |c| watchdog(c, HARD_FENCE),
         "The former name of `watchdog`").flag("--hard-fence", "WHAT"),
     key("onEpochReset", "`continue`", "`continue`, `halt`", |c| Some(text(reset_policy(c.on_epoch_reset))),
-        "What to do when a majority of voters lost its data: begin a new epoch, or wait for [an operator](voters.md#quorate-reset). The same for all elections of a key prefix. Never concerns the first start"),
+        "What to do when a majority of voters lost its data: begin a new epoch, or wait for [an operator](voters.md#quorate-reset). The same for all elections of a key prefix. Never concerns the first start, so a candidate that starts when all voters are empty does not halt"),
     key("statusFile", "none", "the path of a file in an existing directory", |c| c.status_file.as_deref().map(path),
         "The [status file](http-api.md#the-status-file), for workers that read files").flag("--status-file", "FILE"),
     key("http.listen", "`[::]:9797`", "IP address and port", |c| Some(text(c.http.listen.to_string())),
