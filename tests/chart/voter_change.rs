@@ -264,7 +264,7 @@ fn both_charts_have_a_hook_for_rollbacks_only_if_helm_installs_them() {
         objects(text).into_iter().filter(is_hook).count()
     };
     for helm in HELMS {
-        let of_chart = |more: &[&str]| render(helm, &bundled(3, 5), more).unwrap();
+        let of_chart = |more: &[&str]| render(helm, &json!({"voters": own("abc")}), more).unwrap();
         validate(&of_chart(&[ON_A_CLUSTER]), &[]).unwrap();
         assert_eq!(hooks(&of_chart(&[ON_A_CLUSTER])), 1);
         assert_eq!(hooks(&of_chart(&[ON_A_CLUSTER, "--set=renderedOnly=true"])), 0);
