@@ -1,5 +1,6 @@
 //! `quorate change-voters`, through the real binary, over real servers and candidates.
 
+mod faults;
 mod harness;
 mod refused;
 mod waiting;

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::sync::mpsc::Receiver;
 use std::time::Duration;
 
-use quorate_local::LocalServer;
+use quorate_local::{LocalServer, RestartData};
 use quorate_testkit::candidate::{LETTERS, Launch, Voters, field, voter_timeout};
 use quorate_testkit::process::{Process, quorate};
 use quorate_testkit::{PATIENT, Version};
@@ -62,6 +62,10 @@ impl Servers {
         for name in names(list) {
             self.all.get_mut(name).unwrap().kill();
         }
+    }
+
+    pub fn restart(&mut self, name: &str, data: RestartData) {
+        self.all.get_mut(name).unwrap().restart(data).unwrap();
     }
 
     pub fn lists(&self, former: &str, present: &str) -> Lists {

@@ -1,0 +1,114 @@
+//! One server fails at each step of a change from a,b,c to b,c,d. Somebody leads again, and the change can be finished.
+
+use std::time::Duration;
+
+use quorate_local::RestartData;
+use quorate_testkit::candidate::{Agent, eventually};
+use quorate_testkit::forwarder::Forwarder;
+
+use super::harness::{Lists, Servers};
+
+const TTL: Duration = Duration::from_secs(2);
+const RETIRED: &str = "a";
+const STAYING: &str = "b";
+const NEW: &str = "d";
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Step {
+    Prepared,
+    BothListsDecide,
+    Finished,
+    OnlyTheNewList,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Fault {
+    Down,
+    RestartsEmpty,
+    /// With its files. Candidates that start later have the new address.
+    Moves,
+}
+
+/// Starts a candidate, and returns it with its term when it leads.
+fn elect(lists: &Lists, identity: &str) -> (Agent, u64) {
+    let (candidate, mut term) = (lists.candidate(identity).start(), None);
+    eventually(&format!("{identity} leads"), || {
+        term = candidate.term();
+        term.is_some()
+    });
+    (candidate, term.unwrap())
+}
+
+fn survives(step: Step, fault: Fault, victim: &str) {
+    let mut servers = Servers::new("abc", "d", TTL);
+    let old_address = Forwarder::to(servers.get(victim).port());
+    let former = if step == Step::OnlyTheNewList { "" } else { "abc" };
+    let both = servers.lists("abc", "bcd");
+    match step {
+        Step::Prepared => {}
+        Step::BothListsDecide => both.start(&[]).kill_at("for leases of the old list to end"),
+        Step::Finished | Step::OnlyTheNewList => drop(both.changed(&[])),
+    }
+    let lists = servers.lists(former, "bcd");
+    let (first, first_term) = elect(&lists.clone().with_url(victim, &old_address.url()), "first");
+
+    match fault {
+        Fault::Down => servers.turn_off(victim),
+        Fault::RestartsEmpty => servers.restart(victim, RestartData::Empty),
+        Fault::Moves => {
+            old_address.cut();
+            servers.restart(victim, RestartData::Saved);
+        }
+    }
+    first.crash();
+    let (second, second_term) = elect(&lists, "second");
+    assert!(second_term > first_term);
+
+    if matches!(step, Step::Prepared | Step::BothListsDecide) {
+        let is_gone = fault == Fault::Down && victim == RETIRED;
+        if fault == Fault::Down && !is_gone {
+            servers.restart(victim, RestartData::Empty);
+        }
+        both.changed(if is_gone { &["--gone", RETIRED] } else { &[] });
+    }
+    drop(second.end());
+    servers.turn_off(RETIRED);
+    assert!(elect(&servers.lists("", "bcd"), "third").1 > second_term);
+}
+
+fn each_fault_at(step: Step) {
+    let victims = [RETIRED, STAYING, NEW];
+    for fault in [Fault::Down, Fault::RestartsEmpty, Fault::Moves] {
+        std::thread::scope(|scope| {
+            for victim in victims.into_iter().filter(|&name| name != RETIRED || step != Step::OnlyTheNewList)
+            {
+                let thread = std::thread::Builder::new().name(format!("{step:?}, {victim} {fault:?}"));
+                thread.spawn_scoped(scope, move || survives(step, fault, victim)).unwrap();
+            }
+        });
+    }
+}
+
+#[test]
+#[ignore = "needs other versions of the server"]
+fn before_the_command() {
+    each_fault_at(Step::Prepared);
+}
+
+#[test]
+#[ignore = "needs other versions of the server"]
+fn while_both_lists_decide() {
+    each_fault_at(Step::BothListsDecide);
+}
+
+#[test]
+#[ignore = "needs other versions of the server"]
+fn after_the_command() {
+    each_fault_at(Step::Finished);
+}
+
+#[test]
+#[ignore = "needs other versions of the server"]
+fn after_the_former_list_is_removed() {
+    each_fault_at(Step::OnlyTheNewList);
+}
