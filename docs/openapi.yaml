@@ -122,17 +122,30 @@ paths:
     get:
       tags: [election]
       operationId: verify
-      summary: Ask the voters whether a term still leads
-      description: For an act that no resource can refuse.
+      summary: Ask the voters whether a term still leads, and get a promise
+      description: |
+        For an act that no resource can refuse. A handover waits for the promised time and `timing.fenceMargin`.
       parameters:
         - { name: term, in: query, required: true, schema: { $ref: "#/components/schemas/Term" } }
+        - name: forMs
+          in: query
+          description: The most time to promise. Without it, all that is left of the lease. 0 only verifies the term.
+          schema: { type: integer, minimum: 0 }
         - $ref: "#/components/parameters/Election"
       responses:
-        "200": { $ref: "#/components/responses/Text", description: A majority confirmed the term after the request arrived. }
-        "400": { $ref: "#/components/responses/Text", description: "`term` is no number, or no election is named." }
+        "200":
+          description: A majority confirmed the term after the request arrived.
+          headers:
+            Quorate-Term: { $ref: "#/components/headers/Term" }
+            Quorate-Validity-Ms:
+              description: Nobody else leads for this long, counted from before the request was sent. It may be less than `forMs`.
+              required: true
+              schema: { $ref: "#/components/schemas/Milliseconds" }
+          content: { text/plain: { schema: { type: string } } }
+        "400": { $ref: "#/components/responses/Text", description: "`term` or `forMs` is not a whole number, or no election is named." }
         "404": { $ref: "#/components/responses/NoSuchElection" }
         "409": { $ref: "#/components/responses/Text", description: A majority confirmed another term. }
-        "503": { $ref: "#/components/responses/Text", description: "This candidate does not lead, or no majority answered." }
+        "503": { $ref: "#/components/responses/Text", description: "This candidate does not lead, is stopping and promises no more time, or no majority answered." }
 
   /status:
     get:
@@ -175,7 +188,7 @@ paths:
       tags: [election]
       operationId: resign
       summary: Hand leadership over
-      description: Responds when the work has stopped and the lease is released.
+      description: Responds when the work has stopped, the promises of `/verify` have passed, and the lease is released.
       security: [{}, token: []]
       parameters:
         - name: forMs
@@ -193,7 +206,7 @@ paths:
             Quorate-Term: { $ref: "#/components/headers/Term", description: "The term that ended, if it was one." }
           content: { text/plain: { schema: { type: string } } }
         "202":
-          description: Its work takes longer than a minute to stop.
+          description: Its work takes longer than a minute to stop, or `/verify` has promised more time than that.
           headers:
             Quorate-Term: { $ref: "#/components/headers/Term", description: "The term that ends, if it is one." }
           content: { text/plain: { schema: { type: string } } }
@@ -214,7 +227,7 @@ paths:
         - $ref: "#/components/parameters/Election"
       responses:
         "200": { $ref: "#/components/responses/Text", description: "That candidate leads and its work is ready, or it would lead." }
-        "202": { $ref: "#/components/responses/Text", description: "The leader's work takes longer than a minute to stop, or the next one's to get ready." }
+        "202": { $ref: "#/components/responses/Text", description: "The handover takes longer than a minute, or the next leader's work takes that long to get ready." }
         "400": { $ref: "#/components/responses/Text", description: "A parameter is missing, unknown or wrong." }
         "403": { $ref: "#/components/responses/Forbidden" }
         "404": { $ref: "#/components/responses/NoSuchElection" }
@@ -320,7 +333,7 @@ components:
       description: The identity of that leader.
       schema: { type: string }
     Validity:
-      description: What is left of this candidate's own lease; 0 on a standby.
+      description: What is left of this candidate's own lease; 0 on a standby. It is not a promise, because a handover ends it early.
       required: true
       schema: { $ref: "#/components/schemas/Milliseconds" }
 

@@ -14,7 +14,7 @@ const (
 	longestSleep = 50 * time.Millisecond
 	// Before the first keep, so that a short lock costs two requests; and after a keep that failed.
 	keepPause = 20 * time.Millisecond
-	// The agent responds to DELETE within a few voter timeouts.
+	// The agent responds to DELETE within a few voter timeouts, unless its /verify has promised time to somebody.
 	releaseTimeout = 5 * time.Second
 )
 

@@ -195,7 +195,9 @@ async fn next_leader(client: &AdminClient, plan: &SwitchoverPlan, ttl: Duration)
             return None;
         }
         if waited >= SILENCE && !std::mem::replace(&mut is_reported, true) {
-            output::print_error("the leader is stopping its work; its lease is kept until then");
+            output::print_error(
+                "the leader is stopping its work; its lease is kept until then, and for any time that /verify has promised",
+            );
         }
         tokio::time::sleep(LOOK_INTERVAL).await;
     }

@@ -99,9 +99,12 @@ impl Leadership {
 
     /// Asks the voters: true only if a majority of them confirmed this term after the call. Use it before acts that no
     /// resource can refuse. It takes a round trip, and at most two voter timeouts if voters are silent.
+    ///
+    /// Keep a clone during the act, and finish within [`remaining`](Self::remaining). No handover ends that time early,
+    /// because the lease is not released while a clone exists. The call does not delay a [`resign`](Self::resign).
     #[must_use]
     pub async fn verify(&self) -> bool {
-        self.guard.inner.verifier.verify().await == Some(self.guard.term) && self.holds()
+        self.guard.inner.verifier.confirms(self.guard.term).await && self.holds()
     }
 
     /// Returns the reason when the work must stop. From then on this leadership will end, whatever the voters respond.

@@ -279,6 +279,9 @@ impl Lock {
 
     /// Asks the voters: true only if a majority of them confirmed the lock after the call. Use it before acts that no
     /// resource can refuse. It takes a round trip, and at most a tenth of the ttl if voters are silent.
+    ///
+    /// Keep the lock during the act, and finish within [`remaining`](Self::remaining). The call does not delay a
+    /// [`release`](Self::release).
     #[must_use]
     pub async fn verify(&self) -> bool {
         self.leadership.verify().await

@@ -21,4 +21,5 @@ mod resign;
 mod run;
 mod several;
 mod upgrade;
+mod verify;
 mod witnesses;

@@ -80,7 +80,7 @@ fn one_election(recorder: &Recorder, voters: &Voters) {
     eventually("it leads", || one.leads());
     let two = Launch::new("two", voters.urls(), TTL).start();
     eventually("it may follow", || recorder.ask(&one, "POST /switchover?to=two&dryRun=true").0 == 200);
-    let verify = |term| recorder.ask(&one, &format!("GET /verify?term={term}")).0;
+    let verify = |term| recorder.ask(&one, &format!("GET /verify?term={term}&forMs=100")).0;
     eventually("verified", || verify(one.term().unwrap()) == 200 && verify(1) == 409);
     read_all(recorder, &one);
     read_all(recorder, &two);

@@ -85,7 +85,7 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
     assert_eq!(voter["version"], Version::Redis70.number());
     assert_eq!(agent.code("/readyz"), 200);
     assert_eq!(agent.code("/livez"), 200);
-    assert_eq!(agent.code(&format!("/verify?term={term}")), 200);
+    assert_eq!(agent.code(&format!("/verify?term={term}&forMs=100")), 200);
     assert_eq!(agent.code(&format!("/verify?term={}", term - 1)), 409);
     let (_, metrics) = agent.ask("/metrics");
     assert!(metrics.contains("quorate_is_leader{election=\"orders\"} 1"), "{metrics}");

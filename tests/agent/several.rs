@@ -75,7 +75,7 @@ fn each_election_answers_by_its_name_and_leaderz_never_without_one() {
         assert_eq!((&status["election"], &status["role"]), (&name.as_str().into(), &"leader".into()));
         assert_eq!(status["voter"].as_array().unwrap().len(), 3);
         let term = status["term"].as_u64().unwrap();
-        assert_eq!(one.code(&format!("/verify?term={term}&election={name}")), 200);
+        assert_eq!(one.code(&format!("/verify?term={term}&election={name}&forMs=100")), 200);
         assert_eq!(two.code(&format!("/verify?term={term}&election={name}")), 503);
     }
     for (path, code) in [

@@ -11,6 +11,7 @@ mod resign;
 mod root;
 mod server;
 mod switchover;
+mod verify;
 mod watch;
 mod work_readiness;
 

@@ -9,7 +9,7 @@
 //! `requests`. The two states that hold voters: `attempt`, `leading`; the way back to standby: `resigning`. When not to
 //! ask: `backoff` after a failed attempt, `deferring` to others. Voters that lost their data: `rejoin`; their age:
 //! `aging`. When it is inert: `inert`. A change of voters: `following`.
-//! Marks: `marking`. What others can read: `queries` and `outlook`.
+//! Marks: `marking`. Verifications and their promises: `verifying`. What others can read: `queries` and `outlook`.
 
 mod aging;
 mod attempt;
@@ -46,6 +46,7 @@ pub use self::sharing::SharedPolls;
 use self::voter_memory::VoterTracker;
 use self::wake::Wake;
 use super::event::{Action, CandidateSettings, Event, Mismatch, Randomness, RequestId};
+use super::lease::Deadlines;
 use super::mark::ClockId;
 use super::planted::Bug;
 use super::record::{Ballot, Term, VoterResponse};
@@ -59,7 +60,7 @@ enum State {
     Standby,
     Electing(Attempt),
     Leading(OwnLease),
-    /// No longer leading, but the work has not stopped, so the ballot is not yet released.
+    /// No longer leading, but the work has not stopped or a promise lasts, so the ballot is not yet released.
     Stopping(Ballot),
 }
 
@@ -102,6 +103,10 @@ pub struct Candidate {
     recently_silent: VoterSet,
     /// Voters that the present ballot may hold, because a grant or an adopt was sent to them.
     may_hold: VoterSet,
+    /// The latest instants that anybody was promised after a verification.
+    promised: Deadlines,
+    /// The work has stopped, and only a promise keeps the ballot from being released.
+    awaits_release: bool,
     /// The voters have not been polled yet: the election is only expected to be free.
     expects_free: bool,
     /// It goes on with the waiting of earlier candidates of its process, as later ones will.
@@ -147,6 +152,8 @@ impl Candidate {
             failed_at: None,
             recently_silent: VoterSet::EMPTY,
             may_hold: VoterSet::EMPTY,
+            promised: Deadlines::default(),
+            awaits_release: false,
             expects_free: false,
             shares_waiting: false,
             mismatch: None,
@@ -268,6 +275,7 @@ impl Candidate {
             self.poll_round(now.at);
         }
         self.update_mismatch(now.at);
+        self.release_if_due(now.at);
         match &self.state {
             State::Standby => self.campaign(now.at),
             State::Electing(_) => self.continue_attempt(now.at),
@@ -290,6 +298,9 @@ impl Candidate {
             }
             State::Leading(leadership) => leadership.wakes(&self.voters, self.settings.timing, &mut wake),
             State::Stopping(_) => {}
+        }
+        if self.awaits_release {
+            wake.at(self.promised.until);
         }
         self.rejoin_wakes(&mut wake);
         wake

@@ -101,7 +101,8 @@ pub enum Event {
         /// Others may have held the lease since the last poll.
         has_waited: bool,
     },
-    /// The work has stopped, as [`Action::StopWork`] or [`Action::Ended`] asked. Nothing acts for this term any more.
+    /// The work has stopped, as [`Action::StopWork`] or [`Action::Ended`] asked. The release follows as soon as
+    /// no [promise](crate::Candidate::promise) lasts.
     WorkStopped,
     /// Ask q voters whether this candidate still leads.
     Verify {

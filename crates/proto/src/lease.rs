@@ -8,6 +8,8 @@
 //!    time before it sent the request. Once over, always over.
 //! 2. A promise is never taken back, and none reaches beyond the claim.
 //! 3. A client that does not keep its lease loses it at the promised end.
+//!
+//! A candidate keeps what it promises after a verification in the same [`Deadlines`] (protocol.md §4.12).
 
 use std::time::Duration;
 
@@ -76,6 +78,33 @@ pub struct ClientLease {
     stop_at: Moment,
     ends_at: Moment,
     planted: Mutation,
+}
+
+impl Deadlines {
+    /// The same for work that ends no later than `end`. The fence margin after that end stays.
+    pub(crate) fn ending_by(self, end: Moment) -> Self {
+        let margin = self.until.leader_elapsed(self.hard);
+        Self {
+            soft: self.soft.earliest(end),
+            hard: self.hard.earliest(end),
+            until: self.until.earliest(end.plus(margin)),
+        }
+    }
+
+    /// Both promises together: neither is taken back.
+    pub(crate) fn latest(self, other: Self) -> Self {
+        Self {
+            soft: self.soft.latest(other.soft),
+            hard: self.hard.latest(other.hard),
+            until: self.until.latest(other.until),
+        }
+    }
+
+    /// Whether both clocks have passed the promised end and the fence margin, in which a client that ends itself at that
+    /// instant is gone.
+    pub(crate) fn allows_release(self, now: Moment) -> bool {
+        self.until.is_at_or_before(now)
+    }
 }
 
 impl StopReason {
@@ -169,8 +198,8 @@ impl Lease {
         self.is_deleted || !now.is_before(self.promised.hard)
     }
 
-    /// Whether the agent may release the name, or give it to another client. Without the client's word, both clocks must
-    /// have passed the promised end and the fence margin, in which a client that ends itself at that instant is gone.
+    /// Whether the agent may release the name, or give it to another client. Without the client's word, the promised end
+    /// and the fence margin must have passed.
     #[must_use]
     pub fn may_release(&self, now: Moment) -> bool {
         if self.planted.has(Bug::LeaseReleasedAtStop) && self.stopping.is_some() {
@@ -179,7 +208,7 @@ impl Lease {
         if self.planted.has(Bug::LeaseWithoutClient) && self.stopping.is_none() {
             return self.is_deleted;
         }
-        self.is_deleted || self.promised.until.is_at_or_before(now)
+        self.is_deleted || self.promised.allows_release(now)
     }
 
     /// When [`check`](Self::check) or [`may_release`](Self::may_release) can next change without a request or a stop.
@@ -203,17 +232,9 @@ impl Lease {
             };
         }
         if let Some(Stopping { drained_by, .. }) = self.stopping {
-            let margin = claim.until.leader_elapsed(claim.hard);
-            let (hard, until) =
-                (claim.hard.earliest(drained_by), claim.until.earliest(drained_by.plus(margin)));
-            claim = Deadlines { soft: self.promised.soft, hard, until };
+            claim = Deadlines { soft: self.promised.soft, ..claim.ending_by(drained_by) };
         }
-        let Deadlines { soft, hard, until } = self.promised;
-        Deadlines {
-            soft: soft.latest(claim.soft),
-            hard: hard.latest(claim.hard),
-            until: until.latest(claim.until),
-        }
+        self.promised.latest(claim)
     }
 }
 

@@ -78,6 +78,12 @@ bugs! {
     ForeignOverwritten,
     /// The lease is released before the work has stopped.
     ReleaseBeforeStop,
+    /// A handover does not wait for the time that a verification has promised.
+    ReleaseWithinPromise,
+    /// A leader that steps down forgets what a verification has promised.
+    PromiseEndsWithLeadership,
+    /// A leader that is stopping promises more time.
+    PromiseWhileStopping,
     /// A grant compares the life of a memory, and not the version.
     VersionNotCompared,
     /// A grant that relies on a release takes a record that is still held.

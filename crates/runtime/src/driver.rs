@@ -257,9 +257,13 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     fn work_stopped(&mut self, reason: EndReason) {
-        self.work_state = WorkState::Idle;
-        self.handle.withdraw(clock::now(), reason);
+        self.note_work_stopped(clock::now(), reason);
         self.turn(Event::WorkStopped);
+    }
+
+    /// Whether work or a promise keeps the last leadership from being released.
+    fn holds_release_back(&self) -> bool {
+        !matches!(self.work_state, WorkState::Idle) || self.core.awaits_release()
     }
 
     fn on_notification(&mut self, notification: &Notification) {

@@ -64,7 +64,7 @@ pub use resigning::Resigner;
 pub use set_status::SetStatus;
 pub use status::{ForeignKey, InertReason, Phase, Role, Snapshot, StandingWord, VoterStatus};
 pub use steering::{Pause, Preference, Tenure};
-pub use verify::Verifier;
+pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
 pub use work_state::WorkState;

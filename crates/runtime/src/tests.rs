@@ -124,7 +124,7 @@ async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
     let seen = timeout(PATIENCE, events.recv()).await.unwrap().unwrap();
     assert_eq!(seen.kind, ElectionEventKind::LeaderChanged);
     assert_eq!(seen.leader.unwrap().identity.as_deref(), Some("first"));
-    assert_eq!((first.verifier.verify().await, second.verifier.verify().await), (Some(term), None));
+    assert_eq!((first.verifier.confirms(term).await, second.verifier.confirms(term).await), (true, false));
     assert!(until.is_before(first.handle.until().unwrap()), "a verification renews");
 
     first.end().await;

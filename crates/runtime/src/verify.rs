@@ -1,7 +1,7 @@
 //! Verifies the leadership by quorum rounds, which simultaneous callers share.
 //!
 //! At most one round is under way. Calls during a round wait for the next one: a result must rest on requests that were
-//! sent after the call.
+//! sent after the call. The core records each caller's promise before that caller gets its answer.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -11,8 +11,21 @@ use tokio::sync::{oneshot, watch};
 
 use super::control::DesiredState;
 
-/// How many callers may wait; further ones get `None` at once. The HTTP server admits fewer.
+/// How many callers may wait; further ones get `Unknown` at once. The HTTP server admits fewer.
 const WAITING_LIMIT: usize = 1024;
+
+/// The answer to a caller that asks for a promise.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verification {
+    /// q voters confirmed the term after the call, and nobody else leads for this long, counted from the call.
+    Promised(Duration),
+    /// They confirmed the term, but the leadership is being given up.
+    Stopping,
+    /// They confirmed this other term.
+    OtherTerm(Term),
+    /// This candidate does not lead, or was not confirmed in time.
+    Unknown,
+}
 
 /// Requests a verification of the leadership.
 #[derive(Clone)]
@@ -30,26 +43,40 @@ impl Verifier {
         (Self { next: rounds.next.clone(), wake, patience }, rounds)
     }
 
-    /// The term that q voters confirmed after this call; `None`: not the leader, or not confirmed in time.
-    pub async fn verify(&self) -> Option<Term> {
-        let (caller, response) = oneshot::channel();
-        self.next.add(caller);
+    /// Whether q voters confirmed `term` after this call. It promises no time, so it is for callers whose own work delays
+    /// the release.
+    pub async fn confirms(&self, term: Term) -> bool {
+        matches!(self.verify(term, Duration::ZERO).await, Verification::Promised(_))
+    }
+
+    /// Verifies `term`, and delays its release for `at_most`, or for all of its validity if that is less.
+    pub async fn verify(&self, term: Term, at_most: Duration) -> Verification {
+        let (answer, response) = oneshot::channel();
+        self.next.add(Caller { term, at_most, answer });
         self.wake.send_modify(|_| ());
         tokio::select! {
-            response = tokio::time::timeout(self.patience, response) => response.ok()?.ok().flatten(),
-            () = self.wake.closed() => None,
+            response = tokio::time::timeout(self.patience, response) => {
+                response.ok().and_then(Result::ok).unwrap_or(Verification::Unknown)
+            }
+            () = self.wake.closed() => Verification::Unknown,
         }
     }
 }
 
-type Callers = Vec<oneshot::Sender<Option<Term>>>;
+struct Caller {
+    term: Term,
+    at_most: Duration,
+    answer: oneshot::Sender<Verification>,
+}
+
+type Callers = Vec<Caller>;
 
 /// Callers that wait for a round to begin.
 #[derive(Clone, Default)]
 struct NextRound(Arc<Mutex<Callers>>);
 
 impl NextRound {
-    fn add(&self, caller: oneshot::Sender<Option<Term>>) {
+    fn add(&self, caller: Caller) {
         let mut callers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if callers.len() < WAITING_LIMIT {
             callers.push(caller);
@@ -59,7 +86,7 @@ impl NextRound {
     /// Those that have not given up.
     fn take(&self) -> Callers {
         let mut callers = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
-        callers.retain(|caller| !caller.is_closed());
+        callers.retain(|caller| !caller.answer.is_closed());
         callers
     }
 }
@@ -86,12 +113,25 @@ impl Rounds {
         Some(self.last_request)
     }
 
-    /// Ends a round. [`begin`](Self::begin) may begin the next one then.
-    pub(super) fn answered(&mut self, request: u64, term: Option<Term>) {
+    /// Ends a round in which q voters have `confirmed` a term, or not. `promise` is called for each caller that wants
+    /// time in that term. [`begin`](Self::begin) may begin the next round then.
+    pub(super) fn answered(
+        &mut self,
+        request: u64,
+        confirmed: Option<Term>,
+        mut promise: impl FnMut(Term, Duration) -> Option<Duration>,
+    ) {
         let ended = self.under_way.take_if(|(under_way, ..)| *under_way == request);
-        for caller in ended.into_iter().flat_map(|(.., callers)| callers) {
-            // An error means that the caller gave up waiting.
-            let _ = caller.send(term);
+        let callers = ended.into_iter().flat_map(|(.., callers)| callers);
+        for Caller { term, at_most, answer } in callers.filter(|caller| !caller.answer.is_closed()) {
+            let verification = match confirmed {
+                None => Verification::Unknown,
+                Some(other) if other != term => Verification::OtherTerm(other),
+                Some(_) if at_most.is_zero() => Verification::Promised(Duration::ZERO),
+                Some(_) => promise(term, at_most).map_or(Verification::Stopping, Verification::Promised),
+            };
+            // An error means that the caller gave up waiting just now.
+            let _ = answer.send(verification);
         }
     }
 }
@@ -102,10 +142,40 @@ mod tests {
 
     const LONGEST: Duration = Duration::from_secs(1);
 
-    fn call(rounds: &Rounds) -> oneshot::Receiver<Option<Term>> {
-        let (caller, response) = oneshot::channel();
-        rounds.next.add(caller);
+    fn call_for(rounds: &Rounds, term: Term, at_most: Duration) -> oneshot::Receiver<Verification> {
+        let (answer, response) = oneshot::channel();
+        rounds.next.add(Caller { term, at_most, answer });
         response
+    }
+
+    fn call(rounds: &Rounds) -> oneshot::Receiver<Verification> {
+        call_for(rounds, 7, LONGEST)
+    }
+
+    fn promise_all(_: Term, at_most: Duration) -> Option<Duration> {
+        Some(at_most).filter(|at_most| !at_most.is_zero())
+    }
+
+    #[test]
+    fn only_a_caller_that_waits_for_time_in_the_confirmed_term_is_promised_any() {
+        let mut rounds = Rounds::default();
+        let mut callers = [(7, LONGEST), (6, LONGEST * 2), (7, Duration::ZERO)]
+            .map(|(term, at_most)| call_for(&rounds, term, at_most));
+        let impatient = call_for(&rounds, 7, LONGEST * 3);
+        assert_eq!(rounds.begin(Moment::default(), LONGEST), Some(1));
+        drop(impatient);
+        let mut promised = Vec::new();
+        rounds.answered(1, Some(7), |_, at_most| {
+            promised.push(at_most);
+            Some(at_most)
+        });
+        assert_eq!(promised, [LONGEST]);
+        let answers = [
+            Verification::Promised(LONGEST),
+            Verification::OtherTerm(7),
+            Verification::Promised(Duration::ZERO),
+        ];
+        assert_eq!(callers.each_mut().map(oneshot::Receiver::try_recv), answers.map(Ok));
     }
 
     #[test]
@@ -116,13 +186,16 @@ mod tests {
         assert_eq!(rounds.begin(now, LONGEST), Some(1));
         let (mut second, mut third) = (call(&rounds), call(&rounds));
         assert_eq!(rounds.begin(now, LONGEST), None);
-        rounds.answered(1, Some(7));
-        assert_eq!(first.try_recv(), Ok(Some(7)));
+        rounds.answered(1, Some(7), promise_all);
+        assert_eq!(first.try_recv(), Ok(Verification::Promised(LONGEST)));
         assert_eq!(rounds.begin(now, LONGEST), Some(2));
-        rounds.answered(1, Some(7));
+        rounds.answered(1, Some(7), promise_all);
         assert!(second.try_recv().is_err(), "its round has not ended");
-        rounds.answered(2, None);
-        assert_eq!((second.try_recv(), third.try_recv()), (Ok(None), Ok(None)));
+        rounds.answered(2, None, promise_all);
+        assert_eq!(
+            (second.try_recv(), third.try_recv()),
+            (Ok(Verification::Unknown), Ok(Verification::Unknown))
+        );
         assert_eq!(rounds.begin(now, LONGEST), None, "nobody waits");
     }
 

@@ -136,7 +136,8 @@ class Lease(_AnyLease, _native.LeaseBlock):
     def verify(self) -> bool:
         """Asks the voters: true only if a majority of them confirmed the lease after the call.
 
-        For acts that no resource can refuse. Costs a round trip.
+        For acts that no resource can refuse. Costs a round trip. Keep the lease during the act, and finish within
+        `remaining()`: only your own release ends that time early.
         """
         return finish(self._native.verify())
 

@@ -49,6 +49,19 @@ fn resign_hands_over_after_the_work_and_keeps_the_next_client_of_that_agent_wait
 }
 
 #[test]
+fn a_delete_does_not_take_back_what_verify_has_promised_to_others() {
+    let voters = Voters::experienced(3, TTL);
+    let host = Host::new("a", &voters, TTL);
+    let lease = host.take(&campaign());
+    let (rival, term) = (host.rival(&campaign()), lease.term);
+    let (asked, act) = (clock::now().at, Duration::from_secs(1));
+    crate::verify::promised_end(&host.agent, term, "&election=orders&forMs=1000");
+    let deleting = thread::spawn(|| lease.delete());
+    rival.follows(term, asked.plus(act));
+    deleting.join().unwrap();
+}
+
+#[test]
 fn a_switchover_chooses_among_agents_with_other_names_and_is_in_the_history() {
     let voters = Voters::experienced(3, TTL);
     let [a, b, c] = ["a", "b", "c"].map(|identity| Host::new(identity, &voters, TTL));

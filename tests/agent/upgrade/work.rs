@@ -4,11 +4,13 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use quorate_testkit::candidate::{Launch, Voters, eventually};
+use nix::sys::signal::Signal;
+use quorate_testkit::candidate::{Launch, Voters, eventually, leader_and_standby};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::harness::{LONG_TTL, released};
+use crate::verify::{promised_end, takes_over_by_release};
 
 const COMMIT: &str = "a473ba2";
 
@@ -37,6 +39,20 @@ fn a_released_leader_hands_over_for_a_trial_and_takes_the_work_back_from_a_broke
     let good = pod("good", &[workload, "--revision=2", "--min-ready=200ms"]).start();
     eventually("the good one leads, and is Ready", || good.leads() && good.code("/readyz") == 200);
     eventually("the released one sees it", || old.sees("billing-good"));
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn a_released_standby_does_not_lead_within_a_promise() {
+    let Some(program) = released(COMMIT) else { return };
+    let voters = Voters::experienced(3, LONG_TTL);
+    let [leader, standby] = leader_and_standby(|identity| {
+        let launch = Launch::new(identity, voters.urls(), LONG_TTL);
+        if identity == "leader" { launch } else { launch.by(&program) }
+    });
+    let end = promised_end(&leader, leader.term().unwrap(), "&forMs=1500");
+    leader.signal(Signal::SIGTERM);
+    takes_over_by_release(&standby, end);
 }
 
 /// One workload of each kind, with probes and hooks.

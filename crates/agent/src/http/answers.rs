@@ -11,13 +11,12 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodFilter, MethodRouter, get, on, post};
 use axum::{Json, Router};
 use quorate_host::clock;
-use quorate_proto::Term;
 use quorate_runtime::steering::{CandidateStatus, RevisionStatus};
-use quorate_runtime::{ElectionHandle, InertReason, Phase, SetStatus, WorkState};
+use quorate_runtime::{ElectionHandle, InertReason, SetStatus, WorkState};
 use serde::Serialize;
 
 use super::choice::{ErrorResponse, parameter};
-use super::{Endpoints, Readiness, leases, resign, root, switchover, watch, work_readiness};
+use super::{Endpoints, Readiness, leases, resign, root, switchover, verify, watch, work_readiness};
 use crate::planted;
 
 /// The text of `/readyz` for a leader.
@@ -29,7 +28,7 @@ const PATHS: &str = "/ /livez /readyz /leaderz /status /watch /verify /metrics, 
 const EXPOSITION: &str = "text/plain; version=0.0.4";
 
 pub(super) const TERM: HeaderName = HeaderName::from_static("quorate-term");
-const VALIDITY: HeaderName = HeaderName::from_static("quorate-validity-ms");
+pub(super) const VALIDITY: HeaderName = HeaderName::from_static("quorate-validity-ms");
 const LEADER: HeaderName = HeaderName::from_static("quorate-leader");
 
 /// GET includes HEAD.
@@ -52,7 +51,7 @@ pub(super) fn router(endpoints: Endpoints) -> Router {
         .route("/leaderz", only(on(READS, leaderz)))
         .route("/status", only(on(READS, status)))
         .route("/watch", only(get(watch::watch).head(no_stream).options(no_stream)))
-        .route("/verify", only(on(READS, verify)))
+        .route("/verify", only(on(READS, verify::verify)))
         .route("/metrics", only(on(READS, scrape)))
         .route_layer(middleware::from_fn(name_methods))
         .route(
@@ -293,37 +292,6 @@ async fn status(
         .into_response()
     };
     Ok(([(CACHE_CONTROL, "no-store")], document).into_response())
-}
-
-async fn verify(
-    State(endpoints): State<Endpoints>,
-    RawQuery(query): RawQuery,
-) -> Result<Response, ErrorResponse> {
-    let entry = endpoints.one(query.as_deref())?;
-    let Some(term) = parameter(query.as_deref(), "term").next().and_then(|text| text.parse::<Term>().ok())
-    else {
-        let sentence = "say which term is to be verified: /verify?term=N, N a whole number";
-        return Ok(text_response(StatusCode::BAD_REQUEST, sentence));
-    };
-    Ok(match entry.verifier.verify().await {
-        Some(confirmed) if confirmed == term => {
-            text_response(StatusCode::OK, format!("a quorum confirmed term {term} after you asked"))
-        }
-        Some(confirmed) => {
-            text_response(StatusCode::CONFLICT, format!("a quorum confirmed term {confirmed}, not {term}"))
-        }
-        None => {
-            let why = why_unknown(entry.handle.phase(clock::now().at));
-            text_response(StatusCode::SERVICE_UNAVAILABLE, format!("unknown: {why}"))
-        }
-    })
-}
-
-fn why_unknown(phase: Phase) -> &'static str {
-    match phase {
-        Phase::Leading | Phase::Jeopardy | Phase::Stopping => "no quorum of voters confirmed in time",
-        _ => "this candidate does not lead",
-    }
 }
 
 async fn scrape(State(endpoints): State<Endpoints>) -> Response {

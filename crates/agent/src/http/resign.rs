@@ -170,8 +170,9 @@ async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, sec
             text_response(StatusCode::OK, sentence)
         }
         Err(_) => {
-            let sentence =
-                format!("{what} being handed over: {whose} work was asked to stop and is still running");
+            let sentence = format!(
+                "{what} being handed over: {whose} work was asked to stop and is still running, or /verify has promised more time"
+            );
             text_response(StatusCode::ACCEPTED, sentence)
         }
     }

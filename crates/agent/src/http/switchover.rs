@@ -72,8 +72,7 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     let handle = &entry.handle;
     let next = || handle.leader(clock::now().at).filter(|leader| leader.term > plan.from.term);
     let Some(next) = seen(PATIENCE, next).await else {
-        let sentence =
-            "the leader still leads: its work has not stopped yet, or the chosen candidate has dropped out";
+        let sentence = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
         return text_response(StatusCode::ACCEPTED, sentence);
     };
     let work = work_outcome(entry, &plan.to, &next, true).await;

@@ -1,4 +1,4 @@
-//! Resignation, and the way back to standby: the work stops first, then the ballot is released.
+//! Resignation, and the way back to standby: the work stops and all promises pass, then the ballot is released.
 
 use super::{Candidate, State};
 use crate::event::{Action, Cooldown, EndReason};
@@ -40,9 +40,22 @@ impl Candidate {
     }
 
     pub(super) fn on_work_stopped(&mut self, now: Moment) {
+        self.awaits_release = match &self.state {
+            State::Standby | State::Electing(_) => false,
+            State::Leading(leadership) => leadership.is_stopping(),
+            State::Stopping(_) => true,
+        };
+        self.release_if_due(now);
+    }
+
+    /// Rule 10: releases once the work has stopped and no promise lasts. Until then a leader goes on renewing.
+    pub(super) fn release_if_due(&mut self, now: Moment) {
+        if !self.awaits_release || self.promise_left(now).is_some() {
+            return;
+        }
+        self.awaits_release = false;
         match &self.state {
             State::Standby | State::Electing(_) => {}
-            State::Leading(leadership) if !leadership.is_stopping() => {}
             State::Leading(leadership) => {
                 let (ballot, term) = (leadership.ballot(), leadership.term());
                 self.end_verifications();
@@ -54,6 +67,12 @@ impl Candidate {
                 self.become_standby(now, ballot, self.may_hold);
             }
         }
+    }
+
+    /// Whether the work has stopped, and the release waits for a promise. Only `handle` changes this.
+    #[must_use]
+    pub fn awaits_release(&self) -> bool {
+        self.awaits_release
     }
 
     /// The only way back to standby for a candidate that may hold voters. Releases the ballot at the voters in

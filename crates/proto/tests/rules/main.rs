@@ -39,6 +39,7 @@ mod notifications;
 mod odd_voter;
 mod outcomes;
 mod patience;
+mod promises;
 mod quorum_first;
 mod rejoining;
 mod remembered_list;

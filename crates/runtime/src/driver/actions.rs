@@ -42,12 +42,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                 self.handle.set_activity(CandidateActivity::Observing);
                 tracing::debug!(election = %self.handle.candidate_info().election, "attempt failed");
             }
-            Action::Verified { request, term } => {
-                self.rounds.answered(request, term);
-                if let Some(request) = self.rounds.begin(now.at, self.timing.voter_timeout * 2) {
-                    self.follow_ups.push_back(Event::Verify { request });
-                }
-            }
+            Action::Verified { request, term } => self.verified(now.at, request, term),
             Action::EpochReset { kind, floor } => self.epoch_reset(now, kind, floor),
             Action::Halted { kind } => {
                 self.is_halted = true;
@@ -149,6 +144,14 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         }
     }
 
+    fn verified(&mut self, now: Moment, request: u64, term: Option<Term>) {
+        let margin = self.handle.candidate_info().margins.fence_margin;
+        self.rounds.answered(request, term, |term, at_most| self.core.promise(now, term, at_most, margin));
+        if let Some(request) = self.rounds.begin(now, self.timing.voter_timeout * 2) {
+            self.follow_ups.push_back(Event::Verify { request });
+        }
+    }
+
     fn stop_work(&mut self, now: Now, reason: EndReason) {
         if !matches!(self.work_state, WorkState::Running) {
             return;
@@ -157,8 +160,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let mut stop = self.work.stop(reason);
         match stop.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
             Poll::Ready(()) => {
-                self.handle.withdraw(now, reason);
-                self.work_state = WorkState::Idle;
+                self.note_work_stopped(now, reason);
                 self.follow_ups.push_back(Event::WorkStopped);
             }
             Poll::Pending => {
@@ -166,6 +168,19 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                 self.work_state = WorkState::Stopping(stop, reason);
             }
         }
+    }
+
+    /// Withdraws the claim, unless a promise delays the release: for others that is work that takes longer to stop.
+    pub(super) fn note_work_stopped(&mut self, now: Now, reason: EndReason) {
+        self.work_state = WorkState::Idle;
+        let Some(left) = self.core.promise_left(now.at) else {
+            self.handle.withdraw(now, reason);
+            return;
+        };
+        self.handle.give_up(now, reason);
+        tracing::info!(election = %self.handle.candidate_info().election, term = self.leading_term.or(self.unsettled),
+            left_ms = whole_ms(left),
+            "keeping the lease for the time that /verify has promised; callers can ask for less with forMs");
     }
 
     /// For the core, a leader that ran out of time resigns; for people, it lost its leadership.

@@ -6,7 +6,7 @@ use quorate_host::clock;
 use quorate_proto::{Cooldown, Event};
 
 use crate::control::{DesiredState, ForeignRecord};
-use crate::driver::{Driver, WorkState};
+use crate::driver::Driver;
 use crate::metrics_sink::OperationKind;
 use crate::observed::CandidateActivity;
 use crate::port::{VoterPort, Work};
@@ -73,7 +73,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     /// Reports the release of the last leadership to the owner once it has ended, even if the next one has begun by
     /// then.
     pub(super) fn settle(&mut self) {
-        let is_over = self.leading_term.is_some() || matches!(self.work_state, WorkState::Idle);
+        let is_over = self.leading_term.is_some() || !self.holds_release_back();
         if is_over
             && self.in_flight.open(OperationKind::Release) == 0
             && let Some(term) = self.unsettled.take()

@@ -3,14 +3,14 @@
 use quorate_host::clock;
 use quorate_proto::{Cooldown, Event, Moment};
 
+use crate::driver::Driver;
 use crate::driver::releasing::REST_WAITS;
-use crate::driver::{Driver, WorkState};
 use crate::metrics_sink::OperationKind;
 use crate::port::{VoterPort, Work};
 
 pub(super) struct ShutdownState {
-    /// By this instant the leadership is over in any case: the work was killed after its drain timeout, and a lease
-    /// that was not released has expired.
+    /// By this instant the leadership is over in any case: the work was killed after its drain timeout, every promise
+    /// has passed, and a lease that was not released has expired.
     last: Moment,
     /// Until when to wait for acknowledgements. Set when the leadership has ended and the releases are on their way.
     released: Option<Moment>,
@@ -46,7 +46,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
 
     /// Whether nothing is left to do or to wait for.
     pub(super) fn is_over(&mut self, now: Moment) -> bool {
-        let is_leading = self.leading_term.is_some() || !matches!(self.work_state, WorkState::Idle);
+        let is_leading = self.leading_term.is_some() || self.holds_release_back();
         let releasing = self.in_flight.open(OperationKind::Release);
         let Some(ending) = &mut self.shutdown else { return false };
         if !now.is_before(ending.last) {
