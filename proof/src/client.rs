@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use quorate_model::{Caller, ModelReply, Server, VoterModel};
+
 use quorate_proto::{
-    Action, Candidate, CandidateSettings, Event, Instance, KnownVoter, ListStage, Moment, Now, VoterRequest,
+    Action, Candidate, CandidateSettings, Event, Instance, KnownVoter, ListStage, Moment, Now, Term,
+    VoterRequest,
 };
 
 use crate::command::Command;
@@ -96,6 +98,18 @@ impl Client {
     #[must_use]
     pub fn must_wait(&self, now: Moment) -> bool {
         self.candidate().is_some_and(|candidate| candidate.outlook(now).is_some())
+    }
+
+    /// Promises time in a verified term, without a fence margin.
+    pub fn promise(&mut self, now: Moment, term: Term, at_most: Duration) -> Option<Duration> {
+        let Program::Quorate(candidate) = &mut self.program else { return None };
+        candidate.promise(now, term, at_most, Duration::ZERO)
+    }
+
+    /// Whether only a promise delays its release.
+    #[must_use]
+    pub fn awaits_release(&self) -> bool {
+        self.candidate().is_some_and(Candidate::awaits_release)
     }
 
     /// Handles an event.

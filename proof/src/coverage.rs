@@ -134,6 +134,8 @@ counters! {
     OtherChangeEmptied => "voters of another change emptied",
     /// A leader verified its leadership.
     Verified => "verified leaderships",
+    /// Work had stopped, and a promise delayed the release.
+    ReleaseDelayed => "releases that waited for a promise",
     /// An act reached the resource and was accepted.
     ActAccepted => "acts accepted by the resource",
     /// An act was accepted after one of a later leadership, which a resource that compares terms does not allow.

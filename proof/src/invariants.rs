@@ -2,13 +2,14 @@
 //! believes to lead, which terms there are, what the resource accepted; never the state of a candidate or voter.
 
 use std::fmt;
+use std::time::Duration;
 
 use quorate_proto::Term;
 
 /// What is promised.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Invariant {
-    /// At most one candidate believes that it leads at any true time.
+    /// At most one candidate believes that it leads at any true time, and none is elected within another's promise.
     Exclusion,
     /// Terms are unique, and larger than that of every leadership that was complete before the attempt began; and so
     /// the resource never refuses the leader.
@@ -132,6 +133,19 @@ impl CompletedElections {
     pub fn forget(&mut self) {
         self.completed.clear();
     }
+}
+
+/// The time that a leader has promised after a verification. The caller relies on it whatever becomes of the leader.
+#[derive(Clone, Copy, Debug)]
+pub struct Promise {
+    /// The leader's term.
+    pub term: Term,
+    /// When it ends in true time.
+    pub end_ns: u64,
+    /// The leader's ttl.
+    pub ttl: Duration,
+    /// A majority has lost its data since the leader's attempt, and was told a shorter ttl.
+    pub is_ttl_forgotten: bool,
 }
 
 /// A resource outside that compares terms.

@@ -2,7 +2,7 @@
 
 use quorate_proto::{Term, group_of};
 
-use crate::invariants::{CompletedElections, Resource};
+use crate::invariants::{CompletedElections, Promise, Resource};
 use crate::rng::Rng;
 
 /// The most elections of a simulation.
@@ -20,6 +20,8 @@ pub struct SimulatedElection {
     pub base_ttl_ns: u64,
     /// Every completed election.
     pub completed: CompletedElections,
+    /// The promise that ends last.
+    pub promise: Option<Promise>,
     /// The resource that it guards.
     pub resource: Resource,
     /// How many leaderships there have been.
@@ -42,6 +44,7 @@ impl SimulatedElection {
             name: election,
             base_ttl_ns,
             completed: CompletedElections::default(),
+            promise: None,
             resource: Resource::default(),
             leaderships: 0,
             newest_acted: 0,

@@ -24,6 +24,7 @@ mod machines;
 mod orders;
 mod other_names;
 mod processes;
+mod promises;
 mod setting;
 mod tries;
 mod trust;

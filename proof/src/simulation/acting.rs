@@ -1,5 +1,7 @@
 //! The effects of a candidate's actions: the work that follows its leadership, and the checks of the invariants.
 
+use std::time::Duration;
+
 use quorate_proto::{
     Action, Ballot, EndReason, GrantTerm, Moment, Operation, ResetKind, Term, VoterRequest, nanos,
 };
@@ -82,6 +84,8 @@ impl Simulation {
             Operation::Join { floor: Some(term), ttl, .. } if lacks_floors => {
                 self.watch_floor(term);
                 self.hosts.iter_mut().for_each(|host| host.attempt.is_ttl_forgotten |= host.ttl > ttl);
+                let promises = self.elections.iter_mut().filter_map(|name| name.promise.as_mut());
+                promises.for_each(|promise| promise.is_ttl_forgotten |= promise.ttl > ttl);
             }
             Operation::Release { ballot } => {
                 let leads_with = asking.belief.and_then(|belief| belief.ballot);
@@ -155,6 +159,7 @@ impl Simulation {
             self.report_violation(Invariant::Order, || format!("c{host}: {wrong}"));
         }
         self.check_exclusion(host);
+        self.check_promise(host);
         // The leader claims the resource first.
         self.event_queue.add(self.now_ns, SimulationEvent::Acts { host, life });
         if self.comes_and_goes(host) {
@@ -289,12 +294,16 @@ impl Simulation {
     /// The one limit of docs/safety.md that simulations can reach: a majority lost its data during a leadership, and neither
     /// the voters nor the next leader know its longer ttl. The next leader has still waited for the ttl that it knows.
     fn is_unknown_to(&self, leader: usize, next: usize) -> bool {
-        let (leader, next) = (&self.hosts[leader], &self.hosts[next]);
-        let known = next.ttl.max(next.longest_ttl_read);
-        let left_ns = leader.belief.map_or(0, |belief| belief.until_ns.saturating_sub(self.now_ns));
+        let leader = &self.hosts[leader];
+        let end_ns = leader.belief.map_or(0, |belief| belief.until_ns);
+        leader.attempt.is_ttl_forgotten && self.has_waited_for_known_ttl(next, leader.ttl, end_ns)
+    }
+
+    /// Whether a lease of a forgotten `ttl`, which ends then, outlasts the wait of `next` only by what `next` cannot know.
+    pub(super) fn has_waited_for_known_ttl(&self, next: usize, ttl: Duration, end_ns: u64) -> bool {
+        let known = self.hosts[next].ttl.max(self.hosts[next].longest_ttl_read);
         !matches!(self.scenario.fault, Fault::Beyond(_))
-            && leader.attempt.is_ttl_forgotten
-            && left_ns < nanos(leader.ttl.saturating_sub(known))
+            && end_ns.saturating_sub(self.now_ns) < nanos(ttl.saturating_sub(known))
     }
 
     /// Checks that a verified leader was the newest at some instant after the request.

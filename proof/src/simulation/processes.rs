@@ -38,9 +38,15 @@ impl Simulation {
             if matches!(action, Action::Elected { .. }) {
                 self.count_lists(host, stage);
             }
+            if let Action::Verified { request, term: Some(term) } = action {
+                self.ask_for_promise(host, &mut client, request, term);
+            }
             if !self.share_poll(host, &client, &action) {
                 self.act(host, &action, shown_holder);
             }
+        }
+        if matches!(event, Event::WorkStopped) && client.awaits_release() {
+            self.coverage.note(Reached::ReleaseDelayed);
         }
         // Without a pause, the first confirms follow a response.
         if is_wake && (rounds, self.hosts[host].attempt.rounds) == (0, 1) {
