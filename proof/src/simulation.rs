@@ -7,6 +7,7 @@
 //! effects of a candidate's actions (`acting`), groups that share elections (`balance`), the faults (`faults`) and their
 //! end (`healing`), hosts that share clocks (`machines`), locks that make short tries (`tries`), locks that are not
 //! followed (`other_names`), the simulations beyond the protocol's limits (`limits`), wishes about who leads (`wishes`, `orders`),
+//! crossed addresses (`crossing`),
 //! what voters' responses show of the coverage (`counting`), a voter with witnesses (`witnessed`), a change of voters
 //! (`changing`, `change_plan`, `change_limits`), the starts of processes (`processes`), and the parameters (`setting`).
 
@@ -16,6 +17,7 @@ mod change_limits;
 mod change_plan;
 mod changing;
 mod counting;
+mod crossing;
 mod delivery;
 mod faults;
 mod healing;
@@ -53,6 +55,7 @@ use crate::server::VoterServer;
 use self::balance::Group;
 pub use self::change_plan::ChangeKind;
 use self::changing::Change;
+use self::crossing::Crossings;
 pub use self::limits::Limit;
 use self::setting::Electorate;
 pub use self::setting::{Fault, Scenario, Trace};
@@ -143,6 +146,7 @@ enum SimulationEvent {
     Heals,
     Wishes,
     Orders,
+    Crosses,
     PairFault,
     Operates,
     Turn {
@@ -216,6 +220,8 @@ pub struct Simulation {
     wishes: Option<Rng>,
     /// The same for the order of waiters.
     orders: Option<Rng>,
+    /// If addresses are crossed.
+    crossings: Option<Crossings>,
     /// If the first voter has witnesses.
     pair: Option<Pair>,
     /// If the voters are changed.
@@ -278,6 +284,7 @@ impl Simulation {
             event_queue: EventQueue::new(),
             addresses: shape.addresses(hosts.len(), setting.voters),
             cuts: vec![vec![[0; 2]; setting.voters]; hosts.len()],
+            crossings: Crossings::drawn(&setting, hosts.len()),
             pair: Pair::drawn(&setting, &servers[0], hosts.len()),
             rng,
             fault_rates,
@@ -309,6 +316,8 @@ impl Simulation {
     /// Decides what a simulation has besides its faults. Each number is per 1000.
     fn vary_scenario(&mut self) {
         self.ends_with_tries = self.rng.happens(350) && self.scenario.protocol == Protocol::Quorate;
+        // Their bounds leave no time for renaming.
+        self.ends_with_tries &= self.crossings.is_none();
         self.busy_name = self.rng.happens(200).then_some(BUSY_NAME);
         if self.rng.happens(300) && self.base_ttl_ns >= LEAST_TTL_OF_LULL_NS {
             self.faults_end_ns += LULL_NS + FAULTS_NS;
@@ -351,6 +360,9 @@ impl Simulation {
         self.event_queue.add(self.faults_end_ns, SimulationEvent::Heals);
         if self.orders.is_some() {
             self.event_queue.add(0, SimulationEvent::Orders);
+        }
+        if self.crossings.is_some() {
+            self.event_queue.add(0, SimulationEvent::Crosses);
         }
         if self.pair.is_some() {
             self.event_queue.add(3 * self.base_ttl_ns, SimulationEvent::PairFault);
@@ -436,7 +448,9 @@ impl Simulation {
     fn liveness_bound_ns(&self) -> u64 {
         let quick = self.hosts.iter().filter(|host| self.elections[host.election].is_quick());
         let longest = quick.map(|host| host.ttl).max().unwrap_or_default().max(self.longest_ttl());
-        u64::try_from((4 * observer_wait(longest) + 4 * longest).as_nanos()).unwrap_or(u64::MAX)
+        // A voter with a wrong name is idle for two more first.
+        let waits = if self.crossings.is_some() { 6 } else { 4 };
+        u64::try_from((waits * observer_wait(longest) + 4 * longest).as_nanos()).unwrap_or(u64::MAX)
     }
 
     /// The longest ttl that any candidate of this simulation may ever have.
@@ -511,6 +525,7 @@ impl Simulation {
             }
             SimulationEvent::Wishes => self.on_wishes(),
             SimulationEvent::Orders => self.on_orders(),
+            SimulationEvent::Crosses => self.on_crossing(),
             SimulationEvent::PairFault => self.on_pair_fault(),
             SimulationEvent::Operates => self.operate(),
             SimulationEvent::Turn { host, has_waited } => self.give_turn(host, has_waited),

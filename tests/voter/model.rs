@@ -6,6 +6,7 @@
 //! the responses and a full observation must agree; only the time left of a key may differ, by what the test took.
 
 mod lists;
+mod names;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -60,6 +61,8 @@ struct Pair {
     /// Two elections that share the place of their removed records, and one of other voters.
     scopes: [Scope; 2],
     others: Scope,
+    /// What all requests call the voter.
+    name: &'static str,
     /// The version of the lists in all requests.
     list: Option<ListVersion>,
     model: VoterModel,
@@ -90,6 +93,7 @@ impl Pair {
             wall_clock,
             scopes: [scope("orders"), scope(&neighbour.unwrap())],
             others: Scope::new("quorate", "orders", ["a", "x", "y"], "a"),
+            name: "a",
             list: None,
             model: VoterModel::new(Mutation::none()),
             trust,
@@ -243,7 +247,7 @@ impl Pair {
         let asked = requests.iter().map(|(scope, request)| voter.ask(scope, request, WHO, PATIENT));
         let replies = futures_util::future::join_all(asked).await;
         for ((scope, request), reply) in requests.iter().zip(replies) {
-            let caller = Caller { lists: scope.lists().text(), voter: "a", election: scope.election() };
+            let caller = Caller { lists: scope.lists().text(), voter: self.name, election: scope.election() };
             let modelled = self.model.apply(&self.server(), &caller, request).response;
             assert_eq!(reply.response, modelled, "{request:?}, error {:?}", reply.error);
         }
@@ -264,7 +268,7 @@ impl Pair {
             }
         }
         self.reached.extend(kinds_of(reply.response));
-        let caller = Caller { lists: scope.lists().text(), voter: "a", election: scope.election() };
+        let caller = Caller { lists: scope.lists().text(), voter: self.name, election: scope.election() };
         let modelled = self.model.apply(&self.server(), &caller, &request);
         assert!(
             agree(reply.response, modelled.response),
@@ -322,7 +326,8 @@ fn operation(step: Step, seen: Option<Observation>) -> Operation {
         }
         _ => {
             let unchanged = (step.choice & 2 != 0).then_some(ttl * u32::from(step.ballot));
-            let options = PollOptions { asks_marks: step.choice & 1 != 0, asks_if_unused: false, unchanged };
+            let options =
+                PollOptions { asks_marks: step.choice & 1 != 0, unchanged, ..PollOptions::default() };
             Operation::Observe { proposal: Some(term.into()), options }
         }
     }

@@ -5,4 +5,5 @@ mod marks;
 mod migration;
 mod operations;
 mod prelude;
+mod renaming;
 mod unused;

@@ -5,7 +5,7 @@
 //!
 //! This file has the stored data. The submodules: `operations` has the operations, `records` writes, pins and
 //! removes records, `clearing` clears up, `marks` keeps marks, `lease_key` keeps the lease key, and `faults` loses data.
-//! `trust` has what differs if the server is trusted.
+//! `renaming` corrects a wrong name, and `trust` has what differs if the server is trusted.
 //! The conversion of records of format 1 is left to the script.
 
 mod clearing;
@@ -14,6 +14,7 @@ mod lease_key;
 mod marks;
 mod operations;
 mod records;
+mod renaming;
 mod trust;
 
 use std::collections::BTreeMap;
@@ -30,6 +31,7 @@ use quorate_proto::{LONGEST_TTL, observer_wait};
 
 use self::lease_key::StoredKey;
 use self::marks::{Marks, RecordMarks};
+use self::renaming::Idle;
 
 /// The server under the voter at the instant of a call.
 #[derive(Clone, Copy, Debug)]
@@ -112,6 +114,7 @@ struct StoredMemory {
     longest_ttl: Duration,
     lost_ttl: Option<Duration>,
     removals: u64,
+    idle: Option<Idle>,
     records: BTreeMap<Box<str>, Record>,
     record_marks: BTreeMap<Box<str>, RecordMarks>,
     removed: BTreeMap<u16, Record>,
@@ -206,6 +209,7 @@ impl VoterModel {
         if !server.primary && !self.planted.has(Bug::RoleIgnored) {
             return quietly(VoterResponse::Replica);
         }
+        self.take_name_if_idle(server, caller, request.operation);
         let before = self.keys.get(caller.election).copied();
         let list = request.list.unwrap_or_else(|| ListVersion::first(caller.lists.contains('>')));
         let has_holder = before.is_some_and(|key| key.holder.is_some());
@@ -291,6 +295,7 @@ impl VoterModel {
             longest_ttl,
             lost_ttl: None,
             removals: 0,
+            idle: None,
             records: BTreeMap::new(),
             record_marks: BTreeMap::new(),
             removed: BTreeMap::new(),

@@ -30,6 +30,9 @@ impl RequestContext<'_> {
         let (place, record) = self.memory.recall(self.caller.election);
         quietly(match operation {
             Operation::Observe { proposal, options } => {
+                if proposal.is_some() && !self.planted.has(Bug::PolledVoterRenamed) {
+                    self.memory.idle = None;
+                }
                 self.observe(place, record, proposal.map(|_| options))
             }
             Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {

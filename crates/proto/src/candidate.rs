@@ -10,6 +10,7 @@
 //! ask: `backoff` after a failed attempt, `deferring` to others. Voters that lost their data: `rejoin`; their age:
 //! `aging`. When it is inert: `inert`. A change of voters: `following`.
 //! Marks: `marking`. Verifications and their promises: `verifying`. What others can read: `queries` and `outlook`.
+//! A voter with another's name: `renaming`.
 
 mod aging;
 mod attempt;
@@ -26,6 +27,7 @@ mod optimistic_grant;
 mod outlook;
 mod queries;
 mod rejoin;
+mod renaming;
 mod requests;
 mod resigning;
 mod sharing;

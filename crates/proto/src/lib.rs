@@ -31,7 +31,7 @@ pub use event::{
     ResetPolicy, VoterIndex, VoterView, end_word,
 };
 pub use list_version::{ListStage, ListVersion, ShownList};
-pub use mark::{ClockId, HostReading, PollOptions};
+pub use mark::{ClockId, HostReading, NameClaim, PollOptions};
 pub use planted::{Bug, Mutation};
 pub use record::{
     Ballot, ClockReading, FORMAT, FORMAT_1, GROUPS, GrantTerm, HighWater, Instance, LeaseKey, Malformed,

@@ -45,4 +45,15 @@ pub struct PollOptions {
     pub asks_if_unused: bool,
     /// Leave a mark: the version of the request's high-water mark has stayed unchanged for so long.
     pub unchanged: Option<Duration>,
+    /// The voter has shown the name of another voter: let it take the caller's.
+    pub claim: Option<NameClaim>,
+}
+
+/// A request to a voter to begin a new memory under the caller's name, once nobody uses it under its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NameClaim {
+    /// The caller's ttl.
+    pub ttl: Duration,
+    /// No majority shows a floor under the caller's names, so the new memory would lead to an epoch reset.
+    pub needs_reset: bool,
 }

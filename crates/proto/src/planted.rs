@@ -156,6 +156,14 @@ bugs! {
     OddHolderIgnored,
     /// One voter with another list of voters makes a candidate inert.
     OneOddVoterStopsAll,
+    /// A voter keeps a wrong name for good.
+    WrongNameKept,
+    /// A voter takes another name although it is polled under its own.
+    PolledVoterRenamed,
+    /// A voter takes another name although a lease may still run there.
+    HeldVoterRenamed,
+    /// A voter keeps its floor, age and records under another name.
+    RenamedWithItsData,
     /// A lock waits as long as an election before it takes voters for unreadable.
     LockWaitsForUnreadable,
     /// A client counts its lease from the agent's response, not from before its request.

@@ -5,6 +5,7 @@
 
 mod commands;
 mod hidden_info;
+mod other_name;
 mod server;
 
 use quorate_proto::words;

@@ -36,7 +36,7 @@ local function poll(number)
   local text, lease_key = memory['=' .. ARGV[at + 1]], KEYS[2 * number + 1]
   -- Marks have nothing to prove about a name without a record in an old memory.
   local asks_more = ARGV[at + 7] ~= '' and (ARGV[at + 7] ~= 'm' or text or memory[':marks'] ~= nil)
-  if ARGV[at + 6] == '' or asks_more or not needs_no_mark(at) then
+  if ARGV[at + 6] == '' or asks_more or not needs_no_mark(at) or (memory[':idle'] or '') ~= '' then
     return
   end
   if not text then

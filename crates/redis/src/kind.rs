@@ -123,7 +123,7 @@ impl ConnectedVoter {
             .with_remedy(remedy));
         }
         if matches!(self.kind, Kind::Standalone | Kind::Named(_)) {
-            connection.get_ready(self.settings.endpoint.database, naming).await?;
+            connection.get_ready(&self.settings.endpoint, naming).await?;
         }
         let connection = Arc::new(connection);
         self.keep_logged_in(&connection, password, patience);

@@ -58,6 +58,7 @@ end
 local operations = {}
 
 -- The options: `m` asks for what marks prove, `u` whether the server is unused, and a number leaves a mark.
+-- What follows a blank is for renaming.lua.
 function operations.observe(request, record, key, proposal, options)
   -- What is left of the key's ttl in ms (-1: it has none). The holder's may have more than its ttl if the clock stepped back.
   local left = key == 'free' and -2 or redis.call('PTTL', request.lease_key)
@@ -71,8 +72,11 @@ function operations.observe(request, record, key, proposal, options)
     -- Only for read-only polls such as `status`: the call is expensive.
     eviction_policy = TRUST == 'none' and string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
   else
-    local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(.*)$')
+    local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(%S*)')
     local was_old = is_older_than(LONGEST_TTL)
+    if (memory[':idle'] or '') ~= '' then
+      remove(':idle', '')
+    end
     mark_memory(request, asks_marks ~= '')
     -- Here, too, because short locks send no `join` that adds time.
     if not was_old then
@@ -210,7 +214,7 @@ local function give_floor(floor, ttl, unused_for)
   return is_first
 end
 
-function operations.join(request, _, _, instance, floor, add, waited, ttl, unused_for)
+function operations.join(request, _, _, instance, floor, add, waited, ttl, unused_for, address)
   floor, add = floor ~= '' and number_of(floor, 'the floor'), number_of(add, 'the time')
   ttl = checked_ttl(ttl)
   if instance ~= memory[':instance'] then
@@ -225,6 +229,7 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, unuse
   if is_done then
     forget_assumed_ttl()
     bind_voter_list()
+    put(':address', address)
   end
   remove_unless_pinned(request)
   return is_done and 'joined' or 'refused\tchanged'
@@ -247,6 +252,10 @@ local function answer(number)
   local request = {election = ARGV[at + 1], group = ARGV[at + 2], old_key = KEYS[2 * number],
     lease_key = KEYS[2 * number + 1], seen_instance = ARGV[at + 3], sent = ARGV[at + 5], is_lost = is_lost}
   fetch('~' .. request.election, request.group, ':floor')
+  if kind == 'observe' and ARGV[at + 6] ~= '' and (memory[':voter'] or OUR_VOTER) ~= OUR_VOTER
+    and takes_name(ARGV[at + 6], ARGV[at + 7]) then
+    request.is_lost = false
+  end
   local old, differs = nil, mismatch(request, memory[':format'], FORMAT, memory[':voters'], memory[':voter'])
   if not differs then
     old, differs = read_format_1(request)

@@ -1,7 +1,7 @@
 -- The script by which a voter handles the requests of one process: docs/protocol.md, section 3. It runs on every renewal of
 -- every election, so each call to Redis that it avoids counts (docs/benchmarks.md). It is concatenated from:
 --   prelude.lua    reads the memory, and defines what the other parts share
---   rules.lua, marks.lua, clearing.lua, format_1.lua, operations.lua    the complete rules
+--   rules.lua, marks.lua, clearing.lua, renaming.lua, format_1.lua, operations.lua    the complete rules
 --   fast_path.lua  answers the usual requests without the rules
 --   dispatch.lua   handles the requests in order, then writes the changes
 -- KEYS: the memory; then, for each request, the record of format 1 and the lease key.
@@ -14,7 +14,7 @@ local MEMORY, OUR_VOTERS, OUR_VOTER, EPOCH, OUR_LISTS = KEYS[1], ARGV[1], ARGV[2
 local TRUST = 'none'
 local FORMAT = TRUST == 'none' and '2' or '2-' .. TRUST
 -- How many arguments of its own each kind has.
-local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 6, raise = 2}
+local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 7, raise = 2}
 
 -- Not a primary: write nothing.
 local REPLICATION, HISTORY
@@ -56,6 +56,7 @@ end
 if not only_renews then
   wanted[#wanted + 1] = ':floor'
   wanted[#wanted + 1] = ':removals'
+  wanted[#wanted + 1] = ':idle'
 end
 
 -- The current fields of the memory. A field is false if absent, and nil if not read yet.

@@ -30,6 +30,7 @@ use super::error::{VoterError, VoterErrorKind};
 use super::kind::Naming;
 use super::liveness::Liveness;
 use super::secret::Secret;
+use super::settings::Endpoint;
 use super::transport::Stream;
 use super::{ScopedRequest, products, wire};
 
@@ -68,6 +69,8 @@ pub(super) struct VoterConnection {
     turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
     pub(super) naming: Naming,
+    /// The voter's address, as it is configured.
+    address: String,
 }
 
 impl VoterConnection {
@@ -113,6 +116,7 @@ impl VoterConnection {
             turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
             naming: Naming::default(),
+            address: String::new(),
         })
     }
 
@@ -139,14 +143,15 @@ impl VoterConnection {
     }
 
     /// Selects the database, and loads the script of the operations.
-    pub(super) async fn get_ready(&mut self, database: u32, naming: Naming) -> Result<(), VoterError> {
+    pub(super) async fn get_ready(&mut self, endpoint: &Endpoint, naming: Naming) -> Result<(), VoterError> {
         // Without `INFO` the scripts cannot recognize a replica that takes writes.
         if self.is_replica && self.trust != TrustServers::None {
             return Err(VoterError::new(VoterErrorKind::Replica));
         }
         self.naming = naming;
-        if database != 0 {
-            self.call(cmd("SELECT").arg(database)).await?;
+        self.address = endpoint.address.to_string();
+        if endpoint.database != 0 {
+            self.call(cmd("SELECT").arg(endpoint.database)).await?;
         }
         // Together, so that connecting takes no extra round trip.
         let (loaded, memory) = future::join(self.load(&OPERATIONS), self.info(&["memory"])).await;
@@ -171,7 +176,7 @@ impl VoterConnection {
         let lists = first.keys.lists.text();
         command.arg(list.text(lists)).arg(&*first.voter).arg(self.naming.epoch).arg(lists);
         for ScopedRequest { scope, request, who, .. } in asked {
-            wire::arguments(scope, request, who.as_deref().unwrap_or_default(), |text| {
+            wire::arguments(scope, request, who.as_deref().unwrap_or_default(), &self.address, |text| {
                 command.arg(text);
             });
         }

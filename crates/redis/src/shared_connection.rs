@@ -37,9 +37,10 @@ const PAUSE_AFTER_SERVER_ERROR: Duration = Duration::from_secs(1);
 const PAUSE_AFTER_REQUEST_ERROR: Duration = Duration::from_secs(10);
 
 /// How long after the last attempt to connect this error leads to another one.
-fn pause_after(kind: VoterErrorKind) -> Duration {
+fn pause_after(error: &VoterError) -> Duration {
     use VoterErrorKind::{Malformed, Mismatch, NoPerm, Other};
-    if matches!(kind, NoPerm | Mismatch | Malformed | Other) {
+    // An address that was crossed for a moment must be looked up again before the server at its end is renamed.
+    if matches!(error.kind, NoPerm | Mismatch | Malformed | Other) && !error.is_of_other_name() {
         PAUSE_AFTER_REQUEST_ERROR
     } else {
         PAUSE_AFTER_SERVER_ERROR
@@ -139,7 +140,7 @@ impl ConnectedVoter {
         if matches!(error.kind, VoterErrorKind::Timeout | VoterErrorKind::Dns) {
             connection.note_timeout(sent);
         } else {
-            self.replace(connection, error.kind, timeout);
+            self.replace(connection, error, timeout);
         }
     }
 
@@ -147,12 +148,12 @@ impl ConnectedVoter {
     pub(super) fn replace(
         self: &Arc<Self>,
         connection: &Arc<VoterConnection>,
-        kind: VoterErrorKind,
+        error: &VoterError,
         timeout: Duration,
     ) {
         let mut state = lock(&self.state);
         let last = state.lanes.get(Lane::of(timeout)).attempted.latest(*state.opened.borrow());
-        let is_due = clock::now().at.leader_elapsed(last) >= pause_after(kind);
+        let is_due = clock::now().at.leader_elapsed(last) >= pause_after(error);
         // The next request replaces a broken connection.
         if is_due && state.is_present(connection) && !connection.is_broken() {
             self.attempt(&mut state, timeout);

@@ -108,10 +108,10 @@ impl ConnectedVoter {
         connection: &Arc<VoterConnection>,
         timeout: Duration,
     ) {
-        let failure = lock(&self.failed_subscriptions).values().next().map(|error| error.kind);
+        let failure = lock(&self.failed_subscriptions).values().next().cloned();
         // Until then the failure may be that of the connection before.
-        if let Some(kind) = failure.filter(|_| connection.has_subscribed.load(Ordering::Relaxed)) {
-            self.replace(connection, kind, timeout);
+        if let Some(error) = failure.filter(|_| connection.has_subscribed.load(Ordering::Relaxed)) {
+            self.replace(connection, &error, timeout);
         }
     }
 

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use quorate_proto::{
-    GrantTerm, LONGEST_TTL, LeaseKey, ListVersion, Memory, Observation, Operation, RecordLocation,
+    GrantTerm, LONGEST_TTL, LeaseKey, ListVersion, Memory, NameClaim, Observation, Operation, RecordLocation,
     RecordVersion, Refusal, SHORTEST_TTL, ServerUse, ShownList, TERM_LIMIT, TRUST_REMEDY, VoterRequest,
     VoterResponse, trust_of_format,
 };
@@ -13,8 +13,14 @@ use quorate_proto::{
 use super::error::{VoterError, VoterErrorKind};
 use super::{Details, Scope};
 
-/// Passes the arguments of one request to `push`, in order.
-pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: impl FnMut(&str)) {
+/// Passes the arguments of one request to `push`, in order. `address` is the voter's, as it is configured.
+pub(super) fn arguments(
+    scope: &Scope,
+    request: &VoterRequest,
+    who: &str,
+    address: &str,
+    push: impl FnMut(&str),
+) {
     let mut args = Arguments { push, scratch: String::with_capacity(160) };
     args.text(name(request.operation));
     args.text(&scope.keys.election);
@@ -30,10 +36,9 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
             }
             let letter = |is_set, letter| if is_set { letter } else { "" };
             let (marks, unused) = (letter(options.asks_marks, "m"), letter(options.asks_if_unused, "u"));
-            match options.unchanged {
-                Some(unchanged) => args.show(format_args!("{marks}{unused}{}", unchanged.as_millis())),
-                None => args.show(format_args!("{marks}{unused}")),
-            }
+            let unchanged = options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
+            let claim = options.claim.map(|claim| claim_text(claim, address)).unwrap_or_default();
+            args.show(format_args!("{marks}{unused}{unchanged}{claim}"));
         }
         Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
             args.show(ballot);
@@ -67,12 +72,17 @@ pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: 
             args.ms(waited);
             args.ms(ttl);
             args.ms(unused_for);
+            args.text(address);
         }
         Operation::Raise { instance, floor } => {
             args.show(instance);
             args.show(floor);
         }
     }
+}
+
+fn claim_text(claim: NameClaim, address: &str) -> String {
+    format!(" {} {}", claim.ttl.as_millis(), if claim.needs_reset { address } else { "" })
 }
 
 /// Collects arguments without an allocation for each.
@@ -302,14 +312,16 @@ fn mismatch(
     let theirs = Some(shown(electorate)).filter(|electorate| !electorate.is_empty());
     let foreign_format = is_foreign.then(|| shown(format));
     let details = Details { electorate: theirs, foreign_format, ..Details::default() };
-    let error = VoterError::with(VoterErrorKind::Mismatch, told);
+    let electorate_differs = is_foreign || !electorate.is_empty() && shown_list == ShownList::Other;
+    let error = match VoterError::with(VoterErrorKind::Mismatch, told) {
+        error if modes.is_some() => error.with_remedy(TRUST_REMEDY),
+        error if electorate_differs => error,
+        error => error.for_other_name(),
+    };
     ParsedResponse {
-        response: VoterResponse::Mismatch {
-            electorate_differs: is_foreign || !electorate.is_empty() && shown_list == ShownList::Other,
-            has_holder,
-        },
+        response: VoterResponse::Mismatch { electorate_differs, has_holder },
         details: Some(details),
-        error: Some(if modes.is_some() { error.with_remedy(TRUST_REMEDY) } else { error }),
+        error: Some(error),
     }
 }
 

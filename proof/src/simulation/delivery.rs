@@ -71,7 +71,7 @@ impl Simulation {
     pub(super) fn on_asked(&mut self, asked: &RequestInTransit) {
         let RequestInTransit { host, voter, .. } = *asked;
         self.coverage.event(self.now_ns, 16 + voter as u64);
-        let index = self.addresses[host][voter];
+        let index = self.server_reached(host, voter);
         if self.now_ns < self.servers[index].down_until_ns || self.is_locked_out(asked, index) {
             // A machine whose server is down refuses at once. A request to a machine that is gone is lost.
             if self.rng.happens(500) {
@@ -84,11 +84,12 @@ impl Simulation {
         if matches!(asked.request.operation, Operation::Grant { .. }) {
             self.lock_busy_name(index);
         }
+        let name = self.servers[self.addresses[host][voter]].name.clone();
         let (sender, server) = (&self.hosts[host], &mut self.servers[index]);
         server.is_unused &= !loads_marker(&asked.request);
         let caller = Caller {
             lists: &self.electorates[asked.electorate].text,
-            voter: &server.name,
+            voter: &name,
             election: &self.elections[sender.election].name,
         };
         let (before, held) = (server.memory.has_record(caller.election), server.memory.held());

@@ -59,7 +59,8 @@ impl Simulation {
         for index in 0..self.scenario.voters {
             let is_alive = self.servers[index].down_until_ns == 0;
             let shown = self.ask_at_once(index, 0, "status", Operation::observe(None));
-            self.servers[index].is_odd = matches!(shown, VoterResponse::Mismatch { .. });
+            self.servers[index].is_odd =
+                matches!(shown, VoterResponse::Mismatch { electorate_differs: true, .. });
             members += usize::from(
                 is_alive && matches!(shown, VoterResponse::Observed(shown) if shown.memory.has_floor),
             );

@@ -78,6 +78,8 @@ pub struct Scenario {
     pub is_balanced: bool,
     /// Candidates are queued and given turns at random.
     pub has_orders: bool,
+    /// Addresses lead to the servers of other voters at times.
+    pub has_crossings: bool,
     /// The first voter has witnesses, and fails over while its old primary goes on.
     pub witnesses: Option<WitnessRules>,
     /// The voters are changed meanwhile.
@@ -101,6 +103,7 @@ impl Scenario {
             fault: Fault::Mixed,
             is_balanced: false,
             has_orders: false,
+            has_crossings: false,
             witnesses: None,
             change: None,
             ends_when_broken: true,

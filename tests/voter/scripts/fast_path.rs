@@ -13,7 +13,9 @@ fn without_rules() -> String {
     let rules = part("rules");
     assert!(rules.contains(beginning));
     let rules = rules.replace(beginning, &format!("{beginning}do error('the rules were asked', 0) end\n"));
-    let others = ["marks", "clearing", "format_1", "operations", "fast_path", "dispatch"].map(part).concat();
+    let others = ["marks", "clearing", "renaming", "format_1", "operations", "fast_path", "dispatch"]
+        .map(part)
+        .concat();
     [part("prelude"), rules, others].concat()
 }
 
@@ -37,10 +39,10 @@ on_every_server! {
             let term = granted.strip_prefix("granted\t").and_then(|rest| rest.split('\t').next()).unwrap();
             assert_eq!(ask("confirm", &[&ballot, term, "10000"]), format!("confirmed\t{term}"));
             assert!(ask("observe", &["abc", ""]).contains("\tmemory\t"));
-            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0"]), "refused\tchanged");
+            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
             assert_eq!(ask("release", &[&ballot, "quorate:{new}:hint"]), "released");
             assert!(ask("observe", &["abc", ""]).contains("\tnowhere\t"));
-            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0"]), "refused\tchanged");
+            assert_eq!(ask("join", &[&instance, "", "100", "1", "10000", "0", "address"]), "refused\tchanged");
             seen = memory(":removals");
         }
         // Else this would show nothing: a ballot that holds nothing is a matter of the rules.

@@ -62,7 +62,7 @@ impl Stepped {
         seen: Option<RecordVersion>,
         unchanged: Option<Duration>,
     ) -> Observation {
-        let options = PollOptions { asks_marks: true, asks_if_unused: false, unchanged };
+        let options = PollOptions { asks_marks: true, unchanged, ..PollOptions::default() };
         observation(self.ask(at, Operation::Observe { proposal: Some(1), options }, seen).await)
     }
 

@@ -53,6 +53,7 @@ impl Candidate {
             asks_marks: tracked.record.as_ref().is_none_or(may_learn),
             asks_if_unused: self.wonders_if_unused(voter),
             unchanged,
+            claim: self.name_claim(voter),
         }
     }
 

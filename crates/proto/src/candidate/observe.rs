@@ -101,7 +101,7 @@ impl Candidate {
         if !tracked.reachable && self.settings.trust_servers == TrustServers::Data {
             tracked.watch_anew(received);
         }
-        (tracked.reachable, tracked.odd) = (true, None);
+        (tracked.reachable, tracked.odd, tracked.is_misnamed) = (true, None, false);
         if tracked.round_trip().is_none() {
             // The first poll included connecting. Another one measures the round trip, once an election would be over:
             // a leader needs it only where a voter lacks a floor, which it gets when others have been polled again.
@@ -224,6 +224,7 @@ impl Candidate {
             tracked.record = None;
             tracked.odd = OddVoter::of(response, now);
             tracked.answered = Some(pending.sent);
+            self.note_name(now, pending.voter, response);
             self.note_same_servers();
             self.on_forgotten_while_leading(pending.voter, pending.sent);
         }

@@ -89,6 +89,8 @@ pub(super) struct VoterTracker {
     pub(super) incarnation: Option<Incarnation>,
     /// Set while it shows another list of voters or another format.
     pub(super) odd: Option<OddVoter>,
+    /// It shows the name of another voter of the list.
+    pub(super) is_misnamed: bool,
     pub(super) last_mark: LastMark,
     /// When the last *answered* poll was sent.
     pub(super) answered: Option<Moment>,

@@ -27,6 +27,8 @@ pub struct Participant {
     pub clock: ClockId,
     /// Its list of voters, if that is not the laboratory's.
     pub electorate: Option<&'static str>,
+    /// The server that it reaches under each voter's address; if absent, the voter's own.
+    pub addresses: Vec<usize>,
     /// How far the clocks of this host are ahead of the true time.
     pub ahead: Duration,
     pub wall_ahead: Duration,
@@ -90,6 +92,7 @@ impl Lab {
                 told: Vec::new(),
                 clock: ClockId(host),
                 electorate: None,
+                addresses: Vec::new(),
                 ahead: Duration::ZERO,
                 wall_ahead: Duration::ZERO,
                 suspended: Duration::ZERO,

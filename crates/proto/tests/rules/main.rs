@@ -25,6 +25,7 @@ fn only_without(bug: Bug, holds: impl Fn(Mutation) -> bool) {
 
 mod changing_voters;
 mod clocks;
+mod crossed_addresses;
 mod deferring;
 mod electing;
 mod ending;

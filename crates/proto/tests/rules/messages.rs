@@ -142,7 +142,9 @@ impl Lab {
         let reply = if fails {
             ModelReply { response: VoterResponse::Silent, notification: None }
         } else {
-            self.apply(election, voter, request, self.participants[participant].electorate)
+            let sender = &self.participants[participant];
+            let reached = sender.addresses.get(voter).copied().unwrap_or(voter);
+            self.apply_at(reached, election, voter, request, sender.electorate)
         };
         if reply.notification.is_some() {
             for listener in 0..self.participants.len() {
@@ -167,13 +169,26 @@ impl Lab {
         request: &VoterRequest,
         electorate: Option<&str>,
     ) -> ModelReply {
+        self.apply_at(voter, election, voter, request, electorate)
+    }
+
+    /// A request for `voter` arrives at the server of the voter `reached`.
+    fn apply_at(
+        &mut self,
+        reached: VoterIndex,
+        election: &str,
+        voter: VoterIndex,
+        request: &VoterRequest,
+        electorate: Option<&str>,
+    ) -> ModelReply {
         let names: Vec<_> = (0..self.voters.len()).map(|voter| voter.to_string()).collect();
         let electorate = electorate.map_or_else(|| names.join(","), str::to_owned);
-        let server = self.server(voter);
+        let server = self.server(reached);
         let caller = Caller { lists: &electorate, voter: &names[voter], election };
         // A candidate loads the marker before it gives a floor.
-        self.servers[voter].is_unused &= !matches!(request.operation, Operation::Join { floor: Some(_), .. });
-        self.voters[voter].apply(&server, &caller, request)
+        self.servers[reached].is_unused &=
+            !matches!(request.operation, Operation::Join { floor: Some(_), .. });
+        self.voters[reached].apply(&server, &caller, request)
     }
 
     /// Sends a request that belongs to no candidate, and takes no time.

@@ -1,0 +1,19 @@
+//! A server whose memory has the name of another voter of the same list.
+
+use super::{VoterError, VoterErrorKind};
+
+const PROBLEM: &str = "its data belongs to another voter of the list";
+const REMEDY: &str = "correct the URLs if they are wrong. If they are right, a running candidate renames it once nobody has \
+                      used it under the other name for two ttls; else see \"Crossed addresses\" in docs/voters.md";
+
+impl VoterError {
+    /// The same mismatch, if only the voter's name differs.
+    pub(crate) fn for_other_name(self) -> Self {
+        self.with_problem(PROBLEM).with_remedy(REMEDY)
+    }
+
+    /// Whether the address has led to the server of another voter.
+    pub(crate) fn is_of_other_name(&self) -> bool {
+        self.kind == VoterErrorKind::Mismatch && self.problem.as_deref() == Some(PROBLEM)
+    }
+}
