@@ -15,6 +15,7 @@ mod names;
 mod one_voter;
 mod openapi;
 mod operations;
+mod recovery;
 mod redlock_compat;
 mod redlock_failures;
 mod resign;

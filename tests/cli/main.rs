@@ -9,6 +9,7 @@ mod demo;
 mod former_voters;
 mod inject;
 mod reset;
+mod sharded;
 mod status;
 mod trust;
 mod usage;

@@ -48,6 +48,12 @@ end
 local memory = redis.call('HMGET', MEMORY, ':format', ':voters', ':voter', ':floor', ':highest', ':told', ':waited',
   ':instance', ':run')
 local memory_stamp = stamp_of(memory)
+-- The layout of the keys, as in prelude.lua. It is no part of the format that the caller sees.
+local format, is_sharded = string.gsub(memory[1], '%-sharded$', '')
+if is_sharded > 0 and KEYS[3] and not string.find(KEYS[3], '}:(', 1, true) then
+  return {err = 'CROSSSLOT the memory has the keys of a sharded server'}
+end
+memory[1] = format
 local stamp = redis.sha1hex((run or '') .. memory_stamp .. (ARGV[1] == '1' and writes() or ''))
 if not run then
   -- Two names of one server show the same instance. Servers without one must differ: by their time, and an address in them.

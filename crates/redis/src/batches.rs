@@ -4,8 +4,9 @@
 //! made its request, and all go together. So does any other request while a command is under way, because many elections
 //! may be asking; else it is sent at once. If [`REQUESTS_AT_ONCE`] commands are under way, requests wait until one of those
 //! is answered. A request whose caller has given up is not sent. Requests keep their order, because a release should not
-//! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts, or if
-//! the connection is replaced meanwhile. Then a candidate that is gone holds this voter until its lease ends.
+//! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts or
+//! turns out to be sharded, or if the connection is replaced meanwhile. Then a candidate that is gone holds this voter
+//! until its lease ends.
 //!
 //! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, further polls
 //! let all other requests go first: a late poll costs time, and a late renewal costs a leadership.

@@ -11,6 +11,7 @@ mod server;
 use quorate_proto::words;
 use std::fmt;
 
+pub(super) use self::server::is_cross_slot;
 use super::tls;
 
 /// Why a response was silence, *replica* or *mismatch*. Displays as a sentence: the problem and the remedy.
@@ -81,7 +82,7 @@ words! {
         Garbage = "garbage",
         /// It speaks the protocol, but the response is not one that Quorate's scripts give.
         Malformed = "malformed",
-        /// A kind of server that cannot vote, such as Dragonfly or Redis Enterprise.
+        /// A kind of server that cannot vote, such as Dragonfly.
         Unsuitable = "unsuitable",
         /// Any other error of the server.
         Other = "other",

@@ -1,7 +1,7 @@
 -- Nearly all requests have nothing unusual about the record or the lease key. These are answered without the
 -- rules, which give the same responses and take twice as long. A function that returns nil has changed nothing.
 -- A record of format 1 is looked for only if the memory has no holder: the two never count at the same time.
-local is_ours = not is_lost and memory[':format'] == FORMAT and memory[':voters'] == OUR_VOTERS
+local is_ours = not is_lost and memory[':format'] == STORED_FORMAT and memory[':voters'] == OUR_VOTERS
   and memory[':voter'] == OUR_VOTER
 -- Whether a held record without its lease key is released, which the rules do.
 local needs_key = TRUST == 'all'

@@ -236,6 +236,7 @@ mod tests {
         include_str!("rules.lua"),
         include_str!("marks.lua"),
         include_str!("clearing.lua"),
+        include_str!("sharding.lua"),
         include_str!("renaming.lua"),
         include_str!("format_1.lua"),
         include_str!("operations.lua"),

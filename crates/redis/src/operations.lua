@@ -91,7 +91,8 @@ function operations.observe(request, record, key, proposal, options)
       unchanged, renewed = unchanged_for(marks, request.sent), renewed_at(marks)
     end
     if asks_if_unused ~= '' and request.seen_instance == memory[':instance'] then
-      server_use = TRUST == 'none' and has_lost_nothing() and whole(uptime_before_memory()) or 'used'
+      -- The memory's slot may have come from a shard that was used.
+      server_use = TRUST == 'none' and not IS_SHARDED and has_lost_nothing() and whole(uptime_before_memory()) or 'used'
     end
   end
   return table.concat({'observed', shown_memory(request.is_lost and record.memory or memory),
@@ -256,7 +257,7 @@ local function answer(number)
     and takes_name(ARGV[at + 6], ARGV[at + 7]) then
     request.is_lost = false
   end
-  local old, differs = nil, mismatch(request, memory[':format'], FORMAT, memory[':voters'], memory[':voter'])
+  local old, differs = nil, mismatch(request, format_of_memory(), FORMAT, memory[':voters'], memory[':voter'])
   if not differs then
     old, differs = read_format_1(request)
   end
@@ -289,12 +290,15 @@ local function answer(number)
     -- A change marks a voter without a list, too: with `all` it has a floor, and could grant to the former list.
     bind_voter_list()
   end
+  if not is_read_only then
+    store_layout()
+  end
   if old and not is_read_only then
     convert(request, old)
   end
   record = record or effective_record(request)
   local key = classify_lease_key(request, record)
-  if TRUST == 'all' and not record.released and key ~= 'holder' then
+  if TRUST == 'all' and not record.released and key ~= 'holder' and not may_have_ordinary_key(record) then
     -- The lease key has expired.
     take_from_holder(request, record)
     remove_released(request)

@@ -1,7 +1,7 @@
 -- The script by which a voter handles the requests of one process: docs/protocol.md, section 3. It runs on every renewal of
 -- every election, so each call to Redis that it avoids counts (docs/benchmarks.md). It is concatenated from:
 --   prelude.lua    reads the memory, and defines what the other parts share
---   rules.lua, marks.lua, clearing.lua, renaming.lua, format_1.lua, operations.lua    the complete rules
+--   rules.lua, marks.lua, clearing.lua, sharding.lua, renaming.lua, format_1.lua, operations.lua    the complete rules
 --   fast_path.lua  answers the usual requests without the rules
 --   dispatch.lua   handles the requests in order, then writes the changes
 -- KEYS: the memory; then, for each request, the record of format 1 and the lease key.
@@ -13,6 +13,9 @@ local MEMORY, OUR_VOTERS, OUR_VOTER, EPOCH, OUR_LISTS = KEYS[1], ARGV[1], ARGV[2
 -- The mode (docs/protocol.md, section 10). A client with another one sends the script with its own word in this line.
 local TRUST = 'none'
 local FORMAT = TRUST == 'none' and '2' or '2-' .. TRUST
+-- Whether the caller uses the keys of a sharded server (redis/sharding.rs), which the format then says.
+local IS_SHARDED = string.find(KEYS[3], '}:(', 1, true)
+local STORED_FORMAT = IS_SHARDED and FORMAT .. '-sharded' or FORMAT
 -- How many arguments of its own each kind has.
 local ARGUMENTS = {observe = 2, grant = 8, confirm = 3, release = 2, join = 7, raise = 2}
 
@@ -65,6 +68,9 @@ local memory = {[':format'] = read[1], [':voters'] = read[2], [':voter'] = read[
   [':instance'] = read[5], [':highest'] = read[6], [':waited'] = read[7], [':told'] = read[8]}
 for index = 9, #wanted do
   memory[wanted[index]] = read[index]
+end
+if read[1] ~= STORED_FORMAT and not IS_SHARDED and string.find(read[1] or '', '%-sharded$') then
+  return {err = 'CROSSSLOT the memory has the keys of a sharded server'}
 end
 -- O of the longest ttl. Once so much time has been counted, the other fields about the memory's age decide nothing.
 local OLD = 606002

@@ -1,5 +1,6 @@
 -- The queue of those who wait for a lock. It decides who asks, never who holds, so the server's clock will do.
--- KEYS: the queue, and the lease key. ARGV: what to do, the caller's ticket, and how the channels of tickets begin.
+-- KEYS: the queue, the lease key, and the memory, which is named only so that a sharded server refuses the ordinary keys.
+-- ARGV: what to do, the caller's ticket, and how the channels of tickets begin.
 --   look: wait, but only if others wait or the lease is held. wait: enter, or check on the first. stay: keep the queue from
 --   expiring. leave.
 -- The queue is a time and the tickets in their order, each after a blank. The time is when a waiter first saw the lease free

@@ -74,7 +74,8 @@ impl Ticket {
         let visiting = async {
             let connection = self.voter.connection(timeout).await?;
             connection.subscribe_once(format!("{channels}{}", &self.text[..16])).await?;
-            connection.queue(&[&queue, self.scope.lease_key()], &[action, &self.text, &channels]).await
+            let keys = [&queue, self.scope.lease_key(), self.scope.memory_key()];
+            connection.queue(&keys, &[action, &self.text, &channels]).await
         };
         let timed_out = |_| VoterError::new(VoterErrorKind::Timeout);
         let (ahead, check_in_ms) = tokio::time::timeout(timeout, visiting).await.map_err(timed_out)??;

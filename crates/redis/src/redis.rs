@@ -2,12 +2,13 @@
 //!
 //! The caller provides the stream and limits every wait: the crate has no timeouts of its own here, and never
 //! reconnects or repeats a command. Scripts are called by `EVALSHA`. If the server has lost one, it is loaded and
-//! called once more.
+//! called once more. So is a script that a sharded server has refused, with other keys.
 
 mod admin;
 mod marker;
 mod members;
 mod scripts;
+mod sharding;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,6 +26,7 @@ use tokio::task::AbortHandle;
 
 use self::scripts::{NOTES, OPERATIONS, QUEUE, ScriptText, ScriptTexts};
 pub(super) use self::scripts::{PROBE, REMOVE, SURVEY, Script};
+use self::sharding::KeyLayout;
 use super::batches::Batches;
 use super::error::{VoterError, VoterErrorKind};
 use super::kind::Naming;
@@ -69,6 +71,8 @@ pub(super) struct VoterConnection {
     turn_channels: tokio::sync::Mutex<Vec<String>>,
     pub(super) batches: Batches,
     pub(super) naming: Naming,
+    /// Whether the server is known to be sharded.
+    is_sharded: AtomicBool,
     /// The voter's address, as it is configured.
     address: String,
 }
@@ -116,6 +120,7 @@ impl VoterConnection {
             turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
             naming: Naming::default(),
+            is_sharded: AtomicBool::new(false),
             address: String::new(),
         })
     }
@@ -163,15 +168,21 @@ impl VoterConnection {
     /// Sends requests together as one command, and returns the script's responses in the same order. After an error it
     /// is unknown whether the server executed the requests.
     pub(super) async fn request(&self, asked: &[ScopedRequest]) -> Result<Vec<String>, VoterError> {
-        let Some(ScopedRequest { scope: first, list, .. }) = asked.first() else { return Ok(Vec::new()) };
+        let Some(first) = asked.first() else { return Ok(Vec::new()) };
+        let reply = self.evaluate_in_layout(&OPERATIONS, |layout| self.command(first, asked, layout)).await?;
+        self.responses(reply, asked.len())
+    }
+
+    fn command(&self, first: &ScopedRequest, asked: &[ScopedRequest], layout: KeyLayout) -> Cmd {
+        let ScopedRequest { scope: first, list, .. } = first;
         let mut command = Cmd::with_capacity(8 + 15 * asked.len(), 512 + 512 * asked.len());
         command
             .arg("EVALSHA")
             .arg(&self.text_of(&OPERATIONS).hash)
             .arg(1 + 2 * asked.len())
-            .arg(&*self.naming.key(&first.keys.memory));
+            .arg(&*self.key(&first.keys.memory, layout));
         for ScopedRequest { scope, .. } in asked {
-            command.arg(&*self.naming.key(&scope.keys.record)).arg(&*self.naming.key(&scope.keys.lease));
+            command.arg(&*self.key(&scope.keys.record, layout)).arg(&*self.key(&scope.keys.lease, layout));
         }
         let lists = first.keys.lists.text();
         command.arg(list.text(lists)).arg(&*first.voter).arg(self.naming.epoch).arg(lists);
@@ -180,7 +191,7 @@ impl VoterConnection {
                 command.arg(text);
             });
         }
-        self.responses(self.evaluate(&OPERATIONS, &command).await?, asked.len())
+        command
     }
 
     fn text_of<'a>(&self, script: &'a Script) -> &'a ScriptText {

@@ -32,13 +32,6 @@ elseif step == 'open' then
   redis.call('HSET', MEMORY, ':run', ARGV[4])
   return {'changed'}
 end
--- The history and the operators' requests. The other notes expire soon.
-redis.call('DEL', MEMORY .. ':notes:history')
--- The history of sets is in 64 buckets.
-for bucket = 0, 63 do
-  redis.call('DEL', MEMORY .. ':notes:history:' .. bucket)
-end
-redis.call('DEL', MEMORY .. ':notes:wishes')
 -- In the background, if the user may.
 if type(redis.pcall('UNLINK', MEMORY)) == 'table' then
   redis.call('DEL', MEMORY)

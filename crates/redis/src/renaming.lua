@@ -48,7 +48,7 @@ local function takes_name(proposal, options)
   local ttl, address = string.match(options, '^%S* (%d+) (.*)$')
   local names = string.match(memory[':voters'] or '', '^%d+ (.*)$')
   local former, present = string.match(OUR_LISTS, '^(.*)>(.*)$')
-  if not ttl or memory[':format'] ~= FORMAT or not names or names ~= OUR_LISTS and names ~= former and names ~= present
+  if not ttl or format_of_memory() ~= FORMAT or not names or names ~= OUR_LISTS and names ~= former and names ~= present
     or is_established_at(address) or not has_been_idle(checked_ttl(ttl)) then
     return false
   end

@@ -144,7 +144,7 @@ end
 -- Binds the memory to the caller's list of voters, unless it is bound already.
 local function bind_voter_list()
   if not memory[':format'] then
-    put(':format', FORMAT)
+    put(':format', STORED_FORMAT)
     put(':voters', OUR_VOTERS)
     put(':voter', OUR_VOTER)
   end

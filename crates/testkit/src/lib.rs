@@ -21,6 +21,7 @@ pub mod mock;
 pub mod onlookers;
 pub mod process;
 mod sentinels;
+pub mod sharded;
 mod threads;
 pub mod wall_clock;
 

@@ -57,7 +57,7 @@ fn serve(mut stream: TcpStream, reply: impl Fn(&[String]) -> Option<String>) {
 }
 
 /// The first command, if it is complete, and its length.
-fn command(bytes: &[u8]) -> Option<(Vec<String>, usize)> {
+pub(crate) fn command(bytes: &[u8]) -> Option<(Vec<String>, usize)> {
     let (count, mut at) = number(bytes, 0, b'*')?;
     let mut words = Vec::new();
     for _ in 0..count {

@@ -13,9 +13,10 @@ fn without_rules() -> String {
     let rules = part("rules");
     assert!(rules.contains(beginning));
     let rules = rules.replace(beginning, &format!("{beginning}do error('the rules were asked', 0) end\n"));
-    let others = ["marks", "clearing", "renaming", "format_1", "operations", "fast_path", "dispatch"]
-        .map(part)
-        .concat();
+    let others =
+        ["marks", "clearing", "sharding", "renaming", "format_1", "operations", "fast_path", "dispatch"]
+            .map(part)
+            .concat();
     [part("prelude"), rules, others].concat()
 }
 

@@ -8,6 +8,9 @@ use crate::error::{VoterError, VoterErrorKind};
 use crate::redis::REMOVE;
 use crate::{Scope, Voter};
 
+/// The history of sets is in so many keys.
+const HISTORY_BUCKETS: u8 = 64;
+
 /// The outcome of a removal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Removal {
@@ -18,8 +21,8 @@ pub enum Removal {
 }
 
 impl Voter {
-    /// Removes the memory, the records of format 1 and Quorate's lease keys, unless they changed after the survey.
-    /// Lease keys of other clients stay.
+    /// Removes the memory, the records of format 1 and Quorate's lease keys, unless they changed after the survey; then
+    /// history and pauses. Lease keys of other clients stay.
     ///
     /// # Errors
     ///
@@ -39,7 +42,20 @@ impl Voter {
             || self.remove_elections(scope, stamp, timeout).await? == Removal::Changed;
         let step = if is_changed { "open" } else { "finish" };
         let arguments = ["0", step, &stamp.memory, run];
-        removal(&self.run_admin(&REMOVE, scope, &[], &arguments, timeout).await?)
+        let outcome = removal(&self.run_admin(&REMOVE, scope, &[], &arguments, timeout).await?)?;
+        if outcome == Removal::Removed && !run.is_empty() {
+            self.remove_notes(scope, timeout).await?;
+        }
+        Ok(outcome)
+    }
+
+    /// Removes the history and the operators' requests; the other notes expire soon. Not by the script: on a sharded
+    /// server they are in other slots than the memory.
+    async fn remove_notes(&self, scope: &Scope, timeout: Duration) -> Result<(), VoterError> {
+        let of_sets = (0..HISTORY_BUCKETS).map(|bucket| format!("history:{bucket}"));
+        let kinds = of_sets.chain(["history", "wishes"].map(str::to_owned));
+        let keys: Vec<_> = kinds.map(|kind| format!("{}:notes:{kind}", scope.memory_key())).collect();
+        self.with_connection(timeout, async |connection| connection.delete(&keys).await).await
     }
 
     /// Removes records of format 1 and lease keys.

@@ -20,6 +20,13 @@ impl VoterError {
         if let Some(error) = Self::of_unknown_command(without_echo(&whole)) {
             return Self { detail, ..error };
         }
+        if is_cross_slot(code, message) {
+            return Self::with(VoterErrorKind::Cluster, detail)
+                .with_problem(
+                    "the database is sharded, and puts keys with the same hash tag into different slots",
+                )
+                .with_remedy("give it the standard hashing policy, or use a database without sharding");
+        }
         let kind = kind_of_code(code)
             // 6.2 wraps errors inside a script: "ERR Error running script (call to f_…): @user_script: 12: -OOM …".
             .or_else(|| message.split([' ', '-', ':']).find_map(kind_of_code))
@@ -38,6 +45,11 @@ impl VoterError {
     }
 }
 
+/// Whether the server has refused a command because its keys are in several slots. Some put `ERR` before the code.
+pub(crate) fn is_cross_slot(code: &str, message: &str) -> bool {
+    code == "CROSSSLOT" || message.starts_with("CROSSSLOT")
+}
+
 fn kind_of_code(code: &str) -> Option<VoterErrorKind> {
     Some(match code {
         "NOAUTH" => VoterErrorKind::NoAuth,
@@ -52,7 +64,7 @@ fn kind_of_code(code: &str) -> Option<VoterErrorKind> {
         "MASTERDOWN" => VoterErrorKind::Replica,
         "OOM" => VoterErrorKind::OutOfMemory,
         "WRONGTYPE" => VoterErrorKind::Malformed,
-        "CLUSTERDOWN" | "MOVED" | "ASK" | "TRYAGAIN" | "CROSSSLOT" => VoterErrorKind::Cluster,
+        "CLUSTERDOWN" | "MOVED" | "ASK" | "TRYAGAIN" => VoterErrorKind::Cluster,
         _ => return None,
     })
 }

@@ -1,8 +1,9 @@
 //! Scripts and commands that are no part of an election, over the same connection.
 
-use redis::{ToRedisArgs, Value, cmd};
+use futures_util::future::try_join_all;
+use redis::{Cmd, ToRedisArgs, Value, cmd};
 
-use super::{NOTES, QUEUE, Script, VoterConnection};
+use super::{KeyLayout, NOTES, QUEUE, Script, VoterConnection};
 use crate::error::{VoterError, VoterErrorKind};
 
 /// About how many entries a server reads for one page, which takes well below a millisecond.
@@ -34,8 +35,36 @@ impl VoterConnection {
             Value::Array(values) => values.into_iter().map(super::text).collect(),
             _ => None,
         };
-        let kinds: Option<_> = self.run(&NOTES, keys, arguments).await?.into_iter().map(fields).collect();
+        let kinds: Option<_> = self.run_notes(keys, arguments).await?.into_iter().map(fields).collect();
         kinds.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
+    }
+
+    /// Notes keep their keys on a sharded server, so each kind takes a command of its own there.
+    async fn run_notes(&self, keys: &[&str], arguments: &[String]) -> Result<Vec<Value>, VoterError> {
+        let call = async |keys: &[&str], arguments: &[String]| {
+            self.evaluate(&NOTES, &self.call_of(&NOTES, keys, arguments, KeyLayout::Ordinary)).await
+        };
+        if self.layout() == KeyLayout::Ordinary {
+            let reply = call(keys, arguments).await?;
+            if !self.finds_sharding(&reply) {
+                return self.values(reply);
+            }
+        }
+        // Only the first kind is written, and only its command notifies.
+        let only_read = ["0".to_owned(), String::new()];
+        let mut calls = Vec::new();
+        for (index, key) in keys.chunks(1).enumerate() {
+            calls.push(call(key, if index == 0 { arguments } else { &only_read }));
+        }
+        let kinds = try_join_all(calls).await?.into_iter().map(|reply| self.values(reply));
+        Ok(kinds.collect::<Result<Vec<_>, _>>()?.concat())
+    }
+
+    /// Deletes keys, each by a command of its own: they may be in different slots.
+    pub(crate) async fn delete(&self, keys: &[String]) -> Result<(), VoterError> {
+        let commands: Vec<_> =
+            keys.iter().map(|key| cmd("DEL").arg(&*self.naming.key(key)).clone()).collect();
+        try_join_all(commands.iter().map(|command| self.call(command))).await.map(drop)
     }
 
     /// Runs the script for queues.
@@ -62,13 +91,28 @@ impl VoterConnection {
         keys: &[&str],
         arguments: &[impl ToRedisArgs],
     ) -> Result<Vec<Value>, VoterError> {
+        let command = |layout| self.call_of(script, keys, arguments, layout);
+        self.values(self.evaluate_in_layout(script, command).await?)
+    }
+
+    fn call_of(
+        &self,
+        script: &Script,
+        keys: &[&str],
+        arguments: &[impl ToRedisArgs],
+        layout: KeyLayout,
+    ) -> Cmd {
         let mut command = cmd("EVALSHA");
         command.arg(&self.text_of(script).hash).arg(keys.len());
         for key in keys {
-            command.arg(&*self.naming.key(key));
+            command.arg(&*self.key(key, layout));
         }
         command.arg(arguments);
-        match self.evaluate(script, &command).await? {
+        command
+    }
+
+    fn values(&self, reply: Value) -> Result<Vec<Value>, VoterError> {
+        match reply {
             Value::ServerError(error) => Err(self.refused(error.code(), error.details())),
             Value::Array(values) => Ok(values),
             _ => Err(VoterError::new(VoterErrorKind::Malformed)),

@@ -30,6 +30,7 @@ pub(super) static OPERATIONS: LazyLock<Script> = script!(
     "rules.lua",
     "marks.lua",
     "clearing.lua",
+    "sharding.lua",
     "renaming.lua",
     "format_1.lua",
     "operations.lua",

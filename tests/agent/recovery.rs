@@ -1,0 +1,175 @@
+//! After each passing fault of the servers or their addresses somebody leads again, with a larger term, without an operator.
+
+use std::time::Duration;
+
+use quorate_local::{LocalServer, RestartData};
+use quorate_testkit::Version;
+use quorate_testkit::candidate::{Agent, LETTERS, Launch, eventually, field, throughout};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
+
+const TTL: Duration = Duration::from_secs(2);
+/// Each mode of `trustServers`, and a sharded service.
+const KINDS: [(&str, Hashing); 4] =
+    [("none", Hashing::Off), ("data", Hashing::Off), ("all", Hashing::Off), ("data", Hashing::LastTag)];
+
+/// Voters behind addresses that can be moved, and their only candidate.
+struct Deployment {
+    servers: Vec<LocalServer>,
+    addresses: Vec<Forwarder>,
+    urls: Vec<(&'static str, String)>,
+    trust: &'static str,
+    hashing: Hashing,
+    candidate: Option<Agent>,
+    last_term: Option<u64>,
+}
+
+impl Deployment {
+    fn new(voters: usize, (trust, hashing): (&'static str, Hashing)) -> Self {
+        let servers: Vec<_> = (0..voters).map(|_| Version::Redis70.start()).collect();
+        let addresses: Vec<_> = servers.iter().map(|server| Forwarder::to(server.port())).collect();
+        let urls = LETTERS.into_iter().zip(addresses.iter().map(|address| url(address, hashing))).collect();
+        let mut deployment =
+            Self { servers, addresses, urls, trust, hashing, candidate: None, last_term: None };
+        deployment.elects_anew("the first start", voters);
+        deployment
+    }
+
+    fn launch(&self, urls: Vec<(&'static str, String)>) -> Launch {
+        let launch = Launch::new("candidate", urls, TTL).flag("--allow-single-voter", "true");
+        launch.flag("--trust-servers", self.trust)
+    }
+
+    /// The running candidate leads, and holds so many voters.
+    fn recovers(&mut self, fault: &str, voters: usize) {
+        let (candidate, mut term) = (self.candidate.as_ref().unwrap(), None);
+        eventually(&format!("a leader after {fault} ({}, {:?})", self.trust, self.hashing), || {
+            term = candidate.term().filter(|_| candidate.holds(voters));
+            term.is_some()
+        });
+        assert!(term >= self.last_term, "{fault}");
+        self.last_term = term;
+    }
+
+    /// The same for a candidate that has seen nothing of the fault.
+    fn elects_anew(&mut self, fault: &str, voters: usize) {
+        self.candidate.take().map(Agent::end);
+        let before = self.last_term;
+        self.candidate = Some(self.launch(self.urls.clone()).start());
+        self.recovers(fault, voters);
+        assert!(self.last_term > before, "{fault}");
+    }
+
+    /// The voter's server ends, and an empty one starts elsewhere. No address leads to it yet.
+    fn replace(&mut self, voter: usize) {
+        self.servers[voter].kill();
+        self.servers[voter] = Version::Redis70.start();
+    }
+
+    fn point(&self, address: usize, server: usize) {
+        self.addresses[address].redirect(self.servers[server].port());
+    }
+
+    fn has_name(&self, server: usize, name: &str) -> bool {
+        field(&self.servers[server], ":voter") == name
+    }
+
+    /// The first voter restarts empty, comes back under its host name, and comes back under another URL.
+    fn survives_losses_of_a_server(&mut self) {
+        let all = self.servers.len();
+        let has_rejoined = |this: &Self| !field(&this.servers[0], "=orders").is_empty();
+        self.servers[0].restart(RestartData::Empty).unwrap();
+        eventually("it is used again", || has_rejoined(self));
+        self.elects_anew("an empty restart", all);
+        self.replace(0);
+        self.point(0, 0);
+        eventually("the new server is used", || has_rejoined(self));
+        self.recovers("a move of a host name", all);
+        self.replace(0);
+        self.addresses[0] = Forwarder::to(self.servers[0].port());
+        self.urls[0].1 = url(&self.addresses[0], self.hashing);
+        self.elects_anew("a new URL", all);
+    }
+}
+
+fn url(address: &Forwarder, hashing: Hashing) -> String {
+    if hashing == Hashing::Off { address.url() } else { ShardedEndpoint::to(address.port(), hashing).url() }
+}
+
+/// Side by side, because they mostly wait.
+fn for_each_kind(voters: usize, story: impl Fn(Deployment) + Sync) {
+    std::thread::scope(|scope| {
+        for kind in KINDS {
+            let story = &story;
+            scope.spawn(move || story(Deployment::new(voters, kind)));
+        }
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_single_voter_may_be_down_restart_empty_and_move() {
+    for_each_kind(1, |mut deployment| {
+        deployment.addresses[0].cut();
+        eventually("nobody leads", || !deployment.candidate.as_ref().unwrap().leads());
+        deployment.servers[0].restart(RestartData::Saved).unwrap();
+        deployment.addresses[0].heal();
+        deployment.recovers("an outage", 1);
+        deployment.survives_losses_of_a_server();
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn one_of_three_voters_may_be_down_while_another_restarts_empty_and_moves() {
+    for_each_kind(3, |mut deployment| {
+        deployment.survives_losses_of_a_server();
+        deployment.servers[2].kill();
+        deployment.elects_anew("the death of a voter", 2);
+        deployment.servers[0].restart(RestartData::Empty).unwrap();
+        deployment.elects_anew("an empty restart next to a dead voter", 2);
+        deployment.replace(2);
+        deployment.point(2, 2);
+        deployment.recovers("the return of the dead voter", 3);
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn voters_recover_from_crossed_addresses_under_which_somebody_has_led() {
+    for_each_kind(3, |mut deployment| {
+        (0..2).for_each(|voter| deployment.replace(voter));
+        deployment.point(0, 1);
+        deployment.point(1, 0);
+        eventually("both have the wrong name", || deployment.has_name(0, "b") && deployment.has_name(1, "a"));
+        deployment.elects_anew("a crossing", 3);
+        (0..2).for_each(|voter| deployment.point(voter, voter));
+        deployment.elects_anew("the end of a crossing", 3);
+        assert!(deployment.has_name(0, "a") && deployment.has_name(1, "b"));
+    });
+}
+
+#[test]
+#[ignore = "takes long"]
+fn a_voter_recovers_from_an_address_that_led_to_it_by_mistake() {
+    for_each_kind(3, |mut deployment| {
+        deployment.replace(1);
+        deployment.point(0, 1);
+        eventually("it has the first voter's name", || deployment.has_name(1, "a"));
+        (0..2).for_each(|voter| deployment.point(voter, voter));
+        eventually("it has its own", || deployment.has_name(1, "b"));
+        deployment.elects_anew("two servers with one name", 3);
+    });
+}
+
+#[test]
+fn a_candidate_with_swapped_urls_takes_no_voter_that_is_in_use() {
+    let deployment = Deployment::new(3, KINDS[0]);
+    let instances = || deployment.servers.iter().map(|one| field(one, ":instance")).collect::<Vec<_>>();
+    let (before, mut urls) = (instances(), deployment.urls.clone());
+    (urls[0].0, urls[1].0) = ("b", "a");
+    let misfit = deployment.launch(urls).start();
+    eventually("it names the cause", || misfit.status()["voter"].to_string().contains("Crossed addresses"));
+    throughout(3 * TTL, || assert!(!misfit.leads()));
+    assert_eq!(instances(), before);
+}

@@ -1,0 +1,56 @@
+//! Version 0.1.0 next to voters that are renamed, and to the keys of a sharded server. It knows neither.
+
+use std::time::Duration;
+
+use quorate_testkit::candidate::{Launch, Voters, eventually, field, throughout};
+use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
+
+use super::harness::released;
+
+const COMMIT: &str = "a473ba2";
+const TTL: Duration = Duration::from_secs(2);
+
+#[test]
+#[ignore = "needs a released program"]
+fn voters_keep_their_names_while_a_released_leader_uses_them_and_serve_it_after_a_renaming() {
+    let Some(program) = released(COMMIT) else { return };
+    let voters = Voters::new(3);
+    let mut crossed = voters.urls();
+    (crossed[0].0, crossed[1].0) = ("b", "a");
+    let old = Launch::new("crossed", crossed, TTL).by(&program).start();
+    eventually("it holds all voters", || old.holds(3));
+    let names = || voters.servers.iter().map(|server| field(server, ":voter")).collect::<Vec<_>>();
+    let present = Launch::new("present", voters.urls(), 2 * TTL).start();
+    let released = Launch::new("released", voters.urls(), TTL).by(&program).start();
+    let onlookers = Onlookers::watch(&[&old, &present, &released]);
+    throughout(5 * TTL, || assert_eq!(names(), ["b", "a", "c"]));
+    old.crash();
+    eventually("they are renamed", || names() == ["a", "b", "c"]);
+    assert_eq!(present.end().0, Some(0));
+    eventually("the released program holds all voters", || released.holds(3));
+    onlookers.finish();
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn the_released_program_stays_out_once_a_database_was_sharded() {
+    let Some(program) = released(COMMIT) else { return };
+    let voters = Voters::new(1);
+    let endpoint = ShardedEndpoint::to(voters.servers[0].port(), Hashing::Off);
+    let launch = |identity| {
+        let launch = Launch::new(identity, [("a", endpoint.url())], TTL);
+        launch.flag("--allow-single-voter", "true").flag("--trust-servers", "all")
+    };
+    let old = launch("released").by(&program).start();
+    eventually("it leads", || old.leads());
+    let present = launch("present").start();
+    let onlookers = Onlookers::watch(&[&old, &present]);
+    endpoint.reshard(Hashing::LastTag);
+    eventually("the present program leads", || present.leads());
+    endpoint.reshard(Hashing::Off);
+    eventually("the released one names the format", || old.log().contains("2-all-sharded"));
+    assert_eq!(present.end().0, Some(0));
+    throughout(TTL, || assert!(!old.leads()));
+    onlookers.finish();
+}
