@@ -87,7 +87,7 @@ fn elections_and_the_commands_of_operators_work() {
 #[test]
 fn locks_and_their_queues_work() {
     let service = Service::new(Hashing::FirstTag, "data");
-    let job = ["exec", "--acquire-timeout=20s", "--listen=127.0.0.1:0", "--", "true"];
+    let job = ["exec", "--acquire-timeout=20s", "--on-exit=exit", "--listen=127.0.0.1:0", "--", "true"];
     service.succeeds(&job);
     let agent = service.configured(Launch::agent("agent", [("a", service.url())], TTL)).start();
     let wanted = json!({ "name": "orders", "waitMs": 20_000, "ttlMs": 6_000 });

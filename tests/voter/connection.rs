@@ -10,6 +10,7 @@ mod reach;
 mod replaced;
 mod sentinels;
 mod servers;
+mod sharded;
 mod shared;
 mod tls;
 

@@ -1,0 +1,57 @@
+//! What differs at a server that is sharded behind one endpoint.
+
+use std::time::Duration;
+
+use quorate_proto::{Operation, PollOptions, ServerUse};
+use quorate_redis::{Note, NotesAbout, Voter};
+use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
+use quorate_testkit::{PATIENT, Rig, Version, above, observation, on_every_server, settings};
+
+/// The same rig with a new connection through such an endpoint.
+fn sharded(rig: Rig) -> Rig {
+    let endpoint = ShardedEndpoint::to(rig.server.port(), Hashing::LastTag);
+    Rig { voter: Voter::new(settings(&endpoint.url())), ..rig }
+}
+
+on_every_server! {
+    async fn a_memory_keeps_its_records_and_makes_every_client_use_the_keys_of_a_sharded_server(version) {
+        let rig = Rig::joined(version).await;
+        let (direct, held) = (rig.voter.clone(), rig.taken_by(1).await);
+        rig.redis(&["DEL", rig.scope.lease_key()]);
+        let rig = sharded(rig);
+        assert_eq!(rig.observe().await.seen, held.seen);
+        assert_eq!(rig.field(":format"), "2", "a read-only poll changes nothing");
+        assert_eq!(rig.propose(2).await.seen, held.seen);
+        assert_eq!(rig.field(":format"), "2-sharded");
+
+        let rig = Rig { voter: direct, ..rig };
+        rig.confirm(1, held.term).await;
+        assert_eq!(rig.redis(&["KEYS", "*:lease"]), "quorate:{quorate:memory}:(orders):lease");
+        let operator = Voter::new(settings(&rig.server.url()));
+        let survey = operator.survey_all(&rig.scope, PATIENT).await.unwrap();
+        operator.remove(&rig.scope, survey.stamp(), PATIENT).await.unwrap();
+        assert_eq!(rig.redis(&["KEYS", "*"]), "");
+    }
+}
+
+#[tokio::test]
+async fn notes_of_several_kinds_stay_when_a_database_becomes_sharded() {
+    let rig = Rig::new(Version::Redis70);
+    let kinds = [NotesAbout::Prefix, NotesAbout::Election].map(|about| rig.scope.notes(about, "wishes"));
+    let note = |name: &str| [Note { name: name.into(), text: "text".into(), left: Duration::from_hours(1) }];
+    rig.voter.notes(&kinds[1..], &note("before"), None, PATIENT).await.unwrap();
+    let rig = sharded(rig);
+    let read = rig.voter.notes(&kinds, &note("after"), None, PATIENT).await.unwrap();
+    let names: Vec<Vec<_>> = read.iter().map(|notes| notes.iter().map(|note| &note.name).collect()).collect();
+    assert_eq!(names, [["after"], ["before"]]);
+}
+
+/// The statistics are those of one shard, and the memory's slot may have been at another.
+#[tokio::test]
+async fn a_sharded_server_is_never_unused() {
+    let rig = sharded(Rig::new(Version::Redis70));
+    let seen = above(rig.propose(1).await.memory.instance, 0);
+    let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
+    let reply = rig.put(Operation::Observe { proposal: Some(1), options }, Some(seen)).await;
+    assert_eq!(observation(reply.response).server_use, Some(ServerUse::Used));
+}
