@@ -451,3 +451,15 @@ fn the_last_line_counts_what_stands_above_it_and_names_what_to_type() {
     assert!(text.contains("do:  ACL SETUSER quorate +hdel +hscan\n"), "{text}");
     assert_eq!(json(&urls, &[]).0["failures"], 2, "programs are told of each voter");
 }
+
+#[test]
+fn swapped_urls_are_told_from_another_list_of_voters() {
+    let voters = Voters::experienced(3, TTL);
+    let urls = [1, 0, 2].map(|server| voters.servers[server].url());
+    let (verdict, _) = json(&urls, &[]);
+    let (severity, said) = found(&verdict, Some("a"), "electorate");
+    assert!(
+        severity == "failure" && said.contains("Crossed addresses") && !said.contains("keyPrefix"),
+        "{said}"
+    );
+}

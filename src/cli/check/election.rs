@@ -92,6 +92,12 @@ pub(super) fn judge(
 }
 
 fn mismatch(voter: &Examined, findings: &mut Findings<'_>) {
+    if let (VoterResponse::Mismatch { electorate_differs: false, .. }, Some((what, Some(remedy)))) =
+        (&voter.poll.response, &voter.poll.advice)
+    {
+        let why = "it does not vote for this configuration: a server counts under one name only";
+        return findings.failure(Topic::Electorate, what.clone(), why, remedy);
+    }
     let change = remedy_for_other_list(&voter.poll).map_or_else(|| "if".to_owned(), |remedy| remedy + ". If");
     findings.failure(
         Topic::Electorate,
