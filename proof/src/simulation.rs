@@ -448,9 +448,8 @@ impl Simulation {
     fn liveness_bound_ns(&self) -> u64 {
         let quick = self.hosts.iter().filter(|host| self.elections[host.election].is_quick());
         let longest = quick.map(|host| host.ttl).max().unwrap_or_default().max(self.longest_ttl());
-        // A voter with a wrong name is idle for two more first.
-        let waits = if self.crossings.is_some() { 6 } else { 4 };
-        u64::try_from((waits * observer_wait(longest) + 4 * longest).as_nanos()).unwrap_or(u64::MAX)
+        u64::try_from((4 * observer_wait(longest) + 4 * longest + self.time_to_rename(longest)).as_nanos())
+            .unwrap_or(u64::MAX)
     }
 
     /// The longest ttl that any candidate of this simulation may ever have.

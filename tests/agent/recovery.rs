@@ -163,6 +163,20 @@ fn a_voter_recovers_from_an_address_that_led_to_it_by_mistake() {
 }
 
 #[test]
+#[ignore = "takes long"]
+fn a_voter_may_come_back_at_the_address_of_another_that_then_stays_dead() {
+    for_each_kind(3, |mut deployment| {
+        deployment.servers[0].kill();
+        deployment.replace(1);
+        deployment.point(0, 1);
+        eventually("it has the dead voter's name", || deployment.has_name(1, "a"));
+        (0..2).for_each(|voter| deployment.point(voter, voter));
+        eventually("it has its own", || deployment.has_name(1, "b"));
+        deployment.recovers("a move to a dead voter's address", 2);
+    });
+}
+
+#[test]
 fn a_candidate_with_swapped_urls_takes_no_voter_that_is_in_use() {
     let deployment = Deployment::new(3, KINDS[0]);
     let instances = || deployment.servers.iter().map(|one| field(one, ":instance")).collect::<Vec<_>>();

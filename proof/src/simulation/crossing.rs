@@ -1,5 +1,9 @@
 //! Addresses that lead to the server of another voter for a while, for some hosts or for all.
 
+use std::time::Duration;
+
+use quorate_proto::observer_wait;
+
 use super::{Scenario, Simulation, SimulationEvent, Trace};
 use crate::fault_rates::FaultKind;
 use crate::rng::Rng;
@@ -24,6 +28,13 @@ impl Simulation {
     pub(super) fn server_reached(&self, host: usize, voter: usize) -> usize {
         let crossings = self.crossings.as_ref().filter(|_| self.healed_ns.is_none());
         self.addresses[host][crossings.map_or(voter, |crossings| crossings.reached[host][voter])]
+    }
+
+    /// How long a voter with a wrong name must be idle: for two of the claimant's ttl, and for a lease of any election.
+    pub(super) fn time_to_rename(&self, ttl: Duration) -> Duration {
+        let longest_ns = self.elections.iter().map(|name| 2 * name.base_ttl_ns).max().unwrap_or_default();
+        let wait = 2 * observer_wait(ttl) + observer_wait(Duration::from_nanos(longest_ns));
+        if self.crossings.is_some() { wait } else { Duration::ZERO }
     }
 
     /// Corrects all addresses; or lets one lead to another voter's server, and mostly that voter's to the first one's. Often

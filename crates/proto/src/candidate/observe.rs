@@ -43,6 +43,7 @@ impl Candidate {
                 self.poll(now, voter);
             }
         }
+        self.forget_silent_twins(now);
         let leads = matches!(self.state, State::Leading(_));
         let interval = if leads { timing.observe_interval } else { timing.standby_interval };
         self.next_poll = timing.tick(now, interval);
@@ -187,6 +188,23 @@ impl Candidate {
             let own = process(&self.voters[voter]);
             let is_twin = |&other: &VoterIndex| other != voter && process(&self.voters[other]) == own;
             self.voters[voter].same_server = own.and_then(|_| (0..self.voters.len()).find(is_twin));
+        }
+    }
+
+    /// Drops what a voter has shown of another's server, once it has been silent for so long that no lease rests on it. Its
+    /// address may have led there by mistake, and the other voter must not count as none for as long as this one is dead.
+    fn forget_silent_twins(&mut self, now: Moment) {
+        let wait = self.wait_for(self.settings.timing.ttl);
+        let is_gone = |tracked: &VoterTracker| {
+            // Without an answered poll the record is what the process knew.
+            let heard = tracked.answered.or(tracked.record.as_ref().map(|watch| watch.since));
+            let is_long_ago = heard.is_some_and(|heard| now.observer_elapsed(heard) >= wait);
+            tracked.same_server.is_some() && !tracked.reachable && is_long_ago
+        };
+        let gone = self.voters_that(is_gone);
+        if !gone.is_empty() && !self.settings.planted.has(Bug::SilentTwinKept) {
+            gone.iter().for_each(|voter| self.voters[voter].record = None);
+            self.note_same_servers();
         }
     }
 
