@@ -60,7 +60,8 @@ impl Simulation {
         self.note(Trace::Changes, || shown);
         let restart = FaultKind::VoterRestartEmpty;
         if restarts && restart.is_borne_by(self.scenario.trust) {
-            [one, other].into_iter().for_each(|voter| self.strike(restart, 0, voter, 0));
+            self.strike(restart, 0, one, 0);
+            self.strike(restart, 0, other, 0);
         }
     }
 }

@@ -61,6 +61,7 @@ impl Electorate {
 
 /// The parameters of a simulation; the same ones give the same simulation.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each can be combined with any other")]
 pub struct Scenario {
     /// The seed of all random numbers.
     pub seed: u64,
