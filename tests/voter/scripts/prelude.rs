@@ -85,6 +85,7 @@ on_every_server! {
             let error = reply.error.unwrap();
             assert_eq!(error.kind, VoterErrorKind::Mismatch);
             assert!(told.iter().all(|told| error.to_string().contains(told)), "{error}");
+            assert!(error.to_string().starts_with("its data belongs to another configuration"), "{error}");
         }
         assert_eq!(rig.everything(), before);
 

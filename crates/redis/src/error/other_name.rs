@@ -2,7 +2,8 @@
 
 use super::{VoterError, VoterErrorKind};
 
-const PROBLEM: &str = "its data belongs to another voter of the list";
+/// Begins as every mismatch does: the Python package recognizes one by these words.
+const PROBLEM: &str = "its data belongs to another configuration, or to another voter whose address led here";
 const REMEDY: &str = "correct the URLs if they are wrong. If they are right, a running candidate renames it once nobody has \
                       used it under the other name for two ttls; else see \"Crossed addresses\" in docs/voters.md";
 
