@@ -8,7 +8,7 @@ use quorate_proof::invariants::Invariant;
 use quorate_proof::runner::for_each_seed;
 use quorate_proof::simulation::{Outcome, Scenario, Simulation, Trace, WitnessRules};
 use quorate_proof::simulations::{SIZES, Simulations};
-use quorate_proto::{Bug, Mutation};
+use quorate_proto::{Bug, Mutation, TrustServers};
 
 /// How long simulations go on; `make simulate` and `make simulate-long` take more.
 const LIMIT: Duration = Duration::from_mins(1);
@@ -96,6 +96,17 @@ fn no_promise_breaks_if_a_voter_with_witnesses_fails_over_and_its_old_primary_go
 }
 
 #[test]
+fn no_promise_breaks_if_the_witnesses_are_behind_one_address() {
+    without_violations(|scenario| Scenario { witnesses: Some(WitnessRules::BehindOneAddress), ..scenario });
+}
+
+#[test]
+fn no_promise_breaks_if_data_is_trusted_and_a_failover_raises_no_epoch() {
+    let witnesses = Some(WitnessRules::FailoverByHand);
+    without_violations(|scenario| Scenario { witnesses, trust: TrustServers::Data, ..scenario });
+}
+
+#[test]
 fn each_rule_for_witnesses_is_needed() {
     // With the first seed that showed it, to save time. Another one does as well.
     for (rules, planted, first) in [
@@ -103,9 +114,14 @@ fn each_rule_for_witnesses_is_needed() {
         (WitnessRules::AskedOnlyToConnect, Mutation::none(), 2),
         (WitnessRules::NoEpochInMemory, Mutation::none(), 1984),
         (WitnessRules::UnusedAfterFailover, Mutation::none(), 46),
+        (WitnessRules::BehindOneAddress, Mutation::bug(Bug::NoSentinelDiscovery), 23),
+        (WitnessRules::BehindOneAddress, Mutation::bug(Bug::SilentSentinelVouched), 31),
+        (WitnessRules::NoServerInMemory, Mutation::none(), 25),
     ] {
+        let trust =
+            if rules == WitnessRules::NoServerInMemory { TrustServers::Data } else { TrustServers::None };
         let has_two_leaders = |&seed: &u64| {
-            let setting = Scenario { witnesses: Some(rules), planted, ..Scenario::mixed(1, seed) };
+            let setting = Scenario { witnesses: Some(rules), planted, trust, ..Scenario::mixed(1, seed) };
             Simulation::new(setting)
                 .run()
                 .violations

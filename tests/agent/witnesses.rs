@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, throughout};
 use quorate_testkit::onlookers::Onlookers;
-use quorate_testkit::{Cluster, Sentinels, Version};
+use quorate_testkit::{Cluster, PATIENT, Sentinels, Version};
+use tracing::instrument::WithSubscriber;
 
 const TTL: Duration = Duration::from_secs(2);
 
@@ -172,6 +173,38 @@ on_redis_and_valkey! {
     a_split_brain_under_sentinel_makes_no_second_leader: |version| sentinels_fail_over(version, Sentinels::partition),
     a_forced_failover_of_a_cluster_in_a_partition_makes_no_second_leader: a_cluster_fails_over,
     slot_migration_and_a_planned_failover_make_no_second_leader: a_cluster_is_maintained,
+}
+
+/// What the library logs while it takes a lock.
+fn log_of_a_lock(url: &str) -> String {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let logger = tracing_subscriber::fmt().with_writer(Arc::new(file.reopen().unwrap())).finish();
+    let voters = quorate::Voters::builder().voter("a", url).allow_single_voter().build().unwrap();
+    let locking =
+        async { voters.lock("job").ttl(TTL * 2).wait(2 * PATIENT).take().await.unwrap().release().await };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(locking.with_subscriber(logger));
+    std::fs::read_to_string(file.path()).unwrap()
+}
+
+#[test]
+fn a_candidate_that_may_not_list_the_sentinels_leads_with_a_warning_and_a_metric() {
+    let group = Sentinels::new(Version::Redis70);
+    group.meet();
+    let grant = |right| group.sentinels[0].command(&["ACL", "SETUSER", "default", right]).unwrap();
+    grant("-sentinel|sentinels");
+    let agent = Load::candidate(&Sentinels::url_at(group.sentinels[0].port()), "one");
+    let is_hidden = || agent.metric("quorate_voter_sentinels_hidden{voter=\"a\"}") > 0.0;
+    eventually("it leads", || agent.leads());
+    let log = agent.log();
+    assert!(
+        is_hidden() && log.contains("one Sentinel decides") && log.contains("+sentinel|sentinels"),
+        "{log}"
+    );
+    let log = log_of_a_lock(&Sentinels::url_at(group.sentinels[0].port()));
+    assert!(log.contains("one Sentinel decides"), "{log}");
+    grant("+sentinel|sentinels");
+    eventually("the warning ends", || !is_hidden() && agent.log().contains("Sentinels is asked now"));
 }
 
 #[test]

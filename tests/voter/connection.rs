@@ -4,6 +4,7 @@
 mod access;
 mod busy;
 mod cluster;
+mod discovered;
 mod expiring;
 mod mocked;
 mod reach;

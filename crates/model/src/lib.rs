@@ -261,7 +261,7 @@ impl VoterModel {
     fn has_forgotten(&self, server: &Server, caller: &Caller<'_>, high_water: Option<HighWater>) -> bool {
         let Some(memory) = &self.memory else { return true };
         let is_alive = if self.trust != TrustServers::None {
-            true
+            memory.run.history == self.life_shown(server, 0).history
         } else if self.planted.has(Bug::RunWithoutReplid) {
             memory.run.process == server.run.process
         } else {

@@ -48,4 +48,4 @@ pub use trust::{TRUST_REMEDY, TrustServers, trust_of_format};
 pub use voter_change::{ChangeObstacle, ChangeSettings, ChangeStep, VoterChange};
 pub use voter_list::{VoterList, quorum_of};
 pub use voter_set::{MOST_VOTERS, VoterSet};
-pub use witnesses::{Primary, Testimony, Witnesses};
+pub use witnesses::{Discovery, Peer, Primary, SentinelReport, Testimony, Witnesses};

@@ -150,6 +150,14 @@ bugs! {
     OneWitnessIsEnough,
     /// Witnesses count although a higher epoch was seen.
     ForgetsWitnessEpoch,
+    /// Sentinels behind one address count as one.
+    NoSentinelDiscovery,
+    /// A Sentinel speaks for peers from which it does not hear.
+    SilentSentinelVouched,
+    /// A Sentinel that has lost its file lowers the number of Sentinels at once.
+    ForgetsSentinelCount,
+    /// Discovered Sentinels outvote the one at the configured address.
+    ConfiguredSentinelOutvoted,
     /// A reset although a voter shows another list of voters.
     ResetNextToOddVoter,
     /// A holder at a voter with another list of voters is ignored.

@@ -4,8 +4,11 @@
 //! request. Two majorities share a witness, and a witness only moves forward. So every lease at an old primary counts from
 //! before the first use of the new one.
 
+mod discovery;
+
 use std::time::Duration;
 
+pub use self::discovery::{Discovery, Peer, SentinelReport};
 use super::planted::{Bug, Mutation};
 use super::time::Moment;
 
@@ -46,6 +49,12 @@ impl Witnesses {
     #[must_use]
     pub fn new(count: usize, planted: Mutation) -> Self {
         Self { count, highest_epoch: 0, named: Moment::default(), planted }
+    }
+
+    /// How many there are.
+    #[must_use]
+    pub const fn count(&self) -> usize {
+        self.count
     }
 
     /// How many must name the same primary.

@@ -3,6 +3,7 @@
 -- A record of format 1 is looked for only if the memory has no holder: the two never count at the same time.
 local is_ours = not is_lost and memory[':format'] == STORED_FORMAT and memory[':voters'] == OUR_VOTERS
   and memory[':voter'] == OUR_VOTER
+is_ours = is_ours and (not PRIMARY or memory[':primary'])
 -- Whether a held record without its lease key is released, which the rules do.
 local needs_key = TRUST == 'all'
 

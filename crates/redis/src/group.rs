@@ -4,7 +4,9 @@
 //! renewals of all elections of a process. The rule itself is [`quorate_proto::Witnesses`].
 
 mod cluster_nodes;
+mod discovered;
 mod member;
+mod question;
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -12,12 +14,13 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::FuturesUnordered;
-use quorate_host::clock;
-use quorate_proto::{Mutation, Primary, Witnesses};
+use quorate_proto::{Mutation, Witnesses};
 use tokio::sync::watch;
 
+use self::discovered::Discovered;
 pub use self::member::MemberAnswer;
 pub(super) use self::member::own_id;
+use self::question::Question;
 use super::error::{VoterError, VoterErrorKind};
 use super::kind::no_node;
 use super::settings::{Address, Credentials, Endpoint, Group, VoterSettings};
@@ -36,10 +39,14 @@ const GRACE: Duration = Duration::from_millis(50);
 pub struct GroupSurvey {
     /// The members. For an ordinary URL that leads to a cluster, that node.
     pub group: Group,
-    /// The answer of each.
+    /// The answer of each, and then of each other Sentinel that was discovered.
     pub answers: Vec<(Address, Result<MemberAnswer, VoterError>)>,
     /// The answer that counts.
     pub verdict: Result<MemberAnswer, VoterError>,
+    /// The number of witnesses, of which a majority is needed.
+    pub witnesses: usize,
+    /// Why the other Sentinels cannot be asked, if one Sentinel's word has to do.
+    pub hidden: Option<VoterError>,
 }
 
 type Verdict = Result<Arc<MemberAnswer>, VoterError>;
@@ -52,7 +59,7 @@ pub(super) struct Members {
     slot: u16,
     credentials: Credentials,
     configured: Vec<Voter>,
-    witnesses: Mutex<Witnesses>,
+    rule: Mutex<Rule>,
     /// The question that is not sent yet, and the longest timeout of those who wait for it.
     next: Mutex<Option<(watch::Receiver<Option<Verdict>>, Duration)>>,
     /// Held from the sending of a question to its verdict.
@@ -61,12 +68,40 @@ pub(super) struct Members {
     last: Mutex<Option<Arc<MemberAnswer>>>,
 }
 
+/// Who the witnesses are.
+enum Rule {
+    Configured(Witnesses),
+    Discovered(Box<Discovered>),
+}
+
+/// What one member has said, or why it has not.
+struct Answer {
+    address: Address,
+    /// The id under which it was listed, unless it is configured.
+    peer: Option<String>,
+    result: Result<MemberAnswer, VoterError>,
+}
+
+impl Rule {
+    fn witnesses(&self) -> &Witnesses {
+        match self {
+            Self::Configured(witnesses) => witnesses,
+            Self::Discovered(discovered) => discovered.rule.witnesses(),
+        }
+    }
+}
+
 impl Members {
     /// `key_prefix` is `None` for Sentinels.
     pub(super) fn new(group: Group, credentials: &Credentials, key_prefix: Option<Arc<str>>) -> Self {
         let credentials = if key_prefix.is_some() { credentials.clone() } else { credentials.of_sentinels() };
+        let rule = if group.discovers_sentinels() {
+            Rule::Discovered(Box::new(Discovered::new(&group)))
+        } else {
+            Rule::Configured(Witnesses::new(group.members.len(), Mutation::default()))
+        };
         let mut new = Self {
-            witnesses: Mutex::new(Witnesses::new(group.members.len(), Mutation::default())),
+            rule: Mutex::new(rule),
             slot: key_prefix.as_deref().map_or(0, cluster_nodes::slot_of),
             group,
             key_prefix,
@@ -107,16 +142,9 @@ impl Members {
         if self.group.has_witnesses() { self.question(timeout).await } else { self.ask_any(timeout).await }
     }
 
-    /// The primary that a majority of the witnesses names, asked from now on, unless it is this one or there are none.
-    pub(super) async fn names_other_than(
-        self: &Arc<Self>,
-        primary: &Primary<String>,
-        timeout: Duration,
-    ) -> Result<Option<Arc<MemberAnswer>>, VoterError> {
-        if !self.group.has_witnesses() {
-            return Ok(None);
-        }
-        Ok(Some(self.question(timeout).await?).filter(|named| named.testimony.primary != *primary))
+    /// Why the other Sentinels cannot be asked, while one Sentinel's word has to do.
+    pub(super) fn hidden(&self) -> Option<VoterError> {
+        if let Rule::Discovered(discovered) = &*lock(&self.rule) { discovered.hidden.clone() } else { None }
     }
 
     /// The verdict on a question that is sent after this call has begun.
@@ -143,17 +171,25 @@ impl Members {
         let mut turn = tokio::time::timeout(LONGEST_QUEUEING, self.turn.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
         // Ends before the requests do, so that their error names the witnesses.
-        let mut asking = self.asking(&self.configured, timeout * 4 / 5);
-        let mut answers = Vec::new();
-        while let Some(answer) = asking.next().await {
-            answers.push(answer);
-            if let Some(named) = self.named(&answers).filter(|_| verdict.borrow().is_none()) {
+        let mut question = Question::send(&self, timeout * 4 / 5);
+        while question.advance().await {
+            if let Some(named) = question.named().filter(|_| verdict.borrow().is_none()) {
                 verdict.send_replace(Some(Ok(Arc::new(named.clone()))));
                 drop(turn.take());
             }
         }
         if verdict.borrow().is_none() {
-            verdict.send_replace(Some(Err(self.failure(&answers))));
+            verdict.send_replace(Some(Err(self.failure(&question.answers))));
+            self.reconnect_to_short_list(timeout);
+        }
+    }
+
+    /// An address in front of several Sentinels may lead to one that is cut off from the others, and to another next time.
+    fn reconnect_to_short_list(&self, timeout: Duration) {
+        for member in self.configured.iter().filter(|_| self.group.discovers_sentinels()) {
+            if let Some(connection) = member.root.connected() {
+                member.root.replace(&connection, VoterErrorKind::Witnesses, timeout);
+            }
         }
     }
 
@@ -161,10 +197,10 @@ impl Members {
     async fn ask_any(&self, timeout: Duration) -> Verdict {
         let last = lock(&self.last).clone();
         let others = last.iter().flat_map(|last| &last.nodes).take(MOST_OTHER_NODES);
-        let others: Vec<Voter> = others.map(|address| self.member(address.clone())).collect();
+        let others = others.map(|address| self.member(address.clone()));
         let (limit, mut answers) = (timeout * 4 / 5, Vec::new());
-        let mut asking = self.asking(&self.configured, limit);
-        asking.extend(others.iter().map(|other| self.ask(other, limit)));
+        let members = self.configured.iter().cloned().chain(others);
+        let mut asking: FuturesUnordered<_> = members.map(|member| self.ask(member, None, limit)).collect();
         while self.newest_of_cluster(&answers, last.as_deref()).is_none()
             && let Some(answer) = asking.next().await
         {
@@ -175,8 +211,8 @@ impl Members {
             std::future::ready(())
         });
         let _ = tokio::time::timeout(GRACE.min(timeout / 5), rest).await;
-        let is_standalone = |(address, answer): &Answer| {
-            self.is_configured(address) && answer.as_ref().is_err_and(|error| *error == no_node())
+        let is_standalone = |Answer { address, result, .. }: &Answer| {
+            self.is_configured(address) && result.as_ref().is_err_and(|error| *error == no_node())
         };
         if answers.iter().filter(|answer| is_standalone(answer)).count() >= self.configured.len() {
             return Err(no_node());
@@ -193,10 +229,10 @@ impl Members {
         answers: &'a [Answer],
         last: Option<&MemberAnswer>,
     ) -> Option<&'a MemberAnswer> {
-        let ours = newest(answers.iter().filter(|(address, _)| self.is_configured(address))).or(last)?;
+        let ours = newest(answers.iter().filter(|answer| self.is_configured(&answer.address))).or(last)?;
         let is_ours = |id: &String| *id == ours.testimony.witness || ours.ids.contains(id);
-        newest(answers.iter().filter(|(address, answer)| {
-            self.is_configured(address) || answer.as_ref().is_ok_and(|answer| answer.ids.iter().any(is_ours))
+        newest(answers.iter().filter(|Answer { address, result, .. }| {
+            self.is_configured(address) || result.as_ref().is_ok_and(|answer| answer.ids.iter().any(is_ours))
         }))
     }
 
@@ -204,37 +240,27 @@ impl Members {
         self.configured.iter().any(|member| member.address() == address)
     }
 
-    fn asking<'a>(
-        &'a self,
-        members: &'a [Voter],
-        timeout: Duration,
-    ) -> FuturesUnordered<BoxFuture<'a, Answer>> {
-        members.iter().map(|member| self.ask(member, timeout)).collect()
-    }
-
     /// Boxed, because connecting asks members, and asking them connects.
-    fn ask<'a>(&'a self, member: &'a Voter, timeout: Duration) -> BoxFuture<'a, Answer> {
+    fn ask(&self, member: Voter, peer: Option<String>, timeout: Duration) -> BoxFuture<'_, Answer> {
         Box::pin(async move {
-            (member.address().clone(), member::ask(member, &self.group, self.slot, timeout).await)
+            let mut result = member::ask(&member, &self.group, self.slot, timeout).await;
+            // The address of a dead Sentinel may now be that of another deployment, whose epochs say nothing.
+            if result.as_ref().is_ok_and(|said| peer.as_ref().is_some_and(|id| *id != said.testimony.witness))
+            {
+                result = Err(VoterError::new(VoterErrorKind::Witnesses)
+                    .with_problem("another Sentinel responds there than the one that was listed")
+                    .with_remedy("let each Sentinel announce an address that leads to it alone"));
+            }
+            Answer { address: member.address().clone(), peer, result }
         })
-    }
-
-    fn named<'a>(&self, answers: &'a [Answer]) -> Option<&'a MemberAnswer> {
-        let given = || answers.iter().filter_map(|(_, answer)| answer.as_ref().ok());
-        // A node that no other witness knows may be of another cluster, whose epochs say nothing.
-        let counts = |answer: &&MemberAnswer| {
-            self.key_prefix.is_none() || given().any(|other| other.ids.contains(&answer.testimony.witness))
-        };
-        let testimonies: Vec<_> = given().filter(counts).map(|answer| answer.testimony.clone()).collect();
-        let primary = lock(&self.witnesses).verdict(clock::now().at, &testimonies)?;
-        given().find(|answer| answer.testimony.primary == *primary)
     }
 
     /// Why these answers name no primary.
     fn failure(&self, answers: &[Answer]) -> VoterError {
         let mut answers: Vec<(String, _)> =
-            answers.iter().map(|(address, answer)| (address.server(), answer)).collect();
+            answers.iter().map(|answer| (answer.address.server(), &answer.result)).collect();
         answers.sort_by(|(one, _), (other, _)| one.cmp(other));
+        answers.dedup_by(|(one, _), (other, _)| one == other);
         let errors: Vec<&VoterError> =
             answers.iter().filter_map(|(_, answer)| answer.as_ref().err()).collect();
         if let Some(first) = errors.first()
@@ -244,7 +270,7 @@ impl Members {
             let members = if self.key_prefix.is_some() { "nodes" } else { "Sentinels" };
             return (*first).clone().and(&format!("at all {members}"));
         }
-        let highest = lock(&self.witnesses).highest_epoch();
+        let highest = lock(&self.rule).witnesses().highest_epoch();
         let said = answers.iter().map(|(member, answer)| match answer {
             Ok(MemberAnswer { testimony, address, .. }) if testimony.primary.epoch < highest => {
                 format!(
@@ -261,23 +287,43 @@ impl Members {
             return failure;
         }
         let problem = format!("{} of its {} Sentinels or nodes give no answer", errors.len(), answers.len());
-        failure.with_problem(&problem).with_remedy("start them, or check the network between")
+        let remedy = match self.group.primary_name.as_ref().filter(|_| self.group.discovers_sentinels()) {
+            Some(name) => format!(
+                "start them, or check the network between; if they are gone for good, run `SENTINEL RESET {name}` at each \
+                 of the others"
+            ),
+            None => "start them, or check the network between".to_owned(),
+        };
+        failure.with_problem(&problem).with_remedy(&remedy)
     }
 
     /// Waits for the answer of each member.
     pub(super) async fn survey(&self, timeout: Duration) -> GroupSurvey {
-        let answers = join_all(self.configured.iter().map(|member| self.ask(member, timeout))).await;
-        let named = if self.group.has_witnesses() { self.named(&answers) } else { newest(&answers) };
-        let verdict = named.cloned().ok_or_else(|| self.failure(&answers));
-        GroupSurvey { group: self.group.clone(), answers, verdict }
+        let (answers, named) = if self.group.has_witnesses() {
+            let mut question = Question::send(self, timeout);
+            while question.advance().await {}
+            let named = question.named().cloned();
+            (question.into_distinct_answers(), named)
+        } else {
+            let asking = self.configured.iter().map(|member| self.ask(member.clone(), None, timeout));
+            let answers = join_all(asking).await;
+            let named = newest(&answers).cloned();
+            (answers, named)
+        };
+        let witnesses = lock(&self.rule).witnesses().count();
+        GroupSurvey {
+            group: self.group.clone(),
+            verdict: named.ok_or_else(|| self.failure(&answers)),
+            answers: answers.into_iter().map(|answer| (answer.address, answer.result)).collect(),
+            witnesses,
+            hidden: self.hidden(),
+        }
     }
 }
-
-type Answer = (Address, Result<MemberAnswer, VoterError>);
 
 fn newest<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Option<&'a MemberAnswer> {
     answers
         .into_iter()
-        .filter_map(|(_, answer)| answer.as_ref().ok())
+        .filter_map(|answer| answer.result.as_ref().ok())
         .max_by_key(|answer| answer.testimony.primary.epoch)
 }

@@ -2,17 +2,17 @@
 //! such a group.
 
 use std::borrow::Cow;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use quorate_proto::Primary;
+use quorate_proto::{Primary, TrustServers};
 
-use super::ConnectedVoter;
 use super::error::{VoterError, VoterErrorKind};
 use super::group::{Members, own_id};
 use super::redis::VoterConnection;
 use super::settings::Address;
+use super::{ConnectedVoter, lock};
 
 pub(super) enum Kind {
     Standalone,
@@ -47,6 +47,8 @@ pub(super) struct Naming {
     pub(super) primary: Option<Primary<String>>,
     /// The epoch that a majority of witnesses has named; else 0.
     pub(super) epoch: u64,
+    /// The server's `run_id` as a Sentinel has last shown it. A Sentinel may learn it only after naming the server.
+    run_id: Arc<Mutex<Option<String>>>,
     /// In a cluster.
     pub(super) key_prefix: Option<Arc<str>>,
 }
@@ -56,6 +58,18 @@ impl Naming {
     pub(super) fn key<'a>(&self, key: &'a str) -> Cow<'a, str> {
         let parts = self.key_prefix.as_deref().and_then(|prefix| Some((prefix, key.strip_prefix(prefix)?)));
         parts.map_or(key.into(), |(prefix, rest)| format!("{{{prefix}}}{rest}").into())
+    }
+
+    /// The epoch as the script takes it. With `data` the server follows, because the script cannot tell servers apart.
+    pub(super) fn argument(&self, trust: TrustServers) -> Cow<'static, str> {
+        match self.primary.as_ref().filter(|_| trust == TrustServers::Data) {
+            Some(primary) => {
+                let run_id = lock(&self.run_id);
+                format!("{} {} {}", self.epoch, primary.server, run_id.as_deref().unwrap_or("-")).into()
+            }
+            None if self.epoch == 0 => "0".into(),
+            None => self.epoch.to_string().into(),
+        }
     }
 
     /// Whether the voter may have been at another server before, of which this one knows nothing.
@@ -88,7 +102,8 @@ impl ConnectedVoter {
         })?;
         let primary = named.testimony.primary.clone();
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
-        let naming = Naming { primary: Some(primary), epoch, key_prefix: members.key_prefix.clone() };
+        let run_id = Arc::new(Mutex::new(named.run_id.clone()));
+        let naming = Naming { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
         let opened = match (self.open(&named.address, naming.clone(), patience).await, &named.by_ip) {
             (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
                 self.open(address, naming, patience).await
@@ -155,10 +170,13 @@ impl ConnectedVoter {
         connection: &VoterConnection,
         timeout: Duration,
     ) -> Result<(), VoterError> {
-        let (Some(members), Some(primary)) = (self.kind.members(), &connection.naming.primary) else {
+        let members = self.kind.members().filter(|members| members.group.has_witnesses());
+        let (Some(members), Some(primary)) = (members, &connection.naming.primary) else { return Ok(()) };
+        let named = members.find(timeout).await?;
+        if named.testimony.primary == *primary {
+            lock(&connection.naming.run_id).clone_from(&named.run_id);
             return Ok(());
-        };
-        let Some(named) = members.names_other_than(primary, timeout).await? else { return Ok(()) };
+        }
         connection.set_broken();
         let (address, from, to) = (named.address.server(), primary.epoch, named.testimony.primary.epoch);
         Err(VoterError::with(VoterErrorKind::Witnesses, format!("from epoch {from} to {to}"))

@@ -370,6 +370,7 @@ impl Voter {
         Warnings {
             subscription: notifications,
             password: lock(&self.shared().unreadable).clone().map(Box::new),
+            hidden_sentinels: self.root.kind.members().and_then(|members| members.hidden()).map(Box::new),
         }
     }
 }

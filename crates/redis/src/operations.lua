@@ -293,6 +293,10 @@ local function answer(number)
   if not is_read_only then
     store_layout()
   end
+  if PRIMARY and not memory[':primary'] and not is_read_only then
+    -- The memory is new, or a client has begun it that names no server.
+    put(':primary', PRIMARY)
+  end
   if old and not is_read_only then
     convert(request, old)
   end

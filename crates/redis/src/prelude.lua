@@ -85,6 +85,15 @@ local changed, removed, groups = {}, {}, {}
 local is_lost = string.sub(memory[':run'] or '', -40) ~= HISTORY or not memory[':instance'] or not memory[':waited']
 -- Or it is from before the witnesses named this server for the last time: meanwhile they may have named another.
 -- With `all` a new memory would free every name at once, so the replicated one is safer.
+-- With `data` the epoch is followed by the server that they name: its address or node id, and its `run_id` or '-'.
+local PRIMARY = TRUST == 'data' and string.match(EPOCH, ' (.*)')
+if PRIMARY then
+  EPOCH, memory[':primary'] = string.match(EPOCH, '^%d+'), redis.call('HMGET', MEMORY, ':primary')[1]
+  -- A failover by hand raises no epoch. One server may have several addresses, and restart with its data.
+  local address, run = string.match(memory[':primary'] or PRIMARY, '^(%S*) ?(.*)$')
+  local our_address, our_run = string.match(PRIMARY, '^(%S*) (.*)$')
+  is_lost = is_lost or address ~= our_address and (run ~= our_run or run == '-')
+end
 is_lost = is_lost or EPOCH ~= '0' and TRUST ~= 'all'
   and tonumber(EPOCH) > (tonumber(redis.call('HMGET', MEMORY, ':epoch')[1]) or 0)
 

@@ -185,7 +185,7 @@ impl VoterConnection {
             command.arg(&*self.key(&scope.keys.record, layout)).arg(&*self.key(&scope.keys.lease, layout));
         }
         let lists = first.keys.lists.text();
-        command.arg(list.text(lists)).arg(&*first.voter).arg(self.naming.epoch).arg(lists);
+        command.arg(list.text(lists)).arg(&*first.voter).arg(&*self.naming.argument(self.trust)).arg(lists);
         for ScopedRequest { scope, request, who, .. } in asked {
             wire::arguments(scope, request, who.as_deref().unwrap_or_default(), &self.address, |text| {
                 command.arg(text);

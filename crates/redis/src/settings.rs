@@ -103,19 +103,29 @@ pub struct Group {
 }
 
 impl Group {
-    /// The fewest nodes of a cluster that are witnesses. With fewer, the loss of one would silence the voter.
-    const FEWEST_WITNESS_NODES: usize = 3;
+    /// The fewest members that make a list of witnesses. With fewer, the loss of one would silence the voter.
+    const MIN_WITNESSES: usize = 3;
 
     /// The Sentinels or nodes.
     pub fn members(&self) -> impl Iterator<Item = Address> {
-        let tls = self.members_use_tls.then_some(&self.tls);
-        self.members.iter().map(move |(host, port)| Address::network(host, *port, tls))
+        self.members.iter().map(|(host, port)| self.member(host, *port))
     }
 
     /// Whether a response of the server counts only if a majority of the members names that server.
     #[must_use]
     pub fn has_witnesses(&self) -> bool {
-        self.primary_name.is_some() || self.members.len() >= Self::FEWEST_WITNESS_NODES
+        self.primary_name.is_some() || self.members.len() >= Self::MIN_WITNESSES
+    }
+
+    /// Whether the other Sentinels are asked, too. An address of a short list may lead to any of them.
+    #[must_use]
+    pub fn discovers_sentinels(&self) -> bool {
+        self.primary_name.is_some() && self.members.len() < Self::MIN_WITNESSES
+    }
+
+    /// The address of a Sentinel that a member has listed.
+    pub(super) fn member(&self, host: &str, port: u16) -> Address {
+        Address::network(host, port, self.members_use_tls.then_some(&self.tls))
     }
 
     /// The address of a server that a member has named.

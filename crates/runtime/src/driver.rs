@@ -234,6 +234,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let voter = answered.sent.voter;
         self.voter_health.note_warnings(now, voter, self.in_flight.warnings(voter), &*self.metrics_sink);
         self.log_odd_voter(answered);
+        self.log_hidden_sentinels(voter, now.at);
         self.note_release(answered);
         if let (Some(holder), VoterResponse::Granted { .. }) = (answered.sent.over, answered.reply.response) {
             self.predecessor.taken_over(holder, voter, answered.reply.received);

@@ -157,6 +157,13 @@ pub enum MetricEvent {
         /// The voter.
         voter: VoterIndex,
     },
+    /// One Sentinel of a voter decides from now on, because the others cannot be asked; or no longer.
+    HiddenSentinels {
+        /// The voter.
+        voter: VoterIndex,
+        /// Whether one decides.
+        are_hidden: bool,
+    },
     /// The work of a term ended, and nothing of it is left.
     WorkEnded(WorkEnd),
     /// The work of a term ended by itself with an error.

@@ -19,6 +19,8 @@ pub(super) const SHORTEST_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 const DEAF: &str =
     "cannot subscribe to release notifications of this voter, so a release there is noticed at the next poll";
+pub(super) const HIDDEN_SENTINELS: &str =
+    "one Sentinel decides which server is this voter's primary, so a partition may make two leaders";
 const UNREADABLE: &str = "using the last password that could be read";
 
 #[allow(clippy::struct_excessive_bools, reason = "each is what was last seen or told of one thing")]
@@ -115,6 +117,10 @@ impl VoterHealth {
         self.voters.get(voter).map_or("?", |entry| &entry.name)
     }
 
+    pub(super) fn hidden_sentinels(&self, voter: VoterIndex) -> Option<&VoterError> {
+        self.voters.get(voter)?.warnings.hidden_sentinels.as_deref()
+    }
+
     pub(super) fn who(&self, voter: VoterIndex) -> Option<&str> {
         self.voters.get(voter)?.who.as_deref()
     }
@@ -186,6 +192,10 @@ impl VoterHealth {
         let election = &self.log_source.election;
         let Some(entry) = self.voters.get_mut(voter) else { return };
         let before = std::mem::replace(&mut entry.warnings, warnings);
+        let are_hidden = entry.warnings.hidden_sentinels.is_some();
+        if are_hidden != before.hidden_sentinels.is_some() {
+            report.note(MetricEvent::HiddenSentinels { voter, are_hidden });
+        }
         for (topic, before, flaw, begins, ends) in [
             (
                 "subscription",
@@ -200,6 +210,13 @@ impl VoterHealth {
                 &entry.warnings.password,
                 UNREADABLE,
                 "the password can be read again",
+            ),
+            (
+                "sentinels",
+                before.hidden_sentinels,
+                &entry.warnings.hidden_sentinels,
+                HIDDEN_SENTINELS,
+                "a majority of this voter's Sentinels is asked now",
             ),
         ] {
             let kind = |flaw: &Option<Box<VoterError>>| flaw.as_ref().map(|error| error.kind);

@@ -153,7 +153,7 @@ impl Simulation {
     }
 
     /// No response will arrive in time: a driver with a timeout reports that when it is over.
-    fn time_out(&mut self, asked: &RequestInTransit) {
+    pub(super) fn time_out(&mut self, asked: &RequestInTransit) {
         let deadline_ns = self.deadline_ns(asked);
         if deadline_ns != u64::MAX {
             self.event_queue.add(deadline_ns.max(self.now_ns), answered(asked, &VoterResponse::Silent));

@@ -14,6 +14,7 @@ impl Simulation {
             FaultRates { driver_times_out: self.fault_rates.driver_times_out, ..FaultRates::calm() };
         self.cuts.iter_mut().flatten().for_each(|cut| *cut = [0; 2]);
         self.heal_servers();
+        self.notice_failover_by_hand();
         if self.change.is_some() {
             return self.heal_change();
         }

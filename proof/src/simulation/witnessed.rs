@@ -1,15 +1,21 @@
 //! The first voter is a pair of servers under three witnesses. It fails over again and again, the old primary stays a
 //! primary for everybody, and each witness learns of a failover in its own time, or is out of a host's reach.
 
-use quorate_proto::{Operation, Primary, Randomness, Testimony, Witnesses};
+use std::time::Duration;
+
+use quorate_proto::{
+    Discovery, Moment, Mutation, Operation, Peer, Primary, Randomness, SentinelReport, Testimony,
+    TrustServers, Witnesses,
+};
 
 use super::{RequestInTransit, Scenario, Simulation, SimulationEvent, Trace};
+use crate::client::VoterStore;
 use crate::rng::Rng;
 use crate::server::VoterServer;
 
 const WITNESSES: usize = 3;
 
-/// Which rules a process keeps next to those of [`Witnesses`]. The connection keeps them in the product.
+/// Which rules a process keeps next to those of [`Witnesses`], and in which set-up. The connection keeps them in the product.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WitnessRules {
     /// All.
@@ -20,6 +26,12 @@ pub enum WitnessRules {
     NoEpochInMemory,
     /// A server counts as unused after a failover.
     UnusedAfterFailover,
+    /// All, and a process knows one address, which leads to a witness on its side. Every third host reaches no other.
+    BehindOneAddress,
+    /// All, and a person fails over: the witnesses name a new address each time, and never raise the epoch.
+    FailoverByHand,
+    /// The same failovers, and a memory counts although it was begun for another server.
+    NoServerInMemory,
 }
 
 /// What the witnesses have said of a request.
@@ -46,10 +58,17 @@ pub(super) struct Pair {
 struct Process {
     life: u32,
     witnesses: Witnesses,
+    discovery: Discovery<usize>,
     /// The epoch of its connection, and when that was opened.
     connection: Option<(usize, u64)>,
     /// Until when each witness is out of reach.
     cuts: [u64; WITNESSES],
+}
+
+impl WitnessRules {
+    const fn is_by_hand(self) -> bool {
+        matches!(self, Self::FailoverByHand | Self::NoServerInMemory)
+    }
 }
 
 impl Pair {
@@ -57,15 +76,48 @@ impl Pair {
         let rules = setting.witnesses?;
         let mut rng = Rng::of_seed(setting.seed.wrapping_mul(0xa076_1d64_78bd_642f) ^ setting.voters as u64);
         let old = VoterServer::drawn(&mut rng, first.memory.clone(), first.name.clone());
-        let witnesses = Witnesses::new(WITNESSES, setting.planted);
-        let process =
-            |_| Process { life: 0, witnesses: witnesses.clone(), connection: None, cuts: [0; WITNESSES] };
-        let processes = (0..hosts).map(process).collect();
+        let processes = (0..hosts).map(|_| Process::new(0, setting.planted, [0; WITNESSES])).collect();
         Some(Self { rules, rng, old, learnt_ns: vec![[0; WITNESSES]], stored: [0; 2], processes })
     }
 
     fn is_newest(&self, epoch: usize) -> bool {
         epoch % 2 == (self.learnt_ns.len() - 1) % 2
+    }
+}
+
+impl Process {
+    fn new(life: u32, planted: Mutation, cuts: [u64; WITNESSES]) -> Self {
+        let (witnesses, discovery) = (Witnesses::new(WITNESSES, planted), Discovery::new(1, planted));
+        Self { life, witnesses, discovery, connection: None, cuts }
+    }
+
+    /// What the first answers say to a process that knows one address. `all` are those on its side of the cuts, and the
+    /// first of them is behind the address. Witnesses that are in touch name the same primary.
+    fn discover(
+        &mut self,
+        now: Moment,
+        all: &[Testimony<usize>],
+        answered: usize,
+        is_hidden: bool,
+    ) -> Option<usize> {
+        let report = |(place, own): (usize, &Testimony<usize>)| {
+            let peer = |id| {
+                let is_heard = |other: &Testimony<_>| other.witness == id && other.primary == own.primary;
+                Peer { id, silent_for: Duration::ZERO, is_down: !all.iter().any(is_heard) }
+            };
+            let peers = (0..WITNESSES).filter(|&id| id != own.witness).map(peer).collect();
+            SentinelReport { testimony: own.clone(), peers, quorum: 2, is_configured: place == 0 }
+        };
+        let reports: Vec<_> =
+            all.iter().take(if is_hidden { 1 } else { answered }).enumerate().map(report).collect();
+        self.discovery.verdict(now, &reports);
+        for id in 0..WITNESSES {
+            match all.iter().position(|other| other.witness == id).filter(|_| !is_hidden) {
+                Some(place) if place >= answered => {}
+                place => self.discovery.note_contact(&id, place.is_some()),
+            }
+        }
+        self.discovery.verdict(now, &reports).map(|primary| primary.server)
     }
 }
 
@@ -97,13 +149,25 @@ impl Simulation {
         self.note(Trace::Changes, || format!("FAULT v0 fails over, epoch {epoch}"));
     }
 
+    /// Lets the operator's poll find the memory lost, as its witnesses name the newest server.
+    pub(super) fn notice_failover_by_hand(&mut self) {
+        let Some(pair) = self.pair.as_mut().filter(|pair| pair.rules == WitnessRules::FailoverByHand) else {
+            return;
+        };
+        let newest = pair.learnt_ns.len() - 1;
+        if std::mem::replace(&mut pair.stored[newest % 2], newest) < newest
+            && let VoterStore::Quorate(voter) = &mut self.servers[0].memory
+        {
+            voter.outdate_memory();
+        }
+    }
+
     /// Asks the witnesses for a request. Returns when it leaves; `None` if no connection can be opened.
     pub(super) fn ask_witnesses(&mut self, asked: &mut RequestInTransit) -> Option<u64> {
         let (Some(pair), 0) = (&mut self.pair, asked.voter) else { return Some(self.now_ns) };
         let (rules, process) = (pair.rules, &mut pair.processes[asked.host]);
         if process.life != asked.life {
-            let witnesses = Witnesses::new(WITNESSES, self.scenario.planted);
-            *process = Process { life: asked.life, witnesses, connection: None, cuts: process.cuts };
+            *process = Process::new(asked.life, self.scenario.planted, process.cuts);
         }
         let known = process.connection;
         let (epoch, opened_ns) = known.or_else(|| self.verdict(asked.host, self.now_ns))?;
@@ -127,12 +191,24 @@ impl Simulation {
             (0..WITNESSES).filter(|&witness| self.healed_ns.is_some() || process.cuts[witness] <= sent_ns);
         let mut reached: Vec<_> = reached.collect();
         reached.sort_by_key(|&witness| delays[witness][0] + delays[witness][1]);
-        let (mut answers, mut verdict) = (Vec::new(), None);
-        for witness in reached {
-            let [there_ns, back_ns] = delays[witness];
-            let epoch = pair.learnt_ns.iter().rposition(|learnt| learnt[witness] <= sent_ns + there_ns)?;
-            answers.push(Testimony { witness, primary: Primary { server: epoch, epoch: epoch as u64 } });
-            let named = process.witnesses.verdict(now, &answers).map(|primary| primary.server);
+        let is_by_hand = pair.rules.is_by_hand();
+        let answer = |witness: usize| {
+            let asked_ns = sent_ns + delays[witness][0];
+            let server = pair.learnt_ns.iter().rposition(|learnt| learnt[witness] <= asked_ns)?;
+            Some(Testimony {
+                witness,
+                primary: Primary { server, epoch: if is_by_hand { 0 } else { server as u64 } },
+            })
+        };
+        let answers: Vec<_> = reached.into_iter().map(answer).collect::<Option<_>>()?;
+        let mut verdict = None;
+        for answered in 1..=answers.len() {
+            let [there_ns, back_ns] = delays[answers[answered - 1].witness];
+            let named = if pair.rules == WitnessRules::BehindOneAddress {
+                process.discover(now, &answers, answered, host % 3 == 2)
+            } else {
+                process.witnesses.verdict(now, &answers[..answered]).map(|primary| primary.server)
+            };
             verdict = verdict.or(named.map(|epoch| (epoch, sent_ns + there_ns + back_ns)));
         }
         verdict
@@ -143,14 +219,25 @@ impl Simulation {
         let (Some(pair), Some(Naming { epoch, .. })) = (&mut self.pair, asked.naming) else {
             return self.on_asked(asked);
         };
+        // Each failover is to a new address, and only the last two have a server.
+        if pair.rules.is_by_hand() && epoch + 2 < pair.learnt_ns.len() {
+            return self.time_out(asked);
+        }
         let is_old = !pair.is_newest(epoch);
         if is_old {
             std::mem::swap(&mut pair.old, &mut self.servers[0]);
         }
         let server = &mut self.servers[0];
-        if epoch > pair.stored[epoch % 2] && pair.rules != WitnessRules::NoEpochInMemory {
+        let is_noticed =
+            !matches!(pair.rules, WitnessRules::NoEpochInMemory | WitnessRules::NoServerInMemory);
+        if epoch > pair.stored[epoch % 2] && is_noticed {
             // The script takes the memory for lost, as after a promotion.
             server.run.history[8..16].copy_from_slice(&pair.rng.bits().to_le_bytes());
+            if let (VoterStore::Quorate(voter), TrustServers::Data) =
+                (&mut server.memory, self.scenario.trust)
+            {
+                voter.outdate_memory();
+            }
             pair.stored[epoch % 2] = epoch;
         }
         server.is_unused &= epoch == 0 || pair.rules == WitnessRules::UnusedAfterFailover;

@@ -1,7 +1,7 @@
 //! Findings about the Sentinels of a voter, or the nodes of its cluster.
 
 use quorate_proto::quorum_of;
-use quorate_redis::{Address, GroupSurvey, MemberAnswer};
+use quorate_redis::{Address, GroupSurvey, MemberAnswer, VoterError};
 
 use super::finding::{Findings, Topic};
 use crate::cli::status::groups::agrees;
@@ -20,9 +20,13 @@ pub(super) fn judge(survey: &GroupSurvey, findings: &mut Findings<'_>) {
         Err(_) => no_majority(survey, findings),
         Ok(_) => {}
     }
-    each(survey, findings);
+    match &survey.hidden {
+        Some(error) => hidden(error, findings),
+        None => each(survey, findings),
+    }
     twice(survey, findings);
     match &survey.group.primary_name {
+        Some(_) if survey.hidden.is_some() => {}
         Some(name) => list_of_sentinels(survey, name, findings),
         None if survey.group.has_witnesses() => {}
         None => single_endpoint(survey, findings),
@@ -38,7 +42,7 @@ fn member(survey: &GroupSurvey) -> &'static str {
 }
 
 fn no_majority(survey: &GroupSurvey, findings: &mut Findings<'_>) {
-    let (all, member) = (survey.answers.len(), member(survey));
+    let (all, member) = (survey.witnesses, member(survey));
     let what = if survey.group.has_witnesses() {
         format!(
             "no majority of the {member}s names one primary: {} of {all} answer, and {} different ones must agree",
@@ -56,17 +60,34 @@ fn no_majority(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     );
 }
 
+fn hidden(error: &VoterError, findings: &mut Findings<'_>) {
+    let (what, remedy) = error.advice();
+    findings.failure(
+        Topic::Witnesses,
+        what,
+        "one Sentinel decides which server is the primary, so a partition may make two leaders",
+        &remedy.unwrap_or_default(),
+    );
+}
+
 fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let why = "it does not count, and without a majority of them the voter does not vote";
     let newest = answered(survey).map(|(_, answer)| answer.testimony.primary.epoch).max();
-    for (address, answer) in &survey.answers {
+    let listed = survey.group.members().count();
+    for (place, (address, answer)) in survey.answers.iter().enumerate() {
         let who = format!("the {} {}", member(survey), address.server());
         let answer = match answer {
             Ok(answer) => answer,
             Err(error) => {
                 let (what, remedy) = error.advice();
-                let remedy = remedy.as_deref().unwrap_or("read its log");
-                findings.warning(Topic::Witnesses, format!("{who}: {what}"), why, remedy);
+                let mut remedy = remedy.unwrap_or_else(|| "read its log".to_owned());
+                if let Some(name) = survey.group.primary_name.as_ref().filter(|_| place >= listed) {
+                    remedy = format!(
+                        "it is not in the url, but another Sentinel lists it. If it is gone for good, run `SENTINEL RESET \
+                         {name}` at each of the others, 30 s apart; else let this host reach it"
+                    );
+                }
+                findings.warning(Topic::Witnesses, format!("{who}: {what}"), why, &remedy);
                 continue;
             }
         };
@@ -104,7 +125,10 @@ fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
 }
 
 fn list_of_sentinels(survey: &GroupSurvey, name: &str, findings: &mut Findings<'_>) {
-    let listed = survey.answers.len();
+    let listed = survey.group.members().count();
+    if is_in_front_of_all(survey) {
+        return;
+    }
     let known = answered(survey).map(|(_, answer)| answer.others + 1).max().unwrap_or(0);
     if known > listed {
         findings.warning(
@@ -124,6 +148,13 @@ fn list_of_sentinels(survey: &GroupSurvey, name: &str, findings: &mut Findings<'
             &format!("run three Sentinels on three hosts, name all, and {AT_ALL_CANDIDATES}"),
         );
     }
+}
+
+/// Whether the URL has one address for three or more Sentinels, which none of them announces as its own.
+fn is_in_front_of_all(survey: &GroupSurvey) -> bool {
+    let listed: Vec<_> = survey.group.members().collect();
+    let mut announced = answered(survey).flat_map(|(_, answer)| answer.peers.iter().flatten());
+    listed.len() == 1 && survey.witnesses >= ENOUGH && announced.all(|(_, address)| *address != listed[0])
 }
 
 /// A cluster of which too few nodes are listed to be witnesses.

@@ -98,6 +98,36 @@ fn each_sentinel_is_shown_and_what_is_wrong_with_the_list_is_found() {
 }
 
 #[test]
+fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_asked() {
+    let mut group = Sentinels::new(Version::Redis70);
+    group.meet();
+    let service = Forwarder::to(group.sentinels[0].port());
+    let url = Sentinels::url_at(service.port());
+    let (verdict, code) = alone(&url, &[]);
+    assert_eq!((about_witnesses(&verdict).as_str(), code), ("", Some(0)), "{verdict:#}");
+    assert_eq!(verdict["groups"][0]["members"].as_array().unwrap().len(), 3);
+    let of_one = alone(&Sentinels::url_at(group.sentinels[0].port()), &[]).0;
+    says(&about_witnesses(&of_one), "warning: the url names 1 of the 3 Sentinels");
+
+    group.sentinels[0].command(&["ACL", "SETUSER", "only-here", "on", ">secret", "+@all"]).unwrap();
+    let with_login = format!("{url}?sentinel_username=only-here&sentinel_password=secret");
+    for (right, problem) in [("+@all", "cannot be reached"), ("-sentinel|sentinels", "+sentinel|sentinels")] {
+        group.sentinels[0].command(&["ACL", "SETUSER", "only-here", right]).unwrap();
+        // A Sentinel that has been starved of the processor vouches for nobody.
+        eventually(problem, || {
+            let (verdict, code) = alone(&with_login, &[]);
+            let found = about_witnesses(&verdict);
+            code == Some(1) && found.starts_with("failure") && found.contains(problem)
+        });
+    }
+
+    group.sentinels[2].kill();
+    let (verdict, code) = alone(&url, &[]);
+    says(&about_witnesses(&verdict), "SENTINEL RESET main");
+    assert_eq!(code, Some(0));
+}
+
+#[test]
 #[ignore = "needs other versions of the server"]
 fn a_cluster_is_checked_as_one_voter_and_can_be_reset() {
     let cluster = Cluster::new(Version::Valkey81);

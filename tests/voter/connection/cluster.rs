@@ -6,6 +6,7 @@ use quorate_proto::{Operation, PollOptions, ServerUse, VoterRequest, VoterRespon
 use quorate_redis::{Note, NotesAbout, Removal, Scope, Voter, VoterErrorKind};
 use quorate_testkit::{Cluster, NAMES, PATIENT, RIGHTS, WHO, on_every_server, scope, settings};
 
+use super::sentinels::{instance, trusting_data};
 use super::{answered, kind, look, repeat_until};
 
 on_every_server! {
@@ -105,4 +106,14 @@ async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_s
         standalone.command(&["EXISTS", "quorate:memory"]).unwrap() == "1"
     })
     .await;
+}
+
+#[tokio::test]
+#[ignore = "takes long"]
+async fn a_failover_is_a_loss_of_trusted_data_also_without_witnesses() {
+    let cluster = Cluster::new(quorate_testkit::Version::Redis70);
+    let voter = trusting_data(&cluster.nodes[1].url());
+    let before = instance(&voter).await;
+    cluster.fail_over();
+    assert_ne!(instance(&voter).await, before);
 }

@@ -3,6 +3,9 @@
 use quorate_local::RestartData;
 use quorate_proto::{Operation, PollOptions, ServerUse, TrustServers, VoterRequest, VoterResponse};
 use quorate_redis::{Voter, VoterErrorKind, VoterSettings};
+use quorate_testkit::candidate::field;
+use quorate_testkit::failover::follow;
+use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{PATIENT, Sentinels, Version, WHO, on_every_server, scope, settings};
 
 use super::{answered, error, kind, look, repeat_until};
@@ -15,7 +18,7 @@ fn announce(group: &Sentinels, sentinel: usize, server: usize, epoch: u64) {
     group.sentinels[sentinel].command(&["PUBLISH", "__sentinel__:hello", &hello]).unwrap();
 }
 
-async fn instance(voter: &Voter) -> quorate_proto::Instance {
+pub(super) async fn instance(voter: &Voter) -> quorate_proto::Instance {
     loop {
         if let VoterResponse::Observed(shown) = look(voter, PATIENT).await.response {
             return shown.seen.instance;
@@ -83,7 +86,7 @@ async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unuse
 #[tokio::test]
 async fn one_sentinel_under_two_names_is_one_witness() {
     let mut group = Sentinels::new(Version::Redis70);
-    let twin = quorate_testkit::forwarder::Forwarder::to(group.sentinels[0].port());
+    let twin = Forwarder::to(group.sentinels[0].port());
     let [first, second] = [0, 1].map(|index| group.sentinels[index].port());
     let url = format!("redis+sentinel://127.0.0.1:{first},127.0.0.1:{},127.0.0.1:{second}/main", twin.port());
     let voter = Voter::new(settings(&url));
@@ -132,4 +135,45 @@ async fn a_failover_is_a_loss_of_data_unless_servers_are_trusted_in_all() {
         (0..3).for_each(|sentinel| announce(&group, sentinel, 1, 1));
         assert_eq!(instance(&voter).await != before, is_lost, "{trust}");
     }
+}
+
+pub(super) fn trusting_data(url: &str) -> Voter {
+    Voter::new(VoterSettings { trust: TrustServers::Data, ..settings(url) })
+}
+
+#[tokio::test]
+async fn a_failover_by_hand_is_a_loss_of_trusted_data_although_the_epoch_stays() {
+    let group = Sentinels::new(Version::Redis70);
+    let running = trusting_data(&group.url());
+    let mut before = instance(&running).await;
+    for (old, new) in [(0, 1), (1, 0)] {
+        follow(&group.servers[new], &group.servers[old]);
+        let stored = |server: usize| field(&group.servers[server], ":instance");
+        repeat_until("the replica has the memory", async || stored(new) == stored(old)).await;
+        group.fail_over_by_hand(new);
+        let after = instance(&trusting_data(&group.url())).await;
+        assert_ne!(after, before);
+        assert_eq!(instance(&running).await, after);
+        before = after;
+    }
+}
+
+#[tokio::test]
+async fn trusted_data_outlasts_a_restart_and_a_second_address_of_its_server() {
+    let mut group = Sentinels::new(Version::Redis70);
+    let alias = Forwarder::to(group.servers[0].port());
+    let others = Sentinels::new(Version::Redis70);
+    (0..3).for_each(|sentinel| others.point(sentinel, alias.port()));
+    let info = group.servers[0].command(&["INFO", "server"]).unwrap();
+    let run_id = info.lines().find_map(|line| line.strip_prefix("run_id:")).unwrap().trim();
+    repeat_until("all Sentinels know the server", async || {
+        let mut all = group.sentinels.iter().chain(&others.sentinels);
+        all.all(|sentinel| sentinel.command(&["SENTINEL", "MASTER", "main"]).unwrap().contains(run_id))
+    })
+    .await;
+    let (direct, by_alias) = (trusting_data(&group.url()), trusting_data(&others.url()));
+    let before = instance(&direct).await;
+    assert_eq!(instance(&by_alias).await, before);
+    group.servers[0].restart(RestartData::Saved).unwrap();
+    assert_eq!(instance(&direct).await, before);
 }

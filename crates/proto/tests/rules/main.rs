@@ -27,6 +27,7 @@ mod changing_voters;
 mod clocks;
 mod crossed_addresses;
 mod deferring;
+mod discovery;
 mod electing;
 mod ending;
 mod healing;

@@ -2,13 +2,17 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Primary, Testimony};
+use futures_util::future::join;
+use quorate_proto::{Peer, Primary, Testimony};
 
 use super::cluster_nodes::Node;
 use crate::Voter;
 use crate::error::{VoterError, VoterErrorKind};
 use crate::redis::VoterConnection;
 use crate::settings::{Address, Group};
+
+/// Each is asked at every renewal. A Sentinel lists more only if most of them are dead.
+const MAX_PEERS: usize = 15;
 
 /// What a Sentinel or a node says.
 #[derive(Clone, Debug)]
@@ -19,6 +23,12 @@ pub struct MemberAnswer {
     pub address: Address,
     /// How many other Sentinels or nodes it knows.
     pub others: usize,
+    /// The other Sentinels, if they are [discovered](Group::discovers_sentinels); or why it does not list them.
+    pub peers: Result<Vec<(Peer<String>, Address)>, VoterError>,
+    /// A Sentinel's setting `quorum`.
+    pub(super) quorum: usize,
+    /// The primary's `run_id`, if a Sentinel knows it.
+    pub(crate) run_id: Option<String>,
     /// The other nodes that are up.
     pub nodes: Vec<Address>,
     /// The ids of all other nodes.
@@ -60,21 +70,46 @@ async fn of_sentinel(
     name: &str,
     group: &Group,
 ) -> Result<MemberAnswer, VoterError> {
-    let Some(said) = connection.sentinel(name).await? else {
+    let (said, peers) = join(connection.sentinel(name), peers(connection, name, group)).await;
+    let Some(said) = said? else {
         return Err(VoterError::new(VoterErrorKind::Witnesses)
             .with_problem(&format!("it watches no primary {name:?}"))
             .with_remedy("write a name that `SENTINEL MASTERS` lists after the hosts in the voter's url"));
     };
+    // Only a refusal lets one Sentinel's word do, not a lost response.
+    if let Err(error) = &peers
+        && connection.is_broken()
+    {
+        return Err(error.clone());
+    }
     let address = server(group, &said.host, said.port)?;
     let primary = Primary { server: address.server(), epoch: said.epoch };
     Ok(MemberAnswer {
         testimony: Testimony { witness: said.id, primary },
         address,
         others: said.others,
+        peers,
+        quorum: said.quorum,
+        run_id: said.run_id,
         nodes: Vec::new(),
         ids: Vec::new(),
         by_ip: None,
     })
+}
+
+async fn peers(
+    connection: &VoterConnection,
+    name: &str,
+    group: &Group,
+) -> Result<Vec<(Peer<String>, Address)>, VoterError> {
+    if !group.discovers_sentinels() {
+        return Ok(Vec::new());
+    }
+    let mut others = connection.other_sentinels(name).await?;
+    others.retain(|other| is_host(&other.host));
+    others.sort_by_key(|other| other.peer.silent_for);
+    others.truncate(MAX_PEERS);
+    Ok(others.into_iter().map(|other| (other.peer, group.member(&other.host, other.port))).collect())
 }
 
 fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<MemberAnswer, VoterError> {
@@ -96,6 +131,9 @@ fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<Memb
         testimony: Testimony { witness: itself.id.to_owned(), primary },
         address,
         others: nodes.len() - 1,
+        peers: Ok(Vec::new()),
+        quorum: 0,
+        run_id: None,
         ids: nodes.iter().filter(|node| *node != itself).map(|node| node.id.to_owned()).collect(),
         by_ip: server(group, owner.ip, owner.port).ok().filter(|_| owner.ip != owner.host),
         nodes: others.filter_map(|node| server(group, node.host, node.port).ok()).collect(),
@@ -103,9 +141,13 @@ fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<Memb
 }
 
 /// The host goes into messages, so it must be one.
-fn server(group: &Group, host: &str, port: u16) -> Result<Address, VoterError> {
+fn is_host(host: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | ':');
-    if (1..=253).contains(&host.len()) && host.chars().all(is_plain) && port != 0 {
+    (1..=253).contains(&host.len()) && host.chars().all(is_plain)
+}
+
+fn server(group: &Group, host: &str, port: u16) -> Result<Address, VoterError> {
+    if is_host(host) && port != 0 {
         return Ok(group.server(host, port));
     }
     Err(VoterError::with(VoterErrorKind::Witnesses, "it knows no address of the primary"))

@@ -1,10 +1,16 @@
 //! The questions to a Sentinel and to a node of a cluster.
 
+use std::time::Duration;
+
 use futures_util::future::join3;
+use quorate_proto::Peer;
 use redis::{Value, cmd};
 
 use super::{VoterConnection, fact, text};
 use crate::error::{VoterError, VoterErrorKind};
+
+/// A Sentinel sends the next ping at least 100 ms after the last, so a shorter distance is none.
+const SAME_INSTANT_MS: u64 = 5;
 
 /// What a Sentinel says of a primary.
 pub(crate) struct SentinelAnswer {
@@ -13,6 +19,16 @@ pub(crate) struct SentinelAnswer {
     pub(crate) port: u16,
     pub(crate) epoch: u64,
     pub(crate) others: usize,
+    pub(crate) quorum: usize,
+    /// The `run_id` of the server that it has last found at this address.
+    pub(crate) run_id: Option<String>,
+}
+
+/// Another Sentinel, and where it is.
+pub(crate) struct ListedSentinel {
+    pub(crate) peer: Peer<String>,
+    pub(crate) host: String,
+    pub(crate) port: u16,
 }
 
 /// The first primary that a Sentinel watches.
@@ -26,19 +42,27 @@ pub(crate) struct Watched {
 impl VoterConnection {
     /// `None` if the Sentinel watches nothing.
     pub(crate) async fn watched(&self) -> Result<Option<Watched>, VoterError> {
-        let list = async |words: &[&str]| {
-            let reply = self.call(cmd("SENTINEL").arg(words)).await;
-            reply.map(|reply| if let Value::Array(entries) = reply { entries } else { Vec::new() })
-        };
-        let primaries = list(&["MASTERS"]).await?;
+        let primaries = self.sentinel_list(&["MASTERS"]).await?;
         let Some(name) = primaries.iter().filter_map(|primary| fact(primary, "name")).min() else {
             return Ok(None);
         };
-        let address = |other| Some((fact(other, "ip")?.to_owned(), fact(other, "port")?.parse().ok()?));
-        let others = list(&["SENTINELS", name]).await?;
-        let mut other_sentinels: Vec<_> = others.iter().filter_map(address).collect();
+        let others = self.other_sentinels(name).await?;
+        let mut other_sentinels: Vec<_> = others.into_iter().map(|other| (other.host, other.port)).collect();
         other_sentinels.sort_unstable();
         Ok(Some(Watched { name: name.to_owned(), other_sentinels, has_more: primaries.len() > 1 }))
+    }
+
+    /// The other Sentinels of this primary. Redis 6.2 keeps one whose address another has taken, with the port 0.
+    pub(crate) async fn other_sentinels(&self, name: &str) -> Result<Vec<ListedSentinel>, VoterError> {
+        let entries = self.sentinel_list(&["SENTINELS", name]).await?;
+        let others: Option<Vec<_>> = entries.iter().map(listed_sentinel).collect();
+        let others = others.ok_or_else(|| VoterError::with(VoterErrorKind::Garbage, "SENTINEL SENTINELS"))?;
+        Ok(others.into_iter().filter(|other| other.port != 0).collect())
+    }
+
+    async fn sentinel_list(&self, words: &[&str]) -> Result<Vec<Value>, VoterError> {
+        let reply = self.call(cmd("SENTINEL").arg(words)).await?;
+        Ok(if let Value::Array(entries) = reply { entries } else { Vec::new() })
     }
 
     /// `None` if it watches no primary of this name. The address in `SENTINEL MASTER` is of no use: until the end of a
@@ -51,10 +75,15 @@ impl VoterConnection {
         let (id, facts) = (id?, facts?);
         let read = || {
             let [host, port] = <[Value; 2]>::try_from(address).ok()?;
+            let (host, port) = (text(host)?, text(port)?);
+            let are_facts_of_it = fact(&facts, "ip") == Some(&host) && fact(&facts, "port") == Some(&port);
+            let is_id = |id: &&str| id.len() == 40 && id.bytes().all(|byte| byte.is_ascii_hexdigit());
             Some(SentinelAnswer {
                 id: text(id)?,
-                host: text(host)?,
-                port: text(port)?.parse().ok()?,
+                host,
+                port: port.parse().ok()?,
+                quorum: fact(&facts, "quorum")?.parse().ok()?,
+                run_id: fact(&facts, "runid").filter(|id| are_facts_of_it && is_id(id)).map(str::to_owned),
                 epoch: fact(&facts, "config-epoch")?.parse().ok()?,
                 others: fact(&facts, "num-other-sentinels")?.parse().ok()?,
             })
@@ -65,4 +94,22 @@ impl VoterConnection {
     pub(crate) async fn cluster_nodes(&self) -> Result<String, VoterError> {
         super::admin::lossy(self.call(cmd("CLUSTER").arg("NODES")).await?)
     }
+}
+
+fn listed_sentinel(entry: &Value) -> Option<ListedSentinel> {
+    let age_ms = |name| fact(entry, name)?.parse::<i64>().ok().map(|age| u64::try_from(age).unwrap_or(0));
+    let (ping, reply) = (age_ms("last-ping-sent")?, age_ms("last-ok-ping-reply")?);
+    // Both times begin when the Sentinel starts, or learns of the peer. The first is 0 once a ping is answered.
+    let has_never_replied = ping > 0 && ping + SAME_INSTANT_MS >= reply;
+    let is_flagged = fact(entry, "flags")?.split(',').any(|flag| matches!(flag, "s_down" | "disconnected"));
+    let peer = Peer {
+        id: fact(entry, "runid")?.to_owned(),
+        silent_for: Duration::from_millis(reply.max(age_ms("last-hello-message")?)),
+        is_down: is_flagged || has_never_replied,
+    };
+    Some(ListedSentinel {
+        peer,
+        host: fact(entry, "ip")?.to_owned(),
+        port: fact(entry, "port")?.parse().ok()?,
+    })
 }

@@ -10,6 +10,7 @@ use crate::events::{HolderInfo, Leader};
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::OperationKind;
 use crate::port::{VoterPort, Work};
+use crate::voter_health::HIDDEN_SENTINELS;
 use crate::waiting::{Wait, seconds};
 
 /// How long a lock that gives up waits for its last requests, besides two round trips. A busy machine needs that long,
@@ -140,6 +141,19 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.log_rarely(("lock", "odd voter"), answered.reply.received, || {
             let voter = self.voter_health.name(answered.sent.voter);
             tracing::warn!(%election, voter, kind, "voter error: {error}");
+        });
+    }
+
+    /// A lock has no metrics, and its other warnings about voters are discarded.
+    pub(super) fn log_hidden_sentinels(&self, voter: VoterIndex, now: Moment) {
+        let Some(error) = self.voter_health.hidden_sentinels(voter).filter(|_| self.lock_log.is_some())
+        else {
+            return;
+        };
+        let (election, kind) = (&self.handle.candidate_info().election, error.kind.word());
+        self.log_rarely(("lock", "hidden sentinels"), now, || {
+            let voter = self.voter_health.name(voter);
+            tracing::warn!(%election, voter, kind, "{HIDDEN_SENTINELS}: {error}");
         });
     }
 

@@ -72,6 +72,7 @@ families! {
     voter_amnesia: IntCounterVec = counter("voter_amnesia_total", "Times that the voter was seen to have lost its data", &["voter"]);
     voter_joining: GaugeVec = gauge("voter_joining", "1 while the voter has lost its data and may not vote yet, else 0", &["voter"]);
     voter_foreign_key: GaugeVec = gauge("voter_foreign_key", "1 while the voter's lease key belongs to a client that is not Quorate and has no ttl, else 0", &["voter"]);
+    voter_sentinels_hidden: GaugeVec = gauge("voter_sentinels_hidden", "1 while the voter's other Sentinels cannot be asked, so that one Sentinel decides which server is the primary; else 0", &["voter"]);
     work_state: GaugeVec = gauge("work_state", "The number of this candidate's elections whose work is in this state here; all 0 without a command", &["state"]);
     work_not_ready: GaugeVec = gauge("work_not_ready_seconds", "How long this candidate has led with work in its present state, if that is not ready; else 0", &[]);
     revision_failed: GaugeVec = gauge("revision_failed", "1 while this candidate's revision has been tried in vain and is not on trial, else 0", &[]);

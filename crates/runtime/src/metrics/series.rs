@@ -64,6 +64,7 @@ struct VoterSeries {
     up: Gauge,
     joining: Gauge,
     foreign_key: Gauge,
+    sentinels_hidden: Gauge,
     clock_offset: Gauge,
     amnesia: IntCounter,
     request_duration: Each<OperationKind, Histogram>,
@@ -151,7 +152,8 @@ impl Series {
         // Retired voters come last. Nobody asks them, so no alert should take them for down.
         for retired in self.info.voters.names().iter().skip(shown.len()) {
             let Families { voter_up, voter_joining, voter_foreign_key, voter_clock_offset, .. } = families;
-            for family in [voter_up, voter_joining, voter_foreign_key, voter_clock_offset] {
+            let hidden = &families.voter_sentinels_hidden;
+            for family in [voter_up, voter_joining, voter_foreign_key, voter_clock_offset, hidden] {
                 // An error means that there is no such series.
                 let _ = family.remove_label_values(&[self.info.election.as_str(), retired]);
             }
@@ -178,6 +180,7 @@ impl VoterSeries {
             up: families.voter_up.get_metric_with_label_values(&labels)?,
             joining: families.voter_joining.get_metric_with_label_values(&labels)?,
             foreign_key: families.voter_foreign_key.get_metric_with_label_values(&labels)?,
+            sentinels_hidden: families.voter_sentinels_hidden.get_metric_with_label_values(&labels)?,
             clock_offset: families.voter_clock_offset.get_metric_with_label_values(&labels)?,
             amnesia: families.voter_amnesia.get_metric_with_label_values(&labels)?,
             request_duration: each(OperationKind::ALL, |operation| {
@@ -238,6 +241,9 @@ impl MetricsSink for Series {
                 self.voter(voter, |series| of(&series.errors, kind, IntCounter::inc));
             }
             MetricEvent::Amnesia { voter } => self.voter(voter, |series| series.amnesia.inc()),
+            MetricEvent::HiddenSentinels { voter, are_hidden } => {
+                self.voter(voter, |series| series.sentinels_hidden.set(truth(are_hidden)));
+            }
             MetricEvent::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
             MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
             MetricEvent::LoopDelay(late) => self.loop_delay.observe(late.as_secs_f64()),

@@ -1,0 +1,224 @@
+//! Sentinels behind one address: how many there are, and whether a majority of them names a primary (protocol.md §12).
+//!
+//! The Sentinels list each other, also those that have been dead for months. A Sentinel that is silent may be dead, or on
+//! the other side of a partition, so it counts until something shows that it was replaced.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::{Primary, Testimony, Witnesses, support};
+use crate::planted::{Bug, Mutation};
+use crate::time::Moment;
+use crate::voter_list::quorum_of;
+
+/// A Sentinel pings its peers every second, and sends them its configuration every two.
+const MAX_SILENCE: Duration = Duration::from_secs(3);
+/// How long a Sentinel may be away before it can be taken for dead. Restarts and most partitions are shorter.
+const GONE_AFTER: Duration = Duration::from_mins(1);
+/// The dead ones count only as far as they bring the number up to this: few primaries have more Sentinels.
+const USUAL_MAX_SENTINELS: usize = 5;
+
+/// Another Sentinel, as one Sentinel lists it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Peer<Id> {
+    /// Its identifier.
+    pub id: Id,
+    /// The age of its last response to a ping, or of its last configuration if that is older.
+    pub silent_for: Duration,
+    /// The Sentinel takes it for down, or has never had a response from it.
+    pub is_down: bool,
+}
+
+/// The response of one Sentinel.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SentinelReport<Id> {
+    /// Whom it names.
+    pub testimony: Testimony<Id>,
+    /// The other Sentinels that it knows.
+    pub peers: Vec<Peer<Id>>,
+    /// Its setting `quorum`, which is usually a majority of the Sentinels.
+    pub quorum: usize,
+    /// Whether it has responded at an address of the voter's URL.
+    pub is_configured: bool,
+}
+
+/// What a process remembers of the Sentinels that it has discovered for one voter.
+#[derive(Clone, Debug)]
+pub struct Discovery<Id> {
+    witnesses: Witnesses,
+    /// The number of addresses in the URL.
+    configured: usize,
+    known: BTreeMap<Id, Known>,
+    /// How many were up at once, and since when there have been fewer. A Sentinel that has lost its file lists nobody.
+    most_up: usize,
+    fewer_since: Option<Moment>,
+    is_hidden: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Known {
+    contact: Contact,
+    is_replaced: bool,
+    /// When it last responded, or was listed.
+    mentioned: Moment,
+}
+
+/// What has come of the requests to a Sentinel's own address.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Contact {
+    #[default]
+    Untried,
+    NeverReached,
+    Reached,
+}
+
+impl<Id> Peer<Id> {
+    /// Whether the Sentinel that lists it is in touch with it.
+    #[must_use]
+    pub fn is_up(&self) -> bool {
+        !self.is_down && self.silent_for < MAX_SILENCE
+    }
+}
+
+impl<Id: Eq> SentinelReport<Id> {
+    /// The sender, then its peers.
+    fn ids(&self) -> impl Iterator<Item = &Id> {
+        std::iter::once(&self.testimony.witness).chain(self.peers.iter().map(|peer| &peer.id))
+    }
+
+    fn shows_up(&self, id: &Id) -> bool {
+        self.testimony.witness == *id || self.peers.iter().any(|peer| peer.id == *id && peer.is_up())
+    }
+}
+
+impl<Id: Clone + Ord> Discovery<Id> {
+    /// `configured` is the number of addresses in the URL.
+    #[must_use]
+    pub fn new(configured: usize, planted: Mutation) -> Self {
+        Self {
+            witnesses: Witnesses::new(configured, planted),
+            configured,
+            known: BTreeMap::new(),
+            most_up: 0,
+            fewer_since: None,
+            is_hidden: false,
+        }
+    }
+
+    /// The witnesses, with their number at the last call of [`Self::verdict`].
+    #[must_use]
+    pub const fn witnesses(&self) -> &Witnesses {
+        &self.witnesses
+    }
+
+    /// Whether this process has relied on one Sentinel's word for others that it has never reached.
+    #[must_use]
+    pub const fn is_hidden(&self) -> bool {
+        self.is_hidden
+    }
+
+    /// Whether this Sentinel is to be asked.
+    #[must_use]
+    pub fn is_member(&self, id: &Id) -> bool {
+        self.known.get(id).is_some_and(|known| !known.is_replaced)
+    }
+
+    /// Notes how a request to a Sentinel's own address has ended.
+    pub fn note_contact(&mut self, id: &Id, has_responded: bool) {
+        if let Some(known) = self.known.get_mut(id).filter(|known| known.contact != Contact::Reached) {
+            known.contact = if has_responded { Contact::Reached } else { Contact::NeverReached };
+        }
+    }
+
+    /// The primary, by the responses to one question so far. To be called after each response and each failure.
+    ///
+    /// A majority of the configured addresses must name it, too: older programs ask only those.
+    pub fn verdict(&mut self, now: Moment, reports: &[SentinelReport<Id>]) -> Option<Primary<Id>> {
+        if reports.is_empty() {
+            return None;
+        }
+        let ids: BTreeSet<&Id> = reports.iter().flat_map(SentinelReport::ids).collect();
+        self.learn(now, &ids, reports);
+        self.witnesses.count = self.count(&ids, reports);
+        let mut testimonies: Vec<_> = reports.iter().map(|report| report.testimony.clone()).collect();
+        testimonies.extend(self.vouched(&ids, reports));
+        let primary = self.witnesses.verdict(now, &testimonies)?;
+        let configured = reports.iter().filter(|report| report.is_configured);
+        let configured: Vec<_> = configured.map(|report| report.testimony.clone()).collect();
+        let needed = quorum_of(self.configured);
+        (support(&configured, primary) >= needed || self.has(Bug::ConfiguredSentinelOutvoted))
+            .then(|| primary.clone())
+    }
+
+    fn learn(&mut self, now: Moment, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) {
+        let mut up = 0;
+        for &id in ids {
+            let is_up = reports.iter().any(|report| report.shows_up(id));
+            // A Sentinel learns only of peers that run. So one that has started since, or was reset, does not know it.
+            let is_unknown_to_one = reports.iter().any(|report| report.ids().all(|other| other != id));
+            let known = self.known.entry(id.clone()).or_default();
+            known.is_replaced = !is_up && (known.is_replaced || is_unknown_to_one);
+            known.mentioned = now;
+            up += usize::from(is_up);
+        }
+        self.known.retain(|_, known| now.observer_elapsed(known.mentioned) < GONE_AFTER);
+        if up >= self.most_up
+            || now.observer_elapsed(*self.fewer_since.get_or_insert(now)) >= GONE_AFTER
+            || self.has(Bug::ForgetsSentinelCount)
+        {
+            (self.most_up, self.fewer_since) = (up, None);
+        }
+    }
+
+    /// The number of which a majority is needed.
+    fn count(&self, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) -> usize {
+        if self.has(Bug::NoSentinelDiscovery) {
+            return self.configured;
+        }
+        let is_present = |id: &Id| {
+            let is_recent = |peer: &Peer<Id>| peer.id == *id && peer.silent_for < GONE_AFTER;
+            reports.iter().any(|report| report.testimony.witness == *id || report.peers.iter().any(is_recent))
+        };
+        let members = || ids.iter().filter(|id| self.is_member(id));
+        let present = members().filter(|id| is_present(id)).count();
+        let by_quorum = reports.iter().map(|report| report.quorum.saturating_mul(2).saturating_sub(1)).max();
+        let by_quorum = by_quorum.unwrap_or(0).min(ids.len());
+        let with_dead = members().count().min(USUAL_MAX_SENTINELS);
+        present.max(with_dead).max(by_quorum).max(self.most_up).max(self.configured)
+    }
+
+    /// If a majority cannot be asked, a configured Sentinel speaks for the peers that this process has never reached, as
+    /// long as it hears from them. In a partition it does not.
+    fn vouched(&mut self, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) -> Vec<Testimony<Id>> {
+        let needed = self.witnesses.needed();
+        let has_responded = |id: &Id| reports.iter().any(|report| report.testimony.witness == *id);
+        if ids.iter().filter(|id| has_responded(id)).count() >= needed {
+            self.is_hidden = false;
+            return Vec::new();
+        }
+        let is_out_of_reach = |id: &Id| {
+            !has_responded(id)
+                && self.known.get(id).is_some_and(|known| known.contact == Contact::NeverReached)
+        };
+        let may_respond = |id: &Id| !is_out_of_reach(id) && reports.iter().any(|report| report.shows_up(id));
+        if ids.iter().filter(|id| may_respond(id)).count() >= needed {
+            return Vec::new();
+        }
+        let mut vouched = Vec::new();
+        for report in reports.iter().filter(|report| report.is_configured) {
+            let heard =
+                report.peers.iter().filter(|peer| peer.is_up() || self.has(Bug::SilentSentinelVouched));
+            vouched.extend(
+                heard
+                    .filter(|peer| is_out_of_reach(&peer.id))
+                    .map(|peer| Testimony { witness: peer.id.clone(), ..report.testimony.clone() }),
+            );
+        }
+        self.is_hidden |= !vouched.is_empty();
+        vouched
+    }
+
+    fn has(&self, bug: Bug) -> bool {
+        self.witnesses.planted.has(bug)
+    }
+}

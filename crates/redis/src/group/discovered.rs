@@ -1,0 +1,113 @@
+//! The Sentinels that a voter's URL does not name, with their connections. The rule is [`quorate_proto::Discovery`].
+
+use std::collections::BTreeMap;
+
+use quorate_host::clock;
+use quorate_proto::{Discovery, Mutation, Primary, SentinelReport};
+
+use super::Answer;
+use crate::Voter;
+use crate::error::{VoterError, VoterErrorKind};
+use crate::settings::{Address, Group};
+
+pub(super) struct Discovered {
+    pub(super) rule: Discovery<String>,
+    /// By the Sentinel's id.
+    peers: BTreeMap<String, PeerConnection>,
+    /// Why the other Sentinels cannot be asked, while one Sentinel's word has to do.
+    pub(super) hidden: Option<VoterError>,
+}
+
+struct PeerConnection {
+    voter: Voter,
+    /// That of the last request.
+    error: Option<VoterError>,
+}
+
+impl Discovered {
+    pub(super) fn new(group: &Group) -> Self {
+        let rule = Discovery::new(group.members.len(), Mutation::default());
+        Self { rule, peers: BTreeMap::new(), hidden: None }
+    }
+
+    /// The Sentinels to ask, with their ids.
+    pub(super) fn peers(&self) -> Vec<(String, Voter)> {
+        self.peers.iter().map(|(id, peer)| (id.clone(), peer.voter.clone())).collect()
+    }
+
+    /// Notes the newest of the answers to one question, and returns the primary by all of them.
+    pub(super) fn verdict(
+        &mut self,
+        answers: &[Answer],
+        connect: impl Fn(Address) -> Voter,
+    ) -> Option<Primary<String>> {
+        let newest = answers.last()?;
+        if let Some(id) = &newest.peer {
+            self.rule.note_contact(id, newest.result.is_ok());
+            if let Some(peer) = self.peers.get_mut(id) {
+                peer.error = newest.result.as_ref().err().cloned();
+            }
+        }
+        let reports: Vec<_> = answers.iter().filter_map(report).collect();
+        let primary = self.rule.verdict(clock::now().at, &reports);
+        self.follow_addresses(newest, connect);
+        if reports.iter().any(|report| report.is_configured) {
+            self.hidden = self.why_hidden(answers);
+        }
+        primary
+    }
+
+    /// A connection that works stays: Sentinels may know one peer under different addresses.
+    fn follow_addresses(&mut self, answer: &Answer, connect: impl Fn(Address) -> Voter) {
+        self.peers.retain(|id, _| self.rule.is_member(id));
+        for (peer, address) in answer.result.iter().flat_map(|answer| answer.peers.iter().flatten()) {
+            let is_new = match self.peers.get(&peer.id) {
+                Some(known) => known.error.is_some() && peer.is_up() && known.voter.address() != address,
+                None => self.rule.is_member(&peer.id),
+            };
+            if is_new {
+                let new = PeerConnection { voter: connect(address.clone()), error: None };
+                self.peers.insert(peer.id.clone(), new);
+            }
+        }
+    }
+
+    fn why_hidden(&self, answers: &[Answer]) -> Option<VoterError> {
+        let configured = answers.iter().filter(|answer| answer.peer.is_none());
+        let configured: Vec<_> = configured.filter_map(|answer| answer.result.as_ref().ok()).collect();
+        let mut with_others = configured.iter().filter(|answer| answer.others > 0);
+        if let Some(refusal) = with_others.find_map(|answer| answer.peers.as_ref().err()) {
+            return Some(
+                VoterError::with(VoterErrorKind::Witnesses, refusal.advice().0)
+                    .with_problem("the Sentinel at the url's address does not list the other Sentinels")
+                    .with_remedy(
+                        "grant +sentinel|sentinels at all Sentinels, or name each of them in the voter's url",
+                    ),
+            );
+        }
+        if !self.rule.is_hidden() {
+            return None;
+        }
+        let failures = self.peers.values().filter_map(|peer| {
+            Some(format!("{}: {}", peer.voter.address().server(), peer.error.as_ref()?.advice().0))
+        });
+        Some(
+            VoterError::with(VoterErrorKind::Witnesses, failures.collect::<Vec<_>>().join("; "))
+                .with_problem("the other Sentinels cannot be reached at the addresses that they announce")
+                .with_remedy(
+                    "let this host reach them there, with the same login and a certificate that fits (tls.serverName); \
+                     or name each Sentinel in the voter's url by an address of its own",
+                ),
+        )
+    }
+}
+
+fn report(answer: &Answer) -> Option<SentinelReport<String>> {
+    let said = answer.result.as_ref().ok()?;
+    Some(SentinelReport {
+        testimony: said.testimony.clone(),
+        peers: said.peers.iter().flatten().map(|(peer, _)| peer.clone()).collect(),
+        quorum: said.quorum,
+        is_configured: answer.peer.is_none(),
+    })
+}

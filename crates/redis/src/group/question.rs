@@ -1,0 +1,97 @@
+//! One question to the witnesses of a voter: to those of its URL, and to the Sentinels that these list.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
+use quorate_host::clock;
+use quorate_proto::Primary;
+
+use super::{Answer, MemberAnswer, Members, Rule};
+use crate::lock;
+
+pub(super) struct Question<'a> {
+    members: &'a Members,
+    timeout: Duration,
+    asking: FuturesUnordered<BoxFuture<'a, Answer>>,
+    /// The ids of the discovered Sentinels that were asked.
+    asked: BTreeSet<String>,
+    pub(super) answers: Vec<Answer>,
+    /// By the answers so far.
+    primary: Option<Primary<String>>,
+}
+
+impl<'a> Question<'a> {
+    pub(super) fn send(members: &'a Members, timeout: Duration) -> Self {
+        let asking =
+            members.configured.iter().map(|member| members.ask(member.clone(), None, timeout)).collect();
+        let mut question =
+            Self { members, timeout, asking, asked: BTreeSet::new(), answers: Vec::new(), primary: None };
+        question.ask_discovered(timeout);
+        question
+    }
+
+    /// Waits for the next answer. Returns `false` if all have answered or failed.
+    pub(super) async fn advance(&mut self) -> bool {
+        let Some(answer) = self.asking.next().await else { return false };
+        self.answers.push(answer);
+        self.primary = self.verdict();
+        // Half, so that a first request succeeds even if packets to the others are dropped.
+        self.ask_discovered(self.timeout / 2);
+        true
+    }
+
+    /// An answer that names the primary; if there is a choice, one with its `run_id`.
+    pub(super) fn named(&self) -> Option<&MemberAnswer> {
+        let naming = self.given().filter(|answer| Some(&answer.testimony.primary) == self.primary.as_ref());
+        naming.min_by_key(|answer| answer.run_id.is_none())
+    }
+
+    /// The answers in the order of the URL, then by address. A Sentinel that was also asked at its own address is there once.
+    pub(super) fn into_distinct_answers(self) -> Vec<Answer> {
+        let Self { members, mut answers, .. } = self;
+        let configured = answers.iter().filter(|answer| answer.peer.is_none());
+        let ids: Vec<_> = configured
+            .filter_map(|answer| Some(answer.result.as_ref().ok()?.testimony.witness.clone()))
+            .collect();
+        answers.retain(|answer| answer.peer.as_ref().is_none_or(|id| !ids.contains(id)));
+        answers.sort_by_cached_key(|answer| {
+            let place = members.configured.iter().position(|member| *member.address() == answer.address);
+            (answer.peer.is_some(), place, answer.address.server())
+        });
+        answers
+    }
+
+    fn given(&self) -> impl Iterator<Item = &MemberAnswer> {
+        self.answers.iter().filter_map(|answer| answer.result.as_ref().ok())
+    }
+
+    fn verdict(&self) -> Option<Primary<String>> {
+        match &mut *lock(&self.members.rule) {
+            Rule::Configured(witnesses) => {
+                // A node that no other witness knows may be of another cluster, whose epochs say nothing.
+                let counts = |answer: &&MemberAnswer| {
+                    self.members.key_prefix.is_none()
+                        || self.given().any(|other| other.ids.contains(&answer.testimony.witness))
+                };
+                let testimonies: Vec<_> =
+                    self.given().filter(counts).map(|answer| answer.testimony.clone()).collect();
+                witnesses.verdict(clock::now().at, &testimonies).cloned()
+            }
+            Rule::Discovered(discovered) => {
+                discovered.verdict(&self.answers, |address| self.members.member(address))
+            }
+        }
+    }
+
+    fn ask_discovered(&mut self, timeout: Duration) {
+        let Rule::Discovered(discovered) = &*lock(&self.members.rule) else { return };
+        for (id, peer) in discovered.peers() {
+            if self.asked.insert(id.clone()) {
+                self.asking.push(self.members.ask(peer, Some(id), timeout));
+            }
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! The program of commit a473ba2 neither stores which server its Sentinels name, nor discovers any.
+
+use quorate_testkit::candidate::{Launch, eventually, field};
+use quorate_testkit::onlookers::Onlookers;
+use quorate_testkit::{Sentinels, Version};
+
+use super::harness::{TTL, released};
+
+#[test]
+#[ignore = "needs a released program"]
+fn both_programs_share_a_trusted_memory_under_sentinel_and_the_present_one_notices_a_failover_by_hand() {
+    let Some(program) = released("a473ba2") else { return };
+    let group = Sentinels::new(Version::Redis70);
+    let launch = |identity| {
+        Launch::new(identity, [("a", Sentinels::url_at(group.sentinels[0].port()))], TTL)
+            .environment("QUORATE_ALLOW_SINGLE_VOTER", "true")
+            .flag("--trust-servers", "data")
+    };
+    let old = launch("old").by(&program).start();
+    eventually("the released program leads", || old.leads());
+    let instance = field(&group.servers[0], ":instance");
+    let new = launch("new").start();
+    eventually("the replica knows its primary", || !field(&group.servers[1], ":primary").is_empty());
+    old.end();
+    eventually("the present program leads", || new.leads());
+    let old = launch("old").by(&program).start();
+    eventually("the released program follows", || old.sees("new"));
+    assert_eq!(field(&group.servers[0], ":instance"), instance);
+
+    let (onlookers, term) = (Onlookers::watch(&[&old, &new]), new.term());
+    group.fail_over_by_hand(1);
+    eventually("a later term", || old.term().max(new.term()) > term);
+    assert_ne!(field(&group.servers[1], ":instance"), instance);
+    onlookers.finish();
+}

@@ -1,0 +1,130 @@
+//! Sentinels behind one address: the others are discovered, and their majority is needed.
+
+use std::time::Duration;
+
+use quorate_local::RestartData;
+use quorate_redis::{Voter, VoterErrorKind};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::{PATIENT, Sentinels, Version, on_every_server, scope, settings};
+
+use super::{answered, look, repeat_until};
+
+/// For requests that wait for a Sentinel that hangs.
+const BRIEF: Duration = Duration::from_secs(1);
+
+fn behind(service: &Forwarder) -> Voter {
+    Voter::new(settings(&Sentinels::url_at(service.port())))
+}
+
+async fn answers(voter: &Voter) {
+    repeat_until("an answer", async || answered(&look(voter, BRIEF).await)).await;
+}
+
+async fn is_silent(voter: &Voter) -> bool {
+    // The first request may end before the other Sentinels have timed out.
+    !answered(&look(voter, BRIEF).await) && !answered(&look(voter, BRIEF).await)
+}
+
+/// Waits until all Sentinels have been asked at their own addresses.
+async fn reaches_all(voter: &Voter) {
+    repeat_until("three Sentinels answer", async || {
+        let survey = voter.survey_group(PATIENT).await.unwrap();
+        survey.answers.iter().filter(|(_, answer)| answer.is_ok()).count() == 3 && survey.verdict.is_ok()
+    })
+    .await;
+}
+
+fn hidden(voter: &Voter) -> String {
+    voter.warnings(&scope()).hidden_sentinels.map(|error| error.to_string()).unwrap_or_default()
+}
+
+on_every_server! {
+    #[ignore = "takes long"]
+    async fn one_sentinel_of_three_is_no_majority_also_for_a_process_that_starts_in_the_partition(version) {
+        let mut group = Sentinels::new(version);
+        group.meet();
+        let service = Forwarder::to(group.sentinels[0].port());
+        let running = behind(&service);
+        reaches_all(&running).await;
+        group.sentinels[1].suspend().unwrap();
+        answers(&running).await;
+        assert_eq!(hidden(&running), "");
+        group.sentinels[2].suspend().unwrap();
+        assert!(is_silent(&running).await);
+
+        let has_noticed = async || group.silence_of_peers(0).iter().all(|age| *age > Duration::from_secs(3));
+        repeat_until("the Sentinel misses the others", has_noticed).await;
+        let new = behind(&service);
+        assert!(is_silent(&new).await);
+        // Its counts of silence begin anew.
+        group.sentinels[0].restart(RestartData::Saved).unwrap();
+        assert!(is_silent(&new).await);
+
+        group.sentinels[1].resume().unwrap();
+        answers(&running).await;
+        answers(&new).await;
+    }
+}
+
+#[tokio::test]
+async fn an_address_that_leads_to_a_sentinel_that_disagrees_is_connected_anew() {
+    let group = Sentinels::new(Version::Redis70);
+    group.meet();
+    let service = Forwarder::to(group.sentinels[0].port());
+    let voter = behind(&service);
+    reaches_all(&voter).await;
+    let stranger = Version::Redis70.start();
+    group.point(0, stranger.port());
+    let error = look(&voter, PATIENT).await.error.unwrap();
+    assert_eq!(error.kind, VoterErrorKind::Witnesses, "{error}");
+    service.redirect_new_connections(group.sentinels[1].port());
+    answers(&voter).await;
+    assert_eq!(stranger.command(&["DBSIZE"]).unwrap(), "0");
+}
+
+#[tokio::test]
+#[ignore = "takes long"]
+async fn sentinels_that_were_replaced_do_not_count() {
+    let mut group = Sentinels::new(Version::Redis70);
+    group.meet();
+    let service = Forwarder::to(group.sentinels[0].port());
+    let running = behind(&service);
+    for _ in 0..3 {
+        group.replace_sentinel(2);
+    }
+    assert_eq!(group.silence_of_peers(0).len(), 5);
+    reaches_all(&running).await;
+    group.sentinels[1].kill();
+    answers(&running).await;
+    answers(&behind(&service)).await;
+    assert_eq!(hidden(&running), "");
+}
+
+#[tokio::test]
+#[ignore = "takes long"]
+async fn sentinels_that_cannot_be_reached_are_reported_and_stop_nothing() {
+    let (group, other) = (Sentinels::new(Version::Redis70), Sentinels::new(Version::Redis70));
+    let own_addresses = group.announce_forwarders();
+    let service = Forwarder::to(group.sentinels[0].port());
+    other.sentinels[1].suspend().unwrap();
+    for (target, cause) in [(1, "no answer in time"), (0, "another Sentinel responds there")] {
+        // The Sentinels keep their connections to each other.
+        for own in &own_addresses {
+            own.redirect_new_connections(other.sentinels[target].port());
+        }
+        let voter = behind(&service);
+        answers(&voter).await;
+        assert!(hidden(&voter).contains("cannot be reached"), "{}", hidden(&voter));
+        repeat_until(cause, async || answered(&look(&voter, BRIEF).await) && hidden(&voter).contains(cause))
+            .await;
+    }
+    let voter = behind(&service);
+    answers(&voter).await;
+    for (own, sentinel) in own_addresses.iter().zip(&group.sentinels) {
+        own.redirect(sentinel.port());
+    }
+    repeat_until("the warning ends", async || {
+        answered(&look(&voter, BRIEF).await) && hidden(&voter).is_empty()
+    })
+    .await;
+}
