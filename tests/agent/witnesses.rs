@@ -1,6 +1,8 @@
 //! A voter under real Sentinels or in a real cluster fails over, planned and by a partition, while candidates run and
 //! locks are taken: never two at once, and terms grow.
 
+mod recovery;
+
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
