@@ -188,7 +188,7 @@ impl Members {
     fn reconnect_to_short_list(&self, timeout: Duration) {
         for member in self.configured.iter().filter(|_| self.group.discovers_sentinels()) {
             if let Some(connection) = member.root.connected() {
-                member.root.replace(&connection, VoterErrorKind::Witnesses, timeout);
+                member.root.replace(&connection, &VoterError::new(VoterErrorKind::Witnesses), timeout);
             }
         }
     }
