@@ -759,6 +759,8 @@ part, so the check works during any outage and never delays a rollback. */}}
 {{- define "quorate-sidecar.listHistory" -}}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "quorate-sidecar.fullname" .) -}}
 {{- $earlier := dig "metadata" "annotations" "quorate.dev/voter-history" "" $installed | splitList " " -}}
+{{- /* A rollback to a revision of version 0.1.0 drops the annotation, but not the later revisions. */ -}}
+{{- with include "quorate-sidecar.formerSet" . }}{{ $earlier = append $earlier (sha256sum . | trunc 10) }}{{ end -}}
 {{- append $earlier (include "quorate-sidecar.listsId" .) | compact | uniq | join " " -}}
 {{- end -}}
 
