@@ -177,13 +177,14 @@ fn a_voter_may_come_back_at_the_address_of_another_that_then_stays_dead() {
 }
 
 #[test]
-fn a_candidate_with_swapped_urls_takes_no_voter_that_is_in_use() {
-    let deployment = Deployment::new(3, KINDS[0]);
+fn a_candidate_with_swapped_urls_takes_no_voter_even_between_two_uses() {
+    let mut deployment = Deployment::new(3, KINDS[0]);
+    deployment.candidate.take().map(Agent::end);
     let instances = || deployment.servers.iter().map(|one| field(one, ":instance")).collect::<Vec<_>>();
     let (before, mut urls) = (instances(), deployment.urls.clone());
     (urls[0].0, urls[1].0) = ("b", "a");
     let misfit = deployment.launch(urls).start();
     eventually("it names the cause", || misfit.status()["voter"].to_string().contains("Crossed addresses"));
-    throughout(3 * TTL, || assert!(!misfit.leads()));
+    throughout(4 * TTL, || assert!(!misfit.leads()));
     assert_eq!(instances(), before);
 }

@@ -1,10 +1,10 @@
 //! A memory with the wrong name takes the caller's, once nobody uses it (protocol.md §3).
 //!
-//! The model knows no addresses, so the protection of old memories by `:address` is left to the script.
+//! The model knows no addresses, so it acts as the script does for a memory without `:address`.
 
 use std::time::Duration;
 
-use quorate_proto::{Bug, Mutation, Operation, PollOptions, observer_wait};
+use quorate_proto::{Bug, LONGEST_TTL, Mutation, Operation, PollOptions, observer_wait};
 
 use super::{Caller, Server, StoredMemory, VoterModel};
 
@@ -36,7 +36,8 @@ impl VoterModel {
         let Some(memory) = self.memory.as_mut().filter(|memory| memory.is_misnamed_for(caller)) else {
             return;
         };
-        if !memory.has_been_idle(server, claim.ttl, self.planted) {
+        let age = Duration::from_micros(server.time_us.saturating_sub(memory.instance.time_us));
+        if age >= observer_wait(LONGEST_TTL) || !memory.has_been_idle(server, claim.ttl, self.planted) {
             return;
         }
         if let Some(binding) = &mut memory.binding {

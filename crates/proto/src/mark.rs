@@ -54,6 +54,4 @@ pub struct PollOptions {
 pub struct NameClaim {
     /// The caller's ttl.
     pub ttl: Duration,
-    /// No majority shows a floor under the caller's names, so the new memory would lead to an epoch reset.
-    pub needs_reset: bool,
 }

@@ -230,7 +230,9 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, unuse
   if is_done then
     forget_assumed_ttl()
     bind_voter_list()
-    put(':address', address)
+    if address ~= '' then
+      put(':address', address)
+    end
   end
   remove_unless_pinned(request)
   return is_done and 'joined' or 'refused\tchanged'

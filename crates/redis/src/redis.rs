@@ -73,8 +73,6 @@ pub(super) struct VoterConnection {
     pub(super) naming: Naming,
     /// Whether the server is known to be sharded.
     is_sharded: AtomicBool,
-    /// The voter's address, as it is configured.
-    address: String,
 }
 
 impl VoterConnection {
@@ -121,7 +119,6 @@ impl VoterConnection {
             batches: Batches::default(),
             naming: Naming::default(),
             is_sharded: AtomicBool::new(false),
-            address: String::new(),
         })
     }
 
@@ -154,7 +151,6 @@ impl VoterConnection {
             return Err(VoterError::new(VoterErrorKind::Replica));
         }
         self.naming = naming;
-        self.address = endpoint.address.to_string();
         if endpoint.database != 0 {
             self.call(cmd("SELECT").arg(endpoint.database)).await?;
         }
@@ -187,7 +183,7 @@ impl VoterConnection {
         let lists = first.keys.lists.text();
         command.arg(list.text(lists)).arg(&*first.voter).arg(&*self.naming.argument(self.trust)).arg(lists);
         for ScopedRequest { scope, request, who, .. } in asked {
-            wire::arguments(scope, request, who.as_deref().unwrap_or_default(), &self.address, |text| {
+            wire::arguments(scope, request, who.as_deref().unwrap_or_default(), |text| {
                 command.arg(text);
             });
         }

@@ -34,24 +34,35 @@ local function has_been_idle(ttl)
   return false
 end
 
--- Whether the memory is old, and its users reach it by the same address under its own name. Then no address was crossed: the
--- caller's configuration is wrong.
-local function is_established_at(address)
+-- For how long the memory must be unused in each period, or nil if this caller may not rename it. A crossed address shows in
+-- that the caller has the same address for the stored name as those who used it. With swapped URLs it has another.
+local function idle_period(ttl, addresses)
   fetch(':address')
   local begun = string.match(memory[':instance'] or '', '^%x+ (%d+) ')
-  return address == memory[':address'] and begun and time_us() - begun >= OLD * 1000
+  local is_old = begun and time_us() - begun >= OLD * 1000
+  if not memory[':address'] then
+    return not is_old and ttl or nil
+  elseif string.find(addresses, '\t' .. memory[':voter'] .. '=' .. memory[':address'] .. '\t', 1, true) then
+    -- An established voter may serve locks that are taken only now and then.
+    return is_old and LONGEST_TTL or ttl
+  end
 end
 
--- Handles the claim of a poll, which follows its options: a ttl, and the caller's address of this voter if the caller would
--- begin a new epoch. Returns whether the voter has taken the caller's name.
+-- Handles the claim of a poll, which follows its options: a ttl, and the caller's `NAME=ADDRESS` of each voter, between tabs.
+-- Returns whether the voter has taken the caller's name.
 local function takes_name(proposal, options)
-  local ttl, address = string.match(options, '^%S* (%d+) (.*)$')
+  local ttl, addresses = string.match(options, '^%S* (%d+) (.*)$')
   local names = string.match(memory[':voters'] or '', '^%d+ (.*)$')
   local former, present = string.match(OUR_LISTS, '^(.*)>(.*)$')
-  if not ttl or format_of_memory() ~= FORMAT or not names or names ~= OUR_LISTS and names ~= former and names ~= present
-    or is_established_at(address) or not has_been_idle(checked_ttl(ttl)) then
+  if not ttl or format_of_memory() ~= FORMAT or not names or names ~= OUR_LISTS and names ~= former and names ~= present then
     return false
   end
+  local period = idle_period(checked_ttl(ttl), addresses)
+  if not period or not has_been_idle(period) then
+    return false
+  end
+  -- It is that of the former name.
+  memory[':address'] = false
   begin_memory(proposal)
   put(':voter', OUR_VOTER)
   return true

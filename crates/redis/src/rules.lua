@@ -86,13 +86,14 @@ local function begin_memory(proposal)
   -- Without INFO the proposal stands for the process: two names of one server still show the same.
   local process = TRUST == 'none' and identity(redis.call('INFO', 'server'), 'run_id') or proposal .. '00000000'
   local run = process .. ' ' .. HISTORY
+  fetch(':address')
   local before = memory
   -- No needless DEL: on Redis 6.2 a DEL in the statistics makes the server count as used.
   if redis.call('PTTL', MEMORY) ~= -2 then
     redis.call('DEL', MEMORY)
   end
   memory, changed, removed, is_lost = {}, {}, {}, false
-  for _, field in ipairs({':format', ':voters', ':voter', ':highest', ':told'}) do
+  for _, field in ipairs({':format', ':voters', ':voter', ':address', ':highest', ':told'}) do
     if before[field] then
       put(field, before[field])
     end

@@ -23,6 +23,8 @@ pub enum Listed {
 #[derive(Debug)]
 pub struct VoterLists {
     names: Box<[Arc<str>]>,
+    /// The configured address of each; empty if only the names are known.
+    addresses: Vec<String>,
     text: String,
     latest: Mutex<VoterList>,
 }
@@ -31,6 +33,13 @@ impl VoterLists {
     /// The voters of both lists, each once, in the order of the core's indices.
     #[must_use]
     pub fn new<'a>(voters: impl IntoIterator<Item = (&'a str, Listed)>) -> Arc<Self> {
+        Self::with_addresses(voters, Vec::new())
+    }
+
+    fn with_addresses<'a>(
+        voters: impl IntoIterator<Item = (&'a str, Listed)>,
+        addresses: Vec<String>,
+    ) -> Arc<Self> {
         let (names, listed): (Vec<Arc<str>>, Vec<Listed>) =
             voters.into_iter().map(|(name, listed)| (Arc::from(name), listed)).unzip();
         let all_but = |other: Listed| (0..names.len()).filter(|&voter| listed[voter] != other).collect();
@@ -38,7 +47,7 @@ impl VoterLists {
         let (former, present) =
             (sorted(&names, list.former()).join(","), sorted(&names, list.present()).join(","));
         let text = if former.is_empty() { present } else { format!("{former}>{present}") };
-        Arc::new(Self { names: names.into(), text, latest: Mutex::new(list) })
+        Arc::new(Self { names: names.into(), addresses, text, latest: Mutex::new(list) })
     }
 
     /// One list with these names.
@@ -50,13 +59,15 @@ impl VoterLists {
     /// The lists of a configuration.
     #[must_use]
     pub fn of_settings(voters: &[VoterSettings]) -> Arc<Self> {
-        Self::new(voters.iter().map(|voter| (voter.name.as_str(), voter.listed)))
+        let addresses = voters.iter().map(|voter| voter.endpoint.address.to_string()).collect();
+        Self::with_addresses(voters.iter().map(|voter| (voter.name.as_str(), voter.listed)), addresses)
     }
 
     /// The lists of these voters.
     #[must_use]
     pub fn of_voters(voters: &[Voter]) -> Arc<Self> {
-        Self::new(voters.iter().map(|voter| (voter.name(), voter.listed())))
+        let addresses = voters.iter().map(|voter| voter.address().to_string()).collect();
+        Self::with_addresses(voters.iter().map(|voter| (voter.name(), voter.listed())), addresses)
     }
 
     /// The names of both lists, by index.
@@ -69,6 +80,11 @@ impl VoterLists {
     #[must_use]
     pub fn index_of(&self, name: &str) -> Option<VoterIndex> {
         self.names.iter().position(|known| **known == *name)
+    }
+
+    /// The configured address of the voter with this name, if it is known.
+    pub(super) fn address_of(&self, name: &str) -> Option<&str> {
+        self.addresses.get(self.index_of(name)?).map(String::as_str)
     }
 
     /// The voters with these names.

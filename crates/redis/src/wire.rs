@@ -2,6 +2,7 @@
 
 use std::fmt::{Display, Write as _};
 use std::str::FromStr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
@@ -13,14 +14,8 @@ use quorate_proto::{
 use super::error::{VoterError, VoterErrorKind};
 use super::{Details, Scope};
 
-/// Passes the arguments of one request to `push`, in order. `address` is the voter's, as it is configured.
-pub(super) fn arguments(
-    scope: &Scope,
-    request: &VoterRequest,
-    who: &str,
-    address: &str,
-    push: impl FnMut(&str),
-) {
+/// Passes the arguments of one request to `push`, in order.
+pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: impl FnMut(&str)) {
     let mut args = Arguments { push, scratch: String::with_capacity(160) };
     args.text(name(request.operation));
     args.text(&scope.keys.election);
@@ -37,7 +32,7 @@ pub(super) fn arguments(
             let letter = |is_set, letter| if is_set { letter } else { "" };
             let (marks, unused) = (letter(options.asks_marks, "m"), letter(options.asks_if_unused, "u"));
             let unchanged = options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
-            let claim = options.claim.map(|claim| claim_text(claim, address)).unwrap_or_default();
+            let claim = options.claim.map(|claim| claim_text(claim, scope)).unwrap_or_default();
             args.show(format_args!("{marks}{unused}{unchanged}{claim}"));
         }
         Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
@@ -72,7 +67,7 @@ pub(super) fn arguments(
             args.ms(waited);
             args.ms(ttl);
             args.ms(unused_for);
-            args.text(address);
+            args.text(scope.lists().address_of(&scope.voter).unwrap_or_default());
         }
         Operation::Raise { instance, floor } => {
             args.show(instance);
@@ -81,8 +76,11 @@ pub(super) fn arguments(
     }
 }
 
-fn claim_text(claim: NameClaim, address: &str) -> String {
-    format!(" {} {}", claim.ttl.as_millis(), if claim.needs_reset { address } else { "" })
+fn claim_text(claim: NameClaim, scope: &Scope) -> String {
+    let lists = scope.lists();
+    let entry = |name: &Arc<str>| Some(format!("{name}={}", lists.address_of(name)?));
+    let addresses: Vec<_> = lists.names().iter().filter_map(entry).collect();
+    format!(" {} \t{}\t", claim.ttl.as_millis(), addresses.join("\t"))
 }
 
 /// Collects arguments without an allocation for each.

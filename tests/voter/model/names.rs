@@ -25,7 +25,7 @@ impl Pair {
         let before = self.name;
         let stored = self.rig.field(":voter");
         self.call_it(if stored == "a" { "b" } else { "a" });
-        let claim = Some(NameClaim { ttl: TTL, needs_reset: false });
+        let claim = Some(NameClaim { ttl: TTL });
         let options = PollOptions { claim, ..PollOptions::default() };
         let proposal = (step.info != 9).then_some(step.term.into());
         let scope = if step.info == 8 { self.others.clone() } else { self.scopes[0].clone() };

@@ -1,9 +1,8 @@
 //! When a voter takes another name, and what it keeps.
 
 use quorate_proto::{NameClaim, Operation, PollOptions, VoterResponse};
-use quorate_redis::Voter;
-use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{PATIENT, Rig, TTL, WHO, on_every_server, settings};
+use quorate_redis::{Scope, VoterLists, VoterSettings};
+use quorate_testkit::{NAMES, PATIENT, Rig, TTL, Version, WHO, on_every_server, settings};
 
 const MEMORY: &str = "quorate:memory";
 /// More than O of the ttl, and of the longest ttl.
@@ -20,19 +19,19 @@ fn backdate(rig: &Rig, field: &str, word: usize, by_us: u64) {
 }
 
 /// A period passes. Returns whether the voter then answers a claim for the name `b`.
-async fn is_renamed(rig: &Rig, voter: &Voter, needs_reset: bool) -> bool {
+async fn is_renamed(rig: &Rig, scope: &Scope) -> bool {
     backdate(rig, ":idle", 0, PERIOD_US);
-    let options = PollOptions { claim: Some(NameClaim { ttl: TTL, needs_reset }), ..PollOptions::default() };
+    let options = PollOptions { claim: Some(NameClaim { ttl: TTL }), ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(7), options };
-    let reply = voter.ask(&rig.scope.at("b"), &poll.into(), WHO, PATIENT).await;
+    let reply = rig.voter.ask(&scope.at("b"), &poll.into(), WHO, PATIENT).await;
     assert_ne!(reply.response, VoterResponse::Silent, "{:?}", reply.error);
     matches!(reply.response, VoterResponse::Observed(_))
 }
 
 /// How many claims it takes, if up to four are enough.
-async fn claims_needed(rig: &Rig, voter: &Voter, needs_reset: bool) -> Option<u32> {
+async fn claims_needed(rig: &Rig, scope: &Scope) -> Option<u32> {
     for claims in 1..=4 {
-        if is_renamed(rig, voter, needs_reset).await {
+        if is_renamed(rig, scope).await {
             return Some(claims);
         }
     }
@@ -43,7 +42,7 @@ on_every_server! {
     async fn an_idle_voter_takes_the_name_after_two_periods_and_keeps_its_list_and_highest_term(version) {
         let rig = Rig::joined(version).await;
         let term = rig.taken_by(1).await.term.to_string();
-        assert_eq!(claims_needed(&rig, &rig.voter, true).await, Some(3));
+        assert_eq!(claims_needed(&rig, &rig.scope).await, Some(3));
         let fields = [":voter", ":voters", ":highest", ":told", ":floor", "=orders", ":idle"].map(|name| rig.field(name));
         assert_eq!(fields, ["b", "1 a,b,c", &term, "10000", "", "", ""]);
         assert_eq!(rig.lease(), "");
@@ -55,30 +54,63 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         let term = rig.taken_by(1).await.term;
         for _ in 0..4 {
-            assert!(!is_renamed(&rig, &rig.voter, false).await);
+            assert!(!is_renamed(&rig, &rig.scope).await);
             assert_eq!(rig.confirm(1, term).await, VoterResponse::Confirmed { term });
         }
         for _ in 0..4 {
             rig.propose(1).await;
-            assert!(!is_renamed(&rig, &rig.voter, false).await);
+            assert!(!is_renamed(&rig, &rig.scope).await);
         }
         // Without this right renewals could go unnoticed.
         rig.redis(&["ACL", "SETUSER", "default", "-hscan"]);
-        assert_eq!(claims_needed(&rig, &rig.voter, false).await, None);
+        assert_eq!(claims_needed(&rig, &rig.scope).await, None);
+    }
+}
+
+/// The scope of a client that has these hosts for the voters a, b and c.
+fn configured(hosts: [&str; 3]) -> Scope {
+    let voter = |(name, host): (&str, &str)| VoterSettings {
+        name: name.to_owned(),
+        ..settings(&format!("redis://{host}"))
+    };
+    let voters: Vec<_> = NAMES.into_iter().zip(hosts).map(voter).collect();
+    Scope::of_lists("quorate", "orders", VoterLists::of_settings(&voters), "a")
+}
+
+const HOSTS: [&str; 3] = ["one", "two", "three"];
+
+async fn joined_at_hosts(version: Version) -> Rig {
+    let rig = Rig { scope: configured(HOSTS), ..Rig::new(version) };
+    rig.join(100).await;
+    rig
+}
+
+on_every_server! {
+    async fn only_a_client_with_the_same_address_for_the_stored_name_renames_a_voter(version) {
+        let rig = joined_at_hosts(version).await;
+        let before = rig.everything();
+        for swapped in [["two", "one", "three"], ["two.example", "one.example", "three.example"]] {
+            assert_eq!(claims_needed(&rig, &configured(swapped)).await, None);
+        }
+        assert_eq!(rig.everything(), before);
+        assert_eq!(claims_needed(&rig, &rig.scope).await, Some(3));
+        assert_eq!(rig.field(":address"), "");
     }
 }
 
 on_every_server! {
-    async fn swapped_urls_reset_no_old_voters_but_a_crossed_address_or_a_majority_renames_them(version) {
-        for is_crossed in [true, false] {
-            let rig = Rig::joined(version).await;
-            backdate(&rig, ":instance", 1, LONG_AGO_US);
-            let before = rig.everything();
-            assert_eq!(claims_needed(&rig, &rig.voter, true).await, None);
-            assert_eq!(rig.everything(), before);
-            let other_address = Forwarder::to(rig.server.port());
-            let voter = if is_crossed { Voter::new(settings(&other_address.url())) } else { rig.voter.clone() };
-            assert_eq!(claims_needed(&rig, &voter, is_crossed).await, Some(3));
+    async fn an_old_voter_must_be_idle_for_the_longest_ttl_and_have_an_address(version) {
+        let rig = joined_at_hosts(version).await;
+        backdate(&rig, ":instance", 1, LONG_AGO_US);
+        assert_eq!(claims_needed(&rig, &rig.scope).await, None);
+        for is_last in [false, true] {
+            backdate(&rig, ":idle", 0, LONG_AGO_US);
+            assert_eq!(is_renamed(&rig, &rig.scope).await, is_last);
         }
+
+        let without_address = Rig::joined(version).await;
+        backdate(&without_address, ":instance", 1, LONG_AGO_US);
+        assert_eq!(claims_needed(&without_address, &configured(HOSTS)).await, None);
+        assert_eq!(without_address.field(":idle"), "");
     }
 }

@@ -29,6 +29,6 @@ impl Candidate {
         let with_floor = self.voters_that(|tracked| tracked.record.is_some() && !tracked.lacks_floor());
         let needs_reset = !self.list.is_quorum(with_floor);
         let would_halt = needs_reset && self.settings.on_epoch_reset == ResetPolicy::Halt;
-        (!would_halt).then_some(NameClaim { ttl: self.settings.timing.ttl, needs_reset })
+        (!would_halt).then_some(NameClaim { ttl: self.settings.timing.ttl })
     }
 }

@@ -4,8 +4,8 @@ use super::{VoterError, VoterErrorKind};
 
 /// Begins as every mismatch does: the Python package recognizes one by these words.
 const PROBLEM: &str = "its data belongs to another configuration, or to another voter whose address led here";
-const REMEDY: &str = "correct the URLs if they are wrong. If they are right, a running candidate renames it once nobody has \
-                      used it under the other name for two ttls; else see \"Crossed addresses\" in docs/voters.md";
+const REMEDY: &str = "correct the URLs if they are wrong. If addresses were only crossed for a moment, a running candidate \
+                      renames the voter after two ttls; else see \"Crossed addresses\" in docs/voters.md";
 
 impl VoterError {
     /// The same mismatch, if only the voter's name differs.
