@@ -1,10 +1,14 @@
-//! The program of commit 8712a15 knows no `formerVoters`, and stays out after a change of the voters.
+//! The program of commit 8712a15 knows no `formerVoters`, and stays out after a change of the voters. That of commit
+//! a473ba2 knows them, and leads by the former list alone until the change begins.
+
+use std::process::Stdio;
 
 use quorate_testkit::candidate::{Launch, Voters, count, eventually, field, throughout};
+use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
-use quorate_testkit::process::{quorate, said};
+use quorate_testkit::process::{Process, quorate, said};
 
-use crate::upgrade::harness::{Program, TTL};
+use crate::upgrade::harness::{Program, TTL, released};
 
 #[test]
 #[ignore = "needs a released program"]
@@ -17,7 +21,7 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
     let old = voters.urls();
     voters.servers.extend(more.servers);
     let former: Vec<_> = old.iter().map(|(name, url)| format!("{name}={url}")).collect();
-    let released = |identity, urls| Launch::new(identity, urls, ttl).by(Program::Previous.path()).start();
+    let previous = |identity, urls| Launch::new(identity, urls, ttl).by(Program::Previous.path()).start();
     let command = |name| {
         let mut command = quorate(&[name, "--yes", "--ttl=3s"], voters.urls());
         command.env("QUORATE_TIMING_VOTER_TIMEOUT", "600ms");
@@ -27,13 +31,13 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
     let launch = Launch::new("leader", voters.urls(), ttl);
     let leader = former.iter().fold(launch, |launch, voter| launch.flag("--former-voter", voter)).start();
     eventually("it leads", || leader.leads());
-    let (term, left) = (leader.term(), released("left", old));
+    let (term, left) = (leader.term(), previous("left", old));
     eventually("it stands by", || left.sees("leader"));
     let onlookers = Onlookers::watch(&[&leader, &left]);
     said(command("change-voters").args(former.iter().map(|voter| format!("--former-voter={voter}"))));
     assert_eq!(leader.term(), term);
 
-    let with_new_list = released("new", voters.urls());
+    let with_new_list = previous("new", voters.urls());
     eventually("both are inert", || [&left, &with_new_list].iter().all(|it| count(&it.log(), "inert") > 0));
     assert_eq!(leader.end().0, Some(0));
     throughout(ttl / 2, || assert!(!left.leads() && !with_new_list.leads()));
@@ -42,6 +46,44 @@ fn the_released_program_stays_out_after_a_change_until_a_reset() {
 
     drop((left.end(), with_new_list.end()));
     said(&mut command("reset"));
-    let back = released("back", voters.urls());
+    let back = previous("back", voters.urls());
     eventually("it leads again", || back.term() > term);
+}
+
+#[test]
+#[ignore = "needs a released program"]
+fn released_and_present_candidates_with_both_lists_take_turns_through_a_change() {
+    let Some(program) = released("a473ba2") else { return };
+    let (former, present) = (Voters::experienced(3, TTL), Voters::new(3));
+    let former_urls: Vec<_> = former.urls().iter().map(|(name, url)| format!("{name}={url}")).collect();
+    let former_urls = former_urls.join(",");
+    let wires: Vec<_> = present.servers.iter().map(|server| Forwarder::to(server.port())).collect();
+    let direct =
+        || ["d", "e", "f"].into_iter().zip(present.servers.iter().map(quorate_local::LocalServer::url));
+    let by_wire = ["d", "e", "f"].into_iter().zip(wires.iter().map(Forwarder::url));
+    let with_former = |launch: Launch| launch.environment("QUORATE_FORMER_VOTERS", &former_urls);
+
+    wires.iter().for_each(Forwarder::cut);
+    let old = with_former(Launch::new("old", by_wire, TTL)).by(&program).start();
+    eventually("the released one leads by the former list", || old.leads());
+    let (first, new) = (old.term(), with_former(Launch::new("new", direct(), TTL)).start());
+    eventually("the present one stands by", || new.sees("old") && new.code("/readyz") == 200);
+    old.resign(&[]);
+    eventually("the present one leads", || new.term() > first && old.sees("new"));
+    let second = new.term();
+    new.resign(&[]);
+    eventually("the released one leads again", || old.term() > second);
+    let (third, onlookers) = (old.term(), Onlookers::watch(&[&old, &new]));
+
+    let mut command = quorate(&["change-voters", "--yes", "--timeout=1m", "--ttl=4s"], direct());
+    command.envs([("QUORATE_FORMER_VOTERS", &*former_urls), ("QUORATE_TIMING_VOTER_TIMEOUT", "800ms")]);
+    let mut command = Process(command.stdout(Stdio::piped()).spawn().unwrap());
+    let lines = command.lines();
+    assert!(lines.iter().any(|line| line.contains("to hold a majority of d,e,f: it holds orders")));
+    throughout(TTL / 4, || assert_eq!(field(&former.servers[0], ":voters"), "1 a,b,c"));
+    wires.iter().for_each(Forwarder::heal);
+    assert_eq!((command.wait().unwrap().code(), old.term()), (Some(0), third));
+    assert!(onlookers.finish().iter().all(|yes| yes.identity == "old"));
+    assert_eq!(old.end().0, Some(0));
+    eventually("the present one leads by the new list", || new.term() > third);
 }

@@ -4,32 +4,26 @@ use std::io::{BufRead, BufReader, Write};
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use quorate_testkit::candidate::{eventually, throughout};
-use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::{FORMER_RIGHTS, RIGHTS};
 
 use super::harness::{Lists, Servers, TTL, says};
 
 #[test]
 #[ignore = "needs other versions of the server"]
-fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed_and_for_one_without_the_new_voters() {
+fn it_waits_for_a_holder_with_the_old_list_until_that_has_crashed() {
     let servers = Servers::new("abc", "def", 3 * TTL);
     let lists = servers.lists("abc", "def");
     let old = servers.lists("", "abc").candidate("old").election("billing").start();
-    let wires = ["d", "e"].map(|name| Forwarder::to(servers.get(name).port()));
-    wires.iter().for_each(Forwarder::cut);
-    let far =
-        lists.clone().with_url("d", &wires[0].url()).with_url("e", &wires[1].url()).candidate("far").start();
-    eventually("both lead", || old.leads() && far.leads());
-    let term = far.term();
+    let new = lists.candidate("new").start();
+    eventually("both lead", || old.leads() && new.leads());
+    let term = new.term();
 
     let mut command = lists.start(&[]);
     command.says("to get both lists: it holds billing");
-    command.says("to hold a majority of d,e,f: it holds orders");
+    throughout(3 * TTL, || assert_eq!(servers.values("a"), ["1 a,b,c"]));
     old.crash();
-    throughout(6 * TTL, || assert_eq!(servers.values("a"), ["1 a,b,c"]));
-    wires.iter().for_each(Forwarder::heal);
     command.says("the one holder has both lists");
-    assert_eq!((command.code(), far.term()), (Some(0), term));
+    assert_eq!((command.code(), new.term()), (Some(0), term));
 }
 
 #[test]
