@@ -21,6 +21,12 @@
 #ifndef STALE
 #define STALE 1       /* 1: there are candidates that have only the old list, such as released programs */
 #endif
+#ifndef FORGOTTEN
+#define FORGOTTEN 0   /* 1, with STALE=0: a program that has only the old list uses the old voters for another name */
+#endif
+#ifndef RELEASED
+#define RELEASED 0    /* 1, with STALE=0: candidates with both lists may be of commit a473ba2, and count the old list alone */
+#endif
 #ifndef REMEMBERED
 #define REMEMBERED 0  /* 1, for one change only: there are candidates that know the old list by a higher number */
 #endif
@@ -73,6 +79,9 @@
 #define RAISE 13              /* C6 */
 #define FLOOR_OVER_RECORD 14  /* C6 */
 #define WAIT 15               /* C7 */
+#define NEW_MAJORITY_AT_FIRST 16 /* C1 */
+#define ASKING_BEFORE_RESEED 17  /* C4 */
+#define ASKING_ALL_FOR_AGE 18    /* C4 */
 #ifndef WITHOUT
 #define WITHOUT 0
 #endif
@@ -141,6 +150,12 @@ inline fill_tables(k, l) {
 /* C1 */
 #define QUORUM(set, l) ((MAJORITY(set, FIRST(l)) || WITHOUT == OLD_MAJORITY && IS_JOINT(l)) && \
                         (MAJORITY(set, SECOND(l)) || WITHOUT == NEW_MAJORITY && IS_JOINT(l)))
+/* The list by which grants and confirms count. Where some candidates count the old list alone, all may: that allows more. */
+#if STALE || RELEASED || CHANGES == 2 || WITHOUT == NEW_MAJORITY_AT_FIRST
+#define FOR_LEASES(l) l
+#else
+#define FOR_LEASES(l) (STAGE(0, l) == 1 -> L_BOTH : l)
+#endif
 /* The voter brings the set nearer to a quorum. */
 #define HELPS(set, l, v) (!IN(set, v) && (IN(FIRST(l), v) && !MAJORITY(set, FIRST(l)) || \
                                           IN(SECOND(l), v) && !MAJORITY(set, SECOND(l))))

@@ -22,22 +22,23 @@ byte list[V];                    /* :voters */
 byte written = BIT(L_OLD);       /* the lists that somebody may use */
 byte losses;
 
-#define SETS 19
+#define SETS 20
 byte sets[SETS];
 #define floored sets[0]          /* has a floor */
-#define adopted sets[1]          /* a leader gave it a record after its loss, so its age does not matter */
+#define adopted sets[1]          /* its age does not matter: it got a record from a leader, or an age by rule C4 */
 #define high sets[2]             /* its floor or record is at least M */
 #define hidden_floor sets[3]     /* without FLOOR_OVER_RECORD only: it has a record that is not high */
 #define too_late sets[3]         /* LEDGER only: it lost its data after the leader's round was sent */
 #define target sets[4]           /* rule 11: the voter that is to get a floor, in the instance seen */
-#define polled sets[5]           /* rule 11: those that have answered since */
+#define polled sets[5]           /* rule 11: those that have shown a floor since */
 #define held(c) sets[6 + c]      /* its record names the ballot */
 #define acks(c) sets[8 + c]      /* acknowledged the round of confirms that is under way */
 #define basis(c) sets[10 + c]    /* acknowledged the round that `until` comes from */
 #define aim(c) sets[12 + c]      /* rule 7: seen to be lacking, and unchanged since */
 #define moved(k) sets[14 + k]    /* the command's first round, still in that instance */
 #define raised(k) sets[16 + k]   /* its second round */
-#define unmarked sets[18]        /* scratch */
+#define heard sets[18]           /* rule C4: present voters that have answered since `target` was seen */
+#define unmarked sets[19]        /* scratch */
 
 mtype = { standby, granting, verifying, leading, idle, first_round, second_round, waiting, done, reseed, reset };
 mtype role[2] = standby;
@@ -88,7 +89,12 @@ byte i, j, s, x;                 /* scratch, 0 between steps */
 
 /* C4. Only one change's candidates obey it: to a second change, the others are candidates with the old list. */
 #define MAY_RESET_ALONE(l) (STAGE(0, l) != 1 || STALE || CHANGES == 2 || WITHOUT == ASKING_BEFORE_RESET)
-#define MAY_RESET(l, v) (MAY_RESET_ALONE(l) || rejoin == reset && rejoin_view == l && IN(target, v) && COVERS(polled | target, NEW))
+#define MAY_RESEED_ALONE(l) (STAGE(0, l) != 1 || STALE || CHANGES == 2 || RELEASED || WITHOUT == ASKING_BEFORE_RESEED)
+#define HAS_ASKED MAJORITY(heard | target, NEW)
+#define MAY_RESET(l, v) (MAY_RESET_ALONE(l) || rejoin == reset && rejoin_view == l && IN(target, v) && HAS_ASKED)
+/* A new voter may get the age of the old ones with its floor. That matters only if somebody relies on what it has lost. */
+#define AGE_MATTERS(l, set) (STAGE(0, l) == 1 && (set) & NEW & ~OLD & (RELIED_ON(0) | RELIED_ON(1)))
+#define GETS_AGE (AGE_MATTERS(rejoin_view, target) && (COVERS(heard | target, NEW) || WITHOUT == ASKING_ALL_FOR_AGE))
 
 /* Voters that are in the same lists are interchangeable: sorting them merges states that differ in names only. */
 #define KIND(v) (IN(OLD, v) + 2 * IN(NEW, v) + 4 * IN(NEW2, v) + 8 * IN(GONE, v) + 16 * IN(DEAD, v))
@@ -130,7 +136,7 @@ inline tidy() {
 #define PUT_IF(set, v, condition) set = set | (condition) << (v)
 
 inline forget_rounds(bits) { outlasts[0] = outlasts[0] & ~(bits); outlasts[1] = outlasts[1] & ~(bits) }
-inline end_rejoin() { rejoin = idle; target = 0; polled = 0; rejoin_view = 0; rejoin_high = 0 }
+inline end_rejoin() { rejoin = idle; target = 0; polled = 0; heard = 0; rejoin_view = 0; rejoin_high = 0 }
 inline unaim(c, v) { DROP(aim(c), v); proved[c] = proved[c] && aim(c) }
 inline take(c, v) { PUT(held(c), v); DROP(held(1 - c), v); unaim(0, v); unaim(1, v) }
 inline store(v, is_high) {
@@ -151,14 +157,14 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
 
 /* Other attempts that get a high term are left out: they keep the promise, and only spread high numbers. */
 #define GRANTS(c) \
-  :: d_step { role[c] == granting && ANSWERS(c) && HELPS(held(c), view[c], v) && ELIGIBLE(c, v) && \
+  :: d_step { role[c] == granting && ANSWERS(c) && HELPS(held(c), FOR_LEASES(view[c]), v) && ELIGIBLE(c, v) && \
               (IS_PICKED(c) || !IN(high & ~hidden_floor, v)) -> \
        printf("%c grants to candidate %d\n", 'a' + v, c); take(c, v); store(v, 0); tidy() }
 
 /* For ONE_LEADS a leader may adopt an eligible voter without proof, in the step that confirms it. */
 #define CONFIRMS(c) \
   :: d_step { role[c] != granting && (ANSWERS(c) || ANSWERS_LEADER(c)) && \
-              (HELPS(acks(c), view[c], v) || WILL_HELP(0, c) || WILL_HELP(1, c)) && \
+              (HELPS(acks(c), FOR_LEASES(view[c]), v) || WILL_HELP(0, c) || WILL_HELP(1, c)) && \
               (IN(held(c), v) || PROMISE == ONE_LEADS && role[c] == leading && ELIGIBLE(c, v) && !IN(too_late, v)) && \
               (PROMISE == ONE_LEADS || role[c] == verifying || aim(c) && !proved[c]) -> \
        printf("%c confirms candidate %d\n", 'a' + v, c); take(c, v); PUT(acks(c), v); store(v, IS_PICKED(c)); tidy() }
@@ -199,7 +205,7 @@ inline adopt(c, v, is_high) { take(c, v); store(v, is_high); acks(c) = 0; forget
 
 /* The limit OLD_LIST_FORGETS: a loss after which candidates could take the old list for a new installation. */
 #define FORGETS(k) (is_marked[k] && MAJORITY(unmarked & ~DEAD, OLD_OF(k)) && \
-                    (STALE || CHANGES == 2 || COVERS(unmarked, NEW)))
+                    (STALE || CHANGES == 2 || COVERS(unmarked, NEW) || RELEASED && MAJORITY(unmarked, NEW)))
 #define LACKS_MARK(k, l) (l == NONE || l == L_REMEMBERED || l != BOTH(k) && NUMBER(l) <= NUMBER(BOTH(k)) || \
                           FROM(1) == L_OLD && l != BOTH(k) && l != TO(k))
 /* A server that restarts with its data, or fails over, loses its memory and keeps its list. */
@@ -225,11 +231,12 @@ inline lose(v, keeps_list) {
 }
 
 /* Rule 11, by a candidate of any election. A poll gives an empty voter no list, so the voter may have any by now.
- * If any reset is allowed, a reseed adds nothing to ONE_LEADS. */
+ * Where a reset is allowed, too, a reseed adds nothing to ONE_LEADS but the age. */
 #define SEES_NO_FLOOR(l) (rejoin == idle && IN(written, l) && !IN(floored, v) && ASKS(l, v) && \
                           (list[v] == NONE || list[v] == l || IS_EARLIER(list[v], l)))
 #define REJOINS(l) \
-  :: d_step { SEES_NO_FLOOR(l) && (PROMISE == TERMS_GROW || !MAY_RESET_ALONE(l)) -> \
+  :: d_step { SEES_NO_FLOOR(l) && \
+              (PROMISE == TERMS_GROW || MAY_RESEED_ALONE(l) && !MAY_RESET_ALONE(l) || AGE_MATTERS(l, BIT(v))) -> \
        printf("somebody with list %d begins to reseed %c\n", l, 'a' + v); \
        rejoin = reseed; rejoin_view = l; target = BIT(v); tidy() } \
   :: d_step { SEES_NO_FLOOR(l) && !MAY_RESET_ALONE(l) -> \
@@ -275,11 +282,15 @@ end:
   :: d_step { rejoin == reseed && list[v] == rejoin_view && IN(floored & ~target, v) && HELPS(polled, rejoin_view, v) ->
        printf("  and reads %c\n", 'a' + v); PUT(polled, v); rejoin_high = rejoin_high || IN(high, v); tidy() }
   :: d_step { rejoin == reseed && list[v] == rejoin_view && IN(target & ~floored, v) &&
+              (MAY_RESEED_ALONE(rejoin_view) || HAS_ASKED) &&
               (QUORUM(polled, rejoin_view) || WITHOUT == RESEED_FROM_BOTH && MAJORITY(polled, FIRST(rejoin_view))) ->
-       printf("%c is reseeded\n", 'a' + v); PUT(floored, v); PUT_IF(high, v, rejoin_high); end_rejoin(); tidy() }
-  :: d_step { rejoin == reset && (list[v] == rejoin_view || list[v] == NONE) && IN(NEW & ~polled & ~target, v) ->
-       printf("  and reads %c\n", 'a' + v); PUT(polled, v); tidy() }
-  :: d_step { list[v] != NONE && !IN(floored, v) && ASKS(list[v], v) && MAY_RESET(list[v], v) ->
+       printf("%c is reseeded\n", 'a' + v); PUT(floored, v); PUT_IF(high, v, rejoin_high);
+       PUT_IF(adopted, v, GETS_AGE); end_rejoin(); tidy() }
+  :: d_step { (rejoin == reset || rejoin == reseed && (!MAY_RESEED_ALONE(rejoin_view) || AGE_MATTERS(rejoin_view, target))) &&
+              (list[v] == rejoin_view || list[v] == NONE) && IN(NEW & ~heard & ~target, v) ->
+       printf("  and hears from %c\n", 'a' + v); PUT(heard, v); tidy() }
+  :: d_step { list[v] != NONE && !IN(floored, v) && ASKS(list[v], v) &&
+              (MAY_RESET(list[v], v) || FORGOTTEN && list[v] == L_OLD && IN(OLD, v)) ->
        printf("%c gets the outside floor under list %d\n", 'a' + v, list[v]);
        PUT(floored, v); PUT_IF(high, v, picked > 0);
        if :: IN(target, v) -> end_rejoin() :: else fi; tidy() }
@@ -320,13 +331,13 @@ end:
   WITH_LIST(L_BOTH2)
   WITH_LIST(L_NEW2)
 #endif
-  :: d_step { role[c] == granting && QUORUM(held(c), view[c]) ->
+  :: d_step { role[c] == granting && QUORUM(held(c), FOR_LEASES(view[c])) ->
        printf("candidate %d has a quorum of grants\n", c); term_falls = is_later[c]; assert(!term_falls);
        role[c] = verifying;
        /* Rule 4: all of them have stored the term before the verification is sent. */
        high = high | held(c) * IS_PICKED(c);
        hidden_floor = hidden_floor & ~(held(c) * IS_PICKED(c)); tidy() }
-  :: d_step { (role[c] == verifying || role[c] == leading) && QUORUM(acks(c), view[c]) ->
+  :: d_step { (role[c] == verifying || role[c] == leading) && QUORUM(acks(c), FOR_LEASES(view[c])) ->
        printf("candidate %d LEADS by list %d\n", c, view[c]);
 #if PROMISE == ONE_LEADS
        two_lead = (role[1 - c] == leading); assert(!two_lead);

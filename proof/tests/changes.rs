@@ -19,7 +19,7 @@ fn no_promise_breaks_while_the_voters_are_changed_and_each_change_ends() {
 /// The limits within which the simulations stay do not hide what the rules are for.
 #[test]
 fn simulations_of_changes_notice_that_one_majority_is_left_out() {
-    for bug in [Bug::FormerMajorityOnly, Bug::PresentMajorityOnly] {
+    for bug in [Bug::FormerMajorityOnly, Bug::PresentMajorityOnly, Bug::FormerListAloneAtFirst] {
         let is_caught = |changes: &Changes| !changes.failures.is_empty();
         assert!(is_caught(&Changes::run_planted(0..1000, Mutation::bug(bug), is_caught)), "{bug:?}");
     }

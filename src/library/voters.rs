@@ -129,8 +129,8 @@ impl VotersBuilder {
         self
     }
 
-    /// One more voter of the list that is being replaced. Give that whole list: a name in both lists is one server. The
-    /// former voters decide until all programs have both lists and `quorate change-voters` has run.
+    /// One more voter of the list that is being replaced. Give that whole list: a name in both lists is one server. A lease
+    /// needs a majority of each list until all programs have both and `quorate change-voters` has run.
     ///
     /// ```
     /// // From one server to three.

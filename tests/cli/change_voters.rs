@@ -1,5 +1,6 @@
 //! `quorate change-voters`, through the real binary, over real servers and candidates.
 
+mod before;
 mod faults;
 mod harness;
 mod refused;
@@ -150,7 +151,10 @@ fn it_can_be_killed_at_each_stage_and_run_again() {
     const BOTH: &str = "2 a,b,c>d,e,f";
     let mut servers = Servers::new("abc", "def", 3 * TTL);
     let lists = servers.lists("abc", "def");
-    lists.start(&[]).kill_at("to join");
+    let old = servers.lists("", "abc").candidate("old").start();
+    eventually("it leads", || old.leads());
+    lists.start(&[]).kill_at("to get both lists");
+    assert_eq!(old.end().0, Some(0));
     assert_eq!(servers.values("abc"), ["1 a,b,c"; 3]);
 
     // As a command leaves it that dies after its first mark.

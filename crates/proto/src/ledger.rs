@@ -84,7 +84,9 @@ impl Ledger {
                 b.is_at_or_before(entry.sent) && taken_before
             };
             let voters = 0..self.entries.len();
-            self.list.is_quorum(voters.filter(|&voter| self.entries[voter].is_some_and(counts)).collect())
+            self.list
+                .for_leases()
+                .is_quorum(voters.filter(|&voter| self.entries[voter].is_some_and(counts)).collect())
         };
         let candidates = self.entries.iter().flatten().map(|entry| entry.sent).filter(|&b| counts(b));
         candidates.reduce(|best, b| if best.is_at_or_before(b) { b } else { best })

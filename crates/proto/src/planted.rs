@@ -220,6 +220,16 @@ bugs! {
     VoterGoesBackToFormer,
     /// A leader goes on leading if it follows from a change back to the former list.
     LeaderGoesBackToFormer,
+    /// Before a change of voters, a candidate with both lists leads by the former one alone.
+    FormerListAloneAtFirst,
+    /// A candidate with both lists reseeds a voter before the present ones have answered.
+    ReseedWithoutPresentVoters,
+    /// A candidate with both lists gives no floor while one present voter is silent.
+    FloorNeedsAllPresentVoters,
+    /// A new voter gets the age of the former ones although a present voter has not answered.
+    AgeWithoutAllPresentVoters,
+    /// A new voter never gets the age of the former ones.
+    NoAgeForNewVoters,
 }
 
 /// Which rule is left out: none, in a product build.

@@ -45,6 +45,15 @@ impl VoterList {
         Self { planted, ..self }
     }
 
+    /// The lists by which a candidate counts its own grants and confirms: both, also before the change has begun. Former
+    /// voters may have been retired and have forgotten it. Only for counting: no request carries this version.
+    #[must_use]
+    pub fn for_leases(self) -> Self {
+        let is_early =
+            self.version.stage == ListStage::Former && !self.planted.has(Bug::FormerListAloneAtFirst);
+        if is_early { self.at(self.version.next()) } else { self }
+    }
+
     /// Its version.
     #[must_use]
     pub fn version(self) -> ListVersion {
@@ -63,13 +72,25 @@ impl VoterList {
         self.former
     }
 
+    /// The voters that the change adds.
+    #[must_use]
+    pub fn added(self) -> VoterSet {
+        self.present.without(self.former)
+    }
+
+    /// Whether these voters are a majority of the configured `voters`.
+    #[must_use]
+    pub fn is_present_majority(self, voters: VoterSet) -> bool {
+        self.is_majority(voters, self.present)
+    }
+
     /// The voters of both lists.
     #[must_use]
     pub fn all(self) -> VoterSet {
         self.former.with(self.present)
     }
 
-    /// The voters that get requests: new ones before they count, and retired ones no more.
+    /// The voters that get requests: new ones from the start, and retired ones no more.
     #[must_use]
     pub fn asked(self) -> VoterSet {
         if self.version.stage == ListStage::Present { self.present } else { self.all() }

@@ -55,7 +55,7 @@ impl CandidateInfo {
     /// The size of the smallest quorum, to be shown.
     #[must_use]
     pub fn quorum(&self) -> usize {
-        self.voters.list().quorum_size()
+        self.voters.list().for_leases().quorum_size()
     }
 
     /// This candidate as the leader of `term`.

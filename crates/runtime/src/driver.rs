@@ -199,8 +199,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                     confirmed.insert(voter);
                 }
             }
-            let is_renewal =
-                !verifies && self.leading_term.is_some() && self.core.list().is_quorum(confirmed);
+            let is_renewal = !verifies
+                && self.leading_term.is_some()
+                && self.core.list().for_leases().is_quorum(confirmed);
             if is_renewal && self.renewals.sent(now.at) {
                 self.metrics_sink.note(MetricEvent::RenewalFailed);
             }

@@ -149,8 +149,9 @@ impl ElectionHandle {
         self.list().at_quorum(round_trips)
     }
 
+    /// The lists whose majorities this candidate needs.
     pub(super) fn list(&self) -> VoterList {
-        self.shared.candidate_info.voters.list()
+        self.shared.candidate_info.voters.list().for_leases()
     }
 
     /// Whether a quorum of voters has responded to their last polls.

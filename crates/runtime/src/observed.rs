@@ -252,6 +252,11 @@ impl Observations {
         self.voters_that(is_member)
     }
 
+    /// The voters that have shown that they cannot vote yet.
+    pub(super) fn voters_joining(&self) -> VoterSet {
+        self.voters_that(|voter| voter.shown.is_some_and(|shown| shown.standing == Standing::Joining))
+    }
+
     pub(super) fn voter_statuses(&self, lists: &VoterLists, leads: bool, now: Moment) -> Vec<VoterStatus> {
         let other = self.observed.as_ref().filter(|observed| !leads && observed.is_live(now));
         let other = other.map(|observed| observed.ballot);

@@ -8,7 +8,8 @@
 //! As in the search without a change, a wait ends every lease that it outlasts. There is one ttl. Former voters begin
 //! with the record of an earlier leader; new ones with the lowest floor, the worst that joining could give them.
 //!
-//! Left to the model for Spin: a second change, a second loss of data, and leaders that act after their validity. Left
+//! Left to the model for Spin: a second change, a second loss of data, the age that new voters inherit, and leaders that
+//! act after their validity. Left
 //! to the search without a change: releases, and grants that arrive late.
 
 mod command;
@@ -44,6 +45,10 @@ pub struct Bounds {
     /// Whether some candidates have only the former list. A single former voter then keeps its data once all are
     /// marked: that is a stated limit.
     pub has_stale: bool,
+    /// Whether a program with only the former list uses the former voters for another name.
+    pub has_forgotten: bool,
+    /// Whether candidates with both lists may be of commit a473ba2, which counts the former list alone at first.
+    pub has_released: bool,
     /// Whether some candidates know the former list by a higher number, from before all voters lost their data.
     pub has_remembered: bool,
     /// Whether the command may die and be run again.
@@ -57,12 +62,13 @@ const THREE_TO_ONE: Bounds = Bounds::of("a,b,c", "a");
 const ONE_TO_ANOTHER: Bounds = Bounds::of("a", "b");
 
 /// The planted bugs that the search finds, with bounds that are large enough and the promise that breaks.
-pub const BROKEN: [(Bug, Bounds, Invariant); 13] = [
+pub const BROKEN: [(Bug, Bounds, Invariant); 14] = [
     (Bug::FormerMajorityOnly, ONE_TO_ANOTHER.without_loss(), Invariant::Exclusion),
     (Bug::PresentMajorityOnly, ONE_TO_ANOTHER.without_loss(), Invariant::Exclusion),
     (Bug::ReseedFromFormerOnly, ONE_TO_ANOTHER, Invariant::Order),
     (Bug::AttemptOutlivesList, THREE_TO_ONE.without_loss(), Invariant::Order),
-    (Bug::ResetWithoutPresentVoters, ONE_TO_ANOTHER.without_stale(), Invariant::Exclusion),
+    (Bug::ResetWithoutPresentVoters, ONE_TO_ANOTHER.without_stale().released(), Invariant::Exclusion),
+    (Bug::FormerListAloneAtFirst, ONE_TO_ANOTHER.without_stale().forgotten(), Invariant::Exclusion),
     (Bug::MajorityMarked, THREE_TO_ONE, Invariant::Exclusion),
     (Bug::MarkedWithoutFloor, ONE_TO_ANOTHER, Invariant::Order),
     (Bug::AnyInstanceRaised, ONE_TO_ANOTHER, Invariant::Order),
@@ -75,15 +81,18 @@ pub const BROKEN: [(Bug, Bounds, Invariant); 13] = [
 
 impl Bounds {
     /// What every run of the tests searches to the end.
-    pub const QUICK: [Self; 4] = [
+    pub const QUICK: [Self; 5] = [
         ONE_TO_ANOTHER.remembered().with_reruns(),
-        ONE_TO_ANOTHER.without_stale().remembered().with_reruns(),
+        ONE_TO_ANOTHER.without_stale().released().remembered().with_reruns(),
+        ONE_TO_ANOTHER.without_stale().forgotten().remembered().with_reruns(),
         ONE_TO_THREE,
         THREE_TO_ONE,
     ];
     /// What `make exhaustive` adds.
-    pub const SLOW: [Self; 2] =
-        [ONE_TO_THREE.without_stale(), Self { gone: "c", ..Self::of("a,b,c", "a,b,d").without_loss() }];
+    pub const SLOW: [Self; 2] = [
+        ONE_TO_THREE.without_stale().forgotten(),
+        Self { gone: "c", ..Self::of("a,b,c", "a,b,d").without_loss() },
+    ];
 
     const fn of(former: &'static str, present: &'static str) -> Self {
         let most_states = usize::MAX;
@@ -93,6 +102,8 @@ impl Bounds {
             gone: "",
             has_loss: true,
             has_stale: true,
+            has_forgotten: false,
+            has_released: false,
             has_remembered: false,
             has_reruns: false,
             most_states,
@@ -105,6 +116,14 @@ impl Bounds {
 
     const fn without_stale(self) -> Self {
         Self { has_stale: false, ..self }
+    }
+
+    const fn forgotten(self) -> Self {
+        Self { has_forgotten: true, ..self }
+    }
+
+    const fn released(self) -> Self {
+        Self { has_released: true, ..self }
     }
 
     const fn remembered(self) -> Self {
@@ -127,6 +146,8 @@ impl fmt::Display for Bounds {
             (!self.gone.is_empty(), "one is gone"),
             (self.has_loss, "a loss of data"),
             (!self.has_stale, "all candidates have both lists"),
+            (self.has_forgotten, "the former voters are used for another name"),
+            (self.has_released, "some count the former list alone"),
             (self.has_remembered, "a higher number is remembered"),
             (self.has_reruns, "the command is run again"),
         ];

@@ -1,9 +1,9 @@
 //! Keeps a change of voters within its limits (docs/safety.md), goes beyond them on purpose, and ends it after the faults.
 //!
-//! Within the limits: while a majority of the former voters is without the mark, these refuse the password of old
+//! Within the limits: while a majority of the former voters is without the mark, these refuse leases to old
 //! configurations. One present voter never loses the mark. No host has the present list alone before the change is done.
 
-use quorate_proto::{ListStage, ListVersion, VoterList, quorum_of};
+use quorate_proto::{ListStage, ListVersion, Operation, VoterList, quorum_of};
 
 use super::change_plan::{ChangeKind, ChangePlan, Progress};
 use super::changing::both_lists;
@@ -56,8 +56,13 @@ impl Simulation {
                 && list.deciding() == plan.lists.former
                 && list.version().number < plan.number;
             let former = plan.lists.former;
+            // A forgotten program may give the former voters a floor, as it does for a name of its own.
+            let is_lease =
+                matches!(asked.request.operation, Operation::Grant { .. } | Operation::Confirm { .. });
+            let is_harmless = lists.former.is_empty() && !is_lease;
             plan.progress >= Progress::Marked
                 && lists != plan.lists
+                && !is_harmless
                 && (is_rival || has_former_list)
                 && lacks_mark(&server)
                 && former.iter().filter(lacks_mark).count() >= quorum_of(former.len())

@@ -157,7 +157,11 @@ impl Simulation {
                 (change.plan, change.phase) = (done.unwrap_or_default(), Phase::RemovingFormer);
                 change.to_restart.clear();
                 change.restart_all(|change, _| both_lists(change.plan) + 1);
-                self.turn_retired_off();
+                if !change.is_calm && change.rng.happens(300) {
+                    self.use_retired_again();
+                } else {
+                    self.turn_retired_off();
+                }
             }
             Phase::RemovingFormer if change.to_restart.is_empty() => self.change_back(),
             _ => self.restart_next(),
@@ -207,6 +211,25 @@ impl Simulation {
                 .iter()
                 .for_each(|server| self.servers[server].down_until_ns = u64::MAX);
         }
+    }
+
+    /// The retired voters restart empty. One host is back with only their list, and another one starts with both lists and
+    /// reaches no other voter.
+    fn use_retired_again(&mut self) {
+        let Some(change) = &mut self.change else { return };
+        if change.plan > 0 || change.candidates < 3 {
+            return;
+        }
+        let (lists, late, forgotten) = (change.plans[0].lists, 1, 2);
+        change.to_restart.retain(|(host, _)| ![late, forgotten].contains(host));
+        (change.configured[late], change.configured[forgotten]) = (both_lists(0), 0);
+        for server in lists.former.without(lists.present).iter() {
+            self.servers[server].memory.flush();
+            self.servers[server].restart(&mut change.rng, self.now_ns);
+        }
+        self.isolate(late, lists.present.iter());
+        self.crash(late, 0);
+        self.crash(forgotten, 0);
     }
 
     /// Starts the retired voters again, empty, if there is a way back.

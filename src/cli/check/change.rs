@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use quorate_config::Config;
-use quorate_proto::{LeaseKey, ListStage, ListVersion, VoterResponse};
+use quorate_proto::{LeaseKey, ListStage, ListVersion, VoterResponse, VoterSet, quorum_of};
 use quorate_runtime::steering::{CandidateStatus, NoteStore};
 use quorate_runtime::{HolderInfo, VoterChangeStage, printable};
 
@@ -65,11 +65,14 @@ pub(super) fn judge_all(
 ) {
     let Some(change) = &report.voter_change else { return };
     let what = |stage: &str| format!("the change {} {stage}", from_to(change));
+    if change.stage == VoterChangeStage::Prepared {
+        new_majority(report, findings);
+    }
     match change.stage {
         VoterChangeStage::Prepared => findings.note(
             Topic::VoterChange,
             what("is prepared"),
-            "the former voters still decide",
+            "the former voters still decide, and a candidate with both lists needs a majority of each",
             "give all candidates both lists, then run `quorate change-voters`, with --gone for a former voter that is dead. \
              If the former voters were retired before, and the new ones have lost their data, remove `formerVoters`",
         ),
@@ -82,6 +85,22 @@ pub(super) fn judge_all(
         VoterChangeStage::Finished => return finished(voters, report, &what("has finished"), findings),
     }
     without_both_lists(voters, candidates, findings);
+}
+
+/// The finding about the quorum counts only the former list, which is enough for candidates that have no other.
+fn new_majority(report: &Report, findings: &mut Findings<'_>) {
+    let present = report.list.present();
+    let answering: VoterSet =
+        present.iter().filter(|&voter| report.voter[voter].state.is_answering()).collect();
+    if !report.list.is_present_majority(answering) {
+        let (count, all) = (answering.len(), present.len());
+        findings.failure(
+            Topic::VoterChange,
+            format!("{count} of {all} voters of the new list answer, and {} are needed", quorum_of(all)),
+            "a candidate with both lists cannot lead, and does not become ready",
+            "fix what is reported about the others, and keep the candidates with only the former list running until then",
+        );
+    }
 }
 
 /// Says whether `formerVoters` can be removed.

@@ -36,7 +36,7 @@ pub(super) fn judge(
             Topic::Standing,
             "is new, and has not joined yet",
             "`quorate change-voters` waits until it may vote",
-            "run a candidate with both lists, and wait for about one ttl",
+            "run a candidate with both lists, and wait for up to one ttl",
         ),
         Condition::Silent if access::explains_silence(voter) => {}
         Condition::Silent => {

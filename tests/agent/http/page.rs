@@ -260,6 +260,7 @@ fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_mis
     let agent = Launch::new("one", urls(), TTL).environment("QUORATE_FORMER_VOTERS", &both).start();
     let mut page = open(&agent);
     page.shows("6 of 6 voters");
+    eventually("it holds all voters", || agent.holds(6));
     let term = agent.term();
     let mut is_at = |stage: &str, words: &str, counts: [u64; 3]| {
         page.shows(words);
@@ -275,7 +276,7 @@ fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_mis
         }
     };
     let mark = |value| present.servers[0].command(&["HSET", "quorate:memory", ":voters", value]).unwrap();
-    is_at("prepared", "The former ones decide", [6, 2, 3]);
+    is_at("prepared", "The former ones decide", [6, 4, 6]);
     mark("2 a,b,c>d,e,f");
     is_at("joint", "a majority of each list", [6, 4, 6]);
     mark("3 d,e,f");

@@ -68,6 +68,12 @@ impl Servers {
         self.all.get_mut(name).unwrap().restart(data).unwrap();
     }
 
+    pub fn restart_empty(&mut self, list: &str) {
+        for name in names(list) {
+            self.all.get_mut(name).unwrap().restart(RestartData::Empty).unwrap();
+        }
+    }
+
     pub fn lists(&self, former: &str, present: &str) -> Lists {
         let urls = |list| names(list).map(|name| (name.to_owned(), self.get(name).url())).collect();
         Lists { former: urls(former), present: urls(present), ttl: self.ttl }
@@ -98,9 +104,13 @@ impl Lists {
         self
     }
 
+    pub fn with_ttl(self, ttl: Duration) -> Self {
+        Self { ttl, ..self }
+    }
+
     /// For a command that waits for no ttl, and gives up at the first voter timeout.
     pub fn patient(self) -> Self {
-        Self { ttl: 40 * TTL, ..self }
+        self.with_ttl(40 * TTL)
     }
 
     pub fn candidate(&self, identity: &str) -> Launch {

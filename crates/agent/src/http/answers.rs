@@ -188,6 +188,12 @@ pub(super) fn ready(
         (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.sentence()))
     } else if is_ready && !planted::drops_readiness() {
         (StatusCode::OK, role.to_owned())
+    } else if let Some(obstacle) = handles()
+        .chain(endpoints.voters_seen())
+        .filter(|_| !is_able)
+        .find_map(ElectionHandle::new_list_obstacle)
+    {
+        (StatusCode::SERVICE_UNAVAILABLE, format!("not {role}: {obstacle}"))
     } else {
         (StatusCode::SERVICE_UNAVAILABLE, format!("not {role}"))
     })

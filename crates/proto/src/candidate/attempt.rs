@@ -180,7 +180,7 @@ impl Candidate {
         if !matches!(attempt.step, Step::Granting) {
             return;
         }
-        if !self.list.is_quorum(attempt.granted_voters()) {
+        if !self.list.for_leases().is_quorum(attempt.granted_voters()) {
             self.ask_for_grants(now);
         } else if !attempt.is_paused(now) {
             self.on_quorum_granted(now);
@@ -243,7 +243,8 @@ impl Candidate {
     /// W is complete; M is its largest term.
     fn on_quorum_granted(&mut self, now: Moment) {
         let State::Electing(attempt) = &mut self.state else { return };
-        attempt.electors = self.list.needed(VoterSet::EMPTY, attempt.granted.iter().map(|grant| grant.voter));
+        attempt.electors =
+            self.list.for_leases().needed(VoterSet::EMPTY, attempt.granted.iter().map(|grant| grant.voter));
         let first = || attempt.granted.iter().filter(|grant| attempt.electors.contains(grant.voter));
         let term = first().map(|grant| grant.term).max().unwrap_or_default();
         let agreed = first().all(|grant| grant.term == term);

@@ -1,9 +1,12 @@
 //! Rules C2 and C4: what a candidate does when the list of voters changes (protocol.md §11).
 
+use std::cmp::Reverse;
+use std::time::Duration;
+
 use super::requests::{PendingRequest, RequestKind};
 use super::voter_memory::VoterTracker;
 use super::{Candidate, State};
-use crate::event::EndReason;
+use crate::event::{EndReason, VoterIndex};
 use crate::list_version::{ListStage, ListVersion};
 use crate::planted::Bug;
 use crate::time::Moment;
@@ -67,11 +70,56 @@ impl Candidate {
     /// Rule C4: whether a loss that was first seen at `since` allows a floor from outside. Former voters without data
     /// may have been retired, which only the present ones would show.
     pub(super) fn may_begin_epoch(&self, since: Moment) -> bool {
-        let has_answered = |tracked: &VoterTracker| {
-            tracked.record.is_some() && tracked.answered.is_some_and(|sent| since.is_before(sent))
-        };
+        self.has_asked_present_list(since) || self.settings.planted.has(Bug::ResetWithoutPresentVoters)
+    }
+
+    /// Rule C4: whether it allows a floor from the other voters. Retired ones know none of the later terms.
+    pub(super) fn may_reseed(&self, since: Moment) -> bool {
+        self.has_asked_present_list(since) || self.settings.planted.has(Bug::ReseedWithoutPresentVoters)
+    }
+
+    /// Rule C4: the age that a voter gets with a floor from the voters `read`. `None`: wait for more responses.
+    ///
+    /// If no present voter shows a change, the present list has never decided alone. So a new voter has lost no lease
+    /// that the former list does not know, and need not wait longer than that list.
+    pub(super) fn inherited_age(
+        &self,
+        now: Moment,
+        voter: VoterIndex,
+        since: Moment,
+        read: VoterSet,
+    ) -> Option<Duration> {
+        let planted = self.settings.planted;
+        let is_new = self.list.version().stage == ListStage::Former && self.list.added().contains(voter);
+        if !is_new || planted.has(Bug::NoAgeForNewVoters) {
+            return Some(Duration::ZERO);
+        }
+        let missing = self.list.present().without(self.answered_since(since));
+        if !missing.is_empty() && !planted.has(Bug::AgeWithoutAllPresentVoters) {
+            let may_answer = self.voters_that(|tracked| tracked.reachable || tracked.is_unheard());
+            let waits = missing.without(may_answer).is_empty() && now.is_before(since.plus(self.patience()));
+            return (!waits).then_some(Duration::ZERO);
+        }
+        let age =
+            |other: VoterIndex| Some((other, self.voters[other].record.as_ref()?.observation.memory.age));
+        let mut ages: Vec<_> = read.iter().filter_map(age).collect();
+        ages.sort_unstable_by_key(|&(_, age)| Reverse(age));
+        Some(self.list.at_quorum(ages).unwrap_or_default())
+    }
+
+    fn has_asked_present_list(&self, since: Moment) -> bool {
+        let answered = self.answered_since(since);
+        let lacks_one = self.settings.planted.has(Bug::FloorNeedsAllPresentVoters)
+            && !self.list.present().without(answered).is_empty();
         self.list.version().stage != ListStage::Former
-            || self.list.present().without(self.voters_that(has_answered)) == VoterSet::EMPTY
-            || self.settings.planted.has(Bug::ResetWithoutPresentVoters)
+            || self.list.is_present_majority(answered) && !lacks_one
+    }
+
+    /// The voters that have shown this candidate's version of the lists, or none, to a poll sent after `since`.
+    fn answered_since(&self, since: Moment) -> VoterSet {
+        self.voters_that(|tracked| {
+            let is_recent = tracked.answered.is_some_and(|sent| since.is_before(sent));
+            is_recent && tracked.record.is_some() && tracked.same_server.is_none()
+        })
     }
 }

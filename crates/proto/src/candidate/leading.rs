@@ -42,7 +42,7 @@ impl Candidate {
         }
         let State::Leading(leadership) = &mut self.state else { return };
         leadership.clocks.get_or_insert(now);
-        if self.list.blocks(leadership.losses()) {
+        if self.list.for_leases().blocks(leadership.losses()) {
             self.end_leadership(EndReason::Lost);
             return;
         }

@@ -164,11 +164,12 @@ impl Candidate {
                 && (tracked.notified_release.is_some()
                     || tracked.is_up_to_date() && shown.is_some_and(is_to_come))
         };
-        let voters: VoterSet = self.list.deciding().iter().filter(follows).collect();
+        let voters: VoterSet = self.list.for_leases().deciding().iter().filter(follows).collect();
         let voters = voters.without(self.recently_silent);
         let given_back = OngoingRelease { holder: seen.holder?, notified_at: received, voters };
         let first = self.quick_ones_first(voters).next()?;
-        let may_begin = self.list.is_quorum(voters) && self.is_known_released(&given_back, first, now);
+        let may_begin =
+            self.list.for_leases().is_quorum(voters) && self.is_known_released(&given_back, first, now);
         may_begin.then_some(given_back)
     }
 

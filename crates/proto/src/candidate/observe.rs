@@ -78,7 +78,7 @@ impl Candidate {
         let of_voter = |voter: VoterIndex| Some((voter, self.voters[voter].usual_round_trip()?));
         let mut known: Vec<_> = (0..self.voters.len()).filter_map(of_voter).collect();
         known.sort_unstable_by_key(|&(_, round_trip)| round_trip);
-        self.list.at_quorum(known).unwrap_or(ASSUMED_ROUND_TRIP)
+        self.list.for_leases().at_quorum(known).unwrap_or(ASSUMED_ROUND_TRIP)
     }
 
     /// Returns `false` if the observation changes nothing for any rule.
@@ -286,9 +286,9 @@ impl Candidate {
         let eligible: VoterSet =
             (0..self.voters.len()).filter(|&voter| self.eligible(voter, now).is_some()).collect();
         let without_silent = eligible.without(self.recently_silent);
-        let (voters, given_back) = if self.list.is_quorum(without_silent) {
+        let (voters, given_back) = if self.list.for_leases().is_quorum(without_silent) {
             (without_silent, None)
-        } else if self.list.is_quorum(eligible) {
+        } else if self.list.for_leases().is_quorum(eligible) {
             (eligible, None)
         } else if let Some(given_back) = self.ongoing_release(now) {
             (VoterSet::EMPTY, Some(given_back))

@@ -9,7 +9,6 @@ use std::time::Duration;
 use super::voter_memory::Incarnation;
 use super::{Candidate, State};
 use crate::event::VoterIndex;
-use crate::list_version::ListStage;
 use crate::record::{
     ClockReading, GrantTerm, HighWater, Memory, Observation, Operation, RecordVersion, ServerLife, Standing,
     VoterResponse,
@@ -100,7 +99,7 @@ impl Candidate {
             self.shares_waiting = true;
         }
         let free: Vec<_> = known.filter(|(_, known)| self.is_free(&known.memory)).collect();
-        if !self.list.is_quorum(free.iter().map(|(voter, _)| *voter).collect()) {
+        if !self.list.for_leases().is_quorum(free.iter().map(|(voter, _)| *voter).collect()) {
             return;
         }
         for (voter, known) in free {
@@ -122,10 +121,8 @@ impl Candidate {
 
     pub(super) fn postpone_grants(&mut self, now: Moment, voters: VoterSet) {
         let grants = voters.iter().filter_map(|voter| Some((voter, self.grantable(voter, now)?))).collect();
-        // A change of voters may begin at any moment, and then the lease needs the new ones.
-        let due = if self.list.version().stage == ListStage::Former { now } else { now.plus(REST_AFTER) };
         if let State::Leading(lease) = &mut self.state {
-            lease.postponed = Some(Box::new(PostponedGrants { due, grants }));
+            lease.postponed = Some(Box::new(PostponedGrants { due: now.plus(REST_AFTER), grants }));
         }
     }
 

@@ -35,14 +35,14 @@ impl Candidate {
     #[must_use]
     pub fn outlook(&self, now: Moment) -> Option<Outlook> {
         let answering = self.voters_that(|tracked| tracked.reachable);
-        if !matches!(self.state, State::Standby) || !self.list.is_quorum(answering) {
+        if !matches!(self.state, State::Standby) || !self.list.for_leases().is_quorum(answering) {
             return None;
         }
         let mut all: Vec<_> =
             (0..self.voters.len()).filter_map(|voter| Some((voter, self.outlook_at(now, voter)?))).collect();
         all.sort_unstable_by_key(|(_, outlook)| outlook.wait);
         let is_renewed = all.iter().any(|(_, outlook)| outlook.held_at.is_some() && !outlook.is_overdue);
-        let outlook = self.list.at_quorum(all).filter(|outlook| !outlook.wait.is_zero())?;
+        let outlook = self.list.for_leases().at_quorum(all).filter(|outlook| !outlook.wait.is_zero())?;
         Some(Outlook { is_overdue: outlook.is_overdue && !is_renewed, ..outlook })
     }
 

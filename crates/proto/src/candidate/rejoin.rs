@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::requests::RequestKind;
+use super::requests::{RequestKind, Seed};
 use super::voter_memory::{Incarnation, VoterTracker};
 use super::{Candidate, Wake};
 use crate::LONGEST_TTL;
@@ -102,7 +102,7 @@ impl Candidate {
     }
 
     /// How long a reset waits for such a voter.
-    fn patience(&self) -> Duration {
+    pub(super) fn patience(&self) -> Duration {
         if self.settings.is_lock {
             LOCK_PATIENCE + self.round_trip() * LOCK_PATIENCE_ROUND_TRIPS
         } else {
@@ -160,8 +160,11 @@ impl Candidate {
             || self.settings.planted.has(Bug::ReseedFromFormerOnly)
                 && self.list.version().stage == ListStage::Both
                 && self.list.at(ListVersion::first(true)).is_quorum(read);
-        if let Some(largest) = terms.map(|(_, highest)| highest).max().filter(|_| is_enough) {
-            self.join_once(now, voter, largest, self.longest_ttl_told());
+        if let Some(largest) = terms.map(|(_, highest)| highest).max().filter(|_| is_enough)
+            && self.may_reseed(incarnation.since)
+            && let Some(age) = self.inherited_age(now, voter, incarnation.since, read)
+        {
+            self.join_once(now, voter, Seed { floor: largest, ttl: self.longest_ttl_told(), age });
         }
     }
 
@@ -261,8 +264,8 @@ impl Candidate {
             ResetKind::Unreadable if !self.settings.planted.has(Bug::UnreadableTtlIgnored) => LONGEST_TTL,
             _ => self.longest_ttl_told(),
         };
-        let joined: Vec<_> =
-            voters.iter().filter(|&voter| self.join_once(now.at, voter, floor, ttl)).collect();
+        let seed = Seed { floor, ttl, age: Duration::ZERO };
+        let joined: Vec<_> = voters.iter().filter(|&voter| self.join_once(now.at, voter, seed)).collect();
         if !joined.is_empty() && !has_begun {
             self.is_reset_reported = Some(now.at);
             self.actions.push_back(Action::EpochReset { kind, floor });
@@ -270,12 +273,12 @@ impl Candidate {
     }
 
     /// Sends a join to a voter without a floor, unless one is under way; `true` if it was sent.
-    fn join_once(&mut self, now: Moment, voter: VoterIndex, floor: Term, ttl: Duration) -> bool {
+    fn join_once(&mut self, now: Moment, voter: VoterIndex, seed: Seed) -> bool {
         let Some(Incarnation { instance, .. }) = self.seen_joining(voter) else { return false };
         if self.is_asking(voter, now, |asked| asked == RequestKind::Join) {
             return false;
         }
-        self.join(now, voter, instance, (floor, ttl));
+        self.join(now, voter, instance, seed);
         true
     }
 

@@ -27,6 +27,16 @@ pub(super) enum RequestKind {
     CountWaiting,
 }
 
+/// What a voter without a floor gets.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Seed {
+    pub(super) floor: Term,
+    /// The longest ttl that a leader may have.
+    pub(super) ttl: Duration,
+    /// Zero, except for a new voter (rule C4).
+    pub(super) age: Duration,
+}
+
 /// A request that waits for its response.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingRequest {
@@ -132,16 +142,11 @@ impl Candidate {
         self.ask(now, voter, RequestKind::Release(ballot), Operation::Release { ballot });
     }
 
-    /// Gives a voter's memory a floor, and the longest ttl that a leader may have.
-    pub(super) fn join(
-        &mut self,
-        now: Moment,
-        voter: VoterIndex,
-        instance: Instance,
-        (floor, ttl): (Term, Duration),
-    ) {
-        let (floor, ttl) = (Some(floor), ttl.min(LONGEST_TTL));
-        let (waited, add) = (Duration::ZERO, Duration::ZERO);
+    /// Gives a voter's memory a floor.
+    pub(super) fn join(&mut self, now: Moment, voter: VoterIndex, instance: Instance, seed: Seed) {
+        let (floor, ttl) = (Some(seed.floor), seed.ttl.min(LONGEST_TTL));
+        // The age counts only as the first change of `:waited`, which proves no time to clearing up.
+        let (waited, add) = (Duration::ZERO, seed.age);
         let unused_for = self.unused_for();
         self.ask(
             now,

@@ -71,7 +71,7 @@ impl Candidate {
         let State::Leading(leadership) = &mut self.state else { return };
         let term = leadership.term();
         for (request, asked) in std::mem::take(&mut leadership.verifications) {
-            if self.list.is_quorum(leadership.confirmed_if(|sent| asked.is_at_or_before(sent))) {
+            if self.list.for_leases().is_quorum(leadership.confirmed_if(|sent| asked.is_at_or_before(sent))) {
                 self.actions.push_back(Action::Verified { request, term: Some(term) });
             } else if asked.plus(limit).is_at_or_before(now) {
                 self.actions.push_back(Action::Verified { request, term: None });

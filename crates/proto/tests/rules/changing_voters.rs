@@ -6,7 +6,7 @@ use quorate_proto::{
 };
 
 use super::lab::{Lab, Link, ONE_WAY, TTL};
-use super::two_lists::FAR_AHEAD;
+use super::two_lists::{FAR_AHEAD, RELEASED, list_of};
 use super::{only_with, only_without};
 
 /// Candidate 0 leads on voter 0 and is cut off. Candidate 1 stands by and can take voter 1 at any time.
@@ -134,14 +134,16 @@ fn of_two_different_changes_the_second_changes_nothing() {
 #[test]
 fn a_retired_voter_without_data_is_not_reset_while_the_present_ones_are_silent() {
     only_with(Bug::ResetWithoutPresentVoters, |planted| {
-        let mut lab = Lab::prepared("0>1", 2, planted);
+        let mut lab = Lab::prepared("0>1", 3, planted);
         lab.change("0>1");
         lab.pass(TTL / 5);
         lab.restart_empty(0);
-        lab.cut(1, [1], Link::Cut);
+        (1..3).for_each(|candidate| lab.cut(candidate, [1], Link::Cut));
         lab.start_with_lists(1, "0>1");
+        lab.participants[2].electorate = Some("0>1");
+        lab.start_with(2, CandidateSettings { voters: list_of("0>1"), planted: RELEASED, ..lab.settings() });
         lab.pass(3 * TTL);
-        lab.leaders() == [0, 1]
+        lab.leaders() == [0, 2]
     });
 }
 
@@ -239,11 +241,17 @@ fn a_leader_keeps_its_term_and_standbys_show_it_all_the_time() {
     {
         let former = lists.split('>').next().unwrap();
         let mut lab = Lab::new(voters, 3, Mutation::none());
-        // The new voters come later, and get a floor above the leader's term from another name.
+        // Some new voters come later, and get a floor above the leader's term from another name.
         let new = former.split(',').count()..lab.voters.len();
         lab.cut_for_all(new.clone(), Link::Cut);
         lab.next_term(2, former);
         lab.resign(2, Cooldown::ForGood);
+        // A bare majority of the new list elects the leader.
+        let present = list_of(lists).present();
+        let early =
+            new.clone().filter(|&voter| present.iter().take(present.len() / 2 + 1).any(|one| one == voter));
+        let new = early.clone().next_back().map_or(new.start, |last| last + 1)..new.end;
+        lab.cut_for_all(early, Link::Up);
         let term = lab.next_term(0, lists);
         lab.participants[2].election = "other";
         lab.start_with_lists(2, former);

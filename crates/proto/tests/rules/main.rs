@@ -23,6 +23,7 @@ fn only_without(bug: Bug, holds: impl Fn(Mutation) -> bool) {
     only_with(bug, |planted| !holds(planted));
 }
 
+mod before_a_change;
 mod changing_voters;
 mod clocks;
 mod crossed_addresses;

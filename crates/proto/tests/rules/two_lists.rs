@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, CandidateSettings, ChangeSettings, ChangeStep, GrantTerm, ListVersion, Moment, Mutation,
+    Ballot, Bug, CandidateSettings, ChangeSettings, ChangeStep, GrantTerm, ListVersion, Moment, Mutation,
     Operation, Term, VoterChange, VoterList, VoterRequest, VoterResponse, VoterSet, nanos, observer_wait,
 };
 
@@ -12,11 +12,13 @@ use super::starting::Counter;
 
 /// A term that no clock of the laboratory reaches: only the voters' data can make the next one larger.
 pub const FAR_AHEAD: Term = 1 << 45;
+/// A candidate with both lists of commit a473ba2: it leads by the former list alone until it reads of the change.
+pub const RELEASED: Mutation = Mutation::bug(Bug::FormerListAloneAtFirst);
 /// The time between two rounds of the command.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The voters of a configuration such as `0,1,2>0`, or `0`.
-fn list_of(lists: &str) -> VoterList {
+pub fn list_of(lists: &str) -> VoterList {
     let set = |names: &str| names.split_terminator(',').map(|name| name.parse().unwrap()).collect();
     let (former, present) = lists.split_once('>').unwrap_or(("", lists));
     VoterList::new(set(former), set(present))

@@ -61,13 +61,14 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return;
         }
         let info = self.handle.candidate_info();
-        let (election, quorum, voters) = (&info.election, info.quorum(), self.core.list().deciding().len());
+        let (election, quorum, voters) = (&info.election, info.quorum(), self.core.list().asked().len());
         match is_quorate {
             true if self.voter_health.is_first(("quorum", ""), now.at) => {
                 tracing::info!(%election, quorum, voters, "a quorum of voters answers");
             }
             false if self.voter_health.is_first(("quorum", "missing"), now.at) => {
-                tracing::warn!(%election, quorum, voters, "fewer than a quorum of voters answer");
+                let reason = self.handle.new_list_obstacle();
+                tracing::warn!(%election, quorum, voters, reason, "fewer than a quorum of voters answer");
             }
             _ => {}
         }

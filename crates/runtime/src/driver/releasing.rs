@@ -62,7 +62,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             reachable && observation.is_some_and(|shown| can_vote_without(ballot, &shown))
         };
         let (list, mut of_use): (_, VoterSet) =
-            (self.core.list(), releasing.asked.iter().filter(is_of_use).collect());
+            (self.core.list().for_leases(), releasing.asked.iter().filter(is_of_use).collect());
         of_use.remove(voter);
         (!self.is_lock && list.is_quorum(of_use)).then_some(REST_WAITS)
     }
@@ -80,7 +80,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let Some(releasing) = &mut self.releasing else { return };
         releasing.note(answered);
         let term = releasing.term;
-        if self.core.list().is_quorum(releasing.heard.among(attempt.granted)) {
+        if self.core.list().for_leases().is_quorum(releasing.heard.among(attempt.granted)) {
             self.progress
                 .send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
         }

@@ -3,9 +3,10 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use quorate_proto::Moment;
+use quorate_proto::{ListStage, Moment, VoterSet, quorum_of};
 
 use super::{ElectionHandle, WorkRecord};
+use crate::observed::Observations;
 
 /// A command that crashes at start ends sooner than this.
 const STEADY_AFTER: Duration = Duration::from_secs(3);
@@ -20,6 +21,42 @@ impl ElectionHandle {
             && !self.is_stuck()
             && !self.is_preparing()
             && !self.is_unhealthy()
+    }
+
+    /// The voters that count for [`Self::is_able`]. Before a change, new voters count only once they can vote: a rollout
+    /// must not replace the leader by a candidate that cannot be elected yet.
+    pub(super) fn voters_usable(&self, observations: &Observations) -> VoterSet {
+        let list = self.shared.candidate_info.voters.list();
+        let added = if list.version().stage == ListStage::Former { list.added() } else { VoterSet::EMPTY };
+        observations.voters_answering().without(added.among(observations.voters_joining()))
+    }
+
+    /// Cause and remedy, if this candidate has `formerVoters` and lacks a majority of the new list.
+    #[must_use]
+    pub fn new_list_obstacle(&self) -> Option<String> {
+        let (lists, observations) = (&self.shared.candidate_info.voters, self.observations());
+        let (list, usable) = (lists.list(), self.voters_usable(&observations));
+        if list.former().is_empty() || list.is_present_majority(usable) {
+            return None;
+        }
+        let names = |voters: VoterSet| lists.sorted(voters).join(",");
+        let (present, answering) = (list.present(), observations.voters_answering());
+        let cause = if list.is_present_majority(answering) {
+            format!(
+                "waiting for {} to join, which takes up to a ttl",
+                names(present.among(answering).without(usable))
+            )
+        } else {
+            format!(
+                "no answer from {}; run `quorate check` with this configuration",
+                names(present.without(answering))
+            )
+        };
+        let needed = quorum_of(present.len());
+        Some(format!(
+            "with formerVoters a candidate also needs {needed} of the new list {}: {cause}",
+            names(present)
+        ))
     }
 
     /// Whether the process is ending.

@@ -125,7 +125,7 @@ impl ElectionHandle {
         let (list, mut observations) = (self.list(), self.observations());
         observations.set_voter(voter, state);
         let is_quorate = list.is_quorum(observations.voters_answering());
-        if is_quorate {
+        if list.is_quorum(self.voters_usable(&observations)) {
             self.shared.able.store(true, Ordering::Relaxed);
         } else if !list.is_quorum(observations.voters_distinct()) {
             // They never were a quorum, which shows only once both names of one server have responded.

@@ -55,7 +55,7 @@ impl ReleaseListener {
         if self.notification.is_closed() {
             return self.unsubscribe();
         }
-        let quorum = self.voters.first().map_or(0, |one| one.scope.lists().list().quorum_size());
+        let quorum = self.voters.first().map_or(0, |one| one.scope.lists().list().for_leases().quorum_size());
         subscribing.take(quorum).count().await;
     }
 

@@ -90,7 +90,7 @@ impl Rules {
             match attempt.phase {
                 Phase::Idle if index == 0 || state.attempts[0].phase != Phase::Idle => {
                     for list in lists() {
-                        let deciding = self.list(list).deciding().iter();
+                        let deciding = self.for_leases(list).deciding().iter();
                         steps.extend(deciding.map(|voter| Step::Grants(voter, index, list)));
                     }
                 }
@@ -129,7 +129,8 @@ impl Rules {
             Step::Adopts(index, voter) => {
                 let Attempt { list, term, .. } = state.attempts[index];
                 let holder = self.voters.view(state.voters[voter]).holder;
-                let lacks_proof = self.joining(state) == Some(voter) && self.list(list).blocks(only(voter));
+                let lacks_proof =
+                    self.joining(state) == Some(voter) && self.for_leases(list).blocks(only(voter));
                 (holder != Some(index) && (!lacks_proof || self.may_begin_epoch(state, list)))
                     .then_some(())?;
                 if holder == Some(1 - index) {
@@ -149,11 +150,17 @@ impl Rules {
             }
             Step::Forgets(voter) => self.forget(state, voter),
             Step::Reseeds(voter, list) => {
-                self.join(state, voter, list, state.rejoin.floors[list as usize]?)?;
+                let may_reseed = self.bounds.has_released || self.has_asked_present_list(state, list);
+                let floor = state.rejoin.floors[list as usize].filter(|_| may_reseed)?;
+                self.join(state, voter, list, floor)?;
             }
             // A reset needs no proof but that of rule C4.
             Step::Resets(voter, list) => {
-                let floor = self.may_begin_epoch(state, list).then_some(state.rejoin.outside)?;
+                let is_by_forgotten = self.bounds.has_forgotten
+                    && list == List::Former
+                    && self.list(list).former().contains(voter);
+                let may_reset = is_by_forgotten || self.may_begin_epoch(state, list);
+                let floor = may_reset.then_some(state.rejoin.outside)?;
                 self.join(state, voter, list, floor)?;
             }
             Step::CommandAsks(_) | Step::CommandRestarts | Step::CommandFinishes => {
@@ -165,7 +172,7 @@ impl Rules {
 
     /// Rules 2 and 3: after the wait for the record, or for the age of a memory without one.
     fn grant(&mut self, state: &mut State, voter: VoterIndex, index: AttemptIndex, list: List) -> Option<()> {
-        (!self.list(list).needed(state.attempts[index].voters, [voter]).is_empty()).then_some(())?;
+        (!self.for_leases(list).needed(state.attempts[index].voters, [voter]).is_empty()).then_some(())?;
         if !self.voters.view(state.voters[voter]).has_record {
             self.ask(state, voter, list, Ask::CountWaiting)?;
         }
@@ -185,7 +192,7 @@ impl Rules {
 
     /// Rules 3 to 6: goes on if a quorum has granted or confirmed.
     fn end_round(&self, attempt: &mut Attempt) {
-        let list = self.list(attempt.list);
+        let list = self.for_leases(attempt.list);
         match attempt.phase {
             Phase::Granting if list.is_quorum(attempt.voters) => attempt.phase = Phase::Confirming,
             Phase::Confirming if attempt.acks == attempt.voters && attempt.must_raise => {
@@ -222,9 +229,7 @@ impl Rules {
                 .filter(|&(_, memory)| self.voters.ask(memory, list, Ask::Poll).is_heard)
                 .collect();
             let answered = read.iter().map(|&(voter, _)| voter).chain([lost]).collect();
-            if list.version().stage == ListStage::Former
-                && self.list(list).present().without(answered).is_empty()
-            {
+            if list.version().stage == ListStage::Former && self.list(list).is_present_majority(answered) {
                 state.rejoin.present_answered[list as usize] = true;
             }
             let highest = |memory| small(self.voters.view(memory).memory.highest);
@@ -235,12 +240,15 @@ impl Rules {
         }
     }
 
-    /// Rule C4.
     fn may_begin_epoch(&self, state: &State, list: List) -> bool {
+        self.has_asked_present_list(state, list) || self.planted.has(Bug::ResetWithoutPresentVoters)
+    }
+
+    /// Rule C4.
+    fn has_asked_present_list(&self, state: &State, list: List) -> bool {
         list.version().stage != ListStage::Former
             || state.rejoin.present_answered[list as usize]
             || self.bounds.has_stale
-            || self.planted.has(Bug::ResetWithoutPresentVoters)
     }
 
     fn join(&mut self, state: &mut State, voter: VoterIndex, list: List, floor: Term) -> Option<()> {
@@ -319,6 +327,12 @@ impl Rules {
 
     fn list(&self, list: List) -> VoterList {
         self.lists[list as usize]
+    }
+
+    /// Rule C1. Where some candidates count the former list alone, all may: that allows more.
+    fn for_leases(&self, list: List) -> VoterList {
+        let list = self.list(list);
+        if self.bounds.has_stale || self.bounds.has_released { list } else { list.for_leases() }
     }
 }
 

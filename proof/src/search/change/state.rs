@@ -59,7 +59,7 @@ pub(super) enum Phase {
 pub(super) struct Rejoin {
     /// For each list, the lowest floor that a quorum has shown since.
     pub(super) floors: [Option<Term>; List::ALL.len()],
-    /// For each list, whether all present voters have answered since.
+    /// For each list, whether a majority of the present voters has answered since.
     pub(super) present_answered: [bool; List::ALL.len()],
     /// The outside floor: the largest term that there was at the loss.
     pub(super) outside: Term,

@@ -89,7 +89,7 @@ const showPause = (pause) => {
 const showChange = (change) => {
   const [from, to] = [change?.from.join(', '), change?.to.join(', ')];
   put(find('change'), {
-    prepared: `The voters are to change from ${from} to ${to}. The former ones decide until you run quorate change-voters.`,
+    prepared: `The voters are to change from ${from} to ${to}. The former ones decide until you run quorate change-voters. This candidate needs a majority of both lists.`,
     joint: `The voters are changing from ${from} to ${to}. A leader needs a majority of each list.`,
     finished: `The voters have changed from ${from} to ${to}. Turn off the retired ones, then remove formerVoters.`,
   }[change?.stage] ?? '');
@@ -98,7 +98,7 @@ const showChange = (change) => {
 // Says what is missing if too few voters of a list that decides answer.
 const lackOfQuorum = ({ voter: voters, voterChange: change }) => {
   const all = voters.map((voter) => voter.name);
-  const lists = { prepared: [change?.from], joint: [change?.from, change?.to] }[change?.stage] ?? [all];
+  const lists = { prepared: [change?.from, change?.to], joint: [change?.from, change?.to] }[change?.stage] ?? [all];
   return lists.map((names) => {
     const answering = voters.filter((voter) => voter.reachable && names.includes(voter.name)).length;
     const [needed, which] = [Math.floor(names.length / 2) + 1, change ? ` (${names.join(', ')})` : ''];

@@ -90,11 +90,11 @@ impl Candidate {
         let (ballot, proposed) = (attempt.ballot, attempt.proposed_term);
         // A voter that refused is asked again once it is known to be free.
         let tried = attempt.asked.without(attempt.denied).with(attempt.spared);
-        let fresh = self.grantable_voters(now).among(self.list.deciding()).without(tried);
+        let fresh = self.grantable_voters(now).among(self.list.for_leases().deciding()).without(tried);
         let has_waited = attempt.waits_until(self.round_trip()).is_some_and(|end| end.is_at_or_before(now));
         let hoped_for =
             if has_waited { attempt.granted_voters() } else { attempt.open().with(attempt.awaited()) };
-        if !self.list.is_quorum(hoped_for.with(fresh)) || attempt.has_lost_the_contest() {
+        if !self.list.for_leases().is_quorum(hoped_for.with(fresh)) || attempt.has_lost_the_contest() {
             if !attempt.is_paused(now) {
                 self.fail_attempt(now);
             }
@@ -109,7 +109,11 @@ impl Candidate {
                 .is_none_or(|given_back| self.is_known_released(given_back, voter, now))
         };
         let fresh = fresh.iter().filter(is_back).collect();
-        let wanted = if is_late { fresh } else { attempt.wanted(self.list, self.quick_ones_first(fresh)) };
+        let wanted = if is_late {
+            fresh
+        } else {
+            attempt.wanted(self.list.for_leases(), self.quick_ones_first(fresh))
+        };
         for voter in self.quick_ones_first(wanted) {
             self.ask_for_grant(now, voter, ballot, proposed);
         }

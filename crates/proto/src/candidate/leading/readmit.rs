@@ -30,8 +30,9 @@ impl Candidate {
             {
                 continue;
             }
-            let fresh = self.list.is_quorum(leadership.confirmed_if(|sent| watch.since.is_before(sent)))
-                || self.settings.planted.has(Bug::AdoptWithoutConfirms);
+            let fresh =
+                self.list.for_leases().is_quorum(leadership.confirmed_if(|sent| watch.since.is_before(sent)))
+                    || self.settings.planted.has(Bug::AdoptWithoutConfirms);
             let waited = now.at.leader_elapsed(watch.since);
             let impossible = waited >= self.settings.timing.ttl / FLOOR_ADOPTION_OF_TTL
                 && !self.has_odd_voter()
@@ -65,7 +66,7 @@ impl Candidate {
         };
         let State::Leading(leadership) = &self.state else { return };
         let ready = (0..self.voters.len()).filter(|&other| leadership.counts(other)).filter(is_idle);
-        if !self.list.is_quorum(ready.collect()) {
+        if !self.list.for_leases().is_quorum(ready.collect()) {
             // Confirms are under way. Each response leads here again.
             return;
         }

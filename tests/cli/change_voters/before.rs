@@ -1,0 +1,70 @@
+//! Candidates with both lists that have read no mark of a change.
+
+use quorate_testkit::candidate::{eventually, throughout};
+use quorate_testkit::forwarder::Forwarder;
+
+use super::harness::{Lists, Servers, TTL, says};
+
+/// The same lists, with wires to these voters that are cut.
+fn cut_off<const N: usize>(servers: &Servers, lists: Lists, names: [&str; N]) -> (Lists, [Forwarder; N]) {
+    let wires = names.map(|name| Forwarder::to(servers.get(name).port()));
+    wires.iter().for_each(Forwarder::cut);
+    let lists = names.iter().zip(&wires).fold(lists, |lists, (name, wire)| lists.with_url(name, &wire.url()));
+    (lists, wires)
+}
+
+#[test]
+#[ignore = "needs other versions of the server"]
+fn without_a_majority_of_the_new_list_a_candidate_does_not_lead_and_says_why_it_is_not_ready() {
+    let servers = Servers::new("abc", "def", 2 * TTL);
+    let (lists, [d, _e]) = cut_off(&servers, servers.lists("abc", "def"), ["d", "e"]);
+    let (candidate, agent) = (lists.candidate("candidate").start(), lists.agent("agent").start());
+    let cause = "needs 2 of the new list d,e,f: no answer from d,e;";
+    for process in [&candidate, &agent] {
+        eventually("it says why", || process.ask("/readyz").1.contains(cause));
+    }
+    throughout(2 * TTL, || assert_eq!((candidate.code("/readyz"), candidate.leads()), (503, false)));
+    says(&candidate.log(), &["needs 2 of the new list d,e,f"]);
+    let (code, said) = lists.output(&["check", "--election=orders"]);
+    says(&said, &["voters of the new list answer, and 2 are needed"]);
+    assert_ne!(code, Some(0));
+
+    d.heal();
+    eventually("it leads", || candidate.leads());
+    eventually("both are ready", || {
+        [&candidate, &agent].iter().all(|process| process.code("/readyz") == 200)
+    });
+}
+
+#[test]
+#[ignore = "needs other versions of the server"]
+fn empty_new_voters_delay_no_leader_if_all_answer_and_else_keep_a_candidate_from_being_ready() {
+    // No test waits for this ttl.
+    let mut servers = Servers::new("abc", "def", 300 * TTL);
+    let first = servers.lists("abc", "def").candidate("first").start();
+    eventually("it leads", || first.leads());
+    assert_eq!(first.end().0, Some(0));
+
+    servers.restart_empty("de");
+    servers.turn_off("f");
+    let second = servers.lists("abc", "def").candidate("second").start();
+    eventually("it waits", || second.ask("/readyz").1.contains("waiting for d,e to join"));
+    assert_eq!((second.code("/readyz"), second.leads()), (503, false));
+}
+
+#[test]
+#[ignore = "needs other versions of the server"]
+fn retired_voters_that_a_forgotten_program_uses_again_elect_no_candidate_with_both_lists() {
+    let mut servers = Servers::new("abc", "def", TTL);
+    servers.lists("abc", "def").changed(&[]);
+    let leader = servers.lists("", "def").candidate("leader").start();
+    servers.restart_empty("abc");
+    let forgotten = servers.lists("", "abc").candidate("forgotten").election("reports").start();
+    eventually("both lead their elections", || leader.leads() && forgotten.leads());
+
+    let (lists, wires) = cut_off(&servers, servers.lists("abc", "def"), ["d", "e", "f"]);
+    let late = lists.candidate("late").start();
+    throughout(2 * TTL, || assert!(!late.leads()));
+    wires.iter().for_each(Forwarder::heal);
+    eventually("it follows the change", || late.status()["voterChange"]["stage"] == "finished");
+}
