@@ -9,6 +9,7 @@ use quorate_proto::{
 
 use super::lab::{ELECTION, Lab, Link, TTL};
 use super::only_with;
+use super::two_lists::RELEASED;
 
 const REMEMBERED: ListVersion = ListVersion { number: 5, stage: ListStage::Former };
 
@@ -21,7 +22,7 @@ fn a_higher_number_moves_no_voter_back_to_the_former_list() {
         lab.cut(1, [1], Link::Cut);
         lab.participants[1].electorate = Some("0>1");
         let voters = VoterList::new([0].into_iter().collect(), [1].into_iter().collect()).at(REMEMBERED);
-        lab.start_with(1, CandidateSettings { voters, ..lab.settings() });
+        lab.start_with(1, CandidateSettings { voters, planted: RELEASED, ..lab.settings() });
         lab.pass(3 * TTL);
         lab.leaders() == [0, 1]
     });
@@ -46,9 +47,11 @@ fn a_leader_that_follows_back_to_the_former_list_steps_down() {
         give_remembered_list(&mut lab, 1, LISTS);
         lab.look(0, 1);
         lab.deliver_held(0);
+        let goes_on = lab.leads(0);
         command.reached.remove(1);
         lab.run(&mut command, TTL * 11 / 20);
-        lab.leaders() == [0, 1]
+        assert_ne!(lab.leaders(), [0, 1], "by rule C1 the former voter alone renews nothing");
+        goes_on
     });
 }
 
