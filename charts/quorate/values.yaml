@@ -108,6 +108,8 @@ voterChange:
   timeout: 4m
   ## @param voterChange.gone The names of former voters that are dead for good; also for `resetVoters`
   gone: []
+  ## @param voterChange.maxTtl The longest ttl of all elections and locks of `keyPrefix`, such as `30s`. It shortens the wait of ten minutes after a voter restarted while another was dead
+  maxTtl: ""
   ## @param voterChange.stage What `quorate status` shows, where the chart cannot see it: `finished` lets an upgrade remove the former voters, `prepared` lets it alter or abandon the change
   stage: ""
 ## @param resetVoters Run `quorate reset` at the end of each upgrade, which removes what the voters store for `keyPrefix`. It needs `replicas=0`

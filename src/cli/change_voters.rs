@@ -38,6 +38,9 @@ pub(super) struct ChangeVotersArguments {
     /// Former voters that are off for good; a minority of formerVoters
     #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
     gone: Vec<String>,
+    /// The longest ttl of any election or lock of the key prefix; replaces the 10m that a voter assumes after losing its data
+    #[arg(long, value_name = "DURATION", value_parser = positive)]
+    max_ttl: Option<Duration>,
     /// How long to wait for voters and holders in all; waits for a ttl to pass do not count
     #[arg(long, value_name = "DURATION", value_parser = positive, default_value = "10m")]
     timeout: Duration,
@@ -56,12 +59,18 @@ Examples:
   # in a script; from a, b, c to a, b, d, and the server of c is dead
   quorate change-voters --config quorate.yaml --yes --gone c
 
+  # the same if a or b has restarted since c died, and no ttl is above 30s
+  quorate change-voters --config quorate.yaml --yes --gone c --max-ttl 30s
+
 First start the new voters empty. Then give every candidate the new list as voters and the old one as formerVoters, and \
-restart them one by one. A name in both lists is one server. The old list decides until this command runs.
+restart them one by one. A name in both lists is one server. From then on they need a majority of each list.
 
 The command waits until the new voters have joined, and every holder of an election or a lock has both lists. Then a \
 majority of each list decides for a little more than the longest ttl, and after that the new list. Leaders keep their \
 terms. Candidates that have only the old list become inert.
+
+A voter that lost its data while too few others could be read assumes a ttl of 10m, and the change waits that long. \
+--max-ttl shortens this wait. If an election or a lock has a longer ttl than you state, it may get two holders.
 
 If the command is interrupted, elections go on: run it again. There is no undo: finish, then change back. At the end it \
 says what to do next. Do that soon, because old voters that lose their data can elect a second leader among candidates \
@@ -77,7 +86,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &ChangeVotersArguments) -> anyh
 }
 
 async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<(), ChangeError> {
-    let mut client = ChangeClient::new(config, &arguments.gone)?;
+    let mut client = ChangeClient::new(config, &arguments.gone, arguments.max_ttl)?;
     let is_asked = !arguments.yes && !arguments.dry_run;
     if is_asked && !std::io::stdin().is_terminal() {
         return Err(ChangeError::NoTerminal);
@@ -93,9 +102,10 @@ async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<()
     let candidates = super::check::candidates(config, client.note_store()).await;
     text::outdated_candidates(&candidates).iter().try_for_each(|line| say(line))?;
     if arguments.dry_run {
-        return dry_run(config, &client).await;
+        return dry_run(config, &client, &mut progress).await;
     }
     say(&text::plan(&client))?;
+    progress.explain_assumed_ttl(&client)?;
     if is_asked
         && !progress.is_confirmed("Do all candidates have both lists, and shall the voters be changed?")?
     {
@@ -125,7 +135,7 @@ async fn reach_all(client: &mut ChangeClient, progress: &mut Progress) -> Result
     }
 }
 
-async fn dry_run(config: &Config, client: &ChangeClient) -> Result<(), ChangeError> {
+async fn dry_run(config: &Config, client: &ChangeClient, progress: &mut Progress) -> Result<(), ChangeError> {
     if client.stage() == ListStage::Former {
         let holders = Holders::new(config).waits(client).await;
         for wait in text::obstacles(client).iter().chain(&holders) {
@@ -133,6 +143,7 @@ async fn dry_run(config: &Config, client: &ChangeClient) -> Result<(), ChangeErr
         }
     }
     say(&text::plan(client))?;
+    progress.explain_assumed_ttl(client)?;
     say(&text::dry_run(client))
 }
 
@@ -151,6 +162,7 @@ async fn until_ready(
         }
         progress.wait_for(&waits, client).await?;
         client.look().await?;
+        progress.explain_assumed_ttl(client)?;
     }
     Ok(())
 }
@@ -166,6 +178,7 @@ async fn carry_out(client: &mut ChangeClient, progress: &mut Progress) -> Result
             ChangeStep::Looking => return Err(ChangeError::ChangedBack),
             ChangeStep::Waiting { wait, .. } if before == ChangeStep::Raising => {
                 say("both lists decide now")?;
+                progress.explain_assumed_ttl(client)?;
                 progress.wait_for_leases(wait).await?;
                 client.spread_requests().await;
             }

@@ -126,6 +126,8 @@ fn the_hooks_run_their_commands_only_when_asked() {
     assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=4m"])));
     change["voterChange"] = json!({"gone": ["c"], "timeout": "20m"});
     assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=20m", "--gone=c"])));
+    change["voterChange"] = json!({"maxTtl": "30s"});
+    assert_eq!(arguments(&change), Some(json!(["change-voters", "--yes", "--timeout=4m", "--max-ttl=30s"])));
     change["voterChange"] = json!({"hook": false});
     assert_eq!(arguments(&change), None);
     let reset =

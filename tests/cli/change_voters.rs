@@ -1,5 +1,6 @@
 //! `quorate change-voters`, through the real binary, over real servers and candidates.
 
+mod assumed_ttl;
 mod before;
 mod faults;
 mod harness;

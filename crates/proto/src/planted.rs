@@ -230,6 +230,8 @@ bugs! {
     AgeWithoutAllPresentVoters,
     /// A new voter never gets the age of the former ones.
     NoAgeForNewVoters,
+    /// The ttl that the operator of a change states also replaces a longer one that a voter has stored.
+    MaxTtlCapsStoredTtl,
 }
 
 /// Which rule is left out: none, in a product build.

@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use super::LONGEST_TTL;
 use super::event::{Randomness, VoterIndex};
 use super::identity::Instance;
 use super::list_version::{ListStage, ListVersion};
@@ -28,6 +29,8 @@ pub struct ChangeSettings {
     pub first: VoterIndex,
     /// The ttl of the configuration.
     pub ttl: Duration,
+    /// The operator's word that no ttl in use is longer. It replaces only the ttl that a reset has assumed.
+    pub max_ttl: Option<Duration>,
     /// Which rule a test leaves out.
     pub planted: Mutation,
 }
@@ -114,6 +117,26 @@ impl VoterChange {
     /// The voters that the present step needs and that have not done their part, as of the last round.
     pub fn obstacles(&self) -> impl Iterator<Item = (VoterIndex, ChangeObstacle)> {
         self.needed().iter().filter_map(|voter| Some((voter, self.obstacles[voter]?)))
+    }
+
+    /// No lease of the former list is longer, as of the last round.
+    #[must_use]
+    pub fn longest_ttl(&self) -> Duration {
+        let ChangeSettings { ttl, max_ttl, planted, .. } = self.settings;
+        let counted = |told: Duration| match max_ttl {
+            Some(max_ttl) if told >= LONGEST_TTL || planted.has(Bug::MaxTtlCapsStoredTtl) => {
+                told.min(max_ttl)
+            }
+            _ => told,
+        };
+        self.shown.iter().flatten().map(|shown| counted(shown.memory.longest_ttl)).fold(ttl, Duration::max)
+    }
+
+    /// The voters that show the longest ttl there is, which an *unreadable* reset assumes.
+    #[must_use]
+    pub fn assuming_voters(&self) -> VoterSet {
+        let assumes = |shown: Observation| shown.memory.longest_ttl >= LONGEST_TTL;
+        self.list.all().iter().filter(|&voter| self.shown[voter].is_some_and(assumes)).collect()
     }
 
     /// Begins the change, or goes on with one that has begun. That is safe at any time; but leaders step down unless
@@ -271,14 +294,5 @@ impl VoterChange {
     fn floor(&self) -> Term {
         let highest = self.shown.iter().flatten().map(|shown| shown.memory.highest).max();
         highest.filter(|_| !self.settings.planted.has(Bug::FloorsNotRaised)).unwrap_or_default()
-    }
-
-    /// No lease of the former list is longer.
-    fn longest_ttl(&self) -> Duration {
-        self.shown
-            .iter()
-            .flatten()
-            .map(|shown| shown.memory.longest_ttl)
-            .fold(self.settings.ttl, Duration::max)
     }
 }

@@ -268,6 +268,7 @@ impl Simulation {
             first: lists.former.without(gone).iter().find_map(|server| lists.voter(server))?,
             // Its own ttl need not be that of any election.
             ttl: Duration::from_secs(1),
+            max_ttl: None,
             planted: self.scenario.planted,
         };
         if self.healed_ns.is_none() && change.rng.happens(600) {

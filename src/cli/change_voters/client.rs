@@ -8,8 +8,8 @@ use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::{
-    ChangeObstacle, ChangeSettings, ChangeStep, ListStage, Mutation, ShownList, VoterChange, VoterIndex,
-    VoterList, VoterSet,
+    ChangeObstacle, ChangeSettings, ChangeStep, LONGEST_TTL, ListStage, Mutation, ShownList, VoterChange,
+    VoterIndex, VoterList, VoterSet,
 };
 use quorate_redis::{Reply, Survey, VoterError, VoterErrorKind, VoterLists};
 use quorate_runtime::steering::NoteStore;
@@ -28,7 +28,9 @@ pub(super) struct ChangeClient {
     pub(super) lists: Arc<VoterLists>,
     pub(super) gone: VoterSet,
     pub(super) timeout: Duration,
-    ttl: Duration,
+    pub(super) ttl: Duration,
+    /// `--max-ttl`.
+    pub(super) max_ttl: Option<Duration>,
     change: VoterChange,
     randomness: SystemRandomness,
     /// By voter.
@@ -54,7 +56,11 @@ impl ChangeClient {
     /// # Errors
     ///
     /// Without former voters, and if `gone` does not fit the lists.
-    pub(super) fn new(config: &Config, gone: &[String]) -> Result<Self, ChangeError> {
+    pub(super) fn new(
+        config: &Config,
+        gone: &[String],
+        max_ttl: Option<Duration>,
+    ) -> Result<Self, ChangeError> {
         let clients = VoterClients::new(config).of(config.named_election().unwrap_or(ELECTION));
         let lists = clients.all().first().map(|one| Arc::clone(one.scope.lists()));
         let lists = lists.ok_or(ChangeError::NoFormerVoters)?;
@@ -63,13 +69,21 @@ impl ChangeClient {
         let (first, ttl) = (first.ok_or(ChangeError::NoFormerVoters)?, config.timing.core.ttl);
         Ok(Self {
             timeout: clients.timeout.max(SHORTEST_TIMEOUT),
-            change: VoterChange::new(ChangeSettings { voters, gone, first, ttl, planted: Mutation::none() }),
+            change: VoterChange::new(ChangeSettings {
+                voters,
+                gone,
+                first,
+                ttl,
+                max_ttl,
+                planted: Mutation::none(),
+            }),
             randomness: SystemRandomness::new().map_err(|error| ChangeError::System(error.into()))?,
             seen: clients.all().iter().map(|_| SeenVoter::default()).collect(),
             clients,
             lists,
             gone,
             ttl,
+            max_ttl,
         })
     }
 
@@ -175,9 +189,25 @@ impl ChangeClient {
         version.stage == ListStage::Present && behind.without(self.gone).is_empty()
     }
 
-    /// The longest ttl that the configuration or a voter knows.
+    /// The ttl for which the change waits.
     pub(super) fn longest_ttl(&self) -> Duration {
-        self.surveys().filter_map(|(_, survey)| survey.longest_ttl).fold(self.ttl, Duration::max)
+        self.change.longest_ttl()
+    }
+
+    pub(super) fn assuming_voters(&self) -> VoterSet {
+        self.change.assuming_voters()
+    }
+
+    /// The longest ttl that somebody has really used, with the voter that shows it, and the name if it has a record.
+    /// An assumed `:told` hides all shorter ttls, so the records count, too.
+    pub(super) fn longest_used_ttl(&self) -> Option<(Duration, VoterIndex, Option<&str>)> {
+        let used = self.surveys().flat_map(|(voter, survey)| {
+            let told = survey.longest_ttl.filter(|&ttl| ttl < LONGEST_TTL).map(|ttl| (ttl, voter, None));
+            let records =
+                survey.records().filter_map(move |(name, record)| Some((record.ttl?, voter, Some(name))));
+            records.chain(told)
+        });
+        used.max_by_key(|&(ttl, _, name)| (ttl, name.is_some()))
     }
 }
 

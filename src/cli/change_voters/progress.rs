@@ -36,6 +36,7 @@ pub(super) struct Progress {
     used: Duration,
     counted: Moment,
     shown: BTreeSet<String>,
+    is_assumed_ttl_explained: bool,
 }
 
 impl fmt::Display for Wait {
@@ -46,7 +47,13 @@ impl fmt::Display for Wait {
 
 impl Progress {
     pub(super) fn new(timeout: Duration) -> Self {
-        Self { timeout, used: Duration::ZERO, counted: clock::now().at, shown: BTreeSet::new() }
+        Self {
+            timeout,
+            used: Duration::ZERO,
+            counted: clock::now().at,
+            shown: BTreeSet::new(),
+            is_assumed_ttl_explained: false,
+        }
     }
 
     /// Pauses before the next round.
@@ -83,6 +90,15 @@ impl Progress {
         let paused = self.restart();
         self.used = if is_aging { used } else { self.used + paused };
         Ok(())
+    }
+
+    /// Says why the change takes minutes, as soon as a voter shows that it will.
+    pub(super) fn explain_assumed_ttl(&mut self, client: &ChangeClient) -> Result<(), ChangeError> {
+        let Some(message) = text::assumed_ttl(client).filter(|_| !self.is_assumed_ttl_explained) else {
+            return Ok(());
+        };
+        self.is_assumed_ttl_explained = true;
+        say(&message)
     }
 
     /// The wait of rule C7, which the timeout does not limit. The core decides when it is over.

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use quorate_config::duration;
 use quorate_proto::{ChangeObstacle, ListStage, ListVersion, VoterIndex, VoterResponse, VoterSet};
 use quorate_redis::{Details, Reply, VoterErrorKind, VoterLists};
 use quorate_runtime::printable;
@@ -87,7 +88,8 @@ pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
         .or_else(|| gone_answers(client))
         .or_else(|| format_1(client))
         .or_else(|| second_installation(client))
-        .or_else(|| nothing_stored(client));
+        .or_else(|| nothing_stored(client))
+        .or_else(|| longer_ttl(client));
     why.map_or(Ok(()), |why| Err(refused(client, &why)))
 }
 
@@ -189,6 +191,27 @@ fn nothing_stored(client: &ChangeClient) -> Option<String> {
         "the former voters store nothing for this key prefix: give the keyPrefix and the databases that the candidates \
          have. If these are right and no candidate runs, there is nothing to move: remove formerVoters"
             .to_owned()
+    })
+}
+
+/// With too short a wait, a holder of the former list could lead next to one of the new list.
+fn longer_ttl(client: &ChangeClient) -> Option<String> {
+    let max_ttl = client.max_ttl.filter(|_| client.stage() != ListStage::Present)?;
+    let (ttl, evidence) = match client.longest_used_ttl().filter(|&(ttl, ..)| ttl > client.ttl) {
+        Some((ttl, voter, Some(name))) => {
+            (ttl, format!("{} shows that {} has", client.name(voter), printable(name)))
+        }
+        Some((ttl, voter, None)) => {
+            (ttl, format!("{} shows that an election or a lock has had", client.name(voter)))
+        }
+        None => (client.ttl, "this configuration has".to_owned()),
+    };
+    (ttl > max_ttl).then(|| {
+        let (stated, ttl) = (duration::format(max_ttl), duration::format(ttl));
+        format!(
+            "--max-ttl {stated} is too short: {evidence} a ttl of {ttl}. Give the longest ttl of all elections and locks \
+             of the key prefix, at least {ttl}"
+        )
     })
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_config::{Config, duration};
 use quorate_proto::{
-    ChangeObstacle, ChangeStep, ListStage, ListVersion, VoterIndex, VoterSet, observer_wait,
+    ChangeObstacle, ChangeStep, LONGEST_TTL, ListStage, ListVersion, VoterIndex, VoterSet, observer_wait,
 };
 use quorate_redis::{VoterError, VoterLists};
 use quorate_runtime::steering::CandidateStatus;
@@ -77,6 +77,34 @@ pub(super) fn plan(client: &ChangeClient) -> String {
     }
 }
 
+/// How long the change takes because of a ttl that voters only assume, why, and how to shorten that.
+pub(super) fn assumed_ttl(client: &ChangeClient) -> Option<String> {
+    let assuming = client.assuming_voters();
+    let used = client.longest_used_ttl().map_or(client.ttl, |(ttl, ..)| ttl.max(client.ttl));
+    if assuming.is_empty()
+        || used >= LONGEST_TTL
+        || client.max_ttl.is_some()
+        || client.stage() == ListStage::Present
+    {
+        return None;
+    }
+    // Voters drop the assumption once they are old enough for it, so the two waits seldom add up.
+    let young = client.obstacles().filter_map(|(_, obstacle)| match obstacle {
+        ChangeObstacle::Young(missing) => Some(missing),
+        _ => None,
+    });
+    let wait = young.max().unwrap_or(observer_wait(LONGEST_TTL));
+    Some(format!(
+        "this change will take about {}: a voter lost its data while too few others could be read, so the longest \
+         possible ttl, {}, is assumed at {}. To shorten the wait, stop the command and give it the longest ttl of all \
+         elections and locks of the key prefix as --max-ttl (in the chart: voterChange.maxTtl). The longest seen here is {}",
+        seconds(wait),
+        duration::format(LONGEST_TTL),
+        listed(&client.lists, assuming),
+        duration::format(used)
+    ))
+}
+
 /// The voters that the present step needs and that do not answer.
 pub(super) fn silent_voters(client: &ChangeClient) -> Vec<Wait> {
     let (silent, list) = (client.hindered_by(ChangeObstacle::Silent), client.list());
@@ -110,7 +138,7 @@ pub(super) fn obstacles(client: &ChangeClient) -> Vec<Wait> {
     if !empty.is_empty() {
         let what = format!("{} to join", listed(&client.lists, empty.with(young)));
         let why =
-            "an empty voter needs the highest term from a majority of the others, and then about one ttl";
+            "an empty voter needs the highest term from a majority of the others, and then up to one ttl";
         waits.push(Wait { what, why: why.to_owned() });
     } else if !young.is_empty() {
         let what = format!("{} to join", listed(&client.lists, young));

@@ -322,6 +322,45 @@ fn a_dead_voter_holds_a_change_up_until_it_is_called_gone() {
     assert!(lab.leads(0) && lab.terms(0).len() == 1);
 }
 
+/// Voter 2 is dead, and voter 0 has rejoined next to voter 1 alone. Candidate 0 leads with both lists.
+fn with_assumed_ttl(planted: Mutation) -> Lab {
+    let mut lab = Lab::prepared(REPLACING, 2, planted);
+    lab.cut_for_all([2], Link::Cut);
+    lab.restart_empty(0);
+    lab.pass(5 * TTL);
+    assert!(lab.leads(0));
+    lab
+}
+
+const REPLACING: &str = "0,1,2>0,1,3";
+
+#[test]
+fn an_assumed_ttl_holds_a_change_up_unless_the_operator_states_the_longest_one() {
+    let mut lab = with_assumed_ttl(Mutation::none());
+    let mut command = lab.command(REPLACING, &[2]);
+    assert!(!lab.run(&mut command, 10 * TTL));
+    assert!(command.change.assuming_voters().contains(0));
+    let mut command = lab.command_with_max_ttl(REPLACING, &[2], Some(2 * TTL));
+    assert!(!lab.run(&mut command, 2 * TTL), "a lease of the stated ttl may still run");
+    assert!(lab.run(&mut command, TTL / 2) && lab.leads(0));
+}
+
+#[test]
+fn a_stated_ttl_does_not_shorten_the_wait_for_one_that_a_voter_has_stored() {
+    only_with(Bug::MaxTtlCapsStoredTtl, |planted| {
+        let mut lab = Lab::prepared_and_free("0>1", 2, planted);
+        lab.participants[0].electorate = Some("0");
+        let timing = Timing::of_ttl(2 * TTL);
+        lab.start_with(0, CandidateSettings { voters: VoterList::of(1), timing, ..lab.settings() });
+        lab.pass_until(2 * TTL, |lab| lab.leads(0));
+        lab.cut(0, [0], Link::Cut);
+        lab.start_with_lists(1, "0>1");
+        lab.run(&mut lab.command_with_max_ttl("0>1", &[], Some(TTL)), TTL * 3 / 2);
+        lab.pass(TTL / 5);
+        lab.leaders() == [0, 1]
+    });
+}
+
 #[test]
 fn the_command_repairs_a_voter_that_is_back_with_data_from_before_the_change() {
     const LISTS: &str = "0>0,1,2";

@@ -59,9 +59,19 @@ impl Lab {
 
     /// A command that reaches all voters but the `gone` ones.
     pub fn command(&self, lists: &'static str, gone: &[usize]) -> Command {
+        self.command_with_max_ttl(lists, gone, None)
+    }
+
+    pub fn command_with_max_ttl(
+        &self,
+        lists: &'static str,
+        gone: &[usize],
+        max_ttl: Option<Duration>,
+    ) -> Command {
         let (voters, gone) = (list_of(lists), gone.iter().copied().collect());
         let first = voters.former().without(gone).iter().next().unwrap();
-        let settings = ChangeSettings { voters, gone, first, ttl: TTL, planted: self.settings().planted };
+        let settings =
+            ChangeSettings { voters, gone, first, ttl: TTL, max_ttl, planted: self.settings().planted };
         Command { change: VoterChange::new(settings), lists, rounds: 0, reached: voters.all().without(gone) }
     }
 

@@ -37,7 +37,8 @@ impl Commands {
     pub(super) fn new(bounds: Bounds, planted: Mutation) -> Self {
         let (voters, gone) = (bounds.list(), named(bounds.gone));
         let first = voters.former().without(gone).iter().next().unwrap_or_default();
-        let mut command = VoterChange::new(ChangeSettings { voters, gone, first, ttl: TTL, planted });
+        let mut command =
+            VoterChange::new(ChangeSettings { voters, gone, first, ttl: TTL, max_ttl: None, planted });
         command.begin();
         let mut commands = Self { states: Vec::new(), numbers: HashMap::new(), rounds: HashMap::new() };
         commands.number(command);
