@@ -81,7 +81,7 @@ fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over()
 
 fn list_of(names: &str) -> String {
     let voter = |name| serde_json::json!({"name": name, "url": format!("redis://{name}.invalid")});
-    serde_json::Value::from_iter(names.chars().map(voter)).to_string()
+    names.chars().map(voter).collect::<serde_json::Value>().to_string()
 }
 
 /// Neither candidates nor voters run: the guard needs only the API server.

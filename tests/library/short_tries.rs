@@ -151,7 +151,7 @@ fn lock_all_watches_the_later_names_while_it_waits_for_the_first_and_counts_only
     });
     std::thread::sleep(TTL);
     let crashed = boot();
-    later.into_iter().for_each(|holder| holder.crash());
+    later.into_iter().for_each(Agent::crash);
     eventually("a ttl has been watched", || {
         watched_for(&servers).iter().all(|watched| *watched >= Some(TTL))
     });
@@ -169,7 +169,7 @@ fn after_a_crash_on_another_host_the_second_try_of_lock_all_gets_every_name() {
         return;
     }
     let servers = Servers::experienced(3, TTL);
-    hold_accounts(&servers).into_iter().for_each(|holder| holder.crash());
+    hold_accounts(&servers).into_iter().for_each(Agent::crash);
     eventually("they are gone", || !servers.servers.iter().any(is_heard));
     let try_all =
         || block_on(async { connect(&servers).lock_all(ACCOUNTS).ttl(TTL).try_take().await.map(drop) });

@@ -83,7 +83,9 @@ impl<'a> LookAhead<'a> {
             while !list.is_quorum(marked)
                 && let Some(voter) = marking.next().await
             {
-                voter.into_iter().for_each(|voter| marked.insert(voter));
+                if let Some(voter) = voter {
+                    marked.insert(voter);
+                }
             }
         };
         let _ = tokio::time::timeout(self.timing.voter_timeout * REQUESTS_OF_ONE_TRY, at_quorum).await;
