@@ -70,7 +70,7 @@ pub(super) fn plan(client: &ChangeClient) -> String {
     let wait = seconds(observer_wait(client.longest_ttl()));
     match client.stage() {
         ListStage::Former => {
-            format!("the old list decides; both lists will decide for about {wait}, and then the new one")
+            format!("the change has not begun; both lists will decide for about {wait}, and then the new one")
         }
         ListStage::Both => format!("the change has begun before; the new list will decide in about {wait}"),
         ListStage::Present => "the new list decides, but not all voters store that yet".to_owned(),

@@ -48,9 +48,10 @@ pub(in crate::cli) fn from_to(change: &VoterChangeStatus) -> String {
 pub(in crate::cli) fn line(report: &Report, fact: &mut impl FnMut(&str, &str, Mark)) {
     let Some(change) = &report.voter_change else { return };
     let (stage, mark) = match change.stage {
-        VoterChangeStage::Prepared => {
-            ("prepared; the former voters decide until `quorate change-voters`", Mark::None)
-        }
+        VoterChangeStage::Prepared => (
+            "prepared; candidates with only the former list can still lead until `quorate change-voters`",
+            Mark::None,
+        ),
         VoterChangeStage::Joint => {
             ("under way; both lists decide until `quorate change-voters` ends", Mark::Warn)
         }
