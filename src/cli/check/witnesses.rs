@@ -1,5 +1,7 @@
 //! Findings about the Sentinels of a voter, or the nodes of its cluster.
 
+use std::collections::BTreeSet;
+
 use quorate_proto::quorum_of;
 use quorate_redis::{Address, GroupSurvey, MemberAnswer, VoterError};
 
@@ -25,6 +27,8 @@ pub(super) fn judge(survey: &GroupSurvey, findings: &mut Findings<'_>) {
         None => each(survey, findings),
     }
     twice(survey, findings);
+    low_quorum(survey, findings);
+    dead_peers(survey, findings);
     match &survey.group.primary_name {
         Some(_) if survey.hidden.is_some() => {}
         Some(name) => list_of_sentinels(survey, name, findings),
@@ -121,6 +125,44 @@ fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
                 &format!("name each once, by an address that leads to it alone, and {AT_ALL_CANDIDATES}"),
             );
         }
+    }
+}
+
+/// In a long partition, only `quorum` tells how many Sentinels there are (protocol.md §12, D3).
+fn low_quorum(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+    let Some(name) = survey.group.primary_name.as_ref().filter(|_| survey.group.discovers_sentinels()) else {
+        return;
+    };
+    let (all, needed) = (survey.witnesses, quorum_of(survey.witnesses));
+    let lowest = answered(survey).map(|(_, answer)| answer.quorum).min();
+    if let Some(quorum) = lowest.filter(|&quorum| quorum < needed && all >= ENOUGH) {
+        findings.warning(
+            Topic::Witnesses,
+            format!("the Sentinels' quorum is {quorum}, which is no majority of {all}"),
+            "Sentinels that have been silent for a minute are taken for dead, so a longer partition may make two leaders",
+            &format!("run `SENTINEL SET {name} quorum {needed}` at each Sentinel, or name all in the url"),
+        );
+    }
+}
+
+/// Those that have been silent for a minute are not asked.
+fn dead_peers(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+    let Some(name) = &survey.group.primary_name else { return };
+    let listed = answered(survey).flat_map(|(_, answer)| answer.peers.iter().flatten());
+    let dead: BTreeSet<String> =
+        listed.filter(|(peer, _)| peer.is_gone()).map(|(_, address)| address.server()).collect();
+    if !dead.is_empty() {
+        findings.warning(
+            Topic::Witnesses,
+            format!(
+                "Sentinels that have been silent for over a minute are still listed: {}",
+                Vec::from_iter(dead).join(", ")
+            ),
+            "Sentinel counts them when it needs a majority for a failover",
+            &format!(
+                "if they are gone for good, run `SENTINEL RESET {name}` at each of the others, 30 s apart"
+            ),
+        );
     }
 }
 

@@ -108,6 +108,14 @@ fn sentinels_behind_one_address_are_shown_and_it_is_a_failure_if_they_cannot_be_
     assert_eq!(verdict["groups"][0]["members"].as_array().unwrap().len(), 3);
     let of_one = alone(&Sentinels::url_at(group.sentinels[0].port()), &[]).0;
     says(&about_witnesses(&of_one), "warning: the url names 1 of the 3 Sentinels");
+    let set_quorum =
+        |quorum| group.sentinels[0].command(&["SENTINEL", "SET", "main", "quorum", quorum]).unwrap();
+    set_quorum("1");
+    says(
+        &about_witnesses(&alone(&url, &[]).0),
+        "warning: the Sentinels' quorum is 1, which is no majority of 3",
+    );
+    set_quorum("2");
 
     group.sentinels[0].command(&["ACL", "SETUSER", "only-here", "on", ">secret", "+@all"]).unwrap();
     let with_login = format!("{url}?sentinel_username=only-here&sentinel_password=secret");

@@ -1,7 +1,8 @@
 //! Sentinels behind one address: how many there are, and whether a majority of them names a primary (protocol.md §12).
 //!
 //! The Sentinels list each other, also those that have been dead for months. A Sentinel that is silent may be dead, or on
-//! the other side of a partition, so it counts until something shows that it was replaced.
+//! the other side of a partition, so it counts for a minute, unless something shows that it was replaced. After that only the
+//! Sentinels' `quorum` says how many there should be.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,8 +16,6 @@ use crate::voter_list::quorum_of;
 const MAX_SILENCE: Duration = Duration::from_secs(3);
 /// How long a Sentinel may be away before it can be taken for dead. Restarts and most partitions are shorter.
 const GONE_AFTER: Duration = Duration::from_mins(1);
-/// The dead ones count only as far as they bring the number up to this: few primaries have more Sentinels.
-const USUAL_MAX_SENTINELS: usize = 5;
 
 /// Another Sentinel, as one Sentinel lists it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,6 +76,12 @@ impl<Id> Peer<Id> {
     #[must_use]
     pub fn is_up(&self) -> bool {
         !self.is_down && self.silent_for < MAX_SILENCE
+    }
+
+    /// Whether it has been silent for so long that it is taken for dead.
+    #[must_use]
+    pub fn is_gone(&self) -> bool {
+        self.silent_for >= GONE_AFTER
     }
 }
 
@@ -176,15 +181,13 @@ impl<Id: Clone + Ord> Discovery<Id> {
             return self.configured;
         }
         let is_present = |id: &Id| {
-            let is_recent = |peer: &Peer<Id>| peer.id == *id && peer.silent_for < GONE_AFTER;
+            let is_recent = |peer: &Peer<Id>| peer.id == *id && !peer.is_gone();
             reports.iter().any(|report| report.testimony.witness == *id || report.peers.iter().any(is_recent))
         };
-        let members = || ids.iter().filter(|id| self.is_member(id));
-        let present = members().filter(|id| is_present(id)).count();
+        let present = ids.iter().filter(|id| self.is_member(id) && is_present(id)).count();
         let by_quorum = reports.iter().map(|report| report.quorum.saturating_mul(2).saturating_sub(1)).max();
         let by_quorum = by_quorum.unwrap_or(0).min(ids.len());
-        let with_dead = members().count().min(USUAL_MAX_SENTINELS);
-        present.max(with_dead).max(by_quorum).max(self.most_up).max(self.configured)
+        present.max(by_quorum).max(self.most_up).max(self.configured)
     }
 
     /// If a majority cannot be asked, a configured Sentinel speaks for the peers that this process has never reached, as

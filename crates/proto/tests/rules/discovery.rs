@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Bug, Discovery, Moment, Mutation, Peer, Primary, SentinelReport, Testimony};
 
-use super::only_with;
+use super::{only_with, planted};
 
 /// `id` names the server `a`. It hears from the peers in `up`, and has not heard from those in `silent` for 10 s.
 fn report(id: char, up: &str, silent: &str) -> SentinelReport<char> {
@@ -24,8 +24,8 @@ struct Process {
 }
 
 impl Process {
-    fn new(planted: Mutation) -> Self {
-        Self { discovery: Discovery::new(1, planted), now: Moment::default() }
+    fn new(bug: Mutation) -> Self {
+        Self { discovery: Discovery::new(1, planted(bug)), now: Moment::default() }
     }
 
     /// Whether a primary is named at any point. Requests to all other peers fail at the end.
@@ -41,8 +41,8 @@ impl Process {
         is_named | self.discovery.verdict(self.now, &reports).is_some()
     }
 
-    fn that_has_reached_three(planted: Mutation) -> Self {
-        let mut process = Self::new(planted);
+    fn that_has_reached_three(bug: Mutation) -> Self {
+        let mut process = Self::new(bug);
         assert!(process.finds_primary(&[
             report('1', "23", ""),
             report('2', "13", ""),
@@ -127,6 +127,21 @@ fn dead_sentinels_that_all_know_stop_three_others_only_for_a_minute() {
     assert!(new_process_finds_primary(&three(60, 2)));
     assert!(!new_process_finds_primary(&[cut_off(&three(60, 2)[0])]), "one never does");
     assert!(!new_process_finds_primary(&three(3600, 4)), "with this quorum there are seven");
+}
+
+/// As after a rolling update that starts each new Sentinel before it stops the old one.
+#[test]
+fn after_a_minute_dead_sentinels_count_only_as_far_as_the_quorum_says() {
+    let long_dead = |id, up: &str, dead, quorum| {
+        let mut report = SentinelReport { quorum, ..report(id, up, dead) };
+        report.peers[up.len()..].iter_mut().for_each(|peer| peer.silent_for = Duration::from_mins(1));
+        report
+    };
+    assert!(new_process_finds_primary(&[long_dead('1', "", "x", 1)]));
+    let two = |quorum| [long_dead('1', "2", "3xyz", quorum), long_dead('2', "1", "3xyz", quorum)];
+    assert!(new_process_finds_primary(&two(2)));
+    assert!(new_process_finds_primary(&two(2)[..1]), "also if the other one cannot be asked");
+    assert!(!new_process_finds_primary(&two(3)));
 }
 
 fn cut_off(report: &SentinelReport<char>) -> SentinelReport<char> {

@@ -63,8 +63,12 @@ impl Discovered {
         for (peer, address) in answer.result.iter().flat_map(|answer| answer.peers.iter().flatten()) {
             let is_new = match self.peers.get(&peer.id) {
                 Some(known) => known.error.is_some() && peer.is_up() && known.voter.address() != address,
-                None => self.rule.is_member(&peer.id),
+                None => self.rule.is_member(&peer.id) && !peer.is_gone(),
             };
+            // Another program may get a dead Sentinel's address, and must not get the password.
+            if peer.is_gone() && self.peers.get(&peer.id).is_some_and(|known| known.error.is_some()) {
+                self.peers.remove(&peer.id);
+            }
             if is_new {
                 let new = PeerConnection { voter: connect(address.clone()), error: None };
                 self.peers.insert(peer.id.clone(), new);

@@ -26,7 +26,7 @@ pub struct MemberAnswer {
     /// The other Sentinels, if they are [discovered](Group::discovers_sentinels); or why it does not list them.
     pub peers: Result<Vec<(Peer<String>, Address)>, VoterError>,
     /// A Sentinel's setting `quorum`.
-    pub(super) quorum: usize,
+    pub quorum: usize,
     /// The primary's `run_id`, if a Sentinel knows it.
     pub(crate) run_id: Option<String>,
     /// The other nodes that are up.
