@@ -188,6 +188,9 @@ fn a_reset_during_a_change_needs_both_lists_and_undoes_it() {
     let next = servers.candidate("next", BOTH);
     eventually("it leads", || next.leads());
     assert_eq!(servers.json("status", BOTH)["voterChange"]["stage"], "prepared");
+
+    servers.0.servers[3..5].iter_mut().for_each(quorate_local::LocalServer::kill);
+    says(&servers.run(&["status"], BOTH).1, &["no majority of the new list answers"]);
 }
 
 #[test]

@@ -64,8 +64,8 @@ class Voters:
         services that hide `INFO` from scripts: two may hold a lock after a failover to a lagging replica. `"all"` never
         waits for new servers, and is for tests and locks that only save work: two may hold after any loss of data.
 
-        `former_voters` is what `servers` was before a change of voters; a single server has the name `"a"`. A lock needs
-        a majority of each list until all programs have both and `quorate change-voters` has run.
+        `former_voters` is what `servers` was before a change of voters; a single server has the name `"a"`. A lock
+        needs a majority of each list until all programs have both and `quorate change-voters` has run.
         """
         self._servers, self._former = urls_by_name(servers), former_urls_by_name(former_voters)
         optional_texts(username=username, password=password, server_name=server_name)

@@ -206,11 +206,13 @@ fn longer_ttl(client: &ChangeClient) -> Option<String> {
         }
         None => (client.ttl, "this configuration has".to_owned()),
     };
+    let or_configure =
+        if ttl == client.ttl { ". If no client uses that ttl, correct it with --ttl" } else { "" };
     (ttl > max_ttl).then(|| {
         let (stated, ttl) = (duration::format(max_ttl), duration::format(ttl));
         format!(
             "--max-ttl {stated} is too short: {evidence} a ttl of {ttl}. Give the longest ttl of all elections and locks \
-             of the key prefix, at least {ttl}"
+             of the key prefix, at least {ttl}{or_configure}"
         )
     })
 }

@@ -69,6 +69,8 @@ pub(super) fn outdated_candidates(candidates: &[CandidateStatus]) -> Option<Stri
 pub(super) fn plan(client: &ChangeClient) -> String {
     let wait = seconds(observer_wait(client.longest_ttl()));
     match client.stage() {
+        // That line says how long it takes.
+        ListStage::Former if assumed_ttl(client).is_some() => "the change has not begun".to_owned(),
         ListStage::Former => {
             format!("the change has not begun; both lists will decide for about {wait}, and then the new one")
         }

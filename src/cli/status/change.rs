@@ -47,7 +47,12 @@ pub(in crate::cli) fn from_to(change: &VoterChangeStatus) -> String {
 /// Passes the line about the change to `fact`, if there is one.
 pub(in crate::cli) fn line(report: &Report, fact: &mut impl FnMut(&str, &str, Mark)) {
     let Some(change) = &report.voter_change else { return };
+    let answering = report.voter.iter().filter(|voter| voter.reachable && change.to.contains(&voter.name));
     let (stage, mark) = match change.stage {
+        VoterChangeStage::Prepared if answering.count() < quorum_of(change.to.len()) => (
+            "prepared; no majority of the new list answers, so candidates with both lists cannot lead",
+            Mark::Warn,
+        ),
         VoterChangeStage::Prepared => (
             "prepared; candidates with only the former list can still lead until `quorate change-voters`",
             Mark::None,
