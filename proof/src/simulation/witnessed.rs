@@ -155,10 +155,8 @@ impl Simulation {
             return;
         };
         let newest = pair.learnt_ns.len() - 1;
-        if std::mem::replace(&mut pair.stored[newest % 2], newest) < newest
-            && let VoterStore::Quorate(voter) = &mut self.servers[0].memory
-        {
-            voter.outdate_memory();
+        if std::mem::replace(&mut pair.stored[newest % 2], newest) < newest {
+            outdate(&mut self.servers[0]);
         }
     }
 
@@ -233,10 +231,8 @@ impl Simulation {
         if epoch > pair.stored[epoch % 2] && is_noticed {
             // The script takes the memory for lost, as after a promotion.
             server.run.history[8..16].copy_from_slice(&pair.rng.bits().to_le_bytes());
-            if let (VoterStore::Quorate(voter), TrustServers::Data) =
-                (&mut server.memory, self.scenario.trust)
-            {
-                voter.outdate_memory();
+            if self.scenario.trust == TrustServers::Data {
+                outdate(server);
             }
             pair.stored[epoch % 2] = epoch;
         }
@@ -244,6 +240,15 @@ impl Simulation {
         self.on_asked(asked);
         if let Some(pair) = self.pair.as_mut().filter(|_| is_old) {
             std::mem::swap(&mut pair.old, &mut self.servers[0]);
+        }
+    }
+}
+
+/// The memory names another server. So does the copy to which a promotion may go back: `:primary` is part of the data.
+fn outdate(server: &mut VoterServer) {
+    for store in [&mut server.memory, &mut server.stale] {
+        if let VoterStore::Quorate(voter) = store {
+            voter.outdate_memory();
         }
     }
 }
