@@ -1,10 +1,12 @@
 //! kubectl, and a namespace for each test.
 
+use std::cell::RefCell;
 use std::env;
 use std::ffi::{OsStr, OsString};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
+use std::sync::Once;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
@@ -46,6 +48,22 @@ pub fn eventually(what: &str, bound: Duration, mut condition: impl FnMut() -> bo
     }
 }
 
+thread_local! {
+    static LAST_PANIC: RefCell<String> = const { RefCell::new(String::new()) };
+}
+
+/// So that the cause of a failure can be repeated after the pods' logs, where a reader of the end finds it.
+fn remember_panics() {
+    static ONCE: Once = Once::new();
+    ONCE.call_once(|| {
+        let usual = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |panic| {
+            LAST_PANIC.set(panic.to_string());
+            usual(panic);
+        }));
+    });
+}
+
 /// A namespace of one test, gone with everything in it however the test ends.
 pub struct Space {
     pub name: String,
@@ -61,6 +79,7 @@ impl Space {
     /// In the cluster that a kubeconfig names.
     pub fn of(kubeconfig: OsString, test: &str) -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(1);
+        remember_panics();
         let share = Share::new();
         let name = format!("{test}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
         let space = Self { name, kubeconfig, _share: share };
@@ -122,6 +141,7 @@ impl Drop for Space {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.tell();
+            eprintln!("the test {}", LAST_PANIC.take());
         }
         let mut removal = self.names(kubectl());
         let removed = removal.args(["delete", "namespace", &self.name, "--timeout=90s"]).output();
