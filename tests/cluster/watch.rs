@@ -181,10 +181,11 @@ impl Watched {
         gaps.max().unwrap_or_else(|| panic!("nobody was seen to lead"))
     }
 
-    /// One leadership, or several of which each was handed on.
+    /// One leadership, or several of which each was handed on. A pod that starts just after a release finds the
+    /// election vacant; after an expiry it would have seen the lease that it had to wait for.
     pub fn was_only_handed_over(&self, times: std::ops::RangeInclusive<usize>) {
         let leaders = self.leaders();
-        let handed_on = leaders.iter().skip(1).all(|(_, reason)| reason == "released");
+        let handed_on = leaders.iter().skip(1).all(|(_, reason)| reason == "released" || reason == "vacant");
         assert!(handed_on && times.contains(&(leaders.len() - 1)), "{leaders:?}");
     }
 }
