@@ -92,6 +92,28 @@ fn without_the_first_voter_the_next_one_keeps_the_queue() {
 }
 
 #[test]
+fn the_first_two_waiters_listen_for_releases_and_no_other() {
+    let servers = Servers::experienced(3, TTL);
+    let listeners = || {
+        let counted = servers.servers[0].command(&["PUBSUB", "NUMSUB", "quorate:{orders}:hint"]).unwrap();
+        counted.split_whitespace().last().unwrap().parse::<usize>().unwrap()
+    };
+    block_on(in_one_of_some_rounds(async || {
+        let (held, mut waiters) = (lock(&connect(&servers)).take().await.unwrap(), Vec::new());
+        for _ in 0..5 {
+            waiters.push(waiter(lock(&connect(&servers))));
+            until(|| queued(&servers.servers) >= waiters.len()).await;
+        }
+        until(|| listeners() >= 2).await;
+        let are_two = listeners() == 2;
+        held.release().await;
+        terms(waiters).await;
+        until(|| listeners() == 0).await;
+        are_two
+    }));
+}
+
+#[test]
 fn a_program_that_takes_a_lock_again_does_not_pass_a_waiter_that_is_further_away() {
     let servers = Servers::experienced(3, TTL);
     let far = |server: &LocalServer| Forwarder::slow(server.port(), Duration::from_millis(15));

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use quorate_redis::{QueuePlace, QueueVisit, Ticket};
 use quorate_testkit::on_every_server;
 use quorate_testkit::{PATIENT, Rig};
@@ -41,6 +42,27 @@ on_every_server! {
         assert!(is_called(d).await);
         visit(d, QueueVisit::Leave).await;
         assert_eq!(rig.redis(&["EXISTS", KEY]), "0");
+    }
+}
+
+on_every_server! {
+    async fn only_a_waiter_that_moves_up_to_the_second_place_is_told_so(version) {
+        let rig = Rig::joined(version).await;
+        let all @ [a, _, c, ..] = &tickets::<5>(&rig);
+        let told = async || {
+            let is_told = |ticket| tokio::time::timeout(Duration::from_millis(20), Ticket::became_second(ticket));
+            join_all(all.iter().map(is_told)).await.iter().map(Result::is_ok).collect::<Vec<_>>()
+        };
+        rig.taken_by(1).await;
+        for ticket in all.iter().chain(all) {
+            visit(ticket, QueueVisit::Wait).await;
+        }
+        assert_eq!(told().await, [false; 5]);
+        visit(a, QueueVisit::Leave).await;
+        assert_eq!(told().await, [false, false, true, false, false]);
+        assert!(!is_called(c).await);
+        visit(c, QueueVisit::Leave).await;
+        assert_eq!(told().await, [false, false, false, true, false]);
     }
 }
 

@@ -106,7 +106,7 @@ struct ConnectedVoter {
     /// The listeners of each channel.
     listeners: Arc<Mutex<HashMap<String, Vec<Listener>>>>,
     /// How to call each ticket of a queue, by its text.
-    tickets: Arc<Mutex<HashMap<String, Arc<tokio::sync::Notify>>>>,
+    tickets: Arc<Mutex<HashMap<String, Arc<queue::Calls>>>>,
     /// Channels to which the present connection could not subscribe, and why.
     failed_subscriptions: Mutex<HashMap<String, VoterError>>,
     /// Why the configured password could not be read for the last connection.

@@ -21,14 +21,22 @@ local function first()
   return string.sub(tickets, 1, WIDTH)
 end
 
+local function second()
+  return string.sub(tickets, WIDTH + 1, 2 * WIDTH)
+end
+
+-- Returns how many listen: nobody if the ticket's process has ended.
+local function publish(ticket, suffix)
+  return redis.call('PUBLISH', CHANNELS .. string.sub(ticket, 2, 17), string.sub(ticket, 2) .. suffix)
+end
+
 local function is_free()
   return redis.call('PTTL', KEYS[2]) == -2
 end
 
--- Gives the first its turn, or reminds it. Nobody listens to the channel of a process that has ended, so its tickets go at once.
+-- Gives the first its turn, or reminds it. The tickets of a process that has ended go at once.
 local function call_first()
-  while tickets ~= '' and first() ~= TICKET
-    and redis.call('PUBLISH', CHANNELS .. string.sub(tickets, 2, 17), string.sub(tickets, 2, WIDTH)) == 0 do
+  while tickets ~= '' and first() ~= TICKET and publish(first(), '') == 0 do
     tickets = string.sub(tickets, WIDTH + 1)
   end
 end
@@ -57,6 +65,7 @@ local function check_on_first(has_waited)
 end
 
 local at, check_in = string.find(tickets, TICKET, 1, true), 0
+local former_second = second()
 if ACTION == 'leave' and at then
   tickets = string.sub(tickets, 1, at - 1) .. string.sub(tickets, at + WIDTH)
   if at == 1 then
@@ -72,6 +81,11 @@ elseif ACTION == 'look' or ACTION == 'wait' then
   if first() ~= TICKET then
     check_in = check_on_first(at)
   end
+end
+
+-- A waiter that has moved up to the second place gets ready. The caller learns its place from the answer.
+if second() ~= former_second and second() ~= '' and second() ~= TICKET then
+  publish(second(), ' second')
 end
 
 if tickets == '' then

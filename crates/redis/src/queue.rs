@@ -39,16 +39,23 @@ pub struct Ticket {
     scope: Scope,
     /// The numbers of the process and of the wait, in 16 and 8 hexadecimal digits.
     text: String,
-    called: Arc<Notify>,
+    calls: Arc<Calls>,
+}
+
+/// What a voter has published about one ticket.
+#[derive(Default)]
+pub(super) struct Calls {
+    first: Notify,
+    second: Notify,
 }
 
 impl Voter {
     /// A ticket that is in no queue yet. `process` is random, and the same for all tickets that share the connection.
     #[must_use]
     pub fn ticket(&self, scope: &Scope, process: u64, number: u32) -> Ticket {
-        let (text, called) = (format!("{process:016x}{number:08x}"), Arc::default());
-        lock(&self.root.tickets).insert(text.clone(), Arc::clone(&called));
-        Ticket { voter: self.clone(), scope: scope.clone(), text, called }
+        let (text, calls) = (format!("{process:016x}{number:08x}"), Arc::default());
+        lock(&self.root.tickets).insert(text.clone(), Arc::clone(&calls));
+        Ticket { voter: self.clone(), scope: scope.clone(), text, calls }
     }
 }
 
@@ -85,7 +92,12 @@ impl Ticket {
 
     /// Returns when the voter has said that this ticket is the first. Dropping the future loses nothing.
     pub async fn called(&self) {
-        self.called.notified().await;
+        self.calls.first.notified().await;
+    }
+
+    /// The same for the second place. A waiter of commit a473ba2 that leaves does not make the voter say that.
+    pub async fn became_second(&self) {
+        self.calls.second.notified().await;
     }
 }
 
@@ -98,8 +110,10 @@ impl Drop for Ticket {
 impl ConnectedVoter {
     /// Handles a message that may be the text of a ticket.
     pub(super) fn call(&self, message: &str) {
-        if let Some(called) = lock(&self.tickets).get(message) {
-            called.notify_one();
+        let second = message.strip_suffix(" second");
+        if let Some(calls) = lock(&self.tickets).get(second.unwrap_or(message)) {
+            let call = if second.is_some() { &calls.second } else { &calls.first };
+            call.notify_one();
         }
     }
 }

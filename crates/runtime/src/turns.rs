@@ -4,6 +4,7 @@
 //! the waiters then race. A turn is never taken back.
 
 use std::hash::{BuildHasher, RandomState};
+use std::pin::pin;
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -251,17 +252,30 @@ impl Waiter {
         }
         self.report(QueueNews::Behind);
         let usual = (CHECK_EVERY_PER_PLACE * ahead).clamp(CHECK_EVERY, VISIT_EVERY);
-        tokio::select! {
-            biased;
-            () = self.impatience.cancelled() => false,
-            () = ticket.called() => false,
-            () = tokio::time::sleep(check_in.unwrap_or(usual)) => true,
+        let mut check = pin!(tokio::time::sleep(check_in.unwrap_or(usual)));
+        let mut is_second = ahead == 1;
+        loop {
+            // Now, so that the turn does not wait for it. Waiters further back would be woken by every release.
+            if is_second {
+                self.subscribe().await;
+            }
+            tokio::select! {
+                biased;
+                () = self.impatience.cancelled() => return false,
+                () = ticket.called() => return false,
+                () = ticket.became_second() => is_second = true,
+                () = &mut check => return true,
+            }
         }
+    }
+
+    async fn subscribe(&self) {
+        self.left.run_until_cancelled(self.releases.subscribe_first()).await;
     }
 
     /// The core polls when it gets the turn, so no release may pass unheard after that.
     async fn give_turn(&self) {
-        self.left.run_until_cancelled(self.releases.subscribe_first()).await;
+        self.subscribe().await;
         self.report(QueueNews::Turn);
     }
 

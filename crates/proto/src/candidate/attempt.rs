@@ -60,6 +60,8 @@ pub(super) struct Attempt {
     paused_until: Option<Moment>,
     /// The release that the attempt relies on, if a notification caused it.
     ongoing_release: Option<OngoingRelease>,
+    /// That release is the first since the candidate's turn has come, so other waiters do not ask (ADR 0016).
+    is_in_turn: bool,
     /// t₀: read before the first grant was sent.
     begun: Moment,
     /// When the present step began.
@@ -135,6 +137,7 @@ impl Candidate {
             proposed_term: self.next_term(),
             paused_until: None,
             ongoing_release: given_back,
+            is_in_turn: std::mem::take(&mut self.deferral.has_turn) && given_back.is_some(),
             begun: now,
             step_begun: now,
             step: Step::Granting,
@@ -205,7 +208,7 @@ impl Candidate {
             State::Electing(attempt) if attempt.ballot == ballot || accept_stale => {
                 if let &VoterResponse::Granted { term, .. } = response {
                     attempt.granted.push(Grant { voter: pending.voter, term, received });
-                    if attempt.is_contested() && attempt.granted.len() == 1 {
+                    if attempt.asks_first_voter_alone() && attempt.granted.len() == 1 {
                         // The other voters are asked only now.
                         attempt.step_begun = now;
                     }
@@ -356,13 +359,14 @@ impl Candidate {
     pub(super) fn fail_attempt(&mut self, now: Moment) {
         let State::Electing(attempt) = &self.state else { return };
         let (ballot, may_hold) = (attempt.ballot, attempt.asked.without(attempt.denied));
+        let is_in_turn = attempt.is_in_turn;
         if attempt.is_over(now, self.settings.timing.voter_timeout) {
             self.recently_silent = self.recently_silent.with(attempt.silent());
         }
         self.actions.push_back(Action::AttemptFailed);
         self.become_standby(now, ballot, may_hold);
-        // A candidate that has not polled the voters yet does so at once.
-        let has_looked = !std::mem::take(&mut self.expects_free);
+        // A candidate that has not polled the voters yet does so at once. So does one for which a whole queue waits.
+        let has_looked = !std::mem::take(&mut self.expects_free) && !is_in_turn;
         let pause = if has_looked { now.plus(self.pause_after_failure(now)) } else { now };
         self.no_campaign_before = self.no_campaign_before.latest(pause);
         for tracked in &mut self.voters {

@@ -15,6 +15,8 @@ pub(super) struct Deferral {
     free_since: Option<Moment>,
     /// Others are ahead in a queue.
     pub(super) awaits_turn: bool,
+    /// It has waited for its turn, and has not attempted since.
+    pub(super) has_turn: bool,
 }
 
 impl Deferral {
@@ -52,16 +54,21 @@ impl Candidate {
 
     pub(super) fn on_turn(&mut self, now: Moment, has_waited: bool) {
         self.deferral.awaits_turn = false;
+        self.deferral.has_turn = has_waited;
         if has_waited {
             self.poll_before_asking(now);
         }
     }
 
     /// A grant that compares an old version would be refused, and the pause after that would keep the whole queue waiting.
+    ///
+    /// A notification of the last round trip is kept: the holder's release may overtake the turn that its election has
+    /// caused. The release before that one is at least three round trips old.
     fn poll_before_asking(&mut self, now: Moment) {
         if matches!(self.state, State::Standby) {
+            let recent = now.minus(self.round_trip());
             for tracked in &mut self.voters {
-                tracked.forget_notified_release();
+                tracked.forget_release_notified_before(recent);
                 tracked.outdated = Some(now);
                 tracked.poll_by(now);
             }

@@ -83,6 +83,10 @@ impl VoterTracker {
         }
     }
 
+    pub(super) fn forget_release_notified_before(&mut self, limit: Moment) {
+        self.notified_release.take_if(|told| told.received.is_before(limit));
+    }
+
     /// Drops the notified release, and the poll that would have checked it.
     pub(super) fn forget_notified_release(&mut self) {
         self.cancel_poll();
@@ -113,6 +117,10 @@ impl Candidate {
         released: Option<ReleasedRecord>,
     ) {
         if self.deferral.awaits_turn && matches!(self.state, State::Standby) {
+            // No poll: the turn brings one.
+            if let Some((tracked, released)) = self.voters.get_mut(voter).zip(released) {
+                tracked.note_release(now, released);
+            }
             return;
         }
         let Some(tracked) =

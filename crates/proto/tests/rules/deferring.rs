@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Cooldown, Event, Mutation, observer_wait};
+use quorate_proto::{Cooldown, Event, Mutation, Operation, observer_wait};
 
-use super::lab::{Lab, TTL};
+use super::lab::{Lab, ONE_WAY, TTL};
 
 fn defer(lab: &mut Lab, participant: usize, by: Duration) {
     lab.tell(participant, Event::Defer { by });
@@ -82,4 +82,53 @@ fn a_queued_candidate_asks_only_in_its_turn_and_polls_first() {
         lab.pass(Duration::from_millis(10));
     }
     assert_eq!(took[0], took[1], "no attempt has failed");
+}
+
+/// The time from a release until a waiter leads, if its turn comes so long after the release was sent.
+fn passes_on_in(turn_after: Duration) -> Duration {
+    let mut lab = Lab::with_standbys(3, 1, Mutation::none());
+    lab.tell(1, Event::Queued);
+    let released = lab.now();
+    lab.resign(0, Cooldown::ForGood);
+    lab.pass(turn_after);
+    lab.tell(1, Event::Turn { has_waited: true });
+    while lab.leaders() != [1] {
+        assert!(lab.now() < released + TTL);
+        lab.pass(ONE_WAY);
+    }
+    lab.now() - released
+}
+
+#[test]
+fn a_waiter_in_its_turn_leads_three_round_trips_after_the_release() {
+    let round_trip = 2 * ONE_WAY;
+    assert_eq!(passes_on_in(ONE_WAY), 3 * round_trip);
+    assert_eq!(passes_on_in(round_trip), 3 * round_trip, "the notifications overtake the turn");
+}
+
+#[test]
+fn a_queued_candidate_does_not_poll_because_of_a_notification() {
+    let mut lab = Lab::with_standbys(3, 1, Mutation::none());
+    lab.tell(1, Event::Queued);
+    lab.asked.clear();
+    lab.resign(0, Cooldown::ForGood);
+    lab.pass(20 * ONE_WAY);
+    assert!(lab.asked.iter().all(|&(_, participant, ..)| participant == 0), "{:?}", lab.asked);
+}
+
+#[test]
+fn a_waiter_that_relied_on_the_release_before_the_last_polls_again_without_a_pause() {
+    let mut lab = Lab::with_standbys(3, 2, Mutation::none());
+    lab.tell(2, Event::Queued);
+    lab.resign(0, Cooldown::ForGood);
+    // The waiter reads of this release only together with its turn, when another holds the lease.
+    lab.pass_without(2, 20 * ONE_WAY);
+    assert_eq!(lab.leaders(), [1]);
+    lab.asked.clear();
+    lab.tell(2, Event::Turn { has_waited: true });
+    lab.pass(2 * ONE_WAY);
+    assert!(lab.asked.iter().any(|asked| matches!(asked, (_, 2, _, Operation::Grant { .. }))));
+    lab.resign(1, Cooldown::ForGood);
+    lab.pass(8 * ONE_WAY);
+    assert_eq!(lab.leaders(), [2]);
 }

@@ -81,7 +81,7 @@ impl JoinedElection {
         shutdown: CancellationToken,
     ) -> impl Future<Output = Result<(), ElectionError>> + Send + use<W> {
         let Self { task, releases, metrics_sink, notifications, membership } = self;
-        // A lock of the library subscribes only when its turn has come.
+        // A lock of the library subscribes only when it is first or second in the queue.
         if membership.is_some() {
             releases.subscribe();
         }

@@ -39,8 +39,12 @@ impl Attempt {
         self.has_rivals.then(|| self.step_begun.plus(round_trip * round_trips))
     }
 
-    pub(super) fn is_contested(&self) -> bool {
+    fn is_contested(&self) -> bool {
         self.ongoing_release.is_some()
+    }
+
+    pub(super) fn asks_first_voter_alone(&self) -> bool {
+        self.is_contested() && !self.is_in_turn
     }
 
     /// A voter that comes before all that granted has refused. If the vote is split, this is true for all candidates
@@ -70,7 +74,7 @@ impl Attempt {
     /// Which of the `fresh` voters to ask while responses are quick.
     fn wanted(&self, list: VoterList, fresh: impl Iterator<Item = VoterIndex>) -> VoterSet {
         let open = self.open();
-        if self.is_contested() && self.granted.is_empty() {
+        if self.asks_first_voter_alone() && self.granted.is_empty() {
             fresh.take(usize::from(open.is_empty())).collect()
         } else if !self.is_contested() && open.len() > self.granted.len() {
             // Wait for responses under way: the candidate that was first at one voter mostly was at the others, too.
@@ -84,7 +88,8 @@ impl Attempt {
 impl Candidate {
     /// Asks as many voters as make a quorum; once they have responded, as many as are missing; all of them if the step
     /// takes long. After a release notification it asks the first voter alone, and the others once that has granted and
-    /// they are known to be released. Fails the attempt if too few voters are left.
+    /// they are known to be released; a waiter in its turn does not wait for that grant. Fails the attempt if too few
+    /// voters are left.
     pub(super) fn ask_for_grants(&mut self, now: Moment) {
         let State::Electing(attempt) = &self.state else { return };
         let (ballot, proposed) = (attempt.ballot, attempt.proposed_term);
