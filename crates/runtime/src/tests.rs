@@ -2,6 +2,7 @@
 
 //! The driver with real clocks over voters in memory.
 
+mod distance;
 mod memory_voter;
 
 use std::sync::Mutex;

@@ -1,10 +1,13 @@
 //! What others can read of a candidate: whether it leads, and what it knows about the voters.
 
+use std::time::Duration;
+
 use super::{Candidate, State};
 use crate::event::{VoterIndex, VoterView};
 use crate::record::{Ballot, Standing, Term};
 use crate::time::Moment;
 use crate::trust::TrustServers;
+use crate::voter_set::VoterSet;
 
 impl Candidate {
     /// The end of the validity, while leading: this candidate leads if and only if `now` is certainly before it. Only
@@ -34,6 +37,12 @@ impl Candidate {
             same_server: tracked.same_server,
             round_trip: tracked.round_trip(),
         }
+    }
+
+    /// The voters whose usual round trip is not known to be longer than `limit`.
+    #[must_use]
+    pub fn voters_within(&self, limit: Duration) -> VoterSet {
+        self.voters_that(|tracked| tracked.usual_round_trip().is_none_or(|took| took <= limit))
     }
 
     /// What it assumes of the voters' servers.

@@ -233,9 +233,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         ours.chain(self.core.poll_timeout()).chain(ending).chain(parting).fold(heartbeat, Moment::earliest)
     }
 
-    /// Whether an attempt to be elected has begun less than [`AWAKE_LIMIT`] ago.
+    /// Whether an attempt to be elected has begun less than [`AWAKE_LIMIT`] ago, and a quorum may respond in that time.
     fn is_racing(&self, now: Moment) -> bool {
         let has_just_begun = |attempt: &LatestAttempt| now.leader_elapsed(attempt.begun) < AWAKE_LIMIT;
-        self.core.is_electing() && self.attempt.as_ref().is_some_and(has_just_begun)
+        self.core.is_electing()
+            && self.attempt.as_ref().is_some_and(has_just_begun)
+            && self.core.list().for_leases().is_quorum(self.core.voters_within(AWAKE_LIMIT))
     }
 }

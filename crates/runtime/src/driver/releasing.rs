@@ -15,6 +15,9 @@ use crate::port::{VoterPort, Work};
 /// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
 /// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
 pub(super) const REST_WAITS: Duration = Duration::from_millis(5);
+/// Only voters with at most this round trip let the rest wait. An election at others outlasts [`REST_WAITS`], and the
+/// rest may be nearer.
+const NEAR: Duration = Duration::from_millis(2);
 
 /// A leadership whose lease is being released.
 pub(super) struct Releasing {
@@ -64,7 +67,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let (list, mut of_use): (_, VoterSet) =
             (self.core.list().for_leases(), releasing.asked.iter().filter(is_of_use).collect());
         of_use.remove(voter);
-        (!self.is_lock && list.is_quorum(of_use)).then_some(REST_WAITS)
+        (!self.is_lock && list.is_quorum(of_use.among(self.core.voters_within(NEAR)))).then_some(REST_WAITS)
     }
 
     /// Notes the end of a request. It may be the release after which another candidate can be elected.

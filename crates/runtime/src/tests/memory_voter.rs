@@ -1,6 +1,8 @@
 //! Voters in memory: the core's own model of a voter.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::future::poll_fn;
+use std::pin::pin;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -16,6 +18,10 @@ pub(super) struct MemoryVoter {
     memory: Mutex<VoterModel>,
     who: Mutex<String>,
     is_up: AtomicBool,
+    /// How long each response takes.
+    pub(super) round_trip: Mutex<Duration>,
+    /// How often a candidate has checked for a response.
+    pub(super) checks: Arc<AtomicUsize>,
     /// When its lease was last released.
     pub(super) released: Mutex<Option<Moment>>,
     pub(super) listeners: Mutex<Vec<mpsc::Sender<Box<Notification>>>>,
@@ -65,9 +71,16 @@ impl VoterPort for MemoryVoter {
     fn ask(&self, request: VoterRequest, who: Arc<str>, patience: Duration) -> BoxFuture<Reply> {
         let response = self.is_up.load(Ordering::Relaxed).then(|| self.response(&request, &who));
         let who = self.who.lock().unwrap().clone();
+        let takes = if response.is_some() { *self.round_trip.lock().unwrap() } else { patience };
+        let checks = Arc::clone(&self.checks);
         Box::pin(async move {
-            if response.is_none() {
-                tokio::time::sleep(patience).await;
+            if !takes.is_zero() {
+                let mut waiting = pin!(tokio::time::sleep(takes));
+                poll_fn(|context| {
+                    checks.fetch_add(1, Ordering::Relaxed);
+                    waiting.as_mut().poll(context)
+                })
+                .await;
             }
             let details = response.map(|_| Details { who, ..Details::default() });
             let response = response.unwrap_or(VoterResponse::Silent);
@@ -84,6 +97,8 @@ pub(super) fn voters() -> Vec<Arc<MemoryVoter>> {
             memory: Mutex::new(VoterModel::new(Mutation::none())),
             who: Mutex::default(),
             is_up: AtomicBool::new(true),
+            round_trip: Mutex::default(),
+            checks: Arc::default(),
             released: Mutex::default(),
             listeners: Mutex::default(),
         })
