@@ -291,6 +291,12 @@ bench: ## measure Quorate and its alternatives side by side, on this machine
 	@scripts/tools.sh rust server etcd golang wrappers apiserver
 	bench/run.sh
 
+.PHONY: bench-plot
+bench-plot: ## draw the rate of locks over the number of tasks from the last results: docs/locks-over-tasks.svg
+	cargo run --release --locked --quiet --manifest-path bench/rivals/Cargo.toml -- plot \
+	    <"$${BENCH_RESULTS:-target/bench.jsonl}" >target/locks-over-tasks.svg
+	mv target/locks-over-tasks.svg docs/
+
 .PHONY: bench-python
 bench-python: wheel ## Redis locks for Python side by side: alone, after a pause of the process, and under contention
 	@scripts/tools.sh server neighbours python

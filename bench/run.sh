@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Measures Quorate and its alternatives in one run: the same machine, the same minutes, the same five Redis servers.
 #
-# usage: bench/run.sh [PROGRAM:PART…]      parts of bench/parts.sh; default: all, in some forty minutes
+# usage: bench/run.sh [PART…]      parts and groups of bench/parts.sh; default: all, in some forty-five minutes
 #   BENCH_QUICK=1         few samples, in some three minutes: shows that everything runs, measures little
 #   BENCH_RESULTS=FILE    one JSON line a figure (default target/bench.jsonl)
+#   BENCH_EARLIER=FILE    bench-quorate of an earlier commit, with which idle elections are compared
 #   BENCH_GROUPS=N        groups of five servers at once, where quorums are lost
 #
 # Ends with 0 also where a figure misses what was asked for, which the table says; not where a leader was told to lead
@@ -15,7 +16,7 @@ results=${BENCH_RESULTS:-target/bench.jsonl}
 mkdir -p "$(dirname "$results")"
 cargo build --release --locked --quiet --package quorate --package bench-quorate
 cargo build --release --locked --quiet --manifest-path bench/rivals/Cargo.toml
-go build -C bench/rivals/redsync -o ../target/redsync .
+go build -C bench/rivals/go -o ../target/rivals-go .
 
 printf 'on %s cores of %s, %s, load average %s\n\n' "$(nproc)" \
     "$(sed -n 's/^model name.*: //p' /proc/cpuinfo | head -n 1)" "$(redis-server --version | sed 's/ sha=.*//')" \

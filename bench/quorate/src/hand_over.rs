@@ -6,12 +6,15 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use nix::sys::signal::Signal;
 
-use crate::figure::{Figure, samples};
+use crate::figure::{Figure, OUR_HAND_OVER, samples};
+use crate::setting::{round_trip_ms, with_distance};
 use crate::team::Team;
 use crate::{judge, spread};
 
 /// How many, and how many with `BENCH_QUICK=1`.
 const HAND_OVERS: (usize, usize) = (300, 20);
+/// At a distance they take longer, and vary less.
+const DISTANT_HAND_OVERS: (usize, usize) = (20, 5);
 /// One leads, three stand by.
 const CANDIDATES: usize = 4;
 /// Each handover begins within this time after all candidates are ready: two default observe intervals, so that it does
@@ -19,8 +22,11 @@ const CANDIDATES: usize = 4;
 const SPREAD: Duration = Duration::from_millis(100);
 
 pub fn measure(urls: &[String]) -> Result<()> {
-    let mut team = Team::start("bench-hand-over", None, vec![urls.to_vec(); CANDIDATES])?;
-    let rounds = samples(HAND_OVERS.0, HAND_OVERS.1);
+    // A name for each distance: a part ends without releasing its lease.
+    let election = format!("bench-hand-over-{}", round_trip_ms());
+    let mut team = Team::start(&election, None, vec![urls.to_vec(); CANDIDATES])?;
+    let (full, quick) = if round_trip_ms() == 0 { HAND_OVERS } else { DISTANT_HAND_OVERS };
+    let rounds = samples(full, quick);
     let (mut took, mut late) = (Vec::with_capacity(rounds), Vec::with_capacity(rounds));
     for round in 0..rounds {
         let leader = team.settled()?;
@@ -33,7 +39,10 @@ pub fn measure(urls: &[String]) -> Result<()> {
         took.push(elected.duration_since(began));
         team.replace(leader)?;
     }
-    let figure = Figure::of("Quorate hand-over, SIGTERM to next leader, 3 standbys", &took)?;
+    let figure = Figure::of(&with_distance(OUR_HAND_OVER), &took)?;
+    if round_trip_ms() > 0 {
+        return figure.print();
+    }
     judge("clean hand-over, p50", figure.p50_ms, 3.0)?;
     judge("clean hand-over, p99", figure.p99_ms, 10.0)?;
     Figure::of("how late this machine wakes a sleeper, between hand-overs", &late)?.print()?;

@@ -10,7 +10,8 @@ use nix::sys::signal::Signal;
 
 use crate::agent::{Agent, Client, Spec, command, program, wait};
 use crate::figure::{Figure, Line, samples};
-use crate::process::{cpu, resident_mb};
+use crate::process::resident_mb;
+use crate::setting::cpu;
 use crate::{judge_in, script_stat};
 
 /// How long, and how long with `BENCH_QUICK=1`.

@@ -3,16 +3,16 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use quorate::{Lock, Voters};
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
-use tokio::runtime::Builder;
 
 use crate::judge_in;
-use crate::locking::{self, Locker};
+use crate::locking::{self, FEW_TASKS, Locker, MANY_TASKS};
+use crate::setting::round_trip_ms;
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 const TTL: Duration = Duration::from_secs(10);
@@ -20,17 +20,33 @@ const TTL: Duration = Duration::from_secs(10);
 const START_LIMIT: Duration = Duration::from_secs(30);
 
 pub fn measure(urls: &[String]) -> Result<()> {
-    // As in the `main` of a program that does other work, too.
-    Builder::new_multi_thread().enable_all().build()?.block_on(async {
-        let voters = Voters::new(NAMES.into_iter().zip(urls))?;
-        voters.lock("first").wait(START_LIMIT).take().await?.release().await;
-        let bare = locking::measure("one bare round each", "anything", Bare::new(urls).await?).await?;
-        let ours = locking::measure("Quorate", "", Quorate(voters)).await?;
+    locking::block_on(async {
+        let voters = connect(urls).await?;
+        let bare =
+            locking::measure("one bare round each", "anything", Bare::new(urls).await?, FEW_TASKS).await?;
+        let ours = locking::measure("Quorate", "", Quorate(voters), FEW_TASKS).await?;
+        if round_trip_ms() > 0 {
+            return Ok(());
+        }
         let (take, release) =
             (ours[0].take_p50_ms / bare[0].take_p50_ms, ours[0].release_p50_ms / bare[0].release_p50_ms);
         judge_in("times", "one lock at a time: take, p50 over a bare round", take, 4.0)?;
         judge_in("times", "one lock at a time: release, p50 over a bare round", release, 1.5)
     })
+}
+
+/// Many more tasks than the servers can serve at once.
+pub fn measure_burst(urls: &[String]) -> Result<()> {
+    locking::block_on(async {
+        locking::measure("Quorate", "", Quorate(connect(urls).await?), MANY_TASKS).await.map(drop)
+    })
+}
+
+/// A client with connections of its own, which has had its first lock.
+pub async fn connect(urls: &[String]) -> Result<Voters> {
+    let voters = Voters::new(NAMES.into_iter().zip(urls))?;
+    voters.lock("first").wait(START_LIMIT).take().await?.release().await;
+    Ok(voters)
 }
 
 struct Quorate(Voters);
@@ -43,6 +59,7 @@ impl Locker for Quorate {
     }
 
     async fn release(&self, lock: Lock) -> Result<()> {
+        ensure!(lock.holds(), "the lock was lost");
         lock.release().await;
         Ok(())
     }

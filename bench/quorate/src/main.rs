@@ -15,6 +15,7 @@ mod exec_start;
 mod figure;
 mod hand_over;
 mod idle;
+mod idle_elections;
 mod leases;
 #[path = "../../rivals/src/locking.rs"]
 mod locking;
@@ -26,7 +27,10 @@ mod process;
 mod proxy;
 mod quorum_loss;
 mod server_time;
+#[path = "../../rivals/src/setting.rs"]
+mod setting;
 mod team;
+mod waiters;
 mod work;
 
 use std::env;
@@ -38,6 +42,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 
 use figure::{Line, Verdict};
+use setting::numbers;
 
 fn main() -> Result<()> {
     let arguments: Vec<String> = env::args().skip(1).collect();
@@ -55,23 +60,20 @@ fn main() -> Result<()> {
         ["member", arguments @ ..] => return member::play(arguments),
         ["idle"] => idle::measure(&urls()?),
         ["locks"] => locks::measure(&urls()?),
+        ["burst"] => locks::measure_burst(&urls()?),
+        ["waiters"] => waiters::measure(&urls()?),
+        ["idle-elections"] => idle_elections::measure(),
         ["leases"] => leases::measure(&urls()?),
         ["names"] => names::measure(&urls()?),
         ["server-time"] => server_time::measure(&urls()?),
         _ => bail!(
             "usage: bench-quorate election | hand-over | crash | quorum-loss | exec-start | exec-next | exec-loss | idle \
-             | locks | leases | names | server-time | many"
+             | locks | burst | waiters | leases | names | server-time | many | idle-elections"
         ),
     }?;
     let load = fs::read_to_string("/proc/loadavg")?;
     let load: Vec<&str> = load.split(' ').take(3).collect();
     Line::Note(format!("load average after {}: {}", words.join(" "), load.join(" "))).print()
-}
-
-fn numbers<T: std::str::FromStr>(variable: &str) -> Result<Vec<T>> {
-    let listed = env::var(variable).with_context(|| format!("{variable} is not set: run `make bench`"))?;
-    let parse = |text: &str| text.parse().ok().with_context(|| format!("{variable}: not a number: {text}"));
-    listed.split(',').map(parse).collect()
 }
 
 fn urls() -> Result<Vec<String>> {

@@ -10,7 +10,8 @@ use quorate_local::{LocalServer, ServerOptions};
 
 use crate::figure::{Line, quantile, samples};
 use crate::member::Member;
-use crate::process::{cpu, resident_mb};
+use crate::process::resident_mb;
+use crate::setting::cpu;
 use crate::work::boot;
 use crate::{judge_in, milliseconds, script_stat};
 

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::env;
 use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
 use std::process::{Child, ChildStdin, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::thread;
@@ -34,7 +35,12 @@ pub struct Member {
 impl Member {
     /// Takes part in so many elections, first come, first served.
     pub fn start(elections: usize, ttl: Duration, urls: &[String]) -> Result<Self> {
-        let mut child = Command::new(env::current_exe()?)
+        Self::start_program(&env::current_exe()?, elections, ttl, urls)
+    }
+
+    /// The same with another build of this program.
+    pub fn start_program(program: &Path, elections: usize, ttl: Duration, urls: &[String]) -> Result<Self> {
+        let mut child = Command::new(program)
             .args(["member", &elections.to_string(), &ttl.as_millis().to_string()])
             .args(urls)
             .stdin(Stdio::piped())

@@ -1,24 +1,8 @@
 //! What a process costs and does, from `/proc`.
 
 use std::fs;
-use std::time::Duration;
 
 use anyhow::{Context, Result};
-
-/// The unit in which the kernel counts processor time.
-const TICK: Duration = Duration::from_millis(10);
-
-/// User and system time so far.
-pub fn cpu(pid: u32) -> Result<Duration> {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    // Fields 14 and 15, counted from 1; the second may contain blanks and ends with the last parenthesis.
-    let rest = stat.rsplit_once(')').context("no name")?.1;
-    let mut ticks = 0;
-    for field in rest.split_whitespace().skip(11).take(2) {
-        ticks += field.parse::<u32>()?;
-    }
-    Ok(TICK * ticks)
-}
 
 pub fn resident_mb(pid: u32) -> Result<f64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status"))?;

@@ -1,4 +1,4 @@
-//! An etcd election: three members, three candidates of `etcdctl elect`, SIGTERM at the leader.
+//! An etcd election: four candidates of `etcdctl elect`, SIGTERM at the leader.
 //!
 //! Each round starts a new standby in place of the leader that ended, and waits until it must be campaigning.
 
@@ -12,31 +12,36 @@ use anyhow::{Context, Result, bail};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::figure::{Figure, samples};
-use crate::servers::{Ended, free_port, wait_for};
+use crate::etcd_cluster::Cluster;
+use crate::figure::{ETCD_HAND_OVER, Figure, samples};
+use crate::servers::Ended;
+use crate::setting::{round_trip_ms, with_distance};
 
-const MEMBERS: usize = 3;
 const CANDIDATES: usize = 4;
 /// How many, and how many with `BENCH_QUICK=1`.
 const HAND_OVERS: (usize, usize) = (100, 10);
-/// Starting `etcdctl`, connecting and writing its key takes some 30 ms.
+/// At a distance they take longer, and vary less.
+const DISTANT_HAND_OVERS: (usize, usize) = (20, 5);
+/// Starting `etcdctl`, connecting and writing its key takes some 30 ms, and some round trips.
 const CAMPAIGNING: Duration = Duration::from_millis(200);
+const CAMPAIGNING_ROUND_TRIPS: u32 = 10;
 /// How long a handover may take before the run fails.
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(30);
 
 pub fn measure() -> Result<()> {
-    let scratch = tempfile::tempdir()?;
-    let (_members, endpoints) = cluster(scratch.path())?;
+    let cluster = Cluster::start()?;
+    let endpoints = cluster.endpoints.join(",");
     let (tell, told) = mpsc::channel();
     let mut candidates = Vec::new();
     for index in 0..CANDIDATES {
         candidates.push(start_candidate(index, &endpoints, &tell)?);
     }
     let mut leader = next_leader(&told)?.0;
-    let rounds = samples(HAND_OVERS.0, HAND_OVERS.1);
+    let (full, quick) = if round_trip_ms() == 0 { HAND_OVERS } else { DISTANT_HAND_OVERS };
+    let rounds = samples(full, quick);
     let mut took = Vec::with_capacity(rounds);
     for _ in 0..rounds {
-        thread::sleep(CAMPAIGNING);
+        thread::sleep(CAMPAIGNING + Duration::from_millis(round_trip_ms().into()) * CAMPAIGNING_ROUND_TRIPS);
         let began = Instant::now();
         kill(Pid::from_raw(i32::try_from(candidates[leader].0.id())?), Signal::SIGTERM)?;
         let (next, at) = next_leader(&told)?;
@@ -48,41 +53,7 @@ pub fn measure() -> Result<()> {
         candidates[leader] = start_candidate(leader, &endpoints, &tell)?;
         leader = next;
     }
-    Figure::of("etcd election hand-over, 3 members, 3 standbys", &took)?.print()
-}
-
-/// Members that form a cluster on loopback, and the addresses for clients.
-pub fn cluster(scratch: &std::path::Path) -> Result<(Vec<Ended>, String)> {
-    let mut ports = Vec::new();
-    for _ in 0..MEMBERS {
-        ports.push((free_port()?, free_port()?));
-    }
-    let peers: Vec<String> = ports
-        .iter()
-        .enumerate()
-        .map(|(index, (_, peer))| format!("m{index}=http://127.0.0.1:{peer}"))
-        .collect();
-    let mut members = Vec::new();
-    for (index, (client, peer)) in ports.iter().enumerate() {
-        let client = format!("http://127.0.0.1:{client}");
-        let peer = format!("http://127.0.0.1:{peer}");
-        let member = Command::new("etcd")
-            .args(["--name", &format!("m{index}"), "--initial-cluster", &peers.join(",")])
-            .args(["--listen-client-urls", &client, "--advertise-client-urls", &client])
-            .args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer])
-            .arg("--data-dir")
-            .arg(scratch.join(format!("m{index}")))
-            .stdout(Stdio::null())
-            .stderr(Stdio::null())
-            .spawn()
-            .context("etcd does not start; `scripts/tools.sh etcd` installs it")?;
-        members.push(Ended(member));
-    }
-    for (client, _) in &ports {
-        wait_for(*client)?;
-    }
-    let endpoints: Vec<String> = ports.iter().map(|(client, _)| format!("127.0.0.1:{client}")).collect();
-    Ok((members, endpoints.join(",")))
+    Figure::of(&with_distance(ETCD_HAND_OVER), &took)?.print()
 }
 
 /// A candidate that sends its index and the time when it leads: `etcdctl` then prints its key, and its proposal.

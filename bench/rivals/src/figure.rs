@@ -10,6 +10,10 @@ use serde::{Deserialize, Serialize};
 
 /// A run is cut into so many slices; the spread of their medians is the noise that is printed with each figure.
 const SLICES: usize = 5;
+/// The figures of handovers, which the table compares.
+pub const OUR_HAND_OVER: &str = "Quorate hand-over, 3 standbys";
+#[allow(dead_code, reason = "only one of the two programs measures etcd")]
+pub const ETCD_HAND_OVER: &str = "etcd election hand-over, 3 standbys";
 
 /// One line for machines.
 #[derive(Debug, Serialize, Deserialize)]
@@ -17,6 +21,7 @@ const SLICES: usize = 5;
 pub enum Line {
     Figure(Figure),
     Locks(LockFigure),
+    Waiters(WaiterFigure),
     CutOff(CutOff),
     Verdict(Verdict),
     /// A sentence for people.
@@ -42,14 +47,37 @@ pub struct Figure {
 pub struct LockFigure {
     /// The program or library that locks.
     pub who: String,
+    pub round_trip_ms: u32,
     pub at_once: usize,
     pub per_second: f64,
+    /// Tasks that ended with an error, or lost their lock.
+    pub failed: usize,
+    /// Processor time per lock. That of the servers is their sum.
+    pub client_cpu_ms: f64,
+    pub servers_cpu_ms: f64,
     pub take_p50_ms: f64,
     pub take_p99_ms: f64,
     pub release_p50_ms: f64,
     pub release_p99_ms: f64,
     /// What it does not promise.
     pub lacks: String,
+}
+
+/// Clients that take turns at one lock.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct WaiterFigure {
+    /// The library that locks.
+    pub who: String,
+    pub round_trip_ms: u32,
+    pub turns: usize,
+    /// From the beginning of one client's release until another has the lock.
+    pub gap_p50_ms: f64,
+    pub gap_p99_ms: f64,
+    /// Jain's index of the turns that each client got.
+    pub fairness: f64,
+    /// Processor time per turn, each summed over all.
+    pub client_cpu_ms: f64,
+    pub servers_cpu_ms: f64,
 }
 
 /// What happens to a command that runs under a lock when its network is cut: medians, in seconds from the cut.
@@ -127,8 +155,11 @@ pub fn samples<T>(full: T, quick: T) -> T {
     if is_quick { quick } else { full }
 }
 
-/// The nearest-rank quantile of at least one value.
+/// The nearest-rank quantile; 0 if there is no value.
 pub fn quantile(values: &[f64], share: f64) -> f64 {
+    if values.is_empty() {
+        return 0.0;
+    }
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     #[expect(

@@ -1,18 +1,23 @@
 //! Measures the alternatives to Quorate on the same servers as Quorate.
 //!
 //! `rivals with-servers COMMAND…` starts five Redis servers on loopback, names their ports in `BENCH_PORTS` and their
-//! process ids in `BENCH_PIDS`, runs the command, and ends the servers. Every other command is one part: it prints a
-//! JSON line per figure. `rivals table` makes one table from the lines of all parts, also those of Quorate.
+//! process ids in `BENCH_PIDS`, runs the command, and ends the servers. `at-distance MS COMMAND…` puts a relay
+//! before them, and `with-etcd COMMAND…` starts etcd. Every other command is one part: it prints a JSON line per figure.
+//! `table` and `plot` make one table and one picture from the lines of all parts, also those of Quorate.
 
 mod act;
 mod bare;
 mod consul;
 mod etcd;
+mod etcd_cluster;
 mod figure;
 mod locking;
+mod plot;
+mod ratios;
 mod redlock;
 mod relay;
 mod servers;
+mod setting;
 mod table;
 mod wrapper;
 mod wrappers;
@@ -21,7 +26,7 @@ use std::env;
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Result, bail};
 use nix::time::{ClockId, clock_gettime};
 
 fn main() -> Result<()> {
@@ -29,28 +34,33 @@ fn main() -> Result<()> {
     let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match words.as_slice() {
         ["with-servers", command, rest @ ..] => servers::with_servers(command, rest),
+        ["with-etcd", command, rest @ ..] => etcd_cluster::with_etcd(command, rest),
+        ["at-distance", ms, command, rest @ ..] => {
+            servers::at_distance(&ports()?, ms.parse()?, command, rest)
+        }
         ["bare"] => bare::measure(&ports()?),
         ["redlock"] => redlock::measure(&ports()?),
-        ["redlock-locks"] => redlock::measure_locks(&ports()?),
+        ["redlock-locks"] => redlock::measure_locks(&ports()?, locking::FEW_TASKS),
+        ["redlock-burst"] => redlock::measure_locks(&ports()?, locking::MANY_TASKS),
         ["redlock-contender", resource, retry_delay_ms] => {
             redlock::contend(&ports()?, resource, Duration::from_millis(retry_delay_ms.parse()?))
         }
         ["etcd"] => etcd::measure(),
         ["wrappers"] => wrappers::measure(&ports()?),
-        ["relay", ways @ ..] => relay::run(ways),
+        ["relay", ms, ways @ ..] => relay::run(Duration::from_millis(ms.parse()?), ways),
         ["act", file] => act::act(Path::new(file)),
         ["table"] => table::print_table(),
+        ["plot"] => plot::print_plot(),
         _ => bail!(
-            "usage: rivals with-servers COMMAND… | bare | redlock | redlock-locks | etcd | wrappers | table"
+            "usage: rivals with-servers COMMAND… | with-etcd COMMAND… | at-distance MS COMMAND… | bare | redlock \
+             | redlock-locks | redlock-burst | etcd | wrappers | table | plot"
         ),
     }
 }
 
 /// The servers that [`servers::with_servers`] started.
 fn ports() -> Result<Vec<u16>> {
-    let listed =
-        env::var("BENCH_PORTS").context("BENCH_PORTS is not set: run inside `rivals with-servers`")?;
-    listed.split(',').map(|port| port.parse().context("BENCH_PORTS: not a port")).collect()
+    setting::numbers("BENCH_PORTS")
 }
 
 /// `CLOCK_MONOTONIC`, which the processes of one machine share.

@@ -57,11 +57,9 @@ fn locks(ports: &[u16]) -> Result<()> {
 }
 
 /// Locks on new names, to compare with other libraries.
-pub fn measure_locks(ports: &[u16]) -> Result<()> {
+pub fn measure_locks(ports: &[u16], tasks: &[usize]) -> Result<()> {
     let lacks = "renewal, a fencing token, safety when servers restart or clocks step, release notifications";
-    let runtime = Builder::new_multi_thread().enable_all().build()?;
-    runtime.block_on(locking::measure("rslock", lacks, manager(ports)))?;
-    Ok(())
+    locking::block_on(locking::measure("rslock", lacks, manager(ports), tasks)).map(drop)
 }
 
 impl Locker for LockManager {

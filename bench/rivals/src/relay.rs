@@ -2,11 +2,13 @@
 //!
 //! A suspended relay passes nothing on and refuses nothing, as a network that drops packets. TCP alone cannot notice
 //! it, because the kernel still acknowledges. If the relay is killed, connections end and new ones are refused. It also
-//! relays UDP, in one direction, which is enough for gossip.
+//! relays UDP, in one direction, which is enough for gossip. A relay can delay TCP, which puts servers at a distance.
 
-use std::io::{self, BufRead, BufReader};
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::process::{Command, Stdio};
+use std::sync::mpsc::channel;
+use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use anyhow::{Context, Result, ensure};
@@ -44,9 +46,24 @@ pub struct Relay {
 impl Relay {
     /// Each way is the address to listen on, and the target. Port 0 is any free one.
     pub fn start(ways: &[(SocketAddr, SocketAddr)]) -> Result<Self> {
+        Self::start_delaying(ways, 0)
+    }
+
+    /// Puts these ports of this machine at a distance.
+    pub fn distant(ports: &[u16], round_trip_ms: u32) -> Result<Self> {
+        let local = |port| SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        let ways: Vec<_> = ports.iter().map(|&port| (local(0), local(port))).collect();
+        Self::start_delaying(&ways, round_trip_ms)
+    }
+
+    pub fn ports(&self) -> Vec<u16> {
+        self.addresses.iter().map(SocketAddr::port).collect()
+    }
+
+    fn start_delaying(ways: &[(SocketAddr, SocketAddr)], round_trip_ms: u32) -> Result<Self> {
         let words = ways.iter().flat_map(|(from, to)| [from.to_string(), to.to_string()]);
         let mut child = Command::new(env::current_exe()?)
-            .arg("relay")
+            .args(["relay", &round_trip_ms.to_string()])
             .args(words)
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -66,7 +83,7 @@ impl Relay {
 }
 
 /// The relay's process: prints the addresses on which it listens, a line each, and relays until it is killed.
-pub fn run(words: &[&str]) -> Result<()> {
+pub fn run(round_trip: Duration, words: &[&str]) -> Result<()> {
     // Nothing else would end it while it is suspended.
     set_pdeathsig(Signal::SIGKILL)?;
     for way in words.chunks_exact(2) {
@@ -77,7 +94,7 @@ pub fn run(words: &[&str]) -> Result<()> {
         thread::spawn(move || relay_packets(&packets, to));
         thread::spawn(move || {
             for client in listener.incoming().flatten() {
-                thread::spawn(move || relay_connection(&client, to));
+                thread::spawn(move || relay_connection(&client, to, round_trip / 2));
             }
         });
         println!("{address}");
@@ -97,7 +114,7 @@ fn relay_packets(packets: &UdpSocket, to: SocketAddr) {
     }
 }
 
-fn relay_connection(client: &TcpStream, to: SocketAddr) -> io::Result<()> {
+fn relay_connection(client: &TcpStream, to: SocketAddr, delay: Duration) -> io::Result<()> {
     let server = TcpStream::connect(to)?;
     client.set_nodelay(true)?;
     server.set_nodelay(true)?;
@@ -105,10 +122,32 @@ fn relay_connection(client: &TcpStream, to: SocketAddr) -> io::Result<()> {
         for (mut from, mut to) in [(client, &server), (&server, client)] {
             scope.spawn(move || {
                 // With or without an error, this direction has ended.
-                let _ = io::copy(&mut from, &mut to);
+                let _ = if delay.is_zero() {
+                    io::copy(&mut from, &mut to).map(drop)
+                } else {
+                    copy_delayed(from, to, delay)
+                };
                 let _ = to.shutdown(Shutdown::Write);
             });
         }
     });
     Ok(())
+}
+
+/// Packets are under way side by side, so that the delay of one does not add to that of the next. A thread sleeps more
+/// exactly than tokio's timers, which count milliseconds.
+fn copy_delayed(mut from: &TcpStream, mut to: &TcpStream, delay: Duration) -> io::Result<()> {
+    let (send, under_way) = channel();
+    thread::scope(|scope| {
+        scope.spawn(move || {
+            let mut buffer = vec![0; 65_536];
+            while let Ok(length @ 1..) = from.read(&mut buffer)
+                && send.send((Instant::now() + delay, buffer[..length].to_vec())).is_ok()
+            {}
+        });
+        under_way.into_iter().try_for_each(|(due, bytes)| {
+            thread::sleep(due.saturating_duration_since(Instant::now()));
+            to.write_all(&bytes)
+        })
+    })
 }

@@ -7,6 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
+use crate::relay::Relay;
+use crate::setting::ROUND_TRIP_MS;
+
 /// How long a server may take to accept connections; it starts in about 10 ms.
 const START_LIMIT: Duration = Duration::from_secs(10);
 /// Time between two attempts to connect.
@@ -57,17 +60,39 @@ pub fn with_servers(command: &str, arguments: &[&str]) -> Result<()> {
             .context("redis-server does not start; `make tools` installs it")?;
         servers.push(Ended(server));
         wait_for(port)?;
-        ports.push(port.to_string());
+        ports.push(port);
     }
-    let pids: Vec<String> = servers.iter().map(|server| server.0.id().to_string()).collect();
+    run(command, arguments, &[("BENCH_PORTS", listed(ports)), ("BENCH_PIDS", pids(&servers))])
+}
+
+/// Runs a command that reaches the Redis servers through a relay with this round trip.
+pub fn at_distance(ports: &[u16], round_trip_ms: u32, command: &str, arguments: &[&str]) -> Result<()> {
+    let relay = Relay::distant(ports, round_trip_ms)?;
+    run(
+        command,
+        arguments,
+        &[("BENCH_PORTS", listed(relay.ports())), (ROUND_TRIP_MS, round_trip_ms.to_string())],
+    )
+}
+
+/// Runs a command with further variables, and fails if it fails.
+pub fn run(command: &str, arguments: &[&str], variables: &[(&str, String)]) -> Result<()> {
     let status = Command::new(command)
         .args(arguments)
-        .env("BENCH_PORTS", ports.join(","))
-        .env("BENCH_PIDS", pids.join(","))
+        .envs(variables.iter().cloned())
         .status()
         .with_context(|| format!("{command} does not start"))?;
     if !status.success() {
         bail!("{command}: {status}");
     }
     Ok(())
+}
+
+/// The value of `BENCH_PIDS`.
+pub fn pids(servers: &[Ended]) -> String {
+    listed(servers.iter().map(|server| server.0.id()))
+}
+
+pub fn listed(values: impl IntoIterator<Item = impl ToString>) -> String {
+    values.into_iter().map(|value| value.to_string()).collect::<Vec<_>>().join(",")
 }

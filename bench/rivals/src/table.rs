@@ -1,29 +1,42 @@
 //! The table of the figures of all parts.
 
+use std::collections::BTreeMap;
 use std::io::{self, BufRead};
 
 use anyhow::{Context, Result};
 
-use crate::figure::{CutOff, Line, LockFigure, Verdict};
+use crate::figure::{CutOff, Line, LockFigure, Verdict, WaiterFigure};
+use crate::ratios::print_ratios;
+
+/// The lines of all parts, from the standard input.
+pub fn read_lines() -> Result<Vec<Line>> {
+    let parse = |line: io::Result<String>| {
+        let line = line?;
+        serde_json::from_str(&line).with_context(|| format!("not a line of ours: {line}"))
+    };
+    io::stdin().lock().lines().map(parse).collect()
+}
 
 /// Reads the parts' lines and prints the table for people: figures, then notes, then targets.
 pub fn print_table() -> Result<()> {
     let (mut notes, mut locks, mut cuts, mut verdicts) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+    let (mut figures, mut waiters) = (Vec::new(), Vec::new());
     println!(
         "{:<58} {:>7} {:>9} {:>9} {:>9} {:>9}   p50 of fifths",
         "", "samples", "min ms", "p50 ms", "p99 ms", "max ms"
     );
-    for line in io::stdin().lock().lines() {
-        let line = line?;
-        match serde_json::from_str(&line).with_context(|| format!("not a line of ours: {line}"))? {
+    for line in read_lines()? {
+        match line {
             Line::Figure(figure) => {
                 let (low, high) = figure.p50_of_slices_ms;
                 println!(
                     "{:<58} {:>7} {:>9.3} {:>9.3} {:>9.3} {:>9.3}   {low:.3} to {high:.3}",
                     figure.what, figure.samples, figure.min_ms, figure.p50_ms, figure.p99_ms, figure.max_ms
                 );
+                figures.push(figure);
             }
             Line::Locks(figure) => locks.push(figure),
+            Line::Waiters(figure) => waiters.push(figure),
             Line::CutOff(cut) => cuts.push(cut),
             Line::Verdict(verdict) => verdicts.push(verdict),
             Line::Note(note) => notes.push(note),
@@ -34,6 +47,7 @@ pub fn print_table() -> Result<()> {
         println!("  {note}");
     }
     print_locks(&locks);
+    print_waiters(&waiters);
     print_cuts(&cuts);
     println!("\n{:<58} {:>12} {:>12}", "asked for", "measured", "at most");
     for verdict in &verdicts {
@@ -41,24 +55,37 @@ pub fn print_table() -> Result<()> {
         let word = if measured <= at_most { "pass" } else { "MISS" };
         println!("{what:<58} {measured:>12.3} {at_most:>12.3} {unit:<6} {word}");
     }
+    print_ratios(&figures, &locks, &waiters);
     Ok(())
 }
 
-/// Sorted by the number of tasks, so that comparable rows are together.
+/// Sorted by the distance and the number of tasks, so that comparable rows are together.
 fn print_locks(figures: &[LockFigure]) {
     let mut figures: Vec<_> = figures.iter().collect();
-    figures.sort_by_key(|figure| figure.at_once);
+    figures.sort_by_key(|figure| (figure.round_trip_ms, figure.at_once));
     if !figures.is_empty() {
         println!(
-            "\n{:<24} {:>7} {:>9} {:>19} {:>19}   does not promise",
-            "locks on fresh names", "at once", "a second", "take p50, p99 ms", "release p50, p99"
+            "\n{:<20} {:>7} {:>7} {:>9} {:>7} {:>19} {:>19} {:>24}",
+            "locks on fresh names",
+            "away ms",
+            "at once",
+            "a second",
+            "failed",
+            "take p50, p99 ms",
+            "release p50, p99",
+            "cpu ms: client, servers"
         );
     }
+    let mut lacking = BTreeMap::new();
     for figure in figures {
         let LockFigure {
             who,
+            round_trip_ms,
             at_once,
             per_second,
+            failed,
+            client_cpu_ms,
+            servers_cpu_ms,
             take_p50_ms,
             take_p99_ms,
             release_p50_ms,
@@ -66,8 +93,42 @@ fn print_locks(figures: &[LockFigure]) {
             lacks,
         } = figure;
         println!(
-            "{who:<24} {at_once:>7} {per_second:>9.0} {take_p50_ms:>9.3} {take_p99_ms:>9.3} {release_p50_ms:>9.3} \
-             {release_p99_ms:>9.3}   {lacks}"
+            "{who:<20} {round_trip_ms:>7} {at_once:>7} {per_second:>9.0} {failed:>7} {take_p50_ms:>9.2} {take_p99_ms:>9.2} \
+             {release_p50_ms:>9.2} {release_p99_ms:>9.2} {client_cpu_ms:>15.3} {servers_cpu_ms:>8.3}"
+        );
+        lacking.insert(who, lacks);
+    }
+    for (who, lacks) in lacking.into_iter().filter(|(_, lacks)| !lacks.is_empty()) {
+        println!("  {who} does not promise {lacks}");
+    }
+}
+
+fn print_waiters(figures: &[WaiterFigure]) {
+    if !figures.is_empty() {
+        println!(
+            "\n{:<20} {:>7} {:>7} {:>19} {:>9} {:>24}",
+            "waiters for one lock",
+            "away ms",
+            "turns",
+            "gap p50, p99 ms",
+            "fairness",
+            "cpu ms: clients, servers"
+        );
+    }
+    for figure in figures {
+        let WaiterFigure {
+            who,
+            round_trip_ms,
+            turns,
+            gap_p50_ms,
+            gap_p99_ms,
+            fairness,
+            client_cpu_ms,
+            servers_cpu_ms,
+        } = figure;
+        println!(
+            "{who:<20} {round_trip_ms:>7} {turns:>7} {gap_p50_ms:>9.2} {gap_p99_ms:>9.2} {fairness:>9.2} \
+             {client_cpu_ms:>15.3} {servers_cpu_ms:>8.3}"
         );
     }
 }

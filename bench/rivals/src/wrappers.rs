@@ -11,10 +11,11 @@ use anyhow::{Context, Result, anyhow, bail};
 use nix::sys::signal::Signal;
 
 use crate::act::{acts, seconds};
+use crate::consul;
+use crate::etcd_cluster::Cluster;
 use crate::figure::{CutOff, Line, quantile, samples};
 use crate::relay::Site;
 use crate::wrapper::{WRAPPERS, Wrapper};
-use crate::{consul, etcd};
 
 /// How many of each wrapper and each cut, and how many with `BENCH_QUICK=1`.
 const TRIALS: (usize, usize) = (3, 1);
@@ -41,14 +42,12 @@ struct Trial {
 }
 
 pub fn measure(redis: &[u16]) -> Result<()> {
-    let scratch = tempfile::tempdir()?;
-    let (_members, etcd) = etcd::cluster(scratch.path())?;
-    let etcd: Vec<String> = etcd.split(',').map(str::to_owned).collect();
+    let etcd = Cluster::start()?;
     let redis: Vec<String> = redis.iter().map(|port| format!("127.0.0.1:{port}")).collect();
     let servers = |wrapper| match wrapper {
         Wrapper::Quorate => &redis[..],
         Wrapper::SingleBeat => &redis[..1],
-        Wrapper::Etcdctl => &etcd[..],
+        Wrapper::Etcdctl => &etcd.endpoints[..],
         Wrapper::Consul => &[],
     };
     let has_consul = Path::new(consul::PROGRAM).exists();

@@ -1,0 +1,40 @@
+//! Targets that compare the figures of several parts. A ratio is left out if the run lacks one of its figures.
+
+use crate::figure::{ETCD_HAND_OVER, Figure, LockFigure, OUR_HAND_OVER, WaiterFigure};
+
+/// The number of tasks at which rates are compared.
+const TASKS: usize = 64;
+/// The distance at which a time is counted in round trips: so far that little else takes time.
+const FAR_MS: u32 = 30;
+
+enum Target {
+    AtLeast(f64),
+    AtMost(f64),
+}
+
+pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterFigure]) {
+    let rate = |who: &str, tasks| {
+        let is_it = |one: &&LockFigure| one.who == who && one.at_once == tasks && one.round_trip_ms == 0;
+        locks.iter().find(is_it).map(|one| one.per_second)
+    };
+    let ours = rate("Quorate", TASKS);
+    print_ratio("locks a second, 64 tasks, to etcd's", ours, rate("etcd", TASKS), &Target::AtLeast(2.5));
+    print_ratio("locks a second, 64 tasks, to rslock's", ours, rate("rslock", TASKS), &Target::AtLeast(0.25));
+    print_ratio("locks a second, 64,000 tasks, to 64", rate("Quorate", 64_000), ours, &Target::AtLeast(0.7));
+
+    let p99 = |what: &str| figures.iter().find(|figure| figure.what == what).map(|figure| figure.p99_ms);
+    print_ratio("hand-over p99, to etcd's", p99(OUR_HAND_OVER), p99(ETCD_HAND_OVER), &Target::AtMost(1.0));
+
+    let gap = waiters.iter().find(|one| one.who == "Quorate" && one.round_trip_ms == FAR_MS);
+    let gap = gap.map(|one| one.gap_p50_ms);
+    print_ratio("round trips from one waiter to the next", gap, Some(FAR_MS.into()), &Target::AtMost(3.2));
+}
+
+fn print_ratio(what: &str, ours: Option<f64>, theirs: Option<f64>, target: &Target) {
+    let Some(ratio) = ours.zip(theirs).map(|(ours, theirs)| ours / theirs) else { return };
+    let (bound, is_met) = match *target {
+        Target::AtLeast(least) => (format!("least {least:.3}"), ratio >= least),
+        Target::AtMost(most) => (format!("{most:.3}"), ratio <= most),
+    };
+    println!("{what:<58} {ratio:>12.3} {bound:>12} times  {}", if is_met { "pass" } else { "MISS" });
+}
