@@ -10,7 +10,7 @@ mod timer_queue;
 use std::future::poll_fn;
 use std::io;
 use std::sync::Arc;
-use std::task::Poll;
+use std::task::{Poll, Waker};
 use std::time::Duration;
 
 use quorate_proto::Moment;
@@ -24,8 +24,15 @@ const SHORTEST_WAIT: Duration = Duration::from_micros(50);
 /// Wakes a task at an instant of the boot clock, which also counts the time of a suspend.
 pub struct Alarm {
     timer_queue: Arc<TimerQueue>,
-    /// The requested instant, and when the alarm rings.
-    armed: Option<(Moment, Ring)>,
+    armed: Option<Armed>,
+}
+
+struct Armed {
+    /// The requested instant.
+    instant: Moment,
+    ring: Ring,
+    /// What the queue wakes.
+    waker: Waker,
 }
 
 impl Alarm {
@@ -45,26 +52,30 @@ impl Alarm {
     ///
     /// The kernel refuses the timer.
     pub async fn wait(&mut self, instant: Moment, now: Moment) -> io::Result<()> {
-        let ring = match self.armed {
-            Some((armed, ring)) if armed == instant => ring,
-            _ => {
-                self.disarm();
-                let ring = self.timer_queue.add(now.plus(pause(instant, now)).boot_ns())?;
-                self.armed = Some((instant, ring));
-                ring
-            }
-        };
-        poll_fn(|context| {
-            let has_rung = self.timer_queue.has_rung(ring, context.waker());
-            if has_rung { Poll::Ready(()) } else { Poll::Pending }
-        })
-        .await;
+        if self.armed.as_ref().is_some_and(|armed| armed.instant != instant) {
+            self.disarm();
+        }
+        poll_fn(|context| self.poll_ring(instant, now, context.waker())).await?;
         self.armed = None;
         Ok(())
     }
 
+    /// Locks the queue only to add the alarm: thousands of elections come here at the same instant.
+    fn poll_ring(&mut self, instant: Moment, now: Moment, waker: &Waker) -> Poll<io::Result<()>> {
+        let boot_ns = match &self.armed {
+            Some(armed) if self.timer_queue.has_rung(armed.ring) => return Poll::Ready(Ok(())),
+            Some(armed) if armed.waker.will_wake(waker) => return Poll::Pending,
+            Some(armed) => armed.ring.0,
+            None => now.plus(pause(instant, now)).boot_ns(),
+        };
+        self.disarm();
+        let ring = self.timer_queue.add(boot_ns, waker.clone())?;
+        self.armed = Some(Armed { instant, ring, waker: waker.clone() });
+        Poll::Pending
+    }
+
     fn disarm(&mut self) {
-        if let Some((_, ring)) = self.armed.take() {
+        if let Some(Armed { ring, .. }) = self.armed.take() {
             self.timer_queue.remove(ring);
         }
     }

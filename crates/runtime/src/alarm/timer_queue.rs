@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, RawFd};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::Waker;
 use std::time::Duration;
@@ -35,6 +36,8 @@ impl AsRawFd for Timer {
 struct TimerState {
     timer: AsyncFd<Timer>,
     waiting: Mutex<PendingRings>,
+    /// All alarms up to this time of `CLOCK_BOOTTIME` are due.
+    rung_until: AtomicU64,
 }
 
 #[derive(Default)]
@@ -62,23 +65,23 @@ impl TimerQueue {
         }
         let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
         let timer = watched(TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?)?;
-        let shared = Arc::new(TimerState { timer, waiting: Mutex::default() });
+        let shared = Arc::new(TimerState { timer, waiting: Mutex::default(), rung_until: AtomicU64::new(0) });
         let ringing = runtime.spawn(ring(Arc::clone(&shared))).abort_handle();
         let timer_queue = Arc::new(Self { shared, ringing });
         all.push((runtime.id(), Arc::downgrade(&timer_queue)));
         Ok(timer_queue)
     }
 
-    /// An alarm that rings at this time of `CLOCK_BOOTTIME`.
+    /// An alarm that wakes `waker` at this time of `CLOCK_BOOTTIME`.
     ///
     /// # Errors
     ///
     /// The kernel refuses the timer.
-    pub(super) fn add(&self, boot_ns: u64) -> io::Result<Ring> {
+    pub(super) fn add(&self, boot_ns: u64, waker: Waker) -> io::Result<Ring> {
         let mut waiting = lock(&self.shared.waiting);
         waiting.last_number += 1;
         let ring = (boot_ns, waiting.last_number);
-        waiting.by_time.insert(ring, Waker::noop().clone());
+        waiting.by_time.insert(ring, waker);
         self.shared.arm(&mut waiting)?;
         Ok(ring)
     }
@@ -87,12 +90,8 @@ impl TimerQueue {
         lock(&self.shared.waiting).by_time.remove(&ring);
     }
 
-    /// Whether it has rung. If not, wakes this task when it does.
-    pub(super) fn has_rung(&self, ring: Ring, waker: &Waker) -> bool {
-        let mut waiting = lock(&self.shared.waiting);
-        let Some(before) = waiting.by_time.get_mut(&ring) else { return true };
-        before.clone_from(waker);
-        false
+    pub(super) fn has_rung(&self, (boot_ns, _): Ring) -> bool {
+        boot_ns <= self.shared.rung_until.load(Ordering::Acquire)
     }
 }
 
@@ -118,7 +117,9 @@ impl TimerState {
     /// Removes and returns the alarms that are due.
     fn due(&self) -> BTreeMap<Ring, Waker> {
         let mut waiting = lock(&self.waiting);
-        let later = waiting.by_time.split_off(&(clock::now().at.boot_ns().saturating_add(1), 0));
+        let now = clock::now().at.boot_ns();
+        self.rung_until.store(now, Ordering::Release);
+        let later = waiting.by_time.split_off(&(now.saturating_add(1), 0));
         let due = std::mem::replace(&mut waiting.by_time, later);
         waiting.armed = None;
         // If the kernel refuses, the next call of `add` returns the error.

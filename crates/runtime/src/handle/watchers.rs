@@ -50,6 +50,10 @@ impl ElectionHandle {
 
     /// Reports to watchers and the log that `soft` has passed. Any task may call this, at any time and repeatedly.
     pub fn report_jeopardy(&self, now: Now) {
+        // Called at every step, and nearly always in vain.
+        if self.shared.claim.load().as_ref().is_none_or(|claim| claim.leads_before_soft(now.at)) {
+            return;
+        }
         let mut observations = self.observations();
         let claim = self.claim().filter(|claim| !claim.leads_before_soft(now.at));
         if let Some(claim) = claim.filter(|_| !observations.is_jeopardy_reported) {
