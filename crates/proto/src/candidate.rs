@@ -135,7 +135,7 @@ impl Candidate {
             list: settings.voters.planted(settings.planted),
             randomness,
             state: State::Standby,
-            voters: settings.voters.all().iter().map(|_| VoterTracker::default()).collect(),
+            voters: (0..settings.voters.all().len()).map(|_| VoterTracker::default()).collect(),
             pending_requests: PendingRequests::default(),
             actions: VecDeque::new(),
             dead_ballots: VecDeque::new(),

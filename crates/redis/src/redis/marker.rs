@@ -35,17 +35,18 @@ impl VoterConnection {
         operation: &mut Operation,
         may_be_unused: bool,
     ) -> Result<bool, VoterError> {
+        // The rare steps are boxed: thousands of requests wait at a time, and each would have room for them.
         match operation {
             Operation::Observe { options, .. } if options.asks_if_unused => {
                 options.asks_if_unused =
-                    may_be_unused && !self.naming.may_have_moved() && !self.knows_quorate().await?;
+                    may_be_unused && !self.naming.may_have_moved() && !Box::pin(self.knows_quorate()).await?;
                 return Ok(!options.asks_if_unused);
             }
             Operation::Join { instance, floor: Some(_), .. }
             | Operation::Grant { seen: RecordVersion { instance, .. }, term: GrantTerm::Adopt(_), .. } => {
                 let mut marked = self.marked.lock().await;
                 if *marked != Some(*instance) {
-                    self.load(&MARKER).await?;
+                    Box::pin(self.load(&MARKER)).await?;
                     *marked = Some(*instance);
                 }
             }
