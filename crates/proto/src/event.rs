@@ -26,6 +26,12 @@ pub trait Randomness {
     fn bits_128(&mut self) -> u128 {
         (u128::from(self.bits()) << 64) | u128::from(self.bits())
     }
+
+    /// What a poll proposes as the instance of a new memory. A candidate does not keep it, so a driver that sends few
+    /// of its polls may draw it when it sends one.
+    fn proposal(&mut self) -> u128 {
+        self.bits_128()
+    }
 }
 
 /// Whether a new epoch may begin without an operator after voters lost their data. The first start needs none.

@@ -139,12 +139,12 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         work: W,
         report: Arc<dyn MetricsSink>,
         progress: watch::Sender<ElectionProgress>,
-    ) -> Self {
-        Self {
+    ) -> Result<Self, getrandom::Error> {
+        Ok(Self {
             core,
             member: None,
             voter_health: VoterHealth::new(&settings.candidate_info, voters.iter().map(|voter| voter.log())),
-            in_flight: InFlight::new(voters, settings.timing.voter_timeout),
+            in_flight: InFlight::new(voters, settings.timing.voter_timeout)?,
             handle,
             metrics_sink: report,
             work,
@@ -175,14 +175,18 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             parting_ends: None,
             waits: false,
             logged_waits: LoggedWaits::default(),
-        }
+        })
     }
 
     /// Passes the event to the core, carries out the actions, and handles the events that these cause.
     fn turn(&mut self, event: Event) {
-        self.follow_ups.push_back(event);
+        // Most events have no follow-ups, and need no queue.
+        let mut first = Some(event);
+        if !self.follow_ups.is_empty() {
+            self.follow_ups.extend(first.take());
+        }
         for _ in 0..FOLLOW_UPS_LIMIT {
-            let Some(event) = self.follow_ups.pop_front() else {
+            let Some(event) = first.take().or_else(|| self.follow_ups.pop_front()) else {
                 // Frees memory: of thousands of elections hardly one has follow-ups at a time.
                 self.follow_ups = VecDeque::new();
                 break;

@@ -16,6 +16,7 @@ use quorate_redis::{Reply, Warnings};
 
 use super::metrics_sink::OperationKind;
 use super::port::{BoxFuture, VoterPort};
+use super::randomness::SystemRandomness;
 
 /// How many requests may be on their way to one voter. Within one voter timeout a candidate sends one or two polls, a
 /// renewal, and, to a silent voter, a grant and a release per attempt; attempts leave silent voters out and pause
@@ -41,24 +42,26 @@ pub(super) struct CompletedRequest {
 pub(super) struct InFlight<V: ?Sized> {
     voters: Vec<Arc<V>>,
     timeout: Duration,
+    randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
     /// How many of them, from the oldest on, have been sent.
     gone_out: usize,
 }
 
 impl<V: VoterPort + ?Sized> InFlight<V> {
-    pub(super) fn new(voters: Vec<Arc<V>>, timeout: Duration) -> Self {
-        Self { voters, timeout, open: Vec::new(), gone_out: 0 }
+    pub(super) fn new(voters: Vec<Arc<V>>, timeout: Duration) -> Result<Self, getrandom::Error> {
+        Ok(Self { voters, timeout, randomness: SystemRandomness::new()?, open: Vec::new(), gone_out: 0 })
     }
 
     /// Adds a request. [`next`](Self::next) sends it, at once or `after` a while, and returns its response.
     pub(super) fn send(
         &mut self,
         sent: SentRequest,
-        request: VoterRequest,
+        mut request: VoterRequest,
         who: Arc<str>,
         after: Option<Duration>,
     ) {
+        self.randomness.complete(&mut request);
         let in_flight = self.open.iter().filter(|(open, _)| open.voter == sent.voter).count();
         let timeout = self.timeout;
         let voter = self.voters.get(sent.voter).filter(|_| in_flight < IN_FLIGHT_PER_VOTER);

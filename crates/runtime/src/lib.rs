@@ -150,7 +150,7 @@ pub struct ElectionTask {
     lock_log: Option<LockLog>,
     turns: Option<Box<turns::Turns>>,
     rounds: verify::Rounds,
-    resignations: mpsc::Receiver<resigning::Resignation>,
+    resignations: resigning::Resignations,
 }
 
 /// What an election needs from its caller.
@@ -172,7 +172,7 @@ impl ElectionTask {
     #[must_use]
     pub fn new(settings: ElectionSettings) -> Self {
         let (control, control_receiver) = CandidateControl::new();
-        let (requests, resignations) = mpsc::channel(resigning::REQUESTS_WAITING);
+        let (resigner, resignations) = Resigner::new(control.waker());
         // Two quorum rounds: the one under way, and the requested one.
         let patience = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
         let (verifier, rounds) = Verifier::new(control.waker(), patience);
@@ -181,7 +181,7 @@ impl ElectionTask {
             verifier,
             control,
             control_receiver,
-            resigner: Resigner { requests },
+            resigner,
             settings,
             member: None,
             lock_log: None,
@@ -232,7 +232,7 @@ impl ElectionTask {
                 trust_servers: dependencies.voters.first().map(|voter| voter.trust()).unwrap_or_default(),
                 planted: quorate_proto::Mutation::default(),
             },
-            Box::new(randomness::SystemRandomness::new()?),
+            Box::new(randomness::CoreRandomness(SystemRandomness::new()?)),
         );
         if self.settings.is_lock {
             let known: Vec<_> = dependencies.voters.iter().map(|voter| voter.known()).collect();

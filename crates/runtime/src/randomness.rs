@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use quorate_proto::{LONGEST_TTL, Randomness};
+use quorate_proto::{LONGEST_TTL, Operation, Randomness, VoterRequest};
 
 /// When this process polls and renews, relative to others. Drawn once, so that all its elections do so together.
 pub(super) fn phase() -> Duration {
@@ -20,12 +20,23 @@ pub struct SystemRandomness {
     refused: u64,
 }
 
+/// The bits of an election's core, except for proposals: most polls of a leader are never sent, and each proposal costs
+/// a system call. [`SystemRandomness::complete`] draws it for a poll that is sent.
+pub(super) struct CoreRandomness(pub(super) SystemRandomness);
+
 impl SystemRandomness {
     /// # Errors
     ///
     /// The operating system gives none.
     pub fn new() -> Result<Self, getrandom::Error> {
         Ok(Self { seed: getrandom::u64()?, refused: 0 })
+    }
+
+    /// Draws the proposal that [`CoreRandomness`] has left out.
+    pub(super) fn complete(&mut self, request: &mut VoterRequest) {
+        if let Operation::Observe { proposal: Some(proposal), .. } = &mut request.operation {
+            *proposal = self.bits_128();
+        }
     }
 }
 
@@ -48,5 +59,19 @@ impl Randomness for SystemRandomness {
             Ok(()) => u128::from_ne_bytes(bytes),
             Err(_) => (u128::from(self.bits()) << 64) | u128::from(self.bits()),
         }
+    }
+}
+
+impl Randomness for CoreRandomness {
+    fn bits(&mut self) -> u64 {
+        self.0.bits()
+    }
+
+    fn bits_128(&mut self) -> u128 {
+        self.0.bits_128()
+    }
+
+    fn proposal(&mut self) -> u128 {
+        0
     }
 }

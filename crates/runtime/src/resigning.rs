@@ -1,10 +1,14 @@
 //! Requests a handover while the process goes on.
 
+use std::sync::{Arc, Mutex, PoisonError};
+
 use quorate_proto::{Cooldown, Term};
-use tokio::sync::mpsc;
+use tokio::sync::watch;
+
+use super::control::DesiredState;
 
 /// How many requests may wait. If the queue is full, a further one is not needed: those that wait hand over as well.
-pub(super) const REQUESTS_WAITING: usize = 4;
+const REQUESTS_WAITING: usize = 4;
 
 /// Why a leadership is to be handed over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,18 +22,44 @@ pub(super) enum Resignation {
 /// Requests a handover: the work stops first, then the lease is released.
 #[derive(Clone)]
 pub struct Resigner {
-    pub(super) requests: mpsc::Sender<Resignation>,
+    waiting: Resignations,
+    /// Wakes the election's task, which looks for requests each time.
+    wake: watch::Sender<DesiredState>,
 }
 
+/// The requests that wait. No channel, which would take a kilobyte for each election.
+#[derive(Clone, Default)]
+pub(super) struct Resignations(Arc<Mutex<Vec<Resignation>>>);
+
 impl Resigner {
+    /// For the election that `wake` wakes, and where its task finds the requests.
+    pub(super) fn new(wake: watch::Sender<DesiredState>) -> (Self, Resignations) {
+        let waiting = Resignations::default();
+        (Self { waiting: waiting.clone(), wake }, waiting)
+    }
+
     /// Hands over if this candidate leads. In any case it does not campaign for a while.
     pub fn resign(&self, stand_back: Cooldown) {
-        // If the queue is full, a handover is requested already. If it is closed, the election is over.
-        let _ = self.requests.try_send(Resignation::Asked(stand_back));
+        self.request(Resignation::Asked(stand_back));
     }
 
     /// The work of this term is being stopped because `soft` has passed: no renewal may bring it back.
     pub fn ran_out(&self, term: Term) {
-        let _ = self.requests.try_send(Resignation::RanOut(term));
+        self.request(Resignation::RanOut(term));
+    }
+
+    fn request(&self, resignation: Resignation) {
+        let mut waiting = self.waiting.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if waiting.len() < REQUESTS_WAITING {
+            waiting.push(resignation);
+        }
+        drop(waiting);
+        self.wake.send_modify(|_| ());
+    }
+}
+
+impl Resignations {
+    pub(super) fn take(&self) -> Vec<Resignation> {
+        std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }

@@ -108,7 +108,7 @@ impl PendingRequests {
 
 impl Candidate {
     pub(super) fn observe(&mut self, now: Moment, voter: VoterIndex) {
-        let proposal = self.randomness.bits_128();
+        let proposal = self.randomness.proposal();
         let options = self.poll_options(now, voter);
         // An inert candidate only looks, except to leave a mark on a holder whose ttl does not fit.
         let watches_holder = options.unchanged.is_some() && !self.has_odd_voter();

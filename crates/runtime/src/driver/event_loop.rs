@@ -5,7 +5,7 @@
 //! alive.
 
 use std::future::{pending, poll_fn};
-use std::iter::from_fn;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use crate::handle::ElectionHandle;
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::MetricEvent;
 use crate::port::{VoterPort, Work};
-use crate::resigning::Resignation;
+use crate::resigning::{Resignation, Resignations};
 use crate::turns::Turns;
 use crate::verify::Rounds;
 use crate::{Alarm, Dependencies, ElectionError, ElectionSettings, LockLog};
@@ -40,7 +40,6 @@ enum Woken {
     Notified(Box<Notification>),
     Turn(Event),
     Desired(DesiredState),
-    Resign(Resignation),
     Shutdown,
     Alarm,
 }
@@ -53,7 +52,7 @@ pub(crate) struct TaskInputs {
     pub(crate) turns: Option<Box<Turns>>,
     pub(crate) rounds: Rounds,
     pub(crate) control: ControlReceiver,
-    pub(crate) resignations: mpsc::Receiver<Resignation>,
+    pub(crate) resignations: Resignations,
 }
 
 /// The election's task, and its sources of events.
@@ -61,7 +60,7 @@ pub(crate) struct Running<V: ?Sized, W> {
     driver: Driver<V, W>,
     alarm: Alarm,
     notifications: Open<Box<Notification>>,
-    resignations: Open<Resignation>,
+    resignations: Resignations,
     /// `None` once its owner is gone.
     desired: Option<watch::Receiver<DesiredState>>,
     shutdown: CancellationToken,
@@ -100,13 +99,13 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
             control: ControlReceiver { desired, progress },
             resignations,
         } = asked;
-        let mut driver = Driver::new(core, settings, handle, voters, work, report, progress);
+        let mut driver = Driver::new(core, settings, handle, voters, work, report, progress)?;
         (driver.member, driver.lock_log, driver.turns, driver.rounds) = (member, lock_log, turns, rounds);
         Ok(Box::new(Self {
             driver,
             alarm: Alarm::new().map_err(ElectionError::Timer)?,
             notifications: Open(Some(notifications)),
-            resignations: Open(Some(resignations)),
+            resignations,
             desired: Some(desired),
             shutdown,
         }))
@@ -123,6 +122,10 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
     }
     driver.turn(Event::Wake);
     driver.verify();
+    for resignation in resignations.take() {
+        driver.resign(resignation);
+    }
+    let mut cancelled = pin!(shutdown.cancelled());
     loop {
         driver.settle();
         driver.keep_place();
@@ -139,20 +142,19 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             answered = driver.in_flight.next() => Woken::Answered(answered),
             desired = changed(desired) => Woken::Desired(desired),
             reason = stopped(&mut driver.work_state) => Woken::WorkStopped(reason),
-            () = shutdown.cancelled(), if !is_ending => Woken::Shutdown,
+            () = &mut cancelled, if !is_ending => Woken::Shutdown,
             rung = alarm.wait(wake, now), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; Woken::Alarm }
             event = queueing::next_turn(&mut driver.turns) => Woken::Turn(event),
             notification = notifications.next() => Woken::Notified(notification),
-            resignation = resignations.next() => Woken::Resign(resignation),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
             () = let_others_run(), if awake.is_some() => if now.is_before(wake) { continue } else { Woken::Alarm },
         };
         drop(awake);
         // Work that ran out of time may be why the owner gives up. That is a loss, and no handover.
         let is_owners = matches!(woken, Woken::Desired(_) | Woken::Shutdown);
-        let queued = from_fn(|| resignations.0.as_mut().filter(|_| is_owners)?.try_recv().ok());
+        let queued = if is_owners { resignations.take() } else { Vec::new() };
         let (ran_out, asked): (Vec<_>, Vec<_>) =
-            queued.partition(|one| matches!(one, Resignation::RanOut(_)));
+            queued.into_iter().partition(|one| matches!(one, Resignation::RanOut(_)));
         for resignation in ran_out {
             driver.resign(resignation);
         }
@@ -166,7 +168,6 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
                 driver.apply_desired(desired);
                 driver.verify();
             }
-            Woken::Resign(resignation) => driver.resign(resignation),
             Woken::Alarm => {
                 let late = clock::now().at.observer_elapsed(wake.latest(now));
                 driver.metrics_sink.note(MetricEvent::LoopDelay(late));
