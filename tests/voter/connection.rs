@@ -2,6 +2,7 @@
 #![expect(clippy::disallowed_methods, reason = "tests measure how long they waited")]
 
 mod access;
+mod backlog;
 mod busy;
 mod cluster;
 mod discovered;

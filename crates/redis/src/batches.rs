@@ -3,18 +3,19 @@
 //! Polls of all elections of a process are due at the same instants. So a poll waits until every task that is ready has
 //! made its request, and all go together. So does any other request while a command is under way, because many elections
 //! may be asking; else it is sent at once. If [`REQUESTS_AT_ONCE`] commands are under way, requests wait until one of those
-//! is answered. A request whose caller has given up is not sent. Requests keep their order, because a release should not
+//! is answered or they fill a command. A request whose caller has given up is not sent. Requests keep their order, because a release should not
 //! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts or
 //! turns out to be sharded, or if the connection is replaced meanwhile. Then a candidate that is gone holds this voter
 //! until its lease ends.
 //!
-//! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, further polls
-//! let all other requests go first: a late poll costs time, and a late renewal costs a leadership.
+//! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, confirms and
+//! releases go first, and polls last: a late poll costs time, and a late renewal costs a leadership.
 //!
 //! If the user has no right to the keys of one election, the server refuses the whole command. Its requests are then
 //! sent again, one by one, before all that wait; except for grants whose release was requested meanwhile.
 
-use std::collections::VecDeque;
+use std::collections::hash_map::Entry;
+use std::collections::{HashMap, VecDeque};
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::slice;
@@ -32,10 +33,14 @@ use tokio::task::unconstrained;
 use super::error::{VoterError, VoterErrorKind};
 use super::lanes::{Lane, PerLane};
 use super::redis::VoterConnection;
-use super::{ScopedRequest, lock};
+use super::{ScopedRequest, lock, timeout};
 
 /// Commands of one lane under way at a time. One election has at most a poll, a renewal and an extra poll.
 const REQUESTS_AT_ONCE: usize = 4;
+/// The same if each is full, so that a distant voter gets enough to do.
+const FULL_REQUESTS_AT_ONCE: usize = 16;
+/// A command that takes this part of its timeout, besides a round trip, is slow.
+const SLOW_OF_TIMEOUT: u32 = 4;
 /// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
 const MOST_TOGETHER: usize = 100;
 
@@ -67,8 +72,16 @@ struct Queue {
     /// The connection does not have the last command yet. The next one waits for that, as tasks run in any order.
     is_sending: bool,
     waiting: VecDeque<QueuedRequest>,
-    /// Polls that are sent after all of `waiting`.
+    /// Grants and joins that are sent after all of `waiting`, and what has to follow them.
+    late: VecDeque<QueuedRequest>,
+    /// How many requests of each ballot are among them.
+    late_ballots: HashMap<Ballot, usize>,
+    /// Polls that are sent last.
     late_polls: VecDeque<QueuedRequest>,
+    /// When a command was last answered.
+    answered: Option<Moment>,
+    /// That took long, so more commands at a time would only wait at the server, and renewals behind them.
+    is_slow: bool,
     /// How many commands with several requests are under way.
     shared: usize,
     /// Ballots whose release was requested since the first of those commands was sent.
@@ -81,6 +94,8 @@ struct QueuedRequest {
     reply_to: oneshot::Sender<ScriptReply>,
     /// It was refused together with others, and is sent alone now.
     goes_alone: bool,
+    /// Under which ballot it counts in [`Queue::late_ballots`].
+    late_ballot: Option<Ballot>,
 }
 
 impl QueuedRequest {
@@ -96,27 +111,64 @@ impl QueuedRequest {
 }
 
 impl Queue {
-    fn push(&mut self, request: QueuedRequest) {
-        let is_poll = matches!(request.asked.request.operation, Operation::Observe { .. });
-        let has_backlog = self.waiting.len() >= MOST_TOGETHER || !self.late_polls.is_empty();
-        let queue = if is_poll && has_backlog { &mut self.late_polls } else { &mut self.waiting };
+    fn push(&mut self, mut request: QueuedRequest) {
+        let has_backlog = self.waiting.len() >= MOST_TOGETHER || self.len() > self.waiting.len();
+        let queue = match request.asked.request.operation {
+            _ if !has_backlog => &mut self.waiting,
+            Operation::Observe { .. } => &mut self.late_polls,
+            Operation::Confirm { ballot, .. } | Operation::Release { ballot }
+                if !self.late_ballots.contains_key(&ballot) =>
+            {
+                &mut self.waiting
+            }
+            Operation::Grant { ballot, .. }
+            | Operation::Confirm { ballot, .. }
+            | Operation::Release { ballot } => {
+                *self.late_ballots.entry(ballot).or_default() += 1;
+                request.late_ballot = Some(ballot);
+                &mut self.late
+            }
+            Operation::Join { .. } | Operation::Raise { .. } => &mut self.late,
+        };
         queue.push_back(request);
+    }
+
+    fn len(&self) -> usize {
+        self.waiting.len() + self.late.len() + self.late_polls.len()
+    }
+
+    /// Whether another command may be sent now.
+    fn has_room(&self) -> bool {
+        let most = if self.len() >= MOST_TOGETHER && !self.is_slow {
+            FULL_REQUESTS_AT_ONCE
+        } else {
+            REQUESTS_AT_ONCE
+        };
+        self.under_way < most && !self.is_sending
     }
 
     /// The first request that waits and those that can go with it, in the order in which they came.
     fn next(&mut self) -> Vec<QueuedRequest> {
         let mut batch: Vec<QueuedRequest> = Vec::new();
-        for queue in [&mut self.waiting, &mut self.late_polls] {
+        for queue in [&mut self.waiting, &mut self.late, &mut self.late_polls] {
             let mut others = Vec::new();
             while batch.len() < MOST_TOGETHER
                 && let Some(waiting) = queue.pop_front()
             {
-                if waiting.reply_to.is_closed() {
+                let is_wanted = !waiting.reply_to.is_closed();
+                if is_wanted && batch.first().is_some_and(|first| !first.goes_with(&waiting)) {
+                    others.push(waiting);
                     continue;
                 }
-                let goes = batch.first().is_none_or(|first| first.goes_with(&waiting));
-                let place = if goes { &mut batch } else { &mut others };
-                place.push(waiting);
+                if let Some(Entry::Occupied(mut count)) =
+                    waiting.late_ballot.map(|ballot| self.late_ballots.entry(ballot))
+                {
+                    *count.get_mut() -= 1;
+                    if *count.get() == 0 {
+                        count.remove();
+                    }
+                }
+                batch.extend(is_wanted.then_some(waiting));
             }
             others.into_iter().rev().for_each(|waiting| queue.push_front(waiting));
             if queue.is_empty() {
@@ -176,7 +228,7 @@ impl VoterConnection {
                 }
                 state.released.push(ballot);
             }
-            let may_go = state.under_way < REQUESTS_AT_ONCE && !state.is_sending;
+            let may_go = state.has_room();
             let is_only_one = state.under_way == 0;
             state.under_way += usize::from(may_go);
             state.is_sending |= may_go;
@@ -188,7 +240,7 @@ impl VoterConnection {
                 ));
             }
             let (reply_to, reply) = oneshot::channel();
-            state.push(QueuedRequest { asked, timeout, reply_to, goes_alone: false });
+            state.push(QueuedRequest { asked, timeout, reply_to, goes_alone: false, late_ballot: None });
             (reply, may_go)
         };
         if gathers {
@@ -196,6 +248,12 @@ impl VoterConnection {
             tokio::spawn(InFlightPermit::new(&queue, &[]).gather(Unsent(queue.clone())));
         }
         PendingReply::Waiting(reply)
+    }
+
+    /// How long ago the server has answered a command with requests that had waited, in the lane of this timeout.
+    pub(super) fn queue_moved_ago(&self, timeout: Duration) -> Option<Duration> {
+        let answered = lock(self.batches.0.get(Lane::of(timeout))).answered?;
+        Some(clock::now().at.leader_elapsed(answered))
     }
 }
 
@@ -214,7 +272,7 @@ async fn hand_over<T>(request: impl Future<Output = T>, unsent: Unsent) -> T {
 fn go_on(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     // Without a runtime no caller waits.
     let Ok(runtime) = Handle::try_current() else { return };
-    if state.is_sending || state.under_way >= REQUESTS_AT_ONCE {
+    if !state.has_room() {
         return;
     }
     let batch = state.next();
@@ -289,7 +347,10 @@ impl InFlightPermit {
         let is_refused = self.is_shared && responses.iter().any(lacks_right);
         for ((asked, (timeout, reply_to)), reply) in asked.into_iter().zip(askers).zip(responses) {
             if is_refused {
-                self.refused.push((QueuedRequest { asked, timeout, reply_to, goes_alone: true }, reply));
+                self.refused.push((
+                    QueuedRequest { asked, timeout, reply_to, goes_alone: true, late_ballot: None },
+                    reply,
+                ));
             } else {
                 // The caller may have given up by now.
                 let _ = reply_to.send(reply);
@@ -298,10 +359,20 @@ impl InFlightPermit {
     }
 
     async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
-        let responses = tokio::time::timeout(limit, self.queue.connection.request(asked)).await;
+        let (connection, sent) = (&self.queue.connection, clock::now().at);
+        // The server answers in order: while it answers earlier commands, this one has not had its turn.
+        let moved_ago = || connection.queue_moved_ago(limit);
+        let responses = timeout::within(limit, pin!(connection.request(asked)), moved_ago).await;
         let received = clock::now().at;
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
-            Ok(responses) => responses.into_iter().map(|response| Ok((response, received))).collect(),
+            Ok(responses) => {
+                let round_trip = connection.liveness.round_trip();
+                let mut state = self.queue.lock();
+                state.answered = Some(received);
+                state.is_slow = received.leader_elapsed(sent) > round_trip + limit / SLOW_OF_TIMEOUT;
+                drop(state);
+                responses.into_iter().map(|response| Ok((response, received))).collect()
+            }
             Err(error) => vec![Err(error); asked.len()],
         }
     }

@@ -158,6 +158,13 @@ impl VoterErrorKind {
 }
 
 impl VoterError {
+    /// Whether requests for other names may succeed meanwhile.
+    #[must_use]
+    pub fn may_concern_one_name(&self) -> bool {
+        use VoterErrorKind::{Malformed, Mismatch, NoPerm, Other};
+        matches!(self.kind, NoPerm | Mismatch | Malformed | Other)
+    }
+
     /// The problem, and the remedy if there is one.
     #[must_use]
     pub fn advice(&self) -> (String, Option<String>) {

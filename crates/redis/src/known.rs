@@ -5,14 +5,15 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{ClockReading, Instance, KnownVoter, Moment, Operation, SharedPolls, VoterResponse};
 
-use super::Scope;
+use super::{Scope, VoterError, VoterErrorKind};
 
 #[derive(Default)]
 pub(super) struct VoterCache {
     /// What the last observation showed that is true for all elections, and of which memory.
     voter: Option<(Scope, KnownVoter)>,
-    /// Its last request has failed.
-    pub(super) is_silent: bool,
+    /// Why its last request has failed.
+    pub(super) failure: Option<VoterError>,
+    answered: Option<Moment>,
     polls: SharedPolls,
     /// This process has seen a floor here, so a server without one is no newcomer's: it replaces another.
     pub(super) has_seen_floor: bool,
@@ -28,7 +29,7 @@ impl VoterCache {
         received: Moment,
         took: Duration,
     ) {
-        self.is_silent = false;
+        (self.failure, self.answered) = (None, Some(received));
         if let VoterResponse::Observed(observation) = response {
             let before = self.voter.take().filter(|(of, _)| of.goes_with(scope)).map(|(_, known)| known);
             self.voter = Some((scope.clone(), KnownVoter::after(before, observation, received, took)));
@@ -36,6 +37,14 @@ impl VoterCache {
         } else if let Some((_, known)) = &mut self.voter {
             known.round_trip = (known.round_trip * 7 + took) / 8;
             known.note_response(operation, response, received);
+        }
+    }
+
+    /// Notes the failure of a request that `began` then. A timeout says nothing if others were answered meanwhile.
+    pub(super) fn failed(&mut self, failure: &VoterError, began: Moment) {
+        let has_answered = self.answered.is_some_and(|answered| began.is_before(answered));
+        if failure.kind != VoterErrorKind::Timeout || !has_answered {
+            self.failure = Some(failure.clone());
         }
     }
 
@@ -47,12 +56,12 @@ impl VoterCache {
         interval: Duration,
     ) -> Option<ClockReading> {
         let known = self.info(scope).filter(|known| known.memory.instance == instance);
-        self.polls.share(clock::now().at, interval, known.map(|known| known.reading))
+        self.polls.share(clock::now().at, interval, known.map(|known| known.reading), self.answered)
     }
 
     /// What a new election may rely on.
     pub(super) fn info(&self, scope: &Scope) -> Option<KnownVoter> {
-        let voter = self.voter.as_ref().filter(|(of, _)| !self.is_silent && of.goes_with(scope));
+        let voter = self.voter.as_ref().filter(|(of, _)| self.failure.is_none() && of.goes_with(scope));
         voter.map(|&(_, known)| known)
     }
 }

@@ -1,6 +1,6 @@
 //! One configured Redis server as a voter: one request, one response, within a time limit.
 //!
-//! [`Voter::ask`] ends within its timeout whatever the server does, and the server executes a request at most once.
+//! [`Voter::ask`] ends when the server has been silent for its timeout, and the server executes a request at most once.
 //! Without a well-formed response the result is [`VoterResponse::Silent`], or [`VoterResponse::Replica`], with a
 //! [`VoterError`] that says why. This module decides nothing. All elections of a process share a [`Voter`].
 
@@ -28,6 +28,7 @@ mod settings;
 mod shared_connection;
 mod shared_log;
 mod subscriptions;
+mod timeout;
 mod tls;
 mod transport;
 mod url;
@@ -36,8 +37,9 @@ mod warnings;
 mod wire;
 
 use std::collections::HashMap;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join;
@@ -46,11 +48,13 @@ use quorate_proto::{
     ClockReading, Instance, KnownVoter, ListVersion, Operation, ServerUse, VoterRequest, VoterResponse,
 };
 
+use self::batches::PendingReply;
 use self::group::Members;
 use self::kind::Kind;
 use self::known::VoterCache;
 use self::shared_connection::ConnectionState;
 use self::subscriptions::Listener;
+use self::timeout::TimedOut;
 use self::transport::Route;
 
 pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
@@ -257,9 +261,9 @@ impl Voter {
         }
     }
 
-    /// Sends one request and waits for the response for at most `timeout`, connecting included. A grant stores `who`.
+    /// Sends one request and waits for the response for `timeout`, connecting included. A grant stores `who`.
     /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
-    /// time are sent together. A request without a version of the lists is repeated if the voter has a later one.
+    /// time are sent together. One that waits behind others gets up to ten timeouts while the voter answers those. A request without a version of the lists is repeated if the voter has a later one.
     ///
     /// Must be called inside a tokio runtime.
     pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
@@ -283,41 +287,54 @@ impl Voter {
         timeout: Duration,
     ) -> Reply {
         let (mut used, began) = (None, clock::now().at);
-        let asked = tokio::time::timeout(timeout, async {
-            let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
-            let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
-            let (mut request, may_be_unused) = (*request, !lock(&self.shared().known).has_seen_floor);
-            let is_used = connection.prepare(&mut request.operation, may_be_unused).await?;
-            let answering =
-                connection.ask(ScopedRequest { scope: scope.clone(), request, list, who }, timeout);
-            let shared = self.shared();
-            // A release promises nothing.
-            let (response, received) = if shared.kind.members().is_none()
-                || matches!(request.operation, Operation::Release { .. })
-            {
-                answering.reply().await?
-            } else {
-                Box::pin(try_join(answering.reply(), shared.witnessed(connection, timeout))).await?.0
-            };
-            let mut parsed = wire::parse_response(scope, list, request.operation, &response);
-            if is_used
-                && let Ok(wire::ParsedResponse { response: VoterResponse::Observed(shown), .. }) = &mut parsed
-            {
-                shown.server_use = Some(ServerUse::Used);
+        let queued_at = OnceLock::new();
+        let asked = {
+            let asking = pin!(async {
+                let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
+                let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
+                let (mut request, may_be_unused) = (*request, !lock(&self.shared().known).has_seen_floor);
+                let is_used = connection.prepare(&mut request.operation, may_be_unused).await?;
+                let answering =
+                    connection.ask(ScopedRequest { scope: scope.clone(), request, list, who }, timeout);
+                if matches!(answering, PendingReply::Waiting(_)) {
+                    queued_at.get_or_init(|| Arc::clone(connection));
+                }
+                let shared = self.shared();
+                // A release promises nothing.
+                let (response, received) = if shared.kind.members().is_none()
+                    || matches!(request.operation, Operation::Release { .. })
+                {
+                    answering.reply().await?
+                } else {
+                    Box::pin(try_join(answering.reply(), shared.witnessed(connection, timeout))).await?.0
+                };
+                let mut parsed = wire::parse_response(scope, list, request.operation, &response);
+                if is_used
+                    && let Ok(wire::ParsedResponse { response: VoterResponse::Observed(shown), .. }) =
+                        &mut parsed
+                {
+                    shown.server_use = Some(ServerUse::Used);
+                }
+                // Damaged data on the server does not mean that the connection is broken.
+                let is_about_data =
+                    ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning));
+                let is_unreadable =
+                    |failure: &VoterError| failure.kind == VoterErrorKind::Malformed && !is_about_data;
+                if parsed.as_ref().is_err_and(is_unreadable) {
+                    // Later responses on this connection may then belong to other requests.
+                    connection.set_broken();
+                }
+                Ok((parsed?, received))
+            });
+            timeout::within(timeout, asking, || queued_at.get()?.queue_moved_ago(timeout)).await
+        };
+        let asked = match asked {
+            Ok(asked) => asked,
+            Err(TimedOut::Voter) => {
+                Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
             }
-            // Damaged data on the server does not mean that the connection is broken.
-            let is_about_data =
-                ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning));
-            let is_unreadable =
-                |failure: &VoterError| failure.kind == VoterErrorKind::Malformed && !is_about_data;
-            if parsed.as_ref().is_err_and(is_unreadable) {
-                // Later responses on this connection may then belong to other requests.
-                connection.set_broken();
-            }
-            Ok((parsed?, received))
-        })
-        .await
-        .unwrap_or_else(|_| Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout))));
+            Err(TimedOut::InQueue) => return Reply::unsent(),
+        };
         if let Some((connection, sent)) = &used {
             match asked.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
                 Some(error) => self.shared().note_error(connection, error, *sent, timeout),
@@ -335,7 +352,7 @@ impl Voter {
             }
             Err(failure) => {
                 let failure = failure.of_user(self.username());
-                lock(&self.shared().known).is_silent = true;
+                lock(&self.shared().known).failed(&failure, began);
                 // A replica may refuse to run the script, which then cannot answer *replica*.
                 let is_replica = matches!(failure.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);
                 let response = if is_replica { VoterResponse::Replica } else { VoterResponse::Silent };
@@ -353,7 +370,13 @@ impl Voter {
     /// Whether the last request to this voter has failed.
     #[must_use]
     pub fn is_silent(&self) -> bool {
-        lock(&self.shared().known).is_silent
+        lock(&self.shared().known).failure.is_some()
+    }
+
+    /// Why the last request to this voter has failed, if it has.
+    #[must_use]
+    pub fn failure(&self) -> Option<VoterError> {
+        lock(&self.shared().known).failure.clone()
     }
 
     /// The voter's clock as another election polled it in this interval, if the voter still has the memory `instance`.

@@ -70,6 +70,11 @@ impl Liveness {
         }
     }
 
+    /// The shortest one that is known.
+    pub(super) fn round_trip(&self) -> Duration {
+        lock(&self.times).round_trip.unwrap_or_default()
+    }
+
     /// For how long the connection has been silent, if it may be dead.
     pub(super) fn suspect_for(&self) -> Option<Duration> {
         let times = lock(&self.times);

@@ -31,3 +31,12 @@ pub struct Details {
     /// The server's version, as the server reports it.
     pub server_version: String,
 }
+
+impl Reply {
+    /// For a request that this process has not sent. It says nothing about the voter.
+    #[must_use]
+    pub fn unsent() -> Self {
+        let received = quorate_host::clock::now().at;
+        Self { response: VoterResponse::Silent, received, details: None, error: None }
+    }
+}

@@ -38,9 +38,8 @@ const PAUSE_AFTER_REQUEST_ERROR: Duration = Duration::from_secs(10);
 
 /// How long after the last attempt to connect this error leads to another one.
 fn pause_after(error: &VoterError) -> Duration {
-    use VoterErrorKind::{Malformed, Mismatch, NoPerm, Other};
     // An address that was crossed for a moment must be looked up again before the server at its end is renamed.
-    if matches!(error.kind, NoPerm | Mismatch | Malformed | Other) && !error.is_of_other_name() {
+    if error.may_concern_one_name() && !error.is_of_other_name() {
         PAUSE_AFTER_REQUEST_ERROR
     } else {
         PAUSE_AFTER_SERVER_ERROR

@@ -18,10 +18,10 @@ use super::error::{VoterError, VoterErrorKind};
 use super::settings::Address;
 use super::tls;
 
-/// The bytes that each write allows to be read. At most 400 observations of a lane are outstanding (`super::batches`),
+/// The bytes that each write allows to be read. At most 1,600 observations of a lane are outstanding (`super::batches`),
 /// usually of less than 1 KiB each, and notifications have about 100 bytes.
 const ANSWER_LIMIT: usize = 1 << 20;
-/// The most bytes that are read between two writes: enough for eight lanes that are all full.
+/// The most bytes that are read between two writes: enough for five lanes that are all full.
 const BUDGET_LIMIT: usize = 8 * ANSWER_LIMIT;
 /// A server that expects TLS hangs up at a plain request.
 const HUNG_UP: &str =

@@ -23,16 +23,20 @@ pub struct SharedPolls {
 
 impl SharedPolls {
     /// The last reading, if another election has polled in the present interval. `None`: this election has to poll;
-    /// also if the reading is old, because the voter has stopped responding.
+    /// also if the reading is old, because the voter has stopped responding. One that has just `answered` other requests
+    /// only has a backlog, which a poll of each election would make worse.
     pub fn share(
         &mut self,
         now: Moment,
         interval: Duration,
         last: Option<ClockReading>,
+        answered: Option<Moment>,
     ) -> Option<ClockReading> {
         let is_recent = |then: Moment, limit| now.observer_elapsed(then) < limit;
         let has_gone_out = self.sent.is_some_and(|sent| is_recent(sent, interval / 2));
-        let reading = last.filter(|last| has_gone_out && is_recent(last.sent, interval * 2));
+        let is_responding = answered.is_some_and(|answered| is_recent(answered, interval));
+        let reading =
+            last.filter(|last| has_gone_out && (is_responding || is_recent(last.sent, interval * 2)));
         if reading.is_none() {
             self.sent = Some(now);
         }
@@ -93,17 +97,24 @@ mod tests {
     #[test]
     fn of_many_polls_for_one_interval_the_first_goes_out_and_the_others_have_the_reading_before() {
         let mut polls = SharedPolls::default();
-        assert_eq!(polls.share(at(1000), INTERVAL, Some(read(500))), None);
-        assert_eq!(polls.share(at(1001), INTERVAL, Some(read(500))), Some(read(500)));
-        assert_eq!(polls.share(at(1002), INTERVAL, Some(read(1000))), Some(read(1000)));
-        assert_eq!(polls.share(at(1499), INTERVAL, Some(read(1000))), None);
+        assert_eq!(polls.share(at(1000), INTERVAL, Some(read(500)), None), None);
+        assert_eq!(polls.share(at(1001), INTERVAL, Some(read(500)), None), Some(read(500)));
+        assert_eq!(polls.share(at(1002), INTERVAL, Some(read(1000)), None), Some(read(1000)));
+        assert_eq!(polls.share(at(1499), INTERVAL, Some(read(1000)), None), None);
+    }
+
+    #[test]
+    fn a_voter_with_a_backlog_is_not_polled_by_everybody() {
+        let mut polls = SharedPolls::default();
+        assert_eq!(polls.share(at(3000), INTERVAL, Some(read(1000)), Some(at(2990))), None);
+        assert_eq!(polls.share(at(3001), INTERVAL, Some(read(1000)), Some(at(2990))), Some(read(1000)));
     }
 
     #[test]
     fn a_voter_that_has_stopped_answering_is_polled_by_everybody() {
         let mut polls = SharedPolls::default();
-        assert_eq!(polls.share(at(3000), INTERVAL, Some(read(1000))), None);
-        assert_eq!(polls.share(at(3001), INTERVAL, Some(read(1000))), None);
-        assert_eq!(polls.share(at(3002), INTERVAL, None), None);
+        assert_eq!(polls.share(at(3000), INTERVAL, Some(read(1000)), None), None);
+        assert_eq!(polls.share(at(3001), INTERVAL, Some(read(1000)), None), None);
+        assert_eq!(polls.share(at(3002), INTERVAL, None, None), None);
     }
 }

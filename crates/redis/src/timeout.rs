@@ -1,0 +1,51 @@
+//! A timeout that is about the voter: time in which this process has kept the request waiting does not count.
+
+use std::pin::Pin;
+use std::time::Duration;
+
+use quorate_host::clock;
+
+/// After so many timeouts the wait is not extended any more.
+const LONGEST_WAIT: u32 = 10;
+/// The longest time between two looks, in timeouts.
+const LONGEST_STEP: u32 = 3;
+/// A timer that is late by this part of the timeout shows a busy process, which may not have read the response yet.
+const LATE_OF_TIMEOUT: u32 = 10;
+/// tokio's timers count whole milliseconds, so they are always a little late.
+const SHORTEST_LATENESS: Duration = Duration::from_millis(3);
+
+/// Why there is no response.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum TimedOut {
+    /// The voter has had its time.
+    Voter,
+    /// The request still waits behind others, which the voter answers.
+    InQueue,
+}
+
+/// Waits for a request. `queue_moved_ago` says when the voter last answered others, if this one has had to wait for them.
+pub(super) async fn within<F: Future>(
+    timeout: Duration,
+    mut request: Pin<&mut F>,
+    queue_moved_ago: impl Fn() -> Option<Duration>,
+) -> Result<F::Output, TimedOut> {
+    let (began, margin) = (clock::now().at, timeout / LATE_OF_TIMEOUT);
+    let (mut since, mut wait) = (began, timeout);
+    loop {
+        if let Ok(output) = tokio::time::timeout(wait, request.as_mut()).await {
+            return Ok(output);
+        }
+        let now = clock::now().at;
+        let is_late = now.leader_elapsed(since) > wait + margin.max(SHORTEST_LATENESS);
+        let is_too_long = now.leader_elapsed(began) >= timeout * LONGEST_WAIT;
+        since = now;
+        let rest = match queue_moved_ago().filter(|&ago| ago < timeout) {
+            Some(_) if is_too_long => return Err(TimedOut::InQueue),
+            Some(ago) => timeout.saturating_sub(ago),
+            None if is_late && !is_too_long => margin,
+            None => return Err(TimedOut::Voter),
+        };
+        // Ever less often: thousands of requests that wake up to look would keep the process busy by themselves.
+        wait = rest.max(now.leader_elapsed(began).saturating_sub(timeout)).min(timeout * LONGEST_STEP);
+    }
+}

@@ -1,0 +1,41 @@
+//! More requests than a voter answers within their timeout.
+
+use futures_util::future::join_all;
+use quorate_proto::{Ballot, GrantTerm};
+use quorate_testkit::forwarder::Forwarder;
+use quorate_testkit::{Rig, TTL, Version, grant, settings};
+
+use super::*;
+
+const ONE_WAY: Duration = Duration::from_millis(500);
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// Four round trips of full commands, which is more than the timeout.
+const BACKLOG: u128 = 5000;
+
+#[tokio::test]
+async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_release_its_grant() {
+    let rig = Rig::joined(Version::Redis70).await;
+    let (term, seen) = (rig.taken_by(1).await.term, rig.observe().await.seen);
+    let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
+    let voter = Voter::new(settings(&forwarder.url()));
+    assert!(answered(&look(&voter, PATIENT).await));
+    let free = quorate_proto::RecordVersion { version: 0, holder: None, released: true, ..seen };
+    let ask = async |election: String, operation: Operation| {
+        voter.ask(&rig.scope.of_election(&election), &operation.into(), WHO, TIMEOUT).await
+    };
+    let last = BACKLOG + 1;
+    let grants = (2..=last).map(|ballot| (format!("n{ballot}"), grant(ballot, GrantTerm::Free(term), free)));
+    let release = (format!("n{last}"), Operation::Release { ballot: Ballot(last) });
+    let renewal = ("orders".to_owned(), Operation::Confirm { ballot: Ballot(1), term, ttl: TTL });
+    let all = grants.chain([release, renewal]).map(|(election, operation)| ask(election, operation));
+
+    let replies = join_all(all).await;
+    let failed = replies.iter().find(|reply| reply.response == VoterResponse::Silent);
+    assert!(failed.is_none() && !voter.is_silent(), "{failed:?}");
+    let [.., granted, released, renewed] = &replies[..] else { unreachable!() };
+    assert_eq!(renewed.response, VoterResponse::Confirmed { term });
+    assert!(renewed.received.is_before(granted.received));
+    assert!(matches!(granted.response, VoterResponse::Granted { .. }), "{granted:?}");
+    assert_eq!(released.response, VoterResponse::Released);
+    assert_eq!(rig.redis(&["EXISTS", rig.scope.of_election(&format!("n{last}")).lease_key()]), "0");
+}
