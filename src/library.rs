@@ -16,6 +16,7 @@ mod lock;
 #[cfg(feature = "metrics")]
 mod metrics;
 mod onlooker;
+mod overload;
 mod voters;
 
 pub use self::builder::ElectionBuilder;

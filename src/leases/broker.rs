@@ -13,6 +13,7 @@ use quorate_host::clock;
 use quorate_proto::lease::{Lease, Promise, StopReason};
 use quorate_proto::{EndReason, Moment, Mutation};
 use quorate_runtime::Preference;
+use quorate_runtime::admission::{Full, Places};
 use quorate_runtime::metrics::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -39,7 +40,7 @@ struct Shared {
     table: Mutex<Table>,
     limits: LeaseLimits,
     lease_places: Arc<Semaphore>,
-    waiting_places: Semaphore,
+    waiting_places: Places,
     ttl: Duration,
     drain_timeout: Duration,
     metrics: LeaseMetrics,
@@ -91,7 +92,7 @@ impl Leases {
             table: Mutex::default(),
             limits,
             lease_places: Arc::new(Semaphore::new(limits.leases.into())),
-            waiting_places: Semaphore::new(limits.waiting.into()),
+            waiting_places: Places::new(limits.waiting.into(), limits.waiting_for_name().into()),
             metrics,
             shutdown,
             runtime: Handle::current(),
@@ -121,18 +122,21 @@ impl Leases {
         let Shared { limits, lease_places, waiting_places, runtime, tasks, .. } = &*self.0;
         let place = Arc::clone(lease_places).try_acquire_owned().map_err(|_| {
             let sentence = format!(
-                "this agent holds or waits for {} leases: release some, or raise --max-leases and the limit of open files",
+                "this agent holds or waits for {} leases: release some, or raise --max-leases and the limits of memory and open files",
                 limits.leases
             );
             Refusal::failed(LeaseFailure::TooManyLeases, sentence)
         })?;
         // A request waits for each slot.
-        let _waiting =
-            waiting_places.try_acquire_many(wanted.slots().min(limits.waiting).into()).map_err(|_| {
-                let sentence =
-                    "too many requests wait at this agent: try again later, or raise --max-waiting";
-                Refusal::failed(LeaseFailure::TooManyWaiting, sentence)
-            })?;
+        let _waiting = waiting_places.take(&wanted.name, wanted.slots().into()).map_err(|full| {
+            let is_of_name = matches!(full, Full::Name(_));
+            let which = if is_of_name { " for this name" } else { "" };
+            let flag =
+                if is_of_name && limits.leases < limits.waiting { "--max-leases" } else { "--max-waiting" };
+            let sentence =
+                format!("too many requests{which} wait at this agent: try again later, or raise {flag}");
+            Refusal::failed(LeaseFailure::TooManyWaiting, sentence)
+        })?;
         let shared = Arc::clone(&self.0);
         let taking = async move {
             if let Some(taken) =

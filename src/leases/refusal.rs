@@ -52,6 +52,7 @@ impl From<NotAcquired> for Refusal {
             Error::VotersMissing { .. } => (LeaseFailure::VotersMissing, None),
             Error::VotersStarted { .. } => (LeaseFailure::VotersStarted, None),
             Error::Undecided { .. } => (LeaseFailure::Undecided, None),
+            Error::Overloaded { .. } => (LeaseFailure::TooManyWaiting, None),
             Error::OtherVoters { .. } => (LeaseFailure::OtherVoters, None),
             Error::OtherFormat { .. } => (LeaseFailure::OtherFormat, None),
             Error::OtherTrustServers { .. } => (LeaseFailure::OtherTrustServers, None),

@@ -16,12 +16,12 @@ use quorate_runtime::{
 };
 use tokio::runtime::Handle;
 use tracing::Dispatch;
-use tracing::instrument::WithSubscriber;
 use tracing::subscriber::NoSubscriber;
 
 pub(super) use self::configured::Configured;
 use super::election::Election;
 use super::error::Error;
+use super::lock::LockRequest;
 #[cfg(feature = "metrics")]
 use super::metrics::Metrics;
 use super::voters::Voters;
@@ -171,7 +171,7 @@ impl ElectionBuilder {
     pub fn start(self, voters: &Voters) -> Result<Election, Error> {
         let settings = self.settings(voters, &self.election, false)?;
         let voter_timeout = settings.timing.voter_timeout;
-        let (joined, in_metrics) = self.with_metrics(&settings.candidate_info, |sink| {
+        let (joined, in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
             let joined = voters
                 .node(&self.key_prefix)
                 .join(settings.clone(), self.preference, sink)
@@ -189,27 +189,23 @@ impl ElectionBuilder {
         Ok(election)
     }
 
-    /// The same for a lock. It subscribes to release notifications only when its turn has come. It logs only long waits
-    /// and settings that do not fit, because there may be thousands of locks a second, and the caller gets every error.
-    pub(super) fn start_lock(
+    /// What the candidate of a lock is started from, with checked settings.
+    pub(super) fn lock_request(
         &self,
         voters: &Voters,
-        settings: driver::ElectionSettings,
         is_one_try: bool,
         takes_turns: bool,
-    ) -> Election {
-        let lock_log = LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_one_try };
-        let voter_timeout = settings.timing.voter_timeout;
-        let mut joined = voters.node(&self.key_prefix).lock(settings, lock_log, takes_turns);
-        if let Some(configured) = &self.configured {
-            joined.metrics_sink = Arc::clone(&configured.lock_sink);
-        }
-        let (election, run) = Election::new(joined, voter_timeout);
-        tokio::spawn(run.with_subscriber(SILENCE.clone()));
-        election
+    ) -> Result<LockRequest, Error> {
+        Ok(LockRequest {
+            settings: self.lock_settings(voters)?,
+            node: voters.node(&self.key_prefix),
+            lock_log: LockLog { dispatch: tracing::dispatcher::get_default(Dispatch::clone), is_one_try },
+            takes_turns,
+            metrics_sink: self.configured.as_ref().map(|configured| Arc::clone(&configured.lock_sink)),
+        })
     }
 
-    /// The same for a set of elections.
+    /// As [`start`](Self::start), for a set of elections.
     pub(super) fn start_set(
         self,
         voters: &Voters,
@@ -218,7 +214,7 @@ impl ElectionBuilder {
         weight: Option<u16>,
     ) -> Result<StartedSet, Error> {
         let settings = self.settings(voters, name, false)?;
-        let ((set, directory), in_metrics) = self.with_metrics(&settings.candidate_info, |sink| {
+        let ((set, directory), in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
             let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, sink);
             let node = voters.node(&self.key_prefix);
             let set = node
@@ -256,11 +252,12 @@ impl ElectionBuilder {
     fn with_metrics<T>(
         &self,
         info: &CandidateInfo,
+        voters: &Voters,
         start: impl FnOnce(Arc<dyn MetricsSink>) -> Result<(T, Option<Directory>), Error>,
     ) -> Result<(T, InMetrics), Error> {
         #[cfg(feature = "metrics")]
         if let Some(metrics) = &self.metrics {
-            let (started, registration) = metrics.register(info, start)?;
+            let (started, registration) = metrics.register(info, voters, start)?;
             return Ok((started, Some(Box::new(registration))));
         }
         Ok((start(Arc::new(()))?.0, None))

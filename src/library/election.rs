@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_runtime::{
-    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader, Snapshot,
-    Verifier, VoterStatus,
+    self as driver, CandidateControl, ElectionProgress, ForeignRecord, JoinedElection, Leader, Node,
+    REQUESTS_OF_ONE_TRY, Snapshot, Verifier, VoterStatus,
 };
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
@@ -18,12 +18,13 @@ use super::error::{Error, NotAcquired};
 use super::holding::{LeadershipSlot, SlotState};
 use super::leadership::Leadership;
 use super::onlooker::Onlooker;
+use super::overload::name_overload;
 
 /// How long a lock is waited for before the log says that voters are missing.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The requests that a single try waits for: connect, poll, grant and confirm.
-pub(super) const REQUESTS_OF_ONE_TRY: u32 = 4;
+/// Why a voter is missing that has neither responded nor failed.
+pub(super) const NO_ANSWER_YET: &str = "no answer yet";
 
 /// What ends a campaign before its limit, besides a list of voters that is wrong.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,6 +53,7 @@ pub(super) struct SharedElection {
     /// Why the task failed, if it did.
     pub(super) ended: Arc<OnceLock<String>>,
     pub(super) shutdown: CancellationToken,
+    node: Node,
     /// How long a single try may take.
     pub(super) longest_try: Duration,
     /// Cancelled when the election has ended and its last notes are written, if it has a candidacy of its own.
@@ -72,6 +74,7 @@ impl Election {
             slot: LeadershipSlot::new(),
             ended: Arc::default(),
             shutdown: CancellationToken::new(),
+            node: joined.node.clone(),
             longest_try: voter_timeout * REQUESTS_OF_ONE_TRY,
             has_left: joined.candidacy_ended(),
         };
@@ -115,7 +118,7 @@ impl Election {
     /// # Errors
     ///
     /// After the limit, why this candidate does not lead: [`Error::Locked`], [`Error::VotersMissing`],
-    /// [`Error::VotersStarted`], [`Error::Paused`] or [`Error::Undecided`]. Before it, the errors of
+    /// [`Error::VotersStarted`], [`Error::Paused`], [`Error::Undecided`] or [`Error::Overloaded`]. Before it, the errors of
     /// [`campaign`](Self::campaign).
     pub async fn campaign_within(&mut self, limit: Duration) -> Result<Leadership, Error> {
         self.campaign_explained(limit).await.map_err(|refused| refused.error)
@@ -127,11 +130,12 @@ impl Election {
     ///
     /// The same, in a [`NotAcquired`].
     pub async fn campaign_explained(&mut self, limit: Duration) -> Result<Leadership, NotAcquired> {
-        if limit.is_zero() {
-            self.try_once(None).await
+        let (result, waited) = if limit.is_zero() {
+            (self.try_once(None).await, self.inner.longest_try)
         } else {
-            self.campaign_until(limit, GiveUp::Never).await
-        }
+            (self.campaign_until(limit, GiveUp::Never).await, limit)
+        };
+        result.map_err(|refused| name_overload(&self.inner.node, refused, waited))
     }
 
     /// Campaigns, and logs if there are too few voters for it.
@@ -297,7 +301,7 @@ impl SharedElection {
             // The limit was too short for any response.
             Error::Undecided { lock, waited }
         } else if !self.handle.has_quorum() {
-            let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| "no answer yet".to_owned());
+            let cause = |voter: VoterStatus| voter.error.unwrap_or_else(|| NO_ANSWER_YET.to_owned());
             let missing = silent.into_iter().map(|voter| (voter.name.clone(), cause(voter))).collect();
             Error::VotersMissing { lock, missing }
         } else if holder.is_some() || self.handle.is_taken() {

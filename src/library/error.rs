@@ -120,6 +120,18 @@ pub enum Error {
         /// The limit.
         waited: Duration,
     },
+    /// This program asks for more locks than it can handle. That says nothing about the name or the voters.
+    #[error("{lock} was not locked, because {}", overload(*requests, *are_for_name, *waited))]
+    Overloaded {
+        /// The lock's name.
+        lock: String,
+        /// How many requests of this program were open, or still queued after the wait.
+        requests: usize,
+        /// They are all for this name.
+        are_for_name: bool,
+        /// Zero if the request was refused at once.
+        waited: Duration,
+    },
     /// An operator has paused the election. Locks are never paused.
     #[error("{election} is paused {details}; wait until then, or run `quorate resume`")]
     Paused {
@@ -219,6 +231,19 @@ fn by(holder: &Leader) -> String {
         renewed.unwrap_or_default(),
         retry.unwrap_or_default()
     )
+}
+
+fn overload(requests: usize, are_for_name: bool, waited: Duration) -> String {
+    let process = format!("this process (pid {})", std::process::id());
+    if !waited.is_zero() {
+        let waited = seconds(waited);
+        return format!(
+            "{process} is overloaded: after {waited} its queue still has {requests} requests; wait longer, or ask for \
+             fewer locks at a time"
+        );
+    }
+    let what = if are_for_name { "this name" } else { "locks" };
+    format!("{process} has {requests} open requests for {what}, which is its limit: ask for fewer at a time")
 }
 
 fn named(holders: &[Option<Leader>]) -> String {

@@ -4,6 +4,7 @@
 //! one name exclude each other. In addition a lock has a limit for the wait, errors that name the holder, and a guard
 //! that releases it when it goes out of scope.
 
+mod admit;
 mod holder;
 mod look_ahead;
 mod own;
@@ -12,20 +13,26 @@ mod slots;
 mod waiting_room;
 
 use std::fmt;
+use std::pin::pin;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use quorate_host::clock;
 use quorate_proto::EndReason;
 use quorate_runtime::CandidateInfo;
+use quorate_runtime::admission::Caller;
 
+pub(super) use self::admit::LockRequest;
 pub(super) use self::look_ahead::WatchedNames;
 use self::own::HeldLock;
 pub(super) use self::own::HeldLocks;
 pub use self::several::{Locks, LocksBuilder};
+use self::slots::left_of;
 pub(super) use self::waiting_room::WaitingRooms;
 use super::builder::{ElectionBuilder, SILENCE};
 use super::error::{Error, NotAcquired};
 use super::leadership::Leadership;
+use super::overload::name_overload;
 use super::voters::Voters;
 
 impl Voters {
@@ -54,6 +61,7 @@ impl Voters {
             wait: None,
             hold_at_most: None,
             limit: 1,
+            caller: Caller::Prompt,
         }
     }
 }
@@ -67,6 +75,7 @@ pub struct LockBuilder {
     wait: Option<Duration>,
     hold_at_most: Option<Duration>,
     limit: usize,
+    caller: Caller,
 }
 
 /// What a taker does about another holder.
@@ -117,6 +126,13 @@ impl LockBuilder {
         self
     }
 
+    /// For the Python package.
+    #[doc(hidden)]
+    pub fn caller(mut self, caller: Caller) -> Self {
+        self.caller = caller;
+        self
+    }
+
     /// Takes the lock, and waits while somebody else has it. Those who wait take turns, in the order of their
     /// arrival; tasks of one program share one place in that queue. It logs a warning if it waits for voters that have
     /// just been started or for a holder that may have crashed, or without a limit for voters that do not respond.
@@ -126,8 +142,8 @@ impl LockBuilder {
     /// # Errors
     ///
     /// Once the limit of [`wait`](Self::wait) has passed: [`Error::Locked`], [`Error::AllLocked`],
-    /// [`Error::VotersMissing`], [`Error::VotersStarted`] or [`Error::Undecided`].
-    /// At once: [`Error::Setting`], [`Error::NoRuntime`],
+    /// [`Error::VotersMissing`], [`Error::VotersStarted`], [`Error::Undecided`] or [`Error::Overloaded`].
+    /// At once: [`Error::Overloaded`] with 250,000 open requests, or 100,000 for this name; [`Error::Setting`], [`Error::NoRuntime`],
     /// [`Error::OtherVoters`], [`Error::OtherFormat`], [`Error::OtherTrustServers`].
     pub async fn take(self) -> Result<Lock, Error> {
         self.take_explained().await.map_err(|refused| refused.error)
@@ -144,7 +160,8 @@ impl LockBuilder {
 
     /// Takes the lock if it is free, and gives up as soon as another holder is seen.
     ///
-    /// That takes a few round trips, or a fifth of the ttl if voters do not respond. Time passes between tries: the lock
+    /// That takes a few round trips, or a fifth of the ttl if voters do not respond, and longer if the program
+    /// asks for thousands of locks at once. Time passes between tries: the lock
     /// of a crashed process is free one ttl after the crash on the same host, and one ttl after its first try on another.
     /// With a limit of [`wait`](Self::wait) it waits so long for voters, and for a crashed holder whose lease has expired.
     ///
@@ -172,7 +189,11 @@ impl LockBuilder {
     async fn acquire(&self, if_held: IfHeld) -> Result<Lock, NotAcquired> {
         self.check_limit()?;
         self.check_hold()?;
-        let lock = self.warn_if_own(if_held, self.take_any_slot(if_held)).await?;
+        let taken = self.warn_if_own(if_held, pin!(self.take_any_slot(if_held))).await;
+        if matches!(taken, Err(NotAcquired { error: Error::Overloaded { .. }, .. })) {
+            self.voters.admission.note_refusal();
+        }
+        let lock = taken?;
         lock.leadership.hold_at_most(self.hold_at_most);
         Ok(lock)
     }
@@ -184,20 +205,41 @@ impl LockBuilder {
         if_held: IfHeld,
         wait: Option<Duration>,
     ) -> Result<Lock, NotAcquired> {
-        let candidate = self.candidate.for_lock(None, slot);
-        let settings = candidate.lock_settings(&self.voters)?;
-        let CandidateInfo { election, ttl, .. } = &settings.candidate_info;
-        let (room, is_one_try) =
-            ((candidate.prefix().to_owned(), election.clone(), *ttl), is_one_try(if_held, wait));
-        let start = |takes_turns| candidate.start_lock(&self.voters, settings, is_one_try, takes_turns);
-        let leadership = match if_held {
-            IfHeld::Yield if self.voters.rooms.is_occupied(&room) => {
-                return Err(Error::Locked { lock: room.1, holder: None }.into());
-            }
-            IfHeld::Wait if !is_one_try => self.voters.rooms.take(room, wait, || start(true)).await?,
-            _ => start(if_held == IfHeld::Yield).try_once(wait.filter(|_| !is_one_try)).await?,
-        };
+        let taken = self.campaign_for_slot(slot, if_held, wait).await;
+        let leadership = taken.map_err(|refused| match wait.filter(|limit| !limit.is_zero()) {
+            Some(limit) => name_overload(&self.voters.node(self.candidate.prefix()), refused, limit),
+            None => refused,
+        })?;
         Ok(Lock { _held: self.note_held(&leadership), leadership, slot })
+    }
+
+    async fn campaign_for_slot(
+        &self,
+        slot: usize,
+        if_held: IfHeld,
+        wait: Option<Duration>,
+    ) -> Result<Leadership, NotAcquired> {
+        let (begun, is_one_try) = (clock::now().at, is_one_try(if_held, wait));
+        let (wait, waits_in_room) = (wait.filter(|_| !is_one_try), if_held == IfHeld::Wait && !is_one_try);
+        let takes_turns = waits_in_room || if_held == IfHeld::Yield;
+        let request = Box::new(self.candidate.for_lock(None, slot).lock_request(
+            &self.voters,
+            is_one_try,
+            takes_turns,
+        )?);
+        let CandidateInfo { election, ttl, .. } = &request.settings.candidate_info;
+        let _place = self.take_place(election)?;
+        let room = (self.candidate.prefix().to_owned(), election.clone(), *ttl);
+        if waits_in_room {
+            let start = || self.start_admitted(request, left_of(wait, begun));
+            return self.voters.rooms.take(room, wait, start).await;
+        }
+        if if_held == IfHeld::Yield && self.voters.rooms.is_occupied(&room) {
+            return Err(Error::Locked { lock: room.1, holder: None }.into());
+        }
+        let mut election = self.start_admitted(request, wait).await?;
+        // Boxed, so that a request that waits for a permit stays small.
+        Box::pin(election.try_once(left_of(wait, begun))).await
     }
 
     fn check_hold(&self) -> Result<(), Error> {

@@ -5,10 +5,12 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use quorate_host::clock;
+use quorate_runtime::admission::Admission;
 use quorate_runtime::metrics;
 use quorate_runtime::{CandidateInfo, Directory, ElectionHandle, MetricsSink};
 
 use super::error::Error;
+use super::voters::Voters;
 
 /// In a set with more elections than this, none has series of its own. The agent has the same default.
 const MOST_NAMED: usize = 100;
@@ -23,6 +25,8 @@ const MOST_NAMED: usize = 100;
 #[derive(Clone, Default)]
 pub struct Metrics {
     sources: Arc<Mutex<BTreeMap<String, Source>>>,
+    /// Those of the voters that it watches.
+    watched: Arc<Mutex<Vec<Admission>>>,
 }
 
 /// The elections and sets of one name.
@@ -30,6 +34,7 @@ pub struct Metrics {
 struct Source {
     series: Arc<metrics::Metrics>,
     directories: Vec<Arc<Directory>>,
+    admission: Admission,
 }
 
 /// Dropping it removes an election or a set from the metrics.
@@ -48,13 +53,23 @@ impl Metrics {
         Self::default()
     }
 
+    /// Shows how many requests queue in this program for these voters, and how many it has refused. That is done anyway
+    /// for the voters of an election with these metrics.
+    pub fn watch(&self, voters: &Voters) {
+        add_new(&mut self.watched(), &voters.admission);
+    }
+
     /// All series in Prometheus's text format, with the state of the elections at this call. Asks no voter.
     #[must_use]
     pub fn render(&self) -> String {
         // A copy, so that an election that ends does not wait for a scrape.
         let sources: Vec<Source> = self.sources().values().cloned().collect();
         let all = sources.iter().map(|source| (&*source.series, source.elections()));
-        metrics::render_together(all).unwrap_or_else(|error| {
+        let mut admissions = self.watched().clone();
+        for source in &sources {
+            add_new(&mut admissions, &source.admission);
+        }
+        metrics::render_together(all, &admissions).unwrap_or_else(|error| {
             tracing::error!(%error, "cannot write the metrics");
             String::new()
         })
@@ -64,10 +79,12 @@ impl Metrics {
     pub(super) fn register<T>(
         &self,
         info: &CandidateInfo,
+        voters: &Voters,
         start: impl FnOnce(Arc<dyn MetricsSink>) -> Result<(T, Option<Directory>), Error>,
     ) -> Result<(T, Option<Registration>), Error> {
         let mut sources = self.sources();
-        let mut source = sources.get(&info.election).cloned().map_or_else(|| Source::new(info), Ok)?;
+        let mut source =
+            sources.get(&info.election).cloned().map_or_else(|| Source::new(info, voters), Ok)?;
         if source.directories.iter().any(|other| other.candidate_info().voters != info.voters) {
             let rule = format!("has the series of '{}' on other voters already", info.election);
             return Err(Error::setting("metrics", rule, "use another name, or other metrics"));
@@ -82,6 +99,16 @@ impl Metrics {
     fn sources(&self) -> MutexGuard<'_, BTreeMap<String, Source>> {
         self.sources.lock().unwrap_or_else(PoisonError::into_inner)
     }
+
+    fn watched(&self) -> MutexGuard<'_, Vec<Admission>> {
+        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn add_new(all: &mut Vec<Admission>, admission: &Admission) {
+    if !all.iter().any(|known| known.is_same(admission)) {
+        all.push(admission.clone());
+    }
 }
 
 impl fmt::Debug for Metrics {
@@ -91,11 +118,11 @@ impl fmt::Debug for Metrics {
 }
 
 impl Source {
-    fn new(info: &CandidateInfo) -> Result<Self, Error> {
+    fn new(info: &CandidateInfo, voters: &Voters) -> Result<Self, Error> {
         let series = metrics::Metrics::new(info, MOST_NAMED).map_err(|error| Error::Ended {
             cause: format!("because its metrics cannot be made: {error}"),
         })?;
-        Ok(Self { series: Arc::new(series), directories: Vec::new() })
+        Ok(Self { series: Arc::new(series), directories: Vec::new(), admission: voters.admission.clone() })
     }
 
     fn elections(&self) -> Vec<ElectionHandle> {

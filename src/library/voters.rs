@@ -12,6 +12,7 @@ use quorate_redis::{
     VoterSettings, check_voter, with_former_voters,
 };
 use quorate_runtime::Node;
+use quorate_runtime::admission::Admission;
 
 use super::error::Error;
 use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
@@ -25,6 +26,8 @@ pub struct Voters {
     all: Arc<[Voter]>,
     /// By key prefix.
     nodes: Arc<Mutex<BTreeMap<String, Node>>>,
+    /// That of all its nodes.
+    pub(super) admission: Admission,
     /// The locks that this program holds at these voters.
     pub(super) held: Arc<HeldLocks>,
     /// Its tasks that wait for locks.
@@ -54,6 +57,7 @@ impl Voters {
         Self {
             all: voters.collect(),
             nodes: Arc::default(),
+            admission: Admission::default(),
             held: Arc::default(),
             rooms: Arc::default(),
             watched: Arc::default(),
@@ -63,8 +67,9 @@ impl Voters {
     /// The voters of a node that exists already.
     #[cfg(feature = "cli")]
     pub(super) fn of_node(voters: &[Voter], key_prefix: &str, node: Node) -> Self {
+        let admission = node.admission().clone();
         let nodes = Arc::new(Mutex::new(BTreeMap::from([(key_prefix.to_owned(), node)])));
-        Self { nodes, ..Self::of(voters.iter().cloned()) }
+        Self { nodes, admission, ..Self::of(voters.iter().cloned()) }
     }
 
     /// Voters with more settings: credentials, certificates, or a single voter.
@@ -84,10 +89,12 @@ impl Voters {
     /// This program at these voters and this key prefix.
     pub(super) fn node(&self, key_prefix: &str) -> Node {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        nodes
-            .entry(key_prefix.to_owned())
-            .or_insert_with(|| Node::new(&self.all, VoterLists::of_voters(&self.all), key_prefix))
-            .clone()
+        if let Some(node) = nodes.get(key_prefix) {
+            return node.clone();
+        }
+        let node = Node::new(&self.all, VoterLists::of_voters(&self.all), key_prefix, self.admission.clone());
+        nodes.insert(key_prefix.to_owned(), node.clone());
+        node
     }
 }
 

@@ -1,5 +1,6 @@
 //! `quorate agent` and its clients, on real servers. No two clients believe that they hold a name, and terms grow.
 
+mod bursts;
 mod faults;
 mod locks;
 mod operators;

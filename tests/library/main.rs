@@ -11,6 +11,7 @@ mod many;
 mod names;
 mod observing;
 mod odd_voter;
+mod overload;
 mod public_api;
 mod settings;
 mod short_tries;

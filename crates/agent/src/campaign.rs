@@ -15,6 +15,7 @@ use anyhow::Context;
 use futures_util::future::OptionFuture;
 use quorate_config::{Advertise, Config, Loaded, Log};
 use quorate_redis::{Voter, VoterLists};
+use quorate_runtime::admission::Admission;
 use quorate_runtime::steering::WorkPolicy;
 use quorate_runtime::{
     CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
@@ -165,7 +166,8 @@ async fn run<'a>(
     if several.is_some() {
         settings.candidate_info.election.clone_from(&config.metrics.set_name);
     }
-    let server = HttpServer::new(config, settings.candidate_info.clone(), mode)?;
+    let admission = Admission::default();
+    let server = HttpServer::new(config, settings.candidate_info.clone(), mode, &admission)?;
     let directory = server.directory.clone();
     if let Some(policy) = work_policy {
         directory.set_work_policy(policy);
@@ -173,7 +175,8 @@ async fn run<'a>(
     let mut set = {
         let _inside = runtime.enter();
         let voters: Vec<_> = config.voters.iter().cloned().map(Voter::new).collect();
-        let node = Node::new(&voters, Arc::clone(&settings.candidate_info.voters), &config.key_prefix);
+        let node =
+            Node::new(&voters, Arc::clone(&settings.candidate_info.voters), &config.key_prefix, admission);
         let preference = Preference { priority: config.priority, failback: config.failback };
         node.join_set(names.clone(), settings, preference, directory.clone())?
     };

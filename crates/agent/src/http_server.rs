@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use quorate_config::Config;
+use quorate_runtime::admission::Admission;
 use quorate_runtime::metrics::Metrics;
 use quorate_runtime::{CandidateInfo, Directory, Mode};
 use tokio::runtime;
@@ -63,9 +64,15 @@ pub(crate) struct HttpServer {
 
 impl HttpServer {
     /// `info` is what all elections have in common.
-    pub(crate) fn new(config: &Config, info: CandidateInfo, mode: Mode) -> anyhow::Result<Self> {
+    pub(crate) fn new(
+        config: &Config,
+        info: CandidateInfo,
+        mode: Mode,
+        admission: &Admission,
+    ) -> anyhow::Result<Self> {
         let most_named = if mode == Mode::One { 1 } else { config.metrics.own_series };
-        let metrics = Metrics::new(&info, most_named)?;
+        let mut metrics = Metrics::new(&info, most_named)?;
+        metrics.show_admission(admission.clone());
         Ok(Self { directory: Directory::new(info, mode, metrics.metrics_sink()), metrics })
     }
 

@@ -9,9 +9,10 @@ use anyhow::Context;
 use axum::Router;
 use futures_util::future::join_all;
 use quorate_config::Config;
-use quorate_host::clock;
+use quorate_host::{clock, memory};
 use quorate_proto::{Operation, Timing, VoterView};
 use quorate_redis::Voter;
+use quorate_runtime::admission::Admission;
 use quorate_runtime::metrics::LeaseMetrics;
 use quorate_runtime::{Directory, ElectionHandle, ElectionSettings, Mode, Node, ScopedVoter, VoterState};
 use quorate_supervisor::guardian::Stops;
@@ -28,6 +29,12 @@ use crate::{Exit, socket};
 const OWN_DESCRIPTORS: usize = 128;
 /// The connections of a listener that are left for probes and refusals if each lease has one.
 const SPARE_CONNECTIONS: usize = 64;
+/// The bytes that an agent needs without leases, those of refused connections included.
+const OWN_MEMORY: u64 = 20 << 20;
+/// The bytes of a lease whose client keeps a connection open.
+const MEMORY_PER_LEASE: u64 = 40_000;
+/// However little memory there is, the agent is not of less use than this.
+const LEAST_LEASES: u16 = 100;
 
 /// How much the clients of an agent may ask for at a time.
 #[derive(Clone, Copy, Debug)]
@@ -36,6 +43,15 @@ pub struct LeaseLimits {
     pub leases: u16,
     /// Requests that wait.
     pub waiting: u16,
+}
+
+impl LeaseLimits {
+    /// How many requests may wait for one name. A quarter of the places is left to other names.
+    #[must_use]
+    pub fn waiting_for_name(self) -> u16 {
+        let places = self.waiting.min(self.leases);
+        places - places / 4
+    }
 }
 
 /// What the leases of an agent are made of.
@@ -68,7 +84,7 @@ pub fn serve_leases<F: Future<Output = ()>>(
     limits: LeaseLimits,
     start: impl FnOnce(LeaseContext) -> (Router, F),
 ) -> anyhow::Result<Exit> {
-    let (limits, most_connections) = within_descriptors(limits, config.http.socket.is_some());
+    let (limits, most_connections) = within_descriptors(within_memory(limits), config.http.socket.is_some());
     // Without a socket, clients expect the agent on its port.
     let taken_port = if config.http.socket.is_some() { TakenPort::Replace } else { TakenPort::Refuse };
     let port = Port::bind(config, taken_port)?;
@@ -80,11 +96,20 @@ pub fn serve_leases<F: Future<Output = ()>>(
         let mut settings = settings(config, port.address);
         settings.candidate_info.election.clone_from(&config.metrics.set_name);
         let voters: Arc<[_]> = config.voters.iter().cloned().map(Voter::new).collect();
-        let node = Node::new(&voters, Arc::clone(&settings.candidate_info.voters), &config.key_prefix);
+        let node = Node::new(
+            &voters,
+            Arc::clone(&settings.candidate_info.voters),
+            &config.key_prefix,
+            Admission::default(),
+        );
         let seen = ElectionHandle::new(settings.candidate_info.clone(), clock::now());
         tokio::spawn(watch_voters(node.clone(), seen.clone(), settings.timing));
-        let mut server =
-            HttpServer::new(config, settings.candidate_info.clone(), Mode::Set { weight: None })?;
+        let mut server = HttpServer::new(
+            config,
+            settings.candidate_info.clone(),
+            Mode::Set { weight: None },
+            node.admission(),
+        )?;
         let (directory, metrics) = (server.directory.clone(), server.metrics.of_leases(seen.clone())?);
         let context =
             LeaseContext { node, voters, settings, directory, metrics, limits, shutdown: shutdown.clone() };
@@ -105,6 +130,21 @@ pub fn serve_leases<F: Future<Output = ()>>(
     // A look-up of a host name that hangs must not delay the exit.
     main.shutdown_background();
     exit
+}
+
+/// The limits that fit into the memory of its container or unit: the kernel would end the agent, and all leases with it.
+fn within_memory(wanted: LeaseLimits) -> LeaseLimits {
+    let Some(bytes) = memory::limit() else { return wanted };
+    let fitting = u16::try_from(bytes.saturating_sub(OWN_MEMORY) / MEMORY_PER_LEASE).unwrap_or(u16::MAX);
+    let leases = wanted.leases.min(fitting.max(LEAST_LEASES));
+    if leases < wanted.leases {
+        tracing::info!(
+            memory_mib = bytes >> 20,
+            max_leases = leases,
+            "--max-leases is lowered to fit the limit of memory; for more, raise that"
+        );
+    }
+    LeaseLimits { leases, ..wanted }
 }
 
 /// The limits for which the process has descriptors, and how many connections each listener may have. Each lease may

@@ -5,5 +5,6 @@ compile_error!("Quorate runs on Linux only: its validity rests on CLOCK_BOOTTIME
 
 pub mod clock;
 pub mod files;
+pub mod memory;
 pub mod output;
 pub mod style;

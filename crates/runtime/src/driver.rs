@@ -3,6 +3,7 @@
 //! The clocks are read anew for every event.
 
 mod actions;
+mod admitting;
 mod event_loop;
 mod queueing;
 mod quorum_log;
@@ -23,6 +24,7 @@ use quorate_proto::{
 use quorate_redis::{Notification, Reply};
 use tokio::sync::watch;
 
+pub(super) use self::admitting::Admitted;
 pub(super) use self::event_loop::{Running, TaskInputs, run};
 use self::quorum_log::QuorumLog;
 use self::releasing::Releasing;
@@ -94,6 +96,7 @@ struct Driver<V: ?Sized, W> {
     /// The number of this candidate in its group.
     member: Option<u64>,
     core: Candidate,
+    admitted: Admitted,
     in_flight: InFlight<V>,
     handle: ElectionHandle,
     metrics_sink: Arc<dyn MetricsSink>,
@@ -142,6 +145,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     ) -> Result<Self, getrandom::Error> {
         Ok(Self {
             core,
+            admitted: Admitted::default(),
             member: None,
             voter_health: VoterHealth::new(&settings.candidate_info, voters.iter().map(|voter| voter.log())),
             in_flight: InFlight::new(voters, settings.timing.voter_timeout)?,

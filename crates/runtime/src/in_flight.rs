@@ -8,9 +8,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use quorate_host::clock;
 use quorate_proto::{
-    Ballot, ClockReading, Instance, Moment, RequestId, VoterIndex, VoterRequest, VoterResponse,
+    Ballot, ClockReading, Instance, KnownVoter, Moment, RequestId, VoterIndex, VoterRequest, VoterSet,
 };
 use quorate_redis::{Reply, Warnings};
 
@@ -74,7 +73,7 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
                     voter.ask(request, who, timeout).await
                 })
             }
-            (None, _) => Box::pin(async { silence() }),
+            (None, _) => Box::pin(async { Reply::unsent() }),
         };
         self.open.push((sent, asking));
     }
@@ -118,17 +117,31 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         self.voters.get(voter)?.share_poll(memory, interval)
     }
 
+    /// What other elections of this process know about a voter.
+    pub(super) fn known(&self, voter: VoterIndex) -> Option<KnownVoter> {
+        self.voters.get(voter)?.known()
+    }
+
     /// The warnings about a voter that responds.
     pub(super) fn warnings(&self, voter: VoterIndex) -> Warnings {
         self.voters.get(voter).map(|voter| voter.warnings()).unwrap_or_default()
+    }
+
+    /// The voters with a request that has not ended.
+    pub(super) fn asked(&self) -> VoterSet {
+        self.open.iter().map(|(sent, _)| sent.voter).collect()
+    }
+
+    /// Those of these voters that have responded to the last request of this process.
+    pub(super) fn not_silent(&self, voters: VoterSet) -> VoterSet {
+        voters
+            .iter()
+            .filter(|&index| self.voters.get(index).is_some_and(|voter| !voter.is_silent()))
+            .collect()
     }
 
     /// How many requests of one operation have not ended.
     pub(super) fn open(&self, operation: OperationKind) -> usize {
         self.open.iter().filter(|(sent, _)| sent.operation == operation).count()
     }
-}
-
-fn silence() -> Reply {
-    Reply { response: VoterResponse::Silent, received: clock::now().at, details: None, error: None }
 }

@@ -5,6 +5,7 @@
 //!
 //! A process may run many elections over the same voters, each with a task of its own.
 
+pub mod admission;
 mod alarm;
 mod candidate_info;
 mod claim;
@@ -78,6 +79,9 @@ pub use quorate_redis::VoterErrorKind;
 /// dropped, and the next poll finds the release.
 pub const NOTIFICATIONS_WAITING: usize = 64;
 
+/// The requests that a single try waits for: connect, poll, grant and confirm.
+pub const REQUESTS_OF_ONE_TRY: u32 = 4;
+
 /// The settings of an election.
 #[derive(Clone, Debug)]
 pub struct ElectionSettings {
@@ -149,6 +153,7 @@ pub struct ElectionTask {
     member: Option<u64>,
     lock_log: Option<LockLog>,
     turns: Option<Box<turns::Turns>>,
+    admitted: driver::Admitted,
     rounds: verify::Rounds,
     resignations: resigning::Resignations,
 }
@@ -186,6 +191,7 @@ impl ElectionTask {
             member: None,
             lock_log: None,
             turns: None,
+            admitted: driver::Admitted::default(),
             rounds,
             resignations,
         }
@@ -242,6 +248,7 @@ impl ElectionTask {
             member: self.member,
             lock_log: self.lock_log,
             turns: self.turns,
+            admitted: self.admitted,
             rounds: self.rounds,
             control: self.control_receiver,
             resignations: self.resignations,

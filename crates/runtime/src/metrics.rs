@@ -7,6 +7,7 @@
 mod elections;
 mod families;
 mod leases;
+mod load;
 mod series;
 mod work;
 
@@ -21,6 +22,7 @@ use self::elections::ElectionSeries;
 use self::families::Families;
 pub use self::leases::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
 use self::series::Series;
+use crate::admission::Admission;
 use crate::{CandidateInfo, ElectionHandle, MetricsSink};
 
 /// The metrics of this process.
@@ -31,6 +33,7 @@ pub struct Metrics {
     elections: Mutex<ElectionSeries>,
     /// Shows the voters while there is no election.
     voters_seen: Option<ElectionHandle>,
+    admission: Option<Admission>,
 }
 
 impl Metrics {
@@ -46,7 +49,7 @@ impl Metrics {
         families.build_info.get_metric_with_label_values(&[env!("CARGO_PKG_VERSION")])?.set(1.0);
         let series = Arc::new(Series::new(&families, info)?);
         let elections = Mutex::new(ElectionSeries::new(&families, info, most_named)?);
-        Ok(Self { registry, families, series, elections, voters_seen: None })
+        Ok(Self { registry, families, series, elections, voters_seen: None, admission: None })
     }
 
     /// Adds the series of leases. `voters_seen` shows the voters while there is no election.
@@ -57,6 +60,11 @@ impl Metrics {
     pub fn of_leases(&mut self, voters_seen: ElectionHandle) -> Result<LeaseMetrics, prometheus::Error> {
         self.voters_seen = Some(voters_seen);
         LeaseMetrics::register(&self.registry)
+    }
+
+    /// Adds the series of admission control.
+    pub fn show_admission(&mut self, admission: Admission) {
+        self.admission = Some(admission);
     }
 
     /// Counts events of all elections of this process.
@@ -80,7 +88,10 @@ impl Metrics {
             self.series.read_voters(&self.families, handle, now);
         }
         self.elections.lock().unwrap_or_else(PoisonError::into_inner).read(&self.families, elections, now)?;
-        Ok(self.registry.gather())
+        let mut families = self.registry.gather();
+        families.extend(load::families(self.admission.as_slice())?);
+        families.sort_by(|one, other| one.name().cmp(other.name()));
+        Ok(families)
     }
 }
 
@@ -91,8 +102,10 @@ impl Metrics {
 /// If the series cannot be written: a bug.
 pub fn render_together<'a>(
     all: impl Iterator<Item = (&'a Metrics, Vec<ElectionHandle>)>,
+    admissions: &[Admission],
 ) -> Result<String, prometheus::Error> {
-    let mut families: BTreeMap<String, MetricFamily> = BTreeMap::new();
+    let by_name = |family: MetricFamily| (family.name().to_owned(), family);
+    let mut families: BTreeMap<_, _> = load::families(admissions)?.into_iter().map(by_name).collect();
     for (metrics, elections) in all {
         for mut family in metrics.gather(&elections)? {
             let mut series = family.take_metric();

@@ -9,7 +9,7 @@ mod election_set;
 mod joined;
 mod releases;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use quorate_redis::{Scope, Voter, VoterLists};
@@ -19,6 +19,7 @@ use self::candidacy::{Candidacy, WeakCandidacy};
 pub use self::election_set::ElectionSet;
 pub use self::joined::JoinedElection;
 pub(crate) use self::releases::ReleaseListener;
+use super::admission::{Admission, Permit};
 use super::directory::{Directory, ElectionEntry, Mode};
 use super::metrics_sink::MetricsSink;
 use super::port::ScopedVoter;
@@ -41,6 +42,7 @@ struct NodeState {
     lists: Arc<VoterLists>,
     key_prefix: String,
     queues: Arc<Queues>,
+    admission: Admission,
     /// Each candidacy that announces itself has a clone.
     announced: Arc<()>,
     /// The candidacy of the elections beyond [`MOST_ANNOUNCED`], and the runtime of its task.
@@ -48,19 +50,46 @@ struct NodeState {
 }
 
 impl Node {
-    /// Connects to no voter yet. The settings of its elections must have the same `lists`.
+    /// Connects to no voter yet. The settings of its elections must have the same `lists`. Nodes that share their
+    /// connections share the `admission`, too.
     #[must_use]
-    pub fn new(voters: &[Voter], lists: Arc<VoterLists>, key_prefix: &str) -> Self {
+    pub fn new(voters: &[Voter], lists: Arc<VoterLists>, key_prefix: &str, admission: Admission) -> Self {
         let voters: Arc<[Voter]> = voters.iter().map(|voter| voter.for_prefix(key_prefix)).collect();
         let (announced, unannounced) = (Arc::default(), Mutex::default());
         let (key_prefix, queues) = (key_prefix.to_owned(), Arc::new(Queues::new(voters.len())));
-        Self { shared: Arc::new(NodeState { voters, lists, key_prefix, queues, announced, unannounced }) }
+        Self {
+            shared: Arc::new(NodeState {
+                voters,
+                lists,
+                key_prefix,
+                queues,
+                admission,
+                announced,
+                unannounced,
+            }),
+        }
     }
 
     /// Its voters by name, and which of them decide.
     #[must_use]
     pub fn lists(&self) -> &Arc<VoterLists> {
         &self.shared.lists
+    }
+
+    /// Limits how many of its candidates ask the voters at a time.
+    #[must_use]
+    pub fn admission(&self) -> &Admission {
+        &self.shared.admission
+    }
+
+    /// Each voter whose last request has failed, and why, if the others are no quorum.
+    #[must_use]
+    pub fn missing_voters(&self) -> Option<BTreeMap<String, String>> {
+        let (voters, list) = (&self.shared.voters, self.lists().list().for_leases());
+        let failure = |index: usize| voters[index].failure().filter(|error| !error.may_concern_one_name());
+        let responding = list.asked().iter().filter(|&index| failure(index).is_none()).collect();
+        let cause = |index: usize| Some((voters[index].name().to_owned(), failure(index)?.to_string()));
+        (!list.is_quorum(responding)).then(|| list.asked().iter().filter_map(cause).collect())
     }
 
     /// Takes part in the elections with these names, which `directory` lists. `template` has all other settings.
@@ -127,8 +156,17 @@ impl Node {
     /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is no reason
     /// to interrupt what they protect. A lock that `takes_turns` respects the queue of its waiters.
     #[must_use]
-    pub fn lock(&self, settings: ElectionSettings, lock_log: LockLog, takes_turns: bool) -> JoinedElection {
-        JoinedElection::new(self, ElectionTask::new(settings).with_lock_log(Some(lock_log)), takes_turns)
+    pub fn lock(
+        &self,
+        settings: ElectionSettings,
+        lock_log: LockLog,
+        takes_turns: bool,
+        permit: Permit,
+    ) -> JoinedElection {
+        let mut joined =
+            JoinedElection::new(self, ElectionTask::new(settings).with_lock_log(Some(lock_log)), takes_turns);
+        joined.task.admitted.start_with(permit);
+        joined
     }
 
     fn unannounced(&self, settings: &ElectionSettings) -> Result<Candidacy, ElectionError> {
@@ -184,7 +222,7 @@ mod tests {
             })
         };
         let voters = ["a", "b", "c"].map(voter);
-        let node = Node::new(&voters, VoterLists::of_voters(&voters), "quorate");
+        let node = Node::new(&voters, VoterLists::of_voters(&voters), "quorate", Admission::default());
         let settings = ElectionSettings::example(CandidateInfo::example("orders", Duration::from_secs(10)));
         // The task ends with the runtime on which it was started.
         let joined =

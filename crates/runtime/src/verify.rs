@@ -99,6 +99,11 @@ pub(super) struct Rounds {
 }
 
 impl Rounds {
+    /// Whether no round is under way.
+    pub(super) fn is_idle(&self) -> bool {
+        self.under_way.is_none()
+    }
+
     /// Returns a request for the core if callers wait and no round is under way that began less than `longest` ago.
     pub(super) fn begin(&mut self, now: Moment, longest: Duration) -> Option<u64> {
         if self.under_way.as_ref().is_some_and(|(_, begun, _)| now.leader_elapsed(*begun) <= longest) {

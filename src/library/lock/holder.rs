@@ -9,10 +9,9 @@ use futures_util::future::{join_all, try_join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{Ballot, LeaseKey, Operation, VoterIndex, VoterList, VoterResponse, VoterSet};
 use quorate_redis::Reply;
-use quorate_runtime::{HolderInfo, Leader, ScopedVoter};
+use quorate_runtime::{HolderInfo, Leader, REQUESTS_OF_ONE_TRY, ScopedVoter};
 
 use super::LockBuilder;
-use crate::library::election::REQUESTS_OF_ONE_TRY;
 use crate::library::error::Error;
 
 /// What the voters have shown of one name.

@@ -12,10 +12,9 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use futures_util::future::{join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{Timing, VoterIndex, VoterSet};
-use quorate_runtime::ScopedVoter;
+use quorate_runtime::{REQUESTS_OF_ONE_TRY, ScopedVoter};
 
 use super::LockBuilder;
-use crate::library::election::REQUESTS_OF_ONE_TRY;
 
 /// The names that some task of a program is watching, each with its key prefix. Other tasks leave them out.
 #[derive(Default)]

@@ -4,7 +4,7 @@
 //! task may release it. So the wait goes on, and only one that does not end soon is logged.
 
 use std::collections::HashMap;
-use std::pin::pin;
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, ThreadId};
 use std::time::Duration;
@@ -22,19 +22,27 @@ const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Who took each lock that a program holds.
 #[derive(Default)]
-pub(in crate::library) struct HeldLocks(Mutex<HashMap<Key, (Taker, Term)>>);
+pub(in crate::library) struct HeldLocks(Mutex<Entries>);
+
+#[derive(Default)]
+struct Entries {
+    by_name: HashMap<Key, (Taker, Term)>,
+    /// How many locks each taker has.
+    counts: HashMap<Taker, usize>,
+}
 
 /// An entry of [`HeldLocks`], until this is dropped.
 pub(super) struct HeldLock {
     all: Arc<HeldLocks>,
     key: Key,
+    taker: Taker,
     term: Term,
 }
 
 /// The key prefix and the name.
 type Key = (String, String);
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Taker {
     Task(task::Id),
     /// The future of `block_on`, such as `main`.
@@ -42,7 +50,12 @@ enum Taker {
 }
 
 impl HeldLocks {
-    fn entries(&self) -> MutexGuard<'_, HashMap<Key, (Taker, Term)>> {
+    /// Whether the task or thread that calls this has taken a lock.
+    pub(super) fn has_any_here(&self) -> bool {
+        self.entries().counts.contains_key(&Taker::current())
+    }
+
+    fn entries(&self) -> MutexGuard<'_, Entries> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -51,8 +64,11 @@ impl Drop for HeldLock {
     fn drop(&mut self) {
         let mut entries = self.all.entries();
         // After a loss the program may have taken the name again.
-        if entries.get(&self.key).is_some_and(|(_, term)| *term == self.term) {
-            entries.remove(&self.key);
+        if entries.by_name.get(&self.key).is_some_and(|(_, term)| *term == self.term) {
+            entries.by_name.remove(&self.key);
+        }
+        if let Some(count @ 2..) = entries.counts.remove(&self.taker) {
+            entries.counts.insert(self.taker, count - 1);
         }
     }
 }
@@ -66,18 +82,19 @@ impl Taker {
 impl LockBuilder {
     pub(super) fn note_held(&self, leadership: &Leadership) -> HeldLock {
         let key = (self.candidate.prefix().to_owned(), leadership.election().to_owned());
-        let (all, term) = (Arc::clone(&self.voters.held), leadership.term());
-        all.entries().insert(key.clone(), (Taker::current(), term));
-        HeldLock { all, key, term }
+        let (all, taker, term) = (Arc::clone(&self.voters.held), Taker::current(), leadership.term());
+        let mut entries = self.voters.held.entries();
+        entries.by_name.insert(key.clone(), (taker, term));
+        *entries.counts.entry(taker).or_default() += 1;
+        HeldLock { all, key, taker, term }
     }
 
     /// Runs `taking`, and logs once if it waits for locks that this task has taken.
     pub(super) async fn warn_if_own(
         &self,
         if_held: IfHeld,
-        taking: impl Future<Output = Result<Lock, NotAcquired>>,
+        mut taking: Pin<&mut impl Future<Output = Result<Lock, NotAcquired>>>,
     ) -> Result<Lock, NotAcquired> {
-        let mut taking = pin!(taking);
         if if_held == IfHeld::GiveUp || is_one_try(if_held, self.wait) {
             return taking.await;
         }
@@ -103,7 +120,7 @@ impl LockBuilder {
         let entries = self.voters.held.entries();
         let own_term = |slot| {
             let key = (self.candidate.prefix().to_owned(), quorate_redis::slot_name(&name, slot));
-            entries.get(&key).filter(|(by, _)| *by == taker).map(|(_, term)| *term)
+            entries.by_name.get(&key).filter(|(by, _)| *by == taker).map(|(_, term)| *term)
         };
         (0..self.limit).map(own_term).collect()
     }

@@ -12,6 +12,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment};
 use quorate_redis::check_election;
+use quorate_runtime::admission::Caller;
 
 use super::look_ahead::LookAhead;
 use super::slots::left_of;
@@ -60,6 +61,13 @@ pub struct Locks {
 }
 
 impl LocksBuilder {
+    /// For the Python package.
+    #[doc(hidden)]
+    pub fn caller(mut self, caller: Caller) -> Self {
+        self.each = self.each.caller(caller);
+        self
+    }
+
     /// As [`LockBuilder::wait`]: one limit for all names together.
     pub fn wait(self, limit: Duration) -> Self {
         Self { each: self.each.wait(limit), ..self }

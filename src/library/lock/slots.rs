@@ -110,6 +110,7 @@ fn may_pass(error: &Error) -> bool {
         error,
         Error::Locked { .. }
             | Error::Undecided { .. }
+            | Error::Overloaded { .. }
             | Error::VotersMissing { .. }
             | Error::VotersStarted { .. }
     )

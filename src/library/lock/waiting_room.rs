@@ -3,9 +3,11 @@
 //! soon as it has the lock, so nobody waits here for work that hangs.
 
 use std::collections::HashMap;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use quorate_host::clock;
 use quorate_proto::{Moment, Timing};
 
@@ -44,11 +46,11 @@ impl WaitingRooms {
     }
 
     /// Waits for the earlier takers, and then campaigns with the candidate that `start` makes. `wait` is not zero.
-    pub(super) async fn take(
+    pub(super) async fn take<F: Future<Output = Result<Election, Error>>>(
         &self,
         key: RoomKey,
         wait: Option<Duration>,
-        start: impl FnOnce() -> Election,
+        start: impl FnOnce() -> F,
     ) -> Result<Leadership, NotAcquired> {
         let (begun, (seat, door)) = (clock::now().at, self.enter(key));
         let _first = match (door.try_lock(), wait) {
@@ -58,11 +60,19 @@ impl WaitingRooms {
                 tokio::time::timeout(limit, door.lock()).await.map_err(|_| seat.refusal(limit))?
             }
         };
-        let mut election = start();
+        let mut starting = pin!(start());
+        let mut election = if let Some(started) = starting.as_mut().now_or_never() {
+            started?
+        } else {
+            // What the takers before have seen is old by the time that this one is admitted.
+            seat.with_room(|room| (room.first, room.last_refusal) = Default::default());
+            starting.await?
+        };
         seat.with_room(|room| room.first = (election.downgrade(), clock::now().at));
+        // Boxed, so that the takers who wait stay small.
         let taken = match left_of(wait, begun) {
-            Some(left) => election.campaign_explained(left).await,
-            None => election.campaign_patiently().await.map_err(NotAcquired::from),
+            Some(left) => Box::pin(election.campaign_explained(left)).await,
+            None => Box::pin(election.campaign_patiently()).await.map_err(NotAcquired::from),
         };
         let taken = taken.map_err(|refused| match refused.error {
             Error::Undecided { .. } | Error::VotersMissing { .. } => seat.refusal(wait.unwrap_or_default()),

@@ -73,7 +73,8 @@ fn requests_beyond_the_limits_are_refused_and_leases_are_still_kept() {
 #[test]
 fn requests_that_wait_leave_descriptors_for_probes_and_refusals() {
     let a = Host::of(without_voters().under("sh", &["-c", r#"ulimit -n 300 && exec "$0" "$@""#]));
-    let _waiting: Vec<_> = (0..22).map(|_| a.request(&campaign())).collect();
+    let _waiting: Vec<_> =
+        (0..22).map(|number| a.request(&json!({ "name": format!("orders-{}", number % 2) }))).collect();
     eventually("they wait", || a.waiting() == 22);
     assert_eq!(a.try_take(&campaign()).refusal(), (429, "too-many-leases"));
     assert_eq!(a.agent.code("/livez"), 200);

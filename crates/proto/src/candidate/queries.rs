@@ -20,6 +20,15 @@ impl Candidate {
         }
     }
 
+    /// When the next renewal is due, while leading. Only `handle` changes this.
+    #[must_use]
+    pub fn next_renewal(&self) -> Option<Moment> {
+        match &self.state {
+            State::Leading(leadership) => Some(leadership.next_renewal()),
+            State::Standby | State::Electing(_) | State::Stopping(_) => None,
+        }
+    }
+
     /// What is known about one voter. Only `handle` changes this.
     #[must_use]
     pub fn voter(&self, voter: VoterIndex) -> VoterView {

@@ -30,6 +30,10 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
                 request: VoterRequest { operation: Operation::Confirm { .. } | Operation::Grant { .. }, .. },
                 ..
             } if self.handle.is_stuck() => {}
+            Action::Ask { id, voter, ref request } if self.is_needless(voter, &request.operation) => {
+                let response = VoterResponse::Silent;
+                self.follow_ups.push_back(Event::Response { id, received: now.at, response });
+            }
             Action::Ask { id, voter, ref request } => {
                 return Some(self.ask(now, id, voter, request));
             }
@@ -59,9 +63,10 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     fn ask(&mut self, now: Now, id: RequestId, voter: VoterIndex, request: &VoterRequest) -> OperationKind {
+        let shared = |memory| self.in_flight.share_poll(voter, memory, self.timing.observe_interval);
         if matches!(request.operation, Operation::Observe { .. })
-            && let Some(memory) = self.core.shares_poll(voter)
-            && let Some(reading) = self.in_flight.share_poll(voter, memory, self.timing.observe_interval)
+            && let Some(reading) =
+                self.core.shares_poll(voter).map_or_else(|| self.reading_instead_of_poll(voter), shared)
         {
             let response = VoterResponse::Unchanged(reading);
             self.follow_ups.push_back(Event::Response { id, received: now.at, response });

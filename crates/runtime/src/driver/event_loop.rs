@@ -16,7 +16,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::sync::CancellationToken;
 
 use crate::control::{ControlReceiver, DesiredState};
-use crate::driver::{Driver, LatestAttempt, ShutdownState, WorkState, queueing};
+use crate::driver::{Admitted, Driver, LatestAttempt, ShutdownState, WorkState, queueing};
 use crate::handle::ElectionHandle;
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::MetricEvent;
@@ -34,14 +34,17 @@ const TURNS_PER_TTL: u32 = 4;
 const AWAKE_LIMIT: Duration = Duration::from_millis(2);
 
 #[expect(clippy::large_enum_variant, reason = "answers are the most frequent, and none is kept")]
-enum Woken {
+pub(super) enum Woken {
     Answered(CompletedRequest),
     WorkStopped(EndReason),
     Notified(Box<Notification>),
     Turn(Event),
     Desired(DesiredState),
+    Resign(Resignation),
     Shutdown,
     Alarm,
+    /// The permit has come for which the task has waited.
+    Permitted,
 }
 
 /// Where requests to the election come from.
@@ -50,6 +53,7 @@ pub(crate) struct TaskInputs {
     pub(crate) member: Option<u64>,
     pub(crate) lock_log: Option<LockLog>,
     pub(crate) turns: Option<Box<Turns>>,
+    pub(crate) admitted: Admitted,
     pub(crate) rounds: Rounds,
     pub(crate) control: ControlReceiver,
     pub(crate) resignations: Resignations,
@@ -95,12 +99,14 @@ impl<V: VoterPort + ?Sized, W: Work> Running<V, W> {
             member,
             lock_log,
             turns,
+            admitted,
             rounds,
             control: ControlReceiver { desired, progress },
             resignations,
         } = asked;
         let mut driver = Driver::new(core, settings, handle, voters, work, report, progress)?;
         (driver.member, driver.lock_log, driver.turns, driver.rounds) = (member, lock_log, turns, rounds);
+        driver.admitted = admitted;
         Ok(Box::new(Self {
             driver,
             alarm: Alarm::new().map_err(ElectionError::Timer)?,
@@ -118,17 +124,19 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
     let Running { driver, alarm, notifications, resignations, desired, shutdown } = &mut *running;
     // Before the first turn, so that a candidate that should only watch never campaigns.
     if let Some(desired) = desired {
-        driver.apply_desired(*desired.borrow_and_update());
+        driver.begin(*desired.borrow_and_update());
     }
-    driver.turn(Event::Wake);
-    driver.verify();
     for resignation in resignations.take() {
-        driver.resign(resignation);
+        driver.handle_or_keep(Woken::Resign(resignation));
     }
     let mut cancelled = pin!(shutdown.cancelled());
     loop {
-        driver.settle();
-        driver.keep_place();
+        let is_held_back = driver.admitted.is_held_back();
+        if !is_held_back {
+            driver.settle();
+            driver.keep_place();
+            driver.return_permit();
+        }
         let now = clock::now().at;
         driver.report_obstacles(now);
         if driver.is_over(now) {
@@ -143,9 +151,10 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
             desired = changed(desired) => Woken::Desired(desired),
             reason = stopped(&mut driver.work_state) => Woken::WorkStopped(reason),
             () = &mut cancelled, if !is_ending => Woken::Shutdown,
+            () = driver.admitted.permitted() => Woken::Permitted,
             rung = alarm.wait(wake, now), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; Woken::Alarm }
-            event = queueing::next_turn(&mut driver.turns) => Woken::Turn(event),
-            notification = notifications.next() => Woken::Notified(notification),
+            event = queueing::next_turn(&mut driver.turns), if !is_held_back => Woken::Turn(event),
+            notification = notifications.next(), if !is_held_back => Woken::Notified(notification),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
             () = let_others_run(), if awake.is_some() => if now.is_before(wake) { continue } else { Woken::Alarm },
         };
@@ -156,26 +165,15 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
         let (ran_out, asked): (Vec<_>, Vec<_>) =
             queued.into_iter().partition(|one| matches!(one, Resignation::RanOut(_)));
         for resignation in ran_out {
-            driver.resign(resignation);
+            driver.handle_or_keep(Woken::Resign(resignation));
         }
-        match woken {
-            Woken::Answered(answered) => driver.answered(&answered),
-            Woken::WorkStopped(reason) => driver.work_stopped(reason),
-            Woken::Shutdown => driver.shut_down(),
-            Woken::Notified(notification) => driver.on_notification(&notification),
-            Woken::Turn(event) => driver.turn(event),
-            Woken::Desired(desired) => {
-                driver.apply_desired(desired);
-                driver.verify();
-            }
-            Woken::Alarm => {
-                let late = clock::now().at.observer_elapsed(wake.latest(now));
-                driver.metrics_sink.note(MetricEvent::LoopDelay(late));
-                driver.turn(Event::Wake);
-            }
+        if matches!(woken, Woken::Alarm) {
+            let late = clock::now().at.observer_elapsed(wake.latest(now));
+            driver.metrics_sink.note(MetricEvent::LoopDelay(late));
         }
+        driver.handle_or_keep(woken);
         for resignation in asked {
-            driver.resign(resignation);
+            driver.handle_or_keep(Woken::Resign(resignation));
         }
     }
 }
@@ -225,8 +223,27 @@ async fn stopped(state: &mut WorkState) -> EndReason {
 }
 
 impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+    pub(super) fn handle_woken(&mut self, woken: Woken) {
+        match woken {
+            Woken::Answered(answered) => self.answered(&answered),
+            Woken::WorkStopped(reason) => self.work_stopped(reason),
+            Woken::Shutdown => self.shut_down(),
+            Woken::Notified(notification) => self.on_notification(&notification),
+            Woken::Turn(event) => self.turn(event),
+            Woken::Desired(desired) => {
+                self.apply_desired(desired);
+                self.verify();
+            }
+            Woken::Resign(resignation) => self.resign(resignation),
+            Woken::Alarm | Woken::Permitted => self.turn(Event::Wake),
+        }
+    }
+
     fn next_wake(&self, now: Moment) -> Moment {
         let heartbeat = now.plus(self.timing.ttl / TURNS_PER_TTL);
+        if self.admitted.is_held_back() {
+            return self.polls_can_wait_until(now).map_or(now, |due| due.earliest(heartbeat));
+        }
         let claim = self.handle.claim();
         let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
         let ending = self.shutdown.as_ref().map(ShutdownState::patience_ends);

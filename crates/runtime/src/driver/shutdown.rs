@@ -12,7 +12,7 @@ pub(super) struct ShutdownState {
     /// By this instant the leadership is over in any case: the work was killed after its drain timeout, every promise
     /// has passed, and a lease that was not released has expired.
     last: Moment,
-    /// Until when to wait for acknowledgements. Set when the leadership has ended and the releases are on their way.
+    /// Until when to wait for the releases to be sent. Set when the leadership has ended.
     released: Option<Moment>,
     /// A leadership has to be released, and no release has been sent yet.
     owes_release: bool,
@@ -58,8 +58,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             return self.leading_term.is_none() && self.handle.is_stuck();
         }
         if releasing > 0 {
-            ending.owes_release = false;
-        } else if !ending.owes_release {
+            // Each ends with its timeout, unless it waits behind thousands that the voter is answering.
+            (ending.owes_release, ending.released) = (false, None);
+            return false;
+        }
+        if !ending.owes_release {
             // No caller waits for the task of a library's lock, so its marks may take a whole voter timeout.
             let is_marking = self.lock_log.is_some() && self.core.is_leaving_marks();
             return !self.is_parting(now) && !is_marking;

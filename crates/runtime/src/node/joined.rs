@@ -11,6 +11,7 @@ use super::Node;
 use super::candidacy::Candidacy;
 use super::releases::ReleaseListener;
 use crate::directory::{Directory, ElectionEntry};
+use crate::driver::Admitted;
 use crate::metrics_sink::MetricsSink;
 use crate::port::Work;
 use crate::steering::{Change, SeatId};
@@ -21,6 +22,8 @@ use crate::{Dependencies, ElectionError, ElectionTask};
 pub struct JoinedElection {
     /// The election's task.
     pub task: ElectionTask,
+    /// Whose election it is.
+    pub node: Node,
     /// Receives its events for metrics.
     pub metrics_sink: Arc<dyn MetricsSink>,
     releases: ReleaseListener,
@@ -41,9 +44,17 @@ impl JoinedElection {
     pub(super) fn new(node: &Node, mut task: ElectionTask, takes_turns: bool) -> Self {
         let (releases, notifications) =
             ReleaseListener::new(node.scoped(&task.handle.candidate_info().election));
+        task.admitted = Admitted::new(node.admission().clone());
         task.turns =
             takes_turns.then(|| Box::new(Turns::new(Arc::clone(&node.shared.queues), releases.clone())));
-        Self { task, releases, metrics_sink: Arc::new(()), notifications, membership: None }
+        Self {
+            task,
+            node: node.clone(),
+            releases,
+            metrics_sink: Arc::new(()),
+            notifications,
+            membership: None,
+        }
     }
 
     pub(super) fn with(self, membership: Membership) -> Self {
@@ -80,7 +91,7 @@ impl JoinedElection {
         work: W,
         shutdown: CancellationToken,
     ) -> impl Future<Output = Result<(), ElectionError>> + Send + use<W> {
-        let Self { task, releases, metrics_sink, notifications, membership } = self;
+        let Self { task, node: _, releases, metrics_sink, notifications, membership } = self;
         // A lock of the library subscribes only when it is first or second in the queue.
         if membership.is_some() {
             releases.subscribe();

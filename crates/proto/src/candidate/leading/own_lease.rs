@@ -191,6 +191,10 @@ impl OwnLease {
         later
     }
 
+    pub(in crate::candidate) fn next_renewal(&self) -> Moment {
+        self.next_renewal
+    }
+
     pub(in crate::candidate) fn wakes(&self, tracked: &[VoterTracker], timing: Timing, wake: &mut Wake) {
         wake.at(self.until());
         wake.at(self.next_renewal);

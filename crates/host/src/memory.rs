@@ -1,0 +1,49 @@
+//! How much memory the control groups of this process allow it, as in a container or a systemd unit.
+
+use std::fs;
+use std::path::Path;
+
+/// The lowest limit in bytes of its control group and those above it, if there is one that it can read.
+#[must_use]
+pub fn limit() -> Option<u64> {
+    limit_below(Path::new("/sys/fs/cgroup"), &fs::read_to_string("/proc/self/cgroup").ok()?)
+}
+
+/// `groups` has lines like `0::/pods/a` in version 2 of control groups, and `4:memory:/pods/a` in version 1.
+fn limit_below(mounts: &Path, groups: &str) -> Option<u64> {
+    let of_line = |line: &str| {
+        let (controllers, group) = line.split_once(':')?.1.split_once(':')?;
+        let (mount, file) = match controllers {
+            "" => (mounts.to_owned(), "memory.max"),
+            "memory" => (mounts.join("memory"), "memory.limit_in_bytes"),
+            _ => return None,
+        };
+        // A container may see its own group at the mount point, under whichever name. No limit is written `max`.
+        let read = |group: &Path| fs::read_to_string(mount.join(group).join(file)).ok()?.trim().parse().ok();
+        Path::new(group.trim_start_matches('/')).ancestors().filter_map(read).min()
+    };
+    groups.lines().filter_map(of_line).min()
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+    use super::*;
+
+    /// Files stand in for the kernel's, because a machine has only one version of the memory controller.
+    #[test]
+    fn the_lowest_limit_counts_in_both_versions() {
+        let mounts = tempfile::tempdir().unwrap();
+        let write = |path: &str, text: &str| {
+            fs::create_dir_all(mounts.path().join(path).parent().unwrap()).unwrap();
+            fs::write(mounts.path().join(path), text).unwrap();
+        };
+        write("pods/a/memory.max", "max\n");
+        assert_eq!(limit_below(mounts.path(), "0::/pods/a\n"), None);
+        write("pods/memory.max", "4096\n");
+        assert_eq!(limit_below(mounts.path(), "0::/pods/a\n"), Some(4096));
+        write("memory/memory.limit_in_bytes", "8192\n");
+        assert_eq!(limit_below(mounts.path(), "5:cpu:/\n4:memory:/docker/b\n0::/\n"), Some(8192));
+    }
+}

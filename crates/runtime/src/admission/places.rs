@@ -1,0 +1,102 @@
+//! A limit for open requests, of which one name may use only a part.
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher, RandomState};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// So many names have room without a new allocation.
+const KEPT_NAMES: usize = 256;
+
+/// Clones are the same places.
+#[derive(Clone)]
+pub struct Places(Arc<Shared>);
+
+struct Shared {
+    most: usize,
+    most_of_name: usize,
+    hasher: RandomState,
+    counts: Mutex<Counts>,
+}
+
+#[derive(Default)]
+struct Counts {
+    all: usize,
+    /// By the hash of the name.
+    of_name: HashMap<u64, usize>,
+}
+
+/// Places that are taken, until this is dropped.
+pub struct Place {
+    places: Places,
+    name: u64,
+    count: usize,
+}
+
+/// Which limit a request has met, and how many places that allows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Full {
+    /// That of all names.
+    All(usize),
+    /// That of its name.
+    Name(usize),
+}
+
+impl Places {
+    /// `most` places, and `most_of_name` of them for one name.
+    #[must_use]
+    pub fn new(most: usize, most_of_name: usize) -> Self {
+        Self(Arc::new(Shared { most, most_of_name, hasher: RandomState::new(), counts: Mutex::default() }))
+    }
+
+    /// Takes `count` places, or as many as one name may have.
+    ///
+    /// # Errors
+    ///
+    /// If they are not free.
+    pub fn take(&self, name: &str, count: usize) -> Result<Place, Full> {
+        let Shared { most, most_of_name, .. } = *self.0;
+        let (name, count) = (self.0.hasher.hash_one(name), count.min(most_of_name));
+        let mut counts = self.counts();
+        let of_name = counts.of_name.get(&name).copied().unwrap_or_default() + count;
+        if counts.all + count > most || of_name > most_of_name {
+            return Err(if counts.all + count > most { Full::All(most) } else { Full::Name(most_of_name) });
+        }
+        counts.all += count;
+        counts.of_name.insert(name, of_name);
+        Ok(Place { places: self.clone(), name, count })
+    }
+
+    fn counts(&self) -> MutexGuard<'_, Counts> {
+        self.0.counts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        let mut counts = self.places.counts();
+        counts.all -= self.count;
+        let left = counts.of_name.remove(&self.name).unwrap_or(self.count) - self.count;
+        if left > 0 {
+            counts.of_name.insert(self.name, left);
+        } else if counts.all == 0 {
+            counts.of_name.shrink_to(KEPT_NAMES);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_name_leaves_places_to_others_and_each_place_comes_back() {
+        let places = Places::new(4, 3);
+        let taken = [places.take("a", 2), places.take("a", 1)];
+        assert_eq!(places.take("a", 1).err(), Some(Full::Name(3)));
+        let other = places.take("b", 1);
+        assert!(other.is_ok());
+        assert_eq!(places.take("c", 1).err(), Some(Full::All(4)));
+        drop(taken);
+        assert!(places.take("a", 64).is_ok(), "a request for more than its name may have takes all of that");
+    }
+}

@@ -1,0 +1,144 @@
+//! How many permits there are: as many as it takes to keep the voters busy, and so few that requests hardly queue.
+//!
+//! A response that took longer than its voter's shortest round trip has waited somewhere. Until that shows, the window
+//! doubles with each round, so distant voters get a large one.
+
+use std::time::Duration;
+
+use quorate_proto::{Moment, VoterIndex};
+
+/// So many keep near voters busy. There are fewer only if requests would time out.
+const USUAL: f64 = 64.0;
+const LEAST: f64 = 4.0;
+/// Enough for 10,000 locks a second at a round trip of 100 ms.
+const MOST: f64 = 2048.0;
+/// How long a response may have waited, besides half a round trip, while the window grows.
+const HARMLESS_DELAY: Duration = Duration::from_millis(5);
+/// How often round trips are measured anew, with the usual window: a voter may have moved.
+const PERIOD: Duration = Duration::from_secs(10);
+
+/// The end of one request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Sample {
+    pub(crate) voter: VoterIndex,
+    /// `None` without a response.
+    pub(crate) took: Option<Duration>,
+    pub(crate) timeout: Duration,
+}
+
+pub(super) struct Window {
+    size: f64,
+    period: u64,
+    period_began: Option<Moment>,
+    /// Of each voter, in this period.
+    shortest: Vec<Duration>,
+}
+
+impl Default for Window {
+    fn default() -> Self {
+        Self { size: USUAL, period: 0, period_began: None, shortest: Vec::new() }
+    }
+}
+
+impl Window {
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "it is from 4 to 2048")]
+    pub(super) fn size(&self) -> usize {
+        self.size as usize
+    }
+
+    pub(super) fn period(&self) -> u64 {
+        self.period
+    }
+
+    /// Takes the last sample of a permit that was issued in `period`. `is_wanted`: others wait for a permit.
+    pub(super) fn adapt(&mut self, now: Moment, period: u64, sample: Sample, is_wanted: bool) {
+        if now.observer_elapsed(*self.period_began.get_or_insert(now)) >= PERIOD {
+            (self.period, self.period_began) = (self.period + 1, Some(now));
+            self.size = self.size.min(USUAL);
+            self.shortest.clear();
+        }
+        if period != self.period {
+            return;
+        }
+        let Some(took) = sample.took else {
+            // Fewer permits would not bring a voter back.
+            return self.shrink_to(USUAL);
+        };
+        let shortest = self.shortest_after(sample.voter, took);
+        if took > (shortest + sample.timeout.saturating_sub(shortest) / 4).min(sample.timeout) {
+            self.shrink_to(LEAST);
+        } else if self.size < USUAL {
+            // Slowly, because it was too large not long ago.
+            self.size = (self.size + 0.125).min(USUAL);
+        } else if took > shortest + shortest / 2 + HARMLESS_DELAY {
+            self.shrink_to(USUAL);
+        } else if is_wanted {
+            self.size = (self.size + 1.0).min(MOST);
+        }
+    }
+
+    /// Halves the window in the course of a round.
+    fn shrink_to(&mut self, least: f64) {
+        self.size = (self.size - 0.5).max(least.min(self.size));
+    }
+
+    fn shortest_after(&mut self, voter: VoterIndex, took: Duration) -> Duration {
+        if self.shortest.len() <= voter {
+            self.shortest.resize(voter + 1, Duration::MAX);
+        }
+        self.shortest[voter] = self.shortest[voter].min(took);
+        self.shortest[voter]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIMEOUT: Duration = Duration::from_millis(500);
+
+    /// The sizes of a window in the last half of a minute, if each permit delays all responses by `cost`.
+    fn sizes(distance: Duration, cost: Duration) -> Vec<usize> {
+        let (mut window, mut elapsed, mut sizes) = (Window::default(), Duration::ZERO, Vec::new());
+        while elapsed < Duration::from_mins(1) {
+            let (size, period) = (window.size(), window.period());
+            let took = distance.max(cost * u32::try_from(size).unwrap_or(u32::MAX));
+            elapsed += took;
+            let sample = Sample { voter: 1, took: Some(took), timeout: TIMEOUT };
+            (0..size).for_each(|_| window.adapt(Moment::default().plus(elapsed), period, sample, true));
+            if elapsed > Duration::from_secs(30) {
+                sizes.push(size);
+            }
+        }
+        sizes.sort_unstable();
+        sizes
+    }
+
+    #[test]
+    fn distant_voters_get_the_permits_that_keep_them_busy() {
+        // 600 requests fit into the round trip.
+        let sizes = sizes(Duration::from_millis(60), Duration::from_micros(100));
+        assert!(sizes[sizes.len() / 4] >= 500, "{sizes:?}");
+    }
+
+    #[test]
+    fn near_voters_get_few_permits() {
+        let sizes = sizes(Duration::from_micros(200), Duration::from_micros(100));
+        assert!(sizes[0] >= 64 && sizes[sizes.len() - 1] <= 300, "{sizes:?}");
+    }
+
+    #[test]
+    fn a_slow_process_gets_so_few_that_most_requests_end_in_time() {
+        // 25 requests fit into the timeout.
+        let sizes = sizes(Duration::from_micros(200), Duration::from_millis(20));
+        assert!(sizes[sizes.len() * 3 / 4] < 25, "{sizes:?}");
+    }
+
+    #[test]
+    fn silent_voters_leave_the_usual_window() {
+        let mut window = Window { size: 1000.0, ..Window::default() };
+        let sample = Sample { voter: 0, took: None, timeout: TIMEOUT };
+        (0..5000).for_each(|_| window.adapt(Moment::default(), 0, sample, true));
+        assert_eq!(window.size(), 64);
+    }
+}

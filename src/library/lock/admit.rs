@@ -1,0 +1,100 @@
+//! A request for a lock at the admission control of its process. It gets a candidate only when it has a permit.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_runtime::admission::{Caller, Full, Permit, Place};
+use quorate_runtime::{ElectionSettings, LockLog, MetricsSink, Node, REQUESTS_OF_ONE_TRY};
+use tokio_util::task::AbortOnDropHandle;
+use tracing::instrument::WithSubscriber;
+
+use super::LockBuilder;
+use crate::library::builder::SILENCE;
+use crate::library::election::Election;
+use crate::library::error::Error;
+use crate::library::overload::why_not_admitted;
+
+/// All that the candidate of a lock is made of.
+pub(in crate::library) struct LockRequest {
+    pub(in crate::library) node: Node,
+    pub(in crate::library) settings: ElectionSettings,
+    pub(in crate::library) lock_log: LockLog,
+    pub(in crate::library) takes_turns: bool,
+    pub(in crate::library) metrics_sink: Option<Arc<dyn MetricsSink>>,
+}
+
+impl LockBuilder {
+    /// Counts a request for as long as it is open.
+    pub(super) fn take_place(&self, name: &str) -> Result<Place, Error> {
+        self.voters.admission.places().take(name, 1).map_err(|full| {
+            let (lock, waited) = (name.to_owned(), Duration::ZERO);
+            match full {
+                Full::All(requests) => Error::Overloaded { lock, requests, are_for_name: false, waited },
+                Full::Name(requests) => Error::Overloaded { lock, requests, are_for_name: true, waited },
+            }
+        })
+    }
+
+    /// Starts the candidate when it is its turn, for which it waits at most `wait`.
+    pub(super) async fn start_admitted(
+        &self,
+        request: Box<LockRequest>,
+        wait: Option<Duration>,
+    ) -> Result<Election, Error> {
+        let caller = if self.voters.held.has_any_here() { Caller::Holder } else { self.caller.clone() };
+        if let Some(permit) = self.voters.admission.try_permit_to_start(&caller) {
+            return Ok(request.start(permit));
+        }
+        // A task of its own, because the caller may stop polling this future, and its permit would then be lost to all.
+        let starting = tokio::spawn(async move {
+            let permit = request.permit(&caller, wait).await?;
+            Ok(request.start(permit))
+        });
+        let ended = |_| Err(Error::Ended { cause: "because its runtime is shutting down".to_owned() });
+        AbortOnDropHandle::new(starting).await.unwrap_or_else(ended)
+    }
+}
+
+impl LockRequest {
+    /// A single try waits for as long as the voters respond: its result must not depend on the load.
+    async fn permit(&self, caller: &Caller, wait: Option<Duration>) -> Result<Permit, Error> {
+        let (name, begun) = (&self.settings.candidate_info.election, clock::now().at);
+        let given_up = async {
+            if !self.lock_log.is_one_try {
+                return tokio::time::sleep(wait.unwrap_or(Duration::MAX)).await;
+            }
+            loop {
+                tokio::time::sleep(self.settings.timing.voter_timeout * REQUESTS_OF_ONE_TRY).await;
+                if self.node.missing_voters().is_some() {
+                    return;
+                }
+            }
+        };
+        tokio::select! {
+            biased;
+            permit = self.node.admission().permit_to_start(name, caller) => Ok(permit),
+            () = given_up => {
+                let waited = wait.unwrap_or_else(|| clock::now().at.observer_elapsed(begun));
+                Err(why_not_admitted(&self.node, name.clone(), waited))
+            }
+        }
+    }
+
+    /// The candidate subscribes to release notifications only if it has to wait. It logs only long waits and settings
+    /// that do not fit, because there may be thousands of locks a second, and the caller gets every error.
+    fn start(self, permit: Permit) -> Election {
+        let Self { node, settings, lock_log, takes_turns, metrics_sink } = self;
+        let voter_timeout = settings.timing.voter_timeout;
+        let mut joined = node.lock(settings, lock_log, takes_turns, permit);
+        if let Some(metrics_sink) = metrics_sink {
+            joined.metrics_sink = metrics_sink;
+        }
+        let control = joined.task.control.clone();
+        let (election, run) = Election::new(joined, voter_timeout);
+        // The permit is for the first attempt, which must not wait until the caller is polled.
+        control.campaign();
+        tokio::spawn(run.with_subscriber(SILENCE.clone()));
+        election
+    }
+}

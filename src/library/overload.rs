@@ -1,0 +1,30 @@
+//! Who is to blame when a wait ends while requests queue in this process.
+
+use std::time::Duration;
+
+use quorate_runtime::Node;
+
+use super::election::NO_ANSWER_YET;
+use super::error::{Error, NotAcquired};
+
+/// Blames this process, and not the voters or the name, if nothing was found out while its requests were queued.
+pub(super) fn name_overload(node: &Node, refused: NotAcquired, waited: Duration) -> NotAcquired {
+    match &refused.error {
+        _ if node.admission().load().queued == 0 => refused,
+        Error::VotersMissing { missing, .. } if missing.values().all(|cause| cause != NO_ANSWER_YET) => {
+            refused
+        }
+        Error::VotersMissing { lock, .. } | Error::Undecided { lock, .. } => {
+            why_not_admitted(node, lock.clone(), waited).into()
+        }
+        _ => refused,
+    }
+}
+
+/// The voters, if the queue stands still because they are silent. Else this process.
+pub(super) fn why_not_admitted(node: &Node, lock: String, waited: Duration) -> Error {
+    if let Some(missing) = node.missing_voters() {
+        return Error::VotersMissing { lock, missing };
+    }
+    Error::Overloaded { lock, requests: node.admission().load().queued.max(1), are_for_name: false, waited }
+}

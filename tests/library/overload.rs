@@ -1,0 +1,183 @@
+//! A program that asks for much at once becomes slower, and nothing else.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use futures_util::FutureExt;
+use futures_util::future::join_all;
+use quorate::{Election, Error, Leadership, Metrics, Voters};
+use quorate_testkit::candidate::Voters as Servers;
+
+use crate::{LONG_TTL, block_on, connect};
+
+const TTL: Duration = Duration::from_secs(10);
+/// More than a process that is not optimised asks for within a voter timeout.
+const BURST: usize = 800;
+/// More than the permits of a process that has just started.
+const MANY: usize = 100;
+
+async fn in_the_end<T>(outcome: impl Future<Output = T>) -> T {
+    tokio::time::timeout(Duration::from_mins(2), outcome).await.unwrap()
+}
+
+/// Runs a task for each number.
+async fn at_once<F>(count: usize, task: impl Fn(usize) -> F) -> Vec<F::Output>
+where
+    F: Future<Output: Send> + Send + 'static,
+{
+    in_the_end(join_all((0..count).map(|number| tokio::spawn(task(number)))))
+        .await
+        .into_iter()
+        .flatten()
+        .collect()
+}
+
+/// How often the scripts of all servers have called this command.
+fn calls(servers: &Servers, command: &str) -> usize {
+    let of_server = |server: &quorate_local::LocalServer| {
+        let statistics = server.command(&["INFO", "commandstats"]).unwrap();
+        let (_, rest) = statistics.split_once(&format!("cmdstat_{command}:calls="))?;
+        rest.split(',').next()?.parse::<usize>().ok()
+    };
+    servers.servers.iter().filter_map(of_server).sum()
+}
+
+fn metric(metrics: &Metrics, name: &str) -> usize {
+    let text = metrics.render();
+    text.lines()
+        .find_map(|line| line.strip_prefix(&format!("quorate_admission_{name} "))?.parse().ok())
+        .unwrap()
+}
+
+fn watched(voters: &Voters) -> Metrics {
+    let metrics = Metrics::new();
+    metrics.watch(voters);
+    metrics
+}
+
+#[test]
+fn a_burst_of_tries_gets_its_locks_with_one_attempt_each_and_no_lease_is_lost() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let voters = connect(&servers);
+        let held = in_the_end(voters.lock("held").take()).await.unwrap();
+        let one = |number| {
+            let lock = voters.lock(format!("name-{number}"));
+            async move { lock.try_take().await?.release().map(Ok::<(), Error>).await }
+        };
+        let refusals: Vec<_> = at_once(BURST, one).await.into_iter().filter_map(Result::err).collect();
+        assert!(!refusals.iter().any(|error| matches!(error, Error::Locked { .. })), "{refusals:?}");
+        // A machine that stands still for seconds fails the tries that are under way.
+        assert!(refusals.len() < BURST / 10, "{} such as {}", refusals.len(), refusals[0]);
+        // Each grant is released, and an attempt asks at most each voter.
+        assert!(calls(&servers, "publish") <= BURST * 3 + MANY, "{}", calls(&servers, "publish"));
+        assert!(held.leadership().may_work());
+    });
+}
+
+#[test]
+fn those_who_wait_for_a_holder_or_are_not_polled_keep_no_permit() {
+    let servers = Servers::experienced(3, LONG_TTL);
+    block_on(async {
+        let (voters, others) = (connect(&servers), connect(&servers));
+        let lock = |voters: &Voters, name: String| voters.lock(name).ttl(LONG_TTL).take();
+        let held = at_once(MANY, |number| lock(&others, format!("held-{number}"))).await;
+        let waiters: Vec<_> =
+            (0..MANY).map(|number| tokio::spawn(lock(&voters, format!("held-{number}")))).collect();
+        let mut forgotten: Vec<_> =
+            (0..MANY).map(|number| Box::pin(lock(&voters, format!("free-{number}")))).collect();
+        let _won: Vec<_> = forgotten.iter_mut().map(FutureExt::now_or_never).collect();
+
+        let both = in_the_end(voters.lock_all(["a", "b"]).ttl(LONG_TTL).take()).await.unwrap();
+        assert!(both.holds() && waiters.iter().all(|waiter| !waiter.is_finished()));
+        drop(held);
+        assert!(in_the_end(join_all(waiters)).await.iter().all(|won| matches!(won, Ok(Ok(_)))));
+    });
+}
+
+#[test]
+fn a_second_lock_passes_those_who_wait_for_their_first() {
+    const TASKS: usize = 400;
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let (voters, holding) = (connect(&servers), Arc::new(AtomicUsize::new(0)));
+        let one = |number| {
+            let (voters, holding) = (voters.clone(), Arc::clone(&holding));
+            async move {
+                let _first = voters.lock(format!("from-{number}")).take().await.unwrap();
+                let at_a_time = holding.fetch_add(1, Ordering::Relaxed);
+                let _second = voters.lock(format!("to-{number}")).take().await.unwrap();
+                holding.fetch_sub(1, Ordering::Relaxed);
+                at_a_time
+            }
+        };
+        let most = at_once(TASKS, one).await.into_iter().max().unwrap();
+        assert!(most < TASKS * 3 / 4, "{most} had a first lock at a time");
+    });
+}
+
+#[test]
+fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silent() {
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let voters = connect(&servers);
+        let (metrics, _held) = (watched(&voters), in_the_end(voters.lock("held").take()).await.unwrap());
+        let impatient = |number| voters.lock(format!("a-{number}")).wait(Duration::from_millis(5)).take();
+        let refusals: Vec<_> = at_once(BURST, impatient).await.into_iter().filter_map(Result::err).collect();
+        let overloaded: Vec<_> =
+            refusals.iter().filter(|error| matches!(error, Error::Overloaded { .. })).collect();
+        let text = overloaded[0].to_string();
+        assert!(text.contains(&format!("this process (pid {}) is overloaded", std::process::id())), "{text}");
+        assert_eq!(metric(&metrics, "refusals_total"), overloaded.len());
+
+        servers.stop(0..2);
+        let tries = at_once(BURST, |number| voters.lock(format!("b-{number}")).try_take()).await;
+        let other = tries.iter().find(|tried| !matches!(tried, Err(Error::VotersMissing { .. })));
+        assert!(other.is_none(), "{other:?}");
+    });
+}
+
+#[test]
+fn past_its_limit_a_name_is_refused_at_once_and_others_are_not() {
+    let servers = Servers::experienced(3, LONG_TTL);
+    block_on(async {
+        let voters = connect(&servers);
+        let lock = |name| voters.lock(name).ttl(LONG_TTL).identity("here").take();
+        let (metrics, _held) = (watched(&voters), in_the_end(lock("hot")).await.unwrap());
+        assert!(
+            size_of_val(&lock("hot")) < 2560,
+            "a request that waits has {} bytes",
+            size_of_val(&lock("hot"))
+        );
+        let mut waiters: Vec<_> = (0..100_000).map(|_| Box::pin(lock("hot"))).collect();
+        assert!(waiters.iter_mut().all(|waiter| waiter.now_or_never().is_none()));
+
+        let refusal = lock("hot").now_or_never().unwrap().unwrap_err().to_string();
+        let process = format!("this process (pid {})", std::process::id());
+        assert!(refusal.contains(&format!("{process} has 100000 open requests for this name")), "{refusal}");
+        assert_eq!(metric(&metrics, "refusals_total"), 1);
+        assert!(in_the_end(lock("cold")).await.is_ok());
+    });
+}
+
+#[test]
+fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
+    const ELECTIONS: usize = 150;
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let campaign = |voters: &Voters, number| {
+            let mut election = Election::builder(format!("shard-{number}")).start(voters).unwrap();
+            async move { election.campaign().await.unwrap() }
+        };
+        let (first, second) = (connect(&servers), connect(&servers));
+        let led = at_once(ELECTIONS, |number| campaign(&first, number)).await;
+        let waiting: Vec<_> = (0..ELECTIONS).map(|number| tokio::spawn(campaign(&second, number))).collect();
+        assert!(led.iter().all(Leadership::may_work));
+        in_the_end(join_all(led.into_iter().map(Leadership::resign))).await;
+        let led: Vec<_> = in_the_end(join_all(waiting)).await.into_iter().flatten().collect();
+        assert_eq!(led.iter().filter(|leadership| leadership.may_work()).count(), ELECTIONS);
+        // Three releases for each handover, and those of failed attempts.
+        assert!(calls(&servers, "publish") <= ELECTIONS * 5, "{}", calls(&servers, "publish"));
+    });
+}
