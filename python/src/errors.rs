@@ -32,6 +32,9 @@ pub fn raised(py: Python<'_>, error: impl Into<NotAcquired>) -> PyErr {
         Error::Undecided { lock, waited } => {
             exception(py, "UndecidedError", (lock, waited.as_secs_f64(), retry_in))
         }
+        Error::Overloaded { ref lock, waited, .. } => {
+            exception(py, "OverloadedError", (lock, waited.as_secs_f64(), error.to_string()))
+        }
         Error::Paused { election, details } => exception(py, "PausedError", (election, details)),
         _ => exception(py, "QuorateError", (error.to_string(),)),
     }

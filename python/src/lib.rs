@@ -21,6 +21,7 @@ mod lease;
 mod lock;
 mod logs;
 mod metrics;
+mod pace;
 mod pending;
 mod runtime;
 mod settings;
@@ -41,6 +42,8 @@ mod native {
     use super::lease::Lease;
     #[pymodule_export]
     use super::metrics::Metrics;
+    #[pymodule_export]
+    use super::pace::Pace;
     #[pymodule_export]
     use super::pending::Pending;
     #[pymodule_export]

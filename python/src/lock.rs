@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use pyo3::prelude::*;
 use quorate::{Lock, LockBuilder, LocksBuilder, NotAcquired, Voters};
+use quorate_runtime::admission::Caller;
 
 use crate::settings::item;
 use crate::voters::set_if_given;
@@ -63,10 +64,10 @@ impl LockSettings {
         describe!(voters.lock(name), self).limit(self.limit)
     }
 
-    pub fn request(&self, voters: &Voters, names: Vec<String>) -> Request {
+    pub fn request(&self, voters: &Voters, names: Vec<String>, caller: Caller) -> Request {
         match <[String; 1]>::try_from(names) {
-            Ok([name]) => Request::One(self.one(voters, name)),
-            Err(names) => Request::Several(describe!(voters.lock_all(names), self)),
+            Ok([name]) => Request::One(self.one(voters, name).caller(caller)),
+            Err(names) => Request::Several(describe!(voters.lock_all(names), self).caller(caller)),
         }
     }
 }
@@ -76,8 +77,11 @@ impl Request {
         Ok(match self {
             Self::One(lock) if only_if_free => vec![lock.try_take_explained().await?],
             Self::One(lock) => vec![lock.take_explained().await?],
-            Self::Several(locks) if only_if_free => locks.try_take_explained().await?.into_iter().collect(),
-            Self::Several(locks) => locks.take_explained().await?.into_iter().collect(),
+            // Boxed, so that thousands of plain locks that wait stay small.
+            Self::Several(locks) if only_if_free => {
+                Box::pin(locks.try_take_explained()).await?.into_iter().collect()
+            }
+            Self::Several(locks) => Box::pin(locks.take_explained()).await?.into_iter().collect(),
         })
     }
 }

@@ -5,6 +5,7 @@ use std::convert::Infallible;
 use pyo3::prelude::*;
 
 use crate::home::PerProcess;
+use crate::voters::Voters;
 
 /// Each process has the series of its own elections.
 #[pyclass(frozen)]
@@ -27,6 +28,12 @@ impl Metrics {
     #[new]
     fn new() -> Self {
         Self { metrics: PerProcess::new() }
+    }
+
+    /// Shows the queue of this process for these voters.
+    fn watch(&self, py: Python<'_>, voters: &Voters) -> PyResult<()> {
+        self.of_this_process().watch(&voters.connected(py)?);
+        Ok(())
     }
 
     /// All series in the text format. Keeps the interpreter, so that no thread forks meanwhile.

@@ -7,6 +7,7 @@ use futures_util::FutureExt;
 use pyo3::IntoPyObjectExt;
 use pyo3::prelude::*;
 use quorate::{Error, Leader, TrustServers, VotersBuilder};
+use quorate_runtime::admission::Caller;
 
 use crate::election::Election;
 use crate::elections::Elections;
@@ -14,6 +15,7 @@ use crate::errors;
 use crate::home::PerProcess;
 use crate::lease::Lease;
 use crate::lock::LockSettings;
+use crate::pace::Pace;
 use crate::pending::Pending;
 use crate::runtime::Service;
 use crate::settings::Settings;
@@ -74,14 +76,29 @@ impl Voters {
         Ok(voters)
     }
 
-    /// Starts to take a lock on all names. The result is a `Lease`.
-    fn lock(&self, py: Python<'_>, names: Vec<String>, settings: LockSettings) -> PyResult<Pending> {
-        let (request, service) = (settings.request(&self.connected(py)?, names), Service::current()?);
+    /// Starts to take a lock on all names. The result is a `Lease`. `is_holder`: the caller has a lock already.
+    #[pyo3(signature = (names, settings, pace=None, is_holder=false))]
+    fn lock(
+        &self,
+        py: Python<'_>,
+        names: Vec<String>,
+        settings: LockSettings,
+        pace: Option<&Pace>,
+        is_holder: bool,
+    ) -> PyResult<Pending> {
+        let pace = pace.map(|pace| pace.0.clone());
+        let caller =
+            if is_holder { Caller::Holder } else { pace.clone().map_or(Caller::Prompt, Caller::Paced) };
+        let request = settings.request(&self.connected(py)?, names, caller);
+        let (only_if_free, hold_at_least) =
+            (settings.only_if_free, Duration::from_millis(settings.hold_at_least));
+        let service = Service::current()?;
         let take = async move {
-            let locks = request.take(settings.only_if_free).await?;
-            Ok(Lease::of_locks(locks, Duration::from_millis(settings.hold_at_least), service))
+            let locks = request.take(only_if_free).await;
+            let untaken = pace.filter(|_| locks.is_ok()).map(|pace| pace.won());
+            (locks.map(|locks| Lease::of_locks(locks, hold_at_least, service)), untaken)
         };
-        Pending::begin(take, Lease::show)
+        Pending::begin(take, |py, (lease, _untaken)| Lease::show(py, lease))
     }
 
     /// Starts to ask whether a try would find the lock taken: a bool.
@@ -128,7 +145,7 @@ impl Voters {
 
     /// Raises what `lock` would raise for wrong names or settings, without a request. For `quorate.testing`.
     fn check_lock(&self, py: Python<'_>, names: Vec<String>, settings: LockSettings) -> PyResult<()> {
-        let request = settings.without_wait().request(&self.connected(py)?, names);
+        let request = settings.without_wait().request(&self.connected(py)?, names, Caller::Prompt);
         let refused = request.take(true).now_or_never().and_then(Result::err);
         wrong_setting(py, refused.map(|refused| refused.error))
     }

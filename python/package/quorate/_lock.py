@@ -9,7 +9,7 @@ from collections.abc import Callable, Generator, Hashable
 from types import TracebackType
 from typing import Any, NamedTuple, NoReturn
 
-from . import _deadlocks, _native
+from . import _admission, _deadlocks, _native
 from ._decorator import Function, Naming, decorate
 from ._lease import AWAIT_THE_LOCK, AsyncLease, Lease
 from ._waiting import T, finish, finish_async, this_task
@@ -180,10 +180,15 @@ class Lock(_native.LockBlock):
         return lease
 
     async def _obtain_async(self, entered: list[tuple[object, Any]] | None = None) -> AsyncLease:
-        wanted = self._check(False, entered)
+        wanted, is_holder = self._check(False, entered), _admission.is_holder()
         with _deadlocks.task_waits(wanted):
-            while not (lease := AsyncLease(await finish_async(self._begin()), wanted, is_lock=True)):
+            while True:
+                pending = self._voters.lock(wanted.names, self._settings, _admission.pace(), is_holder)
+                if lease := AsyncLease(await finish_async(pending), wanted, is_lock=True):
+                    break
                 await lease.release()
+        if not is_holder:
+            _admission.note_first_lock(lease)
         return lease
 
     async def __aenter__(self) -> AsyncLease:

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from . import _native
 from ._waiting import Duration, finish, finish_async, limit
+
+if TYPE_CHECKING:
+    from ._voters import Voters
 
 
 class Leader(NamedTuple):
@@ -87,7 +90,24 @@ class Metrics:
 
     def __init__(self) -> None:
         self._native = _native.Metrics()
+        self._watched: list[_native.Voters] = []
+
+    def watch(self, voters: Voters) -> None:
+        """Shows how many requests queue in this process for these voters, and how many it has refused.
+
+        That is done anyway for the voters of an election with these metrics.
+
+        >>> metrics = quorate.Metrics()
+        >>> metrics.watch(voters)
+        >>> "quorate_admission_refusals_total 0" in metrics.render()
+        True
+        """
+        if isinstance(voters._native, _native.Voters) and voters._native not in self._watched:
+            self._watched.append(voters._native)
 
     def render(self) -> str:
         """All series in Prometheus's text format, with the state of the elections at this call. Asks no voter."""
+        # Only now, because the child of a fork has connections and series of its own.
+        for voters in self._watched:
+            self._native.watch(voters)
         return self._native.render()

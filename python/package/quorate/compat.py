@@ -19,6 +19,7 @@ from ._waiting import LOGGER, finish
 from .errors import (
     NotAcquiredError,
     OtherVotersError,
+    OverloadedError,
     QuorateError,
     SettingError,
     VotersMissingError,
@@ -87,7 +88,7 @@ class Redlock:
         name = unquote(shared.group(1)) if shared else text
         try:
             lease = self._take(name, ttl / 1000)
-        except VotersStartedError:
+        except (VotersStartedError, OverloadedError):
             # False would say that somebody else does the work.
             raise
         except NotAcquiredError as error:

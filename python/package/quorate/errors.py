@@ -201,3 +201,17 @@ class UndecidedError(NotAcquiredError):
 
     def __reduce__(self) -> tuple[object, ...]:
         return type(self), (self.name, self.waited, self.retry_in)
+
+
+class OverloadedError(UndecidedError):
+    """This process asks for more locks than it can handle. That says nothing about the name or the servers.
+
+    `waited` is 0 if the request was refused at once, because too many are open.
+    """
+
+    def __init__(self, name: str, waited: float, text: str) -> None:
+        NotAcquiredError.__init__(self, name, text)
+        self.waited = waited
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return type(self), (self.name, self.waited, str(self))

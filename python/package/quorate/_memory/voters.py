@@ -19,7 +19,7 @@ class MemoryVoters:
         # Never connected: it only says which names and settings the real voters would refuse.
         self._real = _native.Voters([("a", "unix:///dev/null")], None, None, None, None, None, None, None, None, [])
 
-    def lock(self, names: tuple[str, ...], settings: LockSettings) -> Pending[Lease]:
+    def lock(self, names: tuple[str, ...], settings: LockSettings, *_admission: object) -> Pending[Lease]:
         self._real.check_lock(names, settings)
         slots_by_name = [_slots(name, settings) for name in sorted(names)]
 

@@ -1,0 +1,47 @@
+"""What admission control has to know about a task that asks for a lock."""
+
+from __future__ import annotations
+
+import asyncio
+import threading
+import weakref
+from contextvars import ContextVar
+from typing import TYPE_CHECKING
+
+from . import _native
+
+if TYPE_CHECKING:
+    from ._lease import AsyncLease
+
+
+class _Paces(threading.local):
+    """The pace of the event loop that this thread has run last."""
+
+    loop: weakref.ref[asyncio.AbstractEventLoop] | None = None
+    pace: _native.Pace
+
+
+_paces = _Paces()
+#: A task, and the first of its locks. Tasks that it starts inherit this, and hold nothing by it.
+_first_lock: ContextVar[tuple[int, weakref.ref[AsyncLease]] | None] = ContextVar("first_lock", default=None)
+
+
+def pace() -> _native.Pace:
+    """That of the running event loop."""
+    loop = asyncio.get_running_loop()
+    if _paces.loop is None or _paces.loop() is not loop:
+        _paces.loop, _paces.pace = weakref.ref(loop), _native.Pace()
+    return _paces.pace
+
+
+def is_holder() -> bool:
+    """Whether the running task has a lock."""
+    if (first := _first_lock.get()) is None:
+        return False
+    task, lease = first[0], first[1]()
+    return task == id(asyncio.current_task()) and lease is not None and lease._native.is_kept()
+
+
+def note_first_lock(lease: AsyncLease) -> None:
+    """The running task has taken a lock, and had none."""
+    _first_lock.set((id(asyncio.current_task()), weakref.ref(lease)))

@@ -1,0 +1,84 @@
+"""A program that asks for much at once becomes slower, and nothing else."""
+
+from __future__ import annotations
+
+import asyncio
+import os
+import pickle
+import time
+import uuid
+
+import pytest
+import quorate
+
+TASKS = 1200
+
+
+@pytest.fixture
+def voters(three):
+    return three.voters()
+
+
+@pytest.fixture
+def name():
+    return uuid.uuid4().hex
+
+
+def queued(metrics):
+    series = dict(line.split() for line in metrics.render().splitlines() if not line.startswith("#"))
+    return int(series["quorate_admission_queued"])
+
+
+def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters, name):
+    metrics = quorate.Metrics()
+    metrics.watch(voters)
+
+    async def work(number):
+        async with voters.lock(f"{name}-{number}"):
+            pass
+
+    async def main():
+        tasks = [asyncio.create_task(work(number)) for number in range(TASKS)]
+        await asyncio.sleep(0)
+        # The loop is blocked from here on, and a lock of its thread does not wait behind those of its tasks.
+        with voters.lock(name) as held:
+            before = None
+            while before != (before := queued(metrics)):
+                time.sleep(0.3)
+            assert before > TASKS / 4
+            await asyncio.gather(*tasks)
+            assert held
+
+    asyncio.run(main())
+
+
+def test_a_second_lock_passes_those_who_wait_for_their_first(voters, name):
+    holding, most = set(), 0
+
+    async def transfer(number):
+        nonlocal most
+        async with voters.lock(f"{name}-from-{number}"):
+            holding.add(number)
+            most = max(most, len(holding))
+            async with voters.lock(f"{name}-to-{number}"):
+                holding.remove(number)
+
+    async def main():
+        await asyncio.gather(*map(transfer, range(2 * TASKS)))
+
+    asyncio.run(main())
+    assert most < 1.5 * TASKS
+
+
+def test_a_wait_that_ends_in_the_queue_blames_this_process(voters, name):
+    async def work(number):
+        async with voters.lock(f"{name}-{number}", wait=0.005):
+            pass
+
+    async def main():
+        return await asyncio.gather(*map(work, range(TASKS)), return_exceptions=True)
+
+    error = next(error for error in asyncio.run(main()) if isinstance(error, quorate.OverloadedError))
+    assert f"this process (pid {os.getpid()}) is overloaded" in str(error)
+    assert isinstance(error, quorate.UndecidedError)
+    assert str(pickle.loads(pickle.dumps(error))) == str(error)
