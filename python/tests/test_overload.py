@@ -10,39 +10,40 @@ import uuid
 
 import pytest
 import quorate
+from conftest import Servers
 
 TASKS = 1200
 
 
 @pytest.fixture
-def voters(three):
+def voters(three: Servers) -> quorate.Voters:
     return three.voters()
 
 
 @pytest.fixture
-def name():
+def name() -> str:
     return uuid.uuid4().hex
 
 
-def queued(metrics):
+def queued(metrics: quorate.Metrics) -> int:
     series = dict(line.split() for line in metrics.render().splitlines() if not line.startswith("#"))
     return int(series["quorate_admission_queued"])
 
 
-def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters, name):
+def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters: quorate.Voters, name: str) -> None:
     metrics = quorate.Metrics()
     metrics.watch(voters)
 
-    async def work(number):
+    async def work(number: int) -> None:
         async with voters.lock(f"{name}-{number}"):
             pass
 
-    async def main():
+    async def main() -> None:
         tasks = [asyncio.create_task(work(number)) for number in range(TASKS)]
         await asyncio.sleep(0)
         # The loop is blocked from here on, and a lock of its thread does not wait behind those of its tasks.
         with voters.lock(name) as held:
-            before = None
+            before = -1
             while before != (before := queued(metrics)):
                 time.sleep(0.3)
             assert before > TASKS / 4
@@ -52,10 +53,11 @@ def test_no_more_locks_are_won_for_an_event_loop_that_does_not_take_them(voters,
     asyncio.run(main())
 
 
-def test_a_second_lock_passes_those_who_wait_for_their_first(voters, name):
-    holding, most = set(), 0
+def test_a_second_lock_passes_those_who_wait_for_their_first(voters: quorate.Voters, name: str) -> None:
+    holding: set[int] = set()
+    most = 0
 
-    async def transfer(number):
+    async def transfer(number: int) -> None:
         nonlocal most
         async with voters.lock(f"{name}-from-{number}"):
             holding.add(number)
@@ -63,19 +65,19 @@ def test_a_second_lock_passes_those_who_wait_for_their_first(voters, name):
             async with voters.lock(f"{name}-to-{number}"):
                 holding.remove(number)
 
-    async def main():
+    async def main() -> None:
         await asyncio.gather(*map(transfer, range(2 * TASKS)))
 
     asyncio.run(main())
     assert most < 1.5 * TASKS
 
 
-def test_a_wait_that_ends_in_the_queue_blames_this_process(voters, name):
-    async def work(number):
+def test_a_wait_that_ends_in_the_queue_blames_this_process(voters: quorate.Voters, name: str) -> None:
+    async def work(number: int) -> None:
         async with voters.lock(f"{name}-{number}", wait=0.005):
             pass
 
-    async def main():
+    async def main() -> list[BaseException | None]:
         return await asyncio.gather(*map(work, range(TASKS)), return_exceptions=True)
 
     error = next(error for error in asyncio.run(main()) if isinstance(error, quorate.OverloadedError))
