@@ -34,7 +34,7 @@ const OWN_MEMORY: u64 = 20 << 20;
 /// The bytes of a lease whose client keeps a connection open.
 const MEMORY_PER_LEASE: u64 = 40_000;
 /// However little memory there is, the agent is not of less use than this.
-const LEAST_LEASES: u16 = 100;
+const MIN_LEASES: u16 = 100;
 
 /// How much the clients of an agent may ask for at a time.
 #[derive(Clone, Copy, Debug)]
@@ -136,7 +136,7 @@ pub fn serve_leases<F: Future<Output = ()>>(
 fn within_memory(wanted: LeaseLimits) -> LeaseLimits {
     let Some(bytes) = memory::limit() else { return wanted };
     let fitting = u16::try_from(bytes.saturating_sub(OWN_MEMORY) / MEMORY_PER_LEASE).unwrap_or(u16::MAX);
-    let leases = wanted.leases.min(fitting.max(LEAST_LEASES));
+    let leases = wanted.leases.min(fitting.max(MIN_LEASES));
     if leases < wanted.leases {
         tracing::info!(
             memory_mib = bytes >> 20,

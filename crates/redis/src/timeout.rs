@@ -6,13 +6,13 @@ use std::time::Duration;
 use quorate_host::clock;
 
 /// After so many timeouts the wait is not extended any more.
-const LONGEST_WAIT: u32 = 10;
+const MAX_WAIT: u32 = 10;
 /// The longest time between two looks, in timeouts.
-const LONGEST_STEP: u32 = 3;
+const MAX_STEP: u32 = 3;
 /// A timer that is late by this part of the timeout shows a busy process, which may not have read the response yet.
 const LATE_OF_TIMEOUT: u32 = 10;
 /// tokio's timers count whole milliseconds, so they are always a little late.
-const SHORTEST_LATENESS: Duration = Duration::from_millis(3);
+const MIN_LATENESS: Duration = Duration::from_millis(3);
 
 /// Why there is no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,8 +36,8 @@ pub(super) async fn within<F: Future>(
             return Ok(output);
         }
         let now = clock::now().at;
-        let is_late = now.leader_elapsed(since) > wait + margin.max(SHORTEST_LATENESS);
-        let is_too_long = now.leader_elapsed(began) >= timeout * LONGEST_WAIT;
+        let is_late = now.leader_elapsed(since) > wait + margin.max(MIN_LATENESS);
+        let is_too_long = now.leader_elapsed(began) >= timeout * MAX_WAIT;
         since = now;
         let rest = match queue_moved_ago().filter(|&ago| ago < timeout) {
             Some(_) if is_too_long => return Err(TimedOut::InQueue),
@@ -46,6 +46,6 @@ pub(super) async fn within<F: Future>(
             None => return Err(TimedOut::Voter),
         };
         // Ever less often: thousands of requests that wake up to look would keep the process busy by themselves.
-        wait = rest.max(now.leader_elapsed(began).saturating_sub(timeout)).min(timeout * LONGEST_STEP);
+        wait = rest.max(now.leader_elapsed(began).saturating_sub(timeout)).min(timeout * MAX_STEP);
     }
 }

@@ -26,8 +26,8 @@ pub(crate) use self::window::Sample;
 use self::window::Window;
 
 /// How many requests for locks may be open in a process, and how many of them for one name.
-const MOST_REQUESTS: usize = 250_000;
-const MOST_REQUESTS_OF_NAME: usize = 100_000;
+const MAX_REQUESTS: usize = 250_000;
+const MAX_REQUESTS_OF_NAME: usize = 100_000;
 
 /// Clones are the same.
 #[derive(Clone)]
@@ -103,7 +103,7 @@ impl Default for Admission {
             hasher: RandomState::new(),
             queued: AtomicUsize::new(0),
             refused: AtomicU64::new(0),
-            places: Places::new(MOST_REQUESTS, MOST_REQUESTS_OF_NAME),
+            places: Places::new(MAX_REQUESTS, MAX_REQUESTS_OF_NAME),
         }))
     }
 }

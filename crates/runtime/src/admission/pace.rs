@@ -8,9 +8,9 @@ use std::sync::Arc;
 use tokio::sync::{Semaphore, SemaphorePermit, watch};
 
 /// How many locks may wait for their caller.
-const MOST_UNTAKEN: usize = 256;
+const MAX_UNTAKEN: usize = 256;
 /// How many requests that have passed may wait for a permit. They are won even if the caller falls behind meanwhile.
-const MOST_PASSING: usize = 256;
+const MAX_PASSING: usize = 256;
 
 /// The pace of one caller. Clones are the same.
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ pub struct Untaken(Pace);
 
 impl Default for Pace {
     fn default() -> Self {
-        Self(Arc::new(Shared { passing: Semaphore::new(MOST_PASSING), untaken: watch::Sender::new(0) }))
+        Self(Arc::new(Shared { passing: Semaphore::new(MAX_PASSING), untaken: watch::Sender::new(0) }))
     }
 }
 
@@ -44,14 +44,14 @@ impl Pace {
 
     /// Whether a request has to wait.
     pub(super) fn is_behind(&self) -> bool {
-        *self.0.untaken.borrow() >= MOST_UNTAKEN || self.0.passing.available_permits() < MOST_PASSING
+        *self.0.untaken.borrow() >= MAX_UNTAKEN || self.0.passing.available_permits() < MAX_PASSING
     }
 
     /// Returns when the caller has caught up. Keep the result while waiting for a permit.
     pub(super) async fn pass(&self) -> Option<SemaphorePermit<'_>> {
         // Neither is ever closed.
         let passing = self.0.passing.acquire().await.ok();
-        let _ = self.0.untaken.subscribe().wait_for(|&untaken| untaken < MOST_UNTAKEN).await;
+        let _ = self.0.untaken.subscribe().wait_for(|&untaken| untaken < MAX_UNTAKEN).await;
         passing
     }
 }
@@ -60,7 +60,7 @@ impl Drop for Untaken {
     fn drop(&mut self) {
         self.0.0.untaken.send_if_modified(|untaken| {
             *untaken -= 1;
-            *untaken == MOST_UNTAKEN - 1
+            *untaken == MAX_UNTAKEN - 1
         });
     }
 }

@@ -12,8 +12,8 @@ const KEPT_NAMES: usize = 256;
 pub struct Places(Arc<Shared>);
 
 struct Shared {
-    most: usize,
-    most_of_name: usize,
+    max: usize,
+    max_per_name: usize,
     hasher: RandomState,
     counts: Mutex<Counts>,
 }
@@ -42,10 +42,10 @@ pub enum Full {
 }
 
 impl Places {
-    /// `most` places, and `most_of_name` of them for one name.
+    /// `max` places, and `max_per_name` of them for one name.
     #[must_use]
-    pub fn new(most: usize, most_of_name: usize) -> Self {
-        Self(Arc::new(Shared { most, most_of_name, hasher: RandomState::new(), counts: Mutex::default() }))
+    pub fn new(max: usize, max_per_name: usize) -> Self {
+        Self(Arc::new(Shared { max, max_per_name, hasher: RandomState::new(), counts: Mutex::default() }))
     }
 
     /// Takes `count` places, or as many as one name may have.
@@ -54,12 +54,12 @@ impl Places {
     ///
     /// If they are not free.
     pub fn take(&self, name: &str, count: usize) -> Result<Place, Full> {
-        let Shared { most, most_of_name, .. } = *self.0;
-        let (name, count) = (self.0.hasher.hash_one(name), count.min(most_of_name));
+        let Shared { max, max_per_name, .. } = *self.0;
+        let (name, count) = (self.0.hasher.hash_one(name), count.min(max_per_name));
         let mut counts = self.counts();
         let of_name = counts.of_name.get(&name).copied().unwrap_or_default() + count;
-        if counts.all + count > most || of_name > most_of_name {
-            return Err(if counts.all + count > most { Full::All(most) } else { Full::Name(most_of_name) });
+        if counts.all + count > max || of_name > max_per_name {
+            return Err(if counts.all + count > max { Full::All(max) } else { Full::Name(max_per_name) });
         }
         counts.all += count;
         counts.of_name.insert(name, of_name);

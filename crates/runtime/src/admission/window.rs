@@ -9,9 +9,9 @@ use quorate_proto::{Moment, VoterIndex};
 
 /// So many keep near voters busy. There are fewer only if requests would time out.
 const USUAL: f64 = 64.0;
-const LEAST: f64 = 4.0;
+const MIN: f64 = 4.0;
 /// Enough for 10,000 locks a second at a round trip of 100 ms.
-const MOST: f64 = 2048.0;
+const MAX: f64 = 2048.0;
 /// How long a response may have waited, besides half a round trip, while the window grows.
 const HARMLESS_DELAY: Duration = Duration::from_millis(5);
 /// How often round trips are measured anew, with the usual window: a voter may have moved.
@@ -66,20 +66,20 @@ impl Window {
         };
         let shortest = self.shortest_after(sample.voter, took);
         if took > (shortest + sample.timeout.saturating_sub(shortest) / 4).min(sample.timeout) {
-            self.shrink_to(LEAST);
+            self.shrink_to(MIN);
         } else if self.size < USUAL {
             // Slowly, because it was too large not long ago.
             self.size = (self.size + 0.125).min(USUAL);
         } else if took > shortest + shortest / 2 + HARMLESS_DELAY {
             self.shrink_to(USUAL);
         } else if is_wanted {
-            self.size = (self.size + 1.0).min(MOST);
+            self.size = (self.size + 1.0).min(MAX);
         }
     }
 
     /// Halves the window in the course of a round.
-    fn shrink_to(&mut self, least: f64) {
-        self.size = (self.size - 0.5).max(least.min(self.size));
+    fn shrink_to(&mut self, min_size: f64) {
+        self.size = (self.size - 0.5).max(min_size.min(self.size));
     }
 
     fn shortest_after(&mut self, voter: VoterIndex, took: Duration) -> Duration {
