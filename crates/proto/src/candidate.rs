@@ -47,6 +47,7 @@ use self::requests::{PendingRequests, RequestKind};
 pub use self::sharing::SharedPolls;
 use self::voter_memory::VoterTracker;
 use self::wake::Wake;
+use super::decision::Decision;
 use super::event::{Action, CandidateSettings, Event, Mismatch, Randomness, RequestId};
 use super::lease::Deadlines;
 use super::mark::ClockId;
@@ -124,6 +125,8 @@ pub struct Candidate {
     /// When the last epoch reset was reported.
     is_reset_reported: Option<Moment>,
     wake: Wake,
+    /// The decisions of the present step, if it is traced.
+    decisions: Option<Vec<Decision>>,
 }
 
 impl Candidate {
@@ -165,6 +168,7 @@ impl Candidate {
             knows_a_term: false,
             is_reset_reported: None,
             wake: Wake::at_once(),
+            decisions: None,
         };
         candidate.forget_retired();
         candidate
@@ -187,6 +191,23 @@ impl Candidate {
         if is_news || self.wake.may_be_due(now.at) {
             self.advance(now);
             self.wake = self.next_wake(now.at);
+        }
+    }
+
+    /// The same as [`Candidate::handle`], and calls `trace` with each [`Decision`] of this step, in order.
+    ///
+    /// Tracing changes no action. It takes time to find out why a standby waits, so call `handle` unless the decisions
+    /// are logged. [`Decision::Wait`] is repeated while its cause lasts.
+    pub fn handle_traced(&mut self, now: Now, event: Event, trace: &mut dyn FnMut(Decision)) {
+        self.decisions = Some(Vec::new());
+        self.handle(now, event);
+        self.decisions.take().into_iter().flatten().for_each(trace);
+    }
+
+    fn trace(&mut self, decision: impl FnOnce(&Self) -> Decision) {
+        if let Some(mut decisions) = self.decisions.take() {
+            decisions.push(decision(self));
+            self.decisions = Some(decisions);
         }
     }
 

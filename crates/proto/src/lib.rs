@@ -6,6 +6,7 @@
 
 pub mod balance;
 mod candidate;
+mod decision;
 mod event;
 mod identity;
 pub mod lease;
@@ -26,6 +27,7 @@ mod witnesses;
 mod words;
 
 pub use candidate::{Candidate, KnownVoter, Outlook, SharedPolls};
+pub use decision::{AttemptFailure, Decision, VoterCensus, WaitReason};
 pub use event::{
     Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
     ResetPolicy, VoterIndex, VoterView, end_word,

@@ -1,5 +1,7 @@
 //! A set of voters, small enough to copy.
 
+use std::fmt;
+
 use super::event::VoterIndex;
 
 /// The most voters that one list may have.
@@ -70,6 +72,13 @@ impl VoterSet {
     /// A voter beyond the most there can be is in no set.
     fn bit(voter: VoterIndex) -> u32 {
         if voter < MOST_KNOWN { 1 << voter } else { 0 }
+    }
+}
+
+/// The indices, as in `[0, 2]`.
+impl fmt::Display for VoterSet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.iter()).finish()
     }
 }
 

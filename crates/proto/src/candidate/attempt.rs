@@ -9,6 +9,7 @@ use super::notifications::OngoingRelease;
 use super::requests::PendingRequest;
 use super::voter_memory::VoterTracker;
 use super::{Candidate, State, Wake};
+use crate::decision::{AttemptFailure, Decision};
 use crate::event::{Action, VoterIndex};
 use crate::planted::Bug;
 use crate::record::{Ballot, Refusal, Term, VoterResponse};
@@ -149,6 +150,11 @@ impl Candidate {
             granted: Vec::with_capacity(self.voters.len()),
             electors: VoterSet::EMPTY,
         };
+        self.trace(|_| Decision::AttemptBegan {
+            ballot,
+            proposed_term: attempt.proposed_term,
+            is_after_release: given_back.is_some(),
+        });
         // In this attempt release notifications replace polls, except where one may have been lost.
         self.voters.iter_mut().for_each(VoterTracker::cancel_poll);
         let hedge_at = attempt.hedge_at(self.round_trip(), self.settings.timing.voter_timeout);
@@ -177,7 +183,14 @@ impl Candidate {
         let State::Electing(attempt) = &self.state else { return };
         let over = attempt.is_over(now, limit);
         if over || !now.is_before(attempt.begun.plus(self.validity())) || self.mismatch.is_some() {
-            self.fail_attempt(now);
+            let reason = if over {
+                AttemptFailure::TimedOut { silent: attempt.silent() }
+            } else if self.mismatch.is_some() {
+                AttemptFailure::Inert
+            } else {
+                AttemptFailure::TooSlow
+            };
+            self.fail_attempt(now, reason);
             return;
         }
         if !matches!(attempt.step, Step::Granting) {
@@ -203,7 +216,8 @@ impl Candidate {
         let round_trip = self.round_trip();
         match &mut self.state {
             State::Electing(attempt) if attempt.ballot == ballot && attempt.is_over(now, limit) => {
-                self.fail_attempt(now);
+                let silent = attempt.silent();
+                self.fail_attempt(now, AttemptFailure::TimedOut { silent });
             }
             State::Electing(attempt) if attempt.ballot == ballot || accept_stale => {
                 if let &VoterResponse::Granted { term, .. } = response {
@@ -255,6 +269,8 @@ impl Candidate {
             let begun = attempt.begun;
             self.become_leader(now, term, begun);
         } else {
+            let voters = attempt.electors;
+            self.trace(|_| Decision::Granted { voters, term, needs_raise: !agreed });
             self.begin_round(now, term, if agreed { Step::Verifying } else { Step::Raising });
         }
     }
@@ -283,14 +299,15 @@ impl Candidate {
             return;
         }
         if is_over {
-            self.fail_attempt(now);
+            let silent = attempt.silent();
+            self.fail_attempt(now, AttemptFailure::TimedOut { silent });
             return;
         }
         if *response != (VoterResponse::Confirmed { term: round.term }) {
             if *response == VoterResponse::Silent {
                 self.recently_silent.insert(pending.voter);
             }
-            self.fail_attempt(now);
+            self.fail_attempt(now, AttemptFailure::NotConfirmed { voter: pending.voter });
             return;
         }
         round.acknowledged.insert(pending.voter);
@@ -303,7 +320,10 @@ impl Candidate {
                 let begun = attempt.begun;
                 self.become_leader(now, round.term, begun);
             }
-            Step::Raising(round) => self.begin_round(now, round.term, Step::Verifying),
+            Step::Raising(round) => {
+                self.trace(|_| Decision::Raised { term: round.term });
+                self.begin_round(now, round.term, Step::Verifying);
+            }
             Step::Verifying(round) => self.become_leader(now, round.term, round.sent),
         }
     }
@@ -313,7 +333,7 @@ impl Candidate {
         let State::Electing(attempt) = &self.state else { return };
         let took = now.leader_elapsed(attempt.begun);
         if !now.is_before(attempt.begun.plus(self.validity())) {
-            self.fail_attempt(now);
+            self.fail_attempt(now, AttemptFailure::TooSlow);
             return;
         }
         let (ballot, asked) = (attempt.ballot, attempt.asked.with(attempt.spared));
@@ -327,6 +347,7 @@ impl Candidate {
         }
         leadership.begin_validity(verified, self.validity());
         let until = leadership.until();
+        self.trace(|_| Decision::Verified { term });
         self.failures_in_a_row = 0;
         self.deferral.note_led();
         self.recently_silent = VoterSet::EMPTY;
@@ -356,7 +377,7 @@ impl Candidate {
     }
 
     /// Releases every voter that may have granted, and pauses for a partly random time.
-    pub(super) fn fail_attempt(&mut self, now: Moment) {
+    pub(super) fn fail_attempt(&mut self, now: Moment, reason: AttemptFailure) {
         let State::Electing(attempt) = &self.state else { return };
         let (ballot, may_hold) = (attempt.ballot, attempt.asked.without(attempt.denied));
         let is_in_turn = attempt.is_in_turn;
@@ -368,6 +389,7 @@ impl Candidate {
         // A candidate that has not polled the voters yet does so at once. So does one for which a whole queue waits.
         let has_looked = !std::mem::take(&mut self.expects_free) && !is_in_turn;
         let pause = if has_looked { now.plus(self.pause_after_failure(now)) } else { now };
+        self.trace(|_| Decision::AttemptFailed { reason, backoff: pause.leader_elapsed(now) });
         self.no_campaign_before = self.no_campaign_before.latest(pause);
         for tracked in &mut self.voters {
             tracked.forget_notified_release();

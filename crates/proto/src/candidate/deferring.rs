@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::{Candidate, State};
+use crate::decision::WaitReason;
 use crate::time::Moment;
 
 /// The requested delay, and since when the election has been free.
@@ -36,6 +37,14 @@ impl Deferral {
     fn is_over(&mut self, now: Moment) -> bool {
         let since = *self.free_since.get_or_insert(now);
         !self.awaits_turn && (self.by.is_zero() || now.observer_elapsed(since) >= self.by)
+    }
+
+    pub(super) fn reason(&self) -> WaitReason {
+        match self.by {
+            _ if self.awaits_turn => WaitReason::Queued,
+            Duration::MAX => WaitReason::Paused,
+            by => WaitReason::Deferring { by },
+        }
     }
 
     /// When the delay is over; `None` if it is endless or has not begun.

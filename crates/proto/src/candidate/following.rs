@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::requests::{PendingRequest, RequestKind};
 use super::voter_memory::VoterTracker;
 use super::{Candidate, State};
+use crate::decision::AttemptFailure;
 use crate::event::{EndReason, VoterIndex};
 use crate::list_version::{ListStage, ListVersion};
 use crate::planted::Bug;
@@ -45,7 +46,7 @@ impl Candidate {
             State::Leading(lease) => lease.follow(self.list, now),
             // Its grants show the terms of another quorum.
             State::Electing(_) if !self.settings.planted.has(Bug::AttemptOutlivesList) => {
-                self.fail_attempt(now);
+                self.fail_attempt(now, AttemptFailure::ListChanged);
             }
             _ => {}
         }

@@ -6,6 +6,7 @@ use super::inert::OddVoter;
 use super::requests::{PendingRequest, RequestKind};
 use super::voter_memory::{Incarnation, VoterTracker, WatchedRecord};
 use super::{Candidate, State, Wake};
+use crate::decision::{Decision, VoterCensus, WaitReason};
 use crate::event::VoterIndex;
 use crate::planted::Bug;
 use crate::record::{
@@ -281,7 +282,7 @@ impl Candidate {
         self.look_after_the_wait(now);
         let may_not = self.withdrawn || self.is_halted || self.mismatch.is_some() || self.is_reset_due();
         if may_not || !self.no_campaign_before.is_at_or_before(now) {
-            return;
+            return self.trace(|it| Decision::Wait(it.obstacle(now)));
         }
         let eligible: VoterSet =
             (0..self.voters.len()).filter(|&voter| self.eligible(voter, now).is_some()).collect();
@@ -293,11 +294,51 @@ impl Candidate {
         } else if let Some(given_back) = self.ongoing_release(now) {
             (VoterSet::EMPTY, Some(given_back))
         } else {
+            self.trace(|it| Decision::Wait(it.why_not_free(now)));
             return self.note_whether_led(now);
         };
         if self.may_ask(now) {
             self.begin_attempt(now, voters, given_back);
+        } else {
+            self.trace(|it| Decision::Wait(it.deferral.reason()));
         }
+    }
+
+    fn obstacle(&self, now: Moment) -> WaitReason {
+        let has_just_failed =
+            self.failed_at.is_some_and(|at| now.is_before(at.plus(self.settings.timing.ttl / 8)));
+        match self.mismatch {
+            _ if self.withdrawn => WaitReason::Withdrawn,
+            _ if self.is_halted => WaitReason::Halted,
+            Some(mismatch) => WaitReason::Inert(mismatch),
+            None if self.is_reset_due() => WaitReason::ResetDue,
+            None if has_just_failed => WaitReason::Backoff,
+            None => WaitReason::Cooldown,
+        }
+    }
+
+    fn why_not_free(&self, now: Moment) -> WaitReason {
+        if let Some((ballot, term, _)) = self.observed_leader(now) {
+            return WaitReason::Held { ballot, term };
+        }
+        let mut census = VoterCensus::default();
+        for voter in self.list.asked().iter() {
+            let tracked = &self.voters[voter];
+            let set = match tracked.record.as_ref().filter(|_| tracked.reachable) {
+                _ if self.eligible(voter, now).is_some() => &mut census.eligible,
+                None if tracked.is_unheard() => &mut census.awaited,
+                None => &mut census.unreachable,
+                Some(_) if !tracked.is_up_to_date() => &mut census.awaited,
+                Some(_) if tracked.same_server.is_some() => &mut census.duplicate,
+                Some(watch) if matches!(watch.observation.key, LeaseKey::Foreign { .. }) => {
+                    &mut census.foreign
+                }
+                Some(watch) if watch.is_held() => &mut census.held,
+                Some(_) => &mut census.joining,
+            };
+            set.insert(voter);
+        }
+        WaitReason::TooFewEligible(census)
     }
 
     /// Polls a voter again if its record stayed unchanged for O, but the last poll still showed its lease key.

@@ -1,6 +1,7 @@
 //! Resignation, and the way back to standby: the work stops and all promises pass, then the ballot is released.
 
 use super::{Candidate, State};
+use crate::decision::AttemptFailure;
 use crate::event::{Action, Cooldown, EndReason};
 use crate::planted::Bug;
 use crate::record::Ballot;
@@ -24,7 +25,7 @@ impl Candidate {
         match &mut self.state {
             State::Standby => self.begin_cooldown(now),
             State::Stopping(_) => {}
-            State::Electing(_) => self.fail_attempt(now),
+            State::Electing(_) => self.fail_attempt(now, AttemptFailure::Resigned),
             State::Leading(leadership) => {
                 if leadership.begin_stop() {
                     self.actions.push_back(Action::StopWork { reason: EndReason::Resigned });

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::Attempt;
 use crate::candidate::{Candidate, State};
+use crate::decision::AttemptFailure;
 use crate::event::VoterIndex;
 use crate::record::{Ballot, GrantTerm, Term};
 use crate::time::Moment;
@@ -101,7 +102,9 @@ impl Candidate {
             if has_waited { attempt.granted_voters() } else { attempt.open().with(attempt.awaited()) };
         if !self.list.for_leases().is_quorum(hoped_for.with(fresh)) || attempt.has_lost_the_contest() {
             if !attempt.is_paused(now) {
-                self.fail_attempt(now);
+                let reason =
+                    AttemptFailure::NoQuorum { granted: attempt.granted_voters(), refused: attempt.denied };
+                self.fail_attempt(now, reason);
             }
             return;
         }

@@ -1,0 +1,221 @@
+//! Why a candidate does what it does, for a debug log. No rule reads these values.
+//!
+//! [`Candidate::handle_traced`](crate::Candidate::handle_traced) reports them. Voters are shown by their index in the
+//! configuration, from 0.
+
+use std::fmt;
+use std::time::Duration;
+
+use super::event::{Mismatch, VoterIndex};
+use super::record::{Ballot, Term};
+use super::voter_set::VoterSet;
+
+/// One decision of a candidate. Its `Display` is a complete log message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Decision {
+    /// A standby does not attempt. This is repeated after each round of polls, so log it only if it differs from the
+    /// decision before.
+    Wait(WaitReason),
+    /// An attempt began: voters are asked for grants.
+    AttemptBegan {
+        /// The attempt's ballot.
+        ballot: Ballot,
+        /// The term that its grants propose.
+        proposed_term: Term,
+        /// It relies on a release notification instead of polls.
+        is_after_release: bool,
+    },
+    /// A quorum has granted, and is asked to confirm.
+    Granted {
+        /// That quorum.
+        voters: VoterSet,
+        /// The largest of its terms.
+        term: Term,
+        /// Its terms differ, so they are raised before the verification.
+        needs_raise: bool,
+    },
+    /// The quorum has raised its terms, and is asked to confirm again.
+    Raised {
+        /// The term that all of it has now.
+        term: Term,
+    },
+    /// The quorum has verified the ballot: the candidate leads.
+    Verified {
+        /// The leadership's term.
+        term: Term,
+    },
+    /// The attempt failed.
+    AttemptFailed {
+        /// Why.
+        reason: AttemptFailure,
+        /// How long the candidate backs off.
+        backoff: Duration,
+    },
+}
+
+/// Why a standby does not attempt. It has no running times, so it stays equal while its cause lasts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum WaitReason {
+    /// It has stopped campaigning.
+    Withdrawn,
+    /// An epoch reset is due, and needs an operator.
+    Halted,
+    /// Voters show another list of voters, or a holder whose ttl does not fit.
+    Inert(Mismatch),
+    /// A majority of voters has no floor yet.
+    ResetDue,
+    /// It backs off after a failed attempt.
+    Backoff,
+    /// It has resigned, and leaves the election to others for a while.
+    Cooldown,
+    /// A quorum of voters shows a live holder.
+    Held {
+        /// The holder's ballot.
+        ballot: Ballot,
+        /// The holder's term.
+        term: Term,
+    },
+    /// No leader is seen, but the eligible voters are no quorum.
+    TooFewEligible(VoterCensus),
+    /// Others are ahead in the queue for a lock.
+    Queued,
+    /// It defers without end, as in a pause.
+    Paused,
+    /// It leaves the free election to others.
+    Deferring {
+        /// For how long in all.
+        by: Duration,
+    },
+}
+
+/// The voters by what keeps them from granting. Each is in one set.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct VoterCensus {
+    /// They could grant.
+    pub eligible: VoterSet,
+    /// Their first poll, or the first after a refusal or a failed attempt, has not ended.
+    pub awaited: VoterSet,
+    /// Their last poll ended without an observation.
+    pub unreachable: VoterSet,
+    /// They are the same server as another voter.
+    pub duplicate: VoterSet,
+    /// They have not kept their data for long enough.
+    pub joining: VoterSet,
+    /// Their lease key belongs to a client that is not Quorate.
+    pub foreign: VoterSet,
+    /// Their holder's lease may still run.
+    pub held: VoterSet,
+}
+
+/// Why an attempt failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AttemptFailure {
+    /// A phase took longer than the voter timeout.
+    TimedOut {
+        /// The voters that had not responded.
+        silent: VoterSet,
+    },
+    /// The whole attempt took as long as its lease would have been valid.
+    TooSlow,
+    /// Too few voters are left to ask, or another candidate was first.
+    NoQuorum {
+        /// The voters that granted.
+        granted: VoterSet,
+        /// The voters that refused, mostly because another candidate had taken them.
+        refused: VoterSet,
+    },
+    /// A voter that had granted did not confirm the term.
+    NotConfirmed {
+        /// That voter.
+        voter: VoterIndex,
+    },
+    /// The candidate became inert.
+    Inert,
+    /// The candidate was asked to resign.
+    Resigned,
+    /// A voter showed a later version of the list of voters.
+    ListChanged,
+}
+
+impl fmt::Display for Decision {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Wait(reason) => write!(f, "not attempting: {reason}"),
+            Self::AttemptBegan { ballot, proposed_term, is_after_release } => {
+                let cause = if is_after_release { "a release was notified" } else { "a quorum is eligible" };
+                write!(f, "attempt began with ballot {ballot}, proposing term {proposed_term}: {cause}")
+            }
+            Self::Granted { voters, term, needs_raise: true } => {
+                write!(f, "voters {voters} granted different terms; raising them to {term}")
+            }
+            Self::Granted { voters, term, needs_raise: false } => {
+                write!(f, "voters {voters} granted term {term}; verifying")
+            }
+            Self::Raised { term } => write!(f, "the quorum raised its terms to {term}; verifying"),
+            Self::Verified { term } => write!(f, "the quorum verified term {term}"),
+            Self::AttemptFailed { reason, backoff } => {
+                write!(f, "attempt failed: {reason}; backing off for {backoff:.1?}")
+            }
+        }
+    }
+}
+
+impl fmt::Display for WaitReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::Withdrawn => f.write_str("stopped campaigning"),
+            Self::Halted => f.write_str("halted until an operator resets the voters"),
+            Self::Inert(Mismatch::Electorate { voter }) => {
+                write!(f, "voter {voter} has data of another list of voters or another format")
+            }
+            Self::Inert(Mismatch::Ttl { voter, theirs, ours }) => {
+                write!(f, "the holder at voter {voter} has a ttl of {theirs:?}, too far from {ours:?}")
+            }
+            Self::ResetDue => {
+                f.write_str("a majority of voters is new or lost its data, and has no floor yet")
+            }
+            Self::Backoff => f.write_str("backing off after a failed attempt"),
+            Self::Cooldown => f.write_str("cooling down after resigning"),
+            Self::Held { ballot, term } => write!(f, "held by ballot {ballot} with term {term}"),
+            Self::TooFewEligible(census) => write!(f, "too few eligible voters: {census}"),
+            Self::Queued => f.write_str("others are ahead in the queue"),
+            Self::Paused => f.write_str("paused, or deferring to others without a limit"),
+            Self::Deferring { by } => write!(f, "deferring to others for {by:?}"),
+        }
+    }
+}
+
+impl fmt::Display for VoterCensus {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { eligible, awaited, unreachable, duplicate, joining, foreign, held } = *self;
+        let obstacles = [
+            ("awaiting a poll", awaited),
+            ("unreachable", unreachable),
+            ("same server as another", duplicate),
+            ("new or lost their data", joining),
+            ("locked by a foreign client", foreign),
+            ("still held", held),
+        ];
+        write!(f, "eligible {eligible}")?;
+        obstacles
+            .into_iter()
+            .filter(|(_, voters)| !voters.is_empty())
+            .try_for_each(|(obstacle, voters)| write!(f, ", {obstacle} {voters}"))
+    }
+}
+
+impl fmt::Display for AttemptFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Self::TimedOut { silent } => write!(f, "voters {silent} did not respond in time"),
+            Self::TooSlow => f.write_str("it took as long as the lease would have been valid"),
+            Self::NoQuorum { granted, refused } => {
+                write!(f, "no quorum: voters {granted} granted, {refused} refused")
+            }
+            Self::NotConfirmed { voter } => write!(f, "voter {voter} did not confirm the term"),
+            Self::Inert => f.write_str("the candidate became inert"),
+            Self::Resigned => f.write_str("asked to resign"),
+            Self::ListChanged => f.write_str("the list of voters changed"),
+        }
+    }
+}
