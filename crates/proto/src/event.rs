@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::planted::Mutation;
+use super::policy::LeasePolicy;
 use super::record::{Observation, Term, VoterRequest, VoterResponse};
 use super::released::ReleasedRecord;
 use super::time::Moment;
@@ -53,9 +54,8 @@ pub struct CandidateSettings {
     pub voters: VoterList,
     /// What to do when an epoch reset is due.
     pub on_epoch_reset: ResetPolicy,
-    /// It is a lock: its process may end at any moment. So it waits less for silent voters before a reset, leaves marks
-    /// when it gives up, and counts the uptime of unused servers.
-    pub is_lock: bool,
+    /// Whether it behaves as an election or as a lock.
+    pub policy: LeasePolicy,
     /// What is assumed of the voters' servers.
     pub trust_servers: TrustServers,
     /// Which rule a test leaves out.

@@ -15,6 +15,7 @@ mod list_version;
 mod mark;
 mod memory;
 mod planted;
+mod policy;
 mod record;
 mod released;
 mod time;
@@ -35,6 +36,7 @@ pub use event::{
 pub use list_version::{ListStage, ListVersion, ShownList};
 pub use mark::{ClockId, HostReading, NameClaim, PollOptions};
 pub use planted::{Bug, Mutation};
+pub use policy::LeasePolicy;
 pub use record::{
     Ballot, ClockReading, FORMAT, FORMAT_1, GROUPS, GrantTerm, HighWater, Instance, LeaseKey, Malformed,
     Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerLife, ServerUse, Standing,

@@ -71,7 +71,7 @@ pub use waiting::{Wait, seconds};
 pub use work_state::WorkState;
 
 use quorate_host::clock;
-use quorate_proto::{Candidate, ResetPolicy, Timing};
+use quorate_proto::{Candidate, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::Notification;
 pub use quorate_redis::VoterErrorKind;
 
@@ -234,7 +234,7 @@ impl ElectionTask {
                 timing: Timing { phase: randomness::phase(), ..self.settings.timing },
                 voters: self.settings.candidate_info.voters.list(),
                 on_epoch_reset: self.settings.on_epoch_reset,
-                is_lock: self.settings.is_lock,
+                policy: if self.settings.is_lock { LeasePolicy::Lock } else { LeasePolicy::Election },
                 trust_servers: dependencies.voters.first().map(|voter| voter.trust()).unwrap_or_default(),
                 planted: quorate_proto::Mutation::default(),
             },

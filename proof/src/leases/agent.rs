@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use quorate_proto::lease::{Deadlines, Lease, Promise, StopReason};
 use quorate_proto::{
-    Action, CandidateSettings, Cooldown, Event, Moment, ResetPolicy, Term, Timing, default_fence_margin,
-    default_stop_grace,
+    Action, CandidateSettings, Cooldown, Event, LeasePolicy, Moment, ResetPolicy, Term, Timing,
+    default_fence_margin, default_stop_grace,
 };
 
 use super::client::Response;
@@ -98,7 +98,7 @@ impl World {
             timing: Timing::of_ttl(started.host.ttl),
             voters: quorate_proto::VoterList::of(VOTERS),
             on_epoch_reset: ResetPolicy::Continue,
-            is_lock: self.rng.happens(300),
+            policy: if self.rng.happens(300) { LeasePolicy::Lock } else { LeasePolicy::Election },
             trust_servers: quorate_proto::TrustServers::None,
             planted: self.planted,
         };

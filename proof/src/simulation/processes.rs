@@ -1,6 +1,6 @@
 //! Starts the process of a host, and hands it its events.
 
-use quorate_proto::{Action, CandidateSettings, Event, ResetPolicy, Timing, VoterResponse};
+use quorate_proto::{Action, CandidateSettings, Event, LeasePolicy, ResetPolicy, Timing, VoterResponse};
 
 use super::{Fault, Simulation, SimulationEvent, Trace};
 use crate::client::{Client, Protocol};
@@ -87,7 +87,7 @@ impl Simulation {
             timing: Timing::of_ttl(ttl),
             voters: lists.list(),
             on_epoch_reset: ResetPolicy::Continue,
-            is_lock: tries.is_some(),
+            policy: if tries.is_some() { LeasePolicy::Lock } else { LeasePolicy::Election },
             trust_servers: self.scenario.trust,
             planted: self.scenario.planted,
         };

@@ -29,7 +29,8 @@ impl Candidate {
 
     /// How much older the memory must be for that.
     pub(super) fn missing_age(&self, memory: &Memory) -> Duration {
-        let uptime = if self.settings.is_lock { memory.unused_for } else { Duration::ZERO };
+        let uptime =
+            if self.settings.policy.counts_unused_uptime() { memory.unused_for } else { Duration::ZERO };
         self.wait_for_free(memory).saturating_sub(memory.age.saturating_add(uptime))
     }
 
@@ -49,7 +50,7 @@ impl Candidate {
     /// Whether this is a lock that has yet to ask if the voter's server is unused. Only `INFO` can tell.
     pub(super) fn wonders_if_unused(&self, voter: VoterIndex) -> bool {
         let tracked = &self.voters[voter];
-        self.settings.is_lock
+        self.settings.policy.counts_unused_uptime()
             && self.settings.trust_servers == TrustServers::None
             && tracked.lacks_floor()
             && tracked.incarnation.is_some_and(|incarnation| incarnation.server_use.is_none())

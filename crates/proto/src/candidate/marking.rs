@@ -44,8 +44,8 @@ impl Candidate {
             (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
         });
         // What it has watched itself, a candidate need not ask. A lock that expected a free name has watched nothing.
-        let is_lock_waiting =
-            self.settings.is_lock && matches!(self.state, State::Standby | State::Electing(_));
+        let is_lock_waiting = self.settings.policy.hands_on_waiting()
+            && matches!(self.state, State::Standby | State::Electing(_));
         let may_learn = |watch: &WatchedRecord| {
             !self.is_free(&watch.observation.memory) || is_lock_waiting && !watch.is_held()
         };
@@ -59,7 +59,7 @@ impl Candidate {
 
     /// A lock gives up: polls the voters once more that would make the next one wait from the beginning.
     pub(super) fn leave_marks(&mut self, now: Moment) {
-        if !self.settings.is_lock || self.mismatch.is_some() && self.has_odd_voter() {
+        if !self.settings.policy.hands_on_waiting() || self.mismatch.is_some() && self.has_odd_voter() {
             return;
         }
         for voter in 0..self.voters.len() {

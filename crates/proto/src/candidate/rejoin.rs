@@ -83,7 +83,7 @@ impl Candidate {
         if is_new_memory {
             let after = now.plus(Duration::from_nanos(1));
             self.voters.iter_mut().for_each(|tracked| tracked.poll_by(after));
-        } else if self.settings.is_lock && self.time_to_unreadable(now, voter).is_zero() {
+        } else if self.settings.policy.resets_early() && self.time_to_unreadable(now, voter).is_zero() {
             let due = now.plus(self.patience());
             self.voters[voter].poll_by(due);
         }
@@ -103,7 +103,7 @@ impl Candidate {
 
     /// How long a reset waits for such a voter.
     pub(super) fn patience(&self) -> Duration {
-        if self.settings.is_lock {
+        if self.settings.policy.resets_early() {
             LOCK_PATIENCE + self.round_trip() * LOCK_PATIENCE_ROUND_TRIPS
         } else {
             self.settings.timing.voter_timeout
@@ -228,7 +228,7 @@ impl Candidate {
             tracked.reachable && tracked.same_server.is_none() && is_settled
         };
         let answering = self.voters_that(responds);
-        let is_hasty = self.settings.is_lock && !planted.has(Bug::LockWaitsForUnreadable);
+        let is_hasty = self.settings.policy.resets_early() && !planted.has(Bug::LockWaitsForUnreadable);
         let needed = if is_hasty { self.patience() } else { self.quarantine() };
         let readable = (0..self.voters.len()).filter(|&other| other != voter).filter(|&other| {
             let long_silent = self.voters[other].member_silence.is_some_and(|silence| {

@@ -1,7 +1,7 @@
 //! Candidates with both lists under the first value (protocol.md, rules C1 and C4). They cannot tell by the former voters
 //! whether the change has yet to begin, or was finished and forgotten.
 
-use quorate_proto::{Bug, CandidateSettings, Cooldown, Mutation};
+use quorate_proto::{Bug, CandidateSettings, Cooldown, LeasePolicy, Mutation};
 
 use super::lab::{Lab, Link, TTL};
 use super::two_lists::{FAR_AHEAD, list_of};
@@ -83,12 +83,12 @@ fn present_voters_without_data_wait_while_a_silent_one_may_know_of_the_change() 
 
 #[test]
 fn the_first_candidate_or_lock_with_both_lists_does_not_wait_for_empty_new_voters() {
-    for is_lock in [false, true] {
+    for policy in [LeasePolicy::Election, LeasePolicy::Lock] {
         only_without(Bug::NoAgeForNewVoters, |planted| {
             let mut lab = before_the_rollout(planted);
             lab.resign(0, Cooldown::ForGood);
             lab.participants[1].electorate = Some(THREE_OTHERS);
-            lab.start_with(1, CandidateSettings { voters: list_of(THREE_OTHERS), is_lock, ..lab.settings() });
+            lab.start_with(1, CandidateSettings { voters: list_of(THREE_OTHERS), policy, ..lab.settings() });
             lab.pass_until(2 * TTL, |lab| lab.leads(1)) < TTL / 1000
         });
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use quorate_model::{Server, VoterModel};
 use quorate_proto::{
-    Action, Candidate, CandidateSettings, ClockId, Cooldown, Event, KnownVoter, Moment, Mutation, Now,
-    Operation, RequestId, ResetPolicy, ServerLife, Timing, VoterResponse,
+    Action, Candidate, CandidateSettings, ClockId, Cooldown, Event, KnownVoter, LeasePolicy, Moment,
+    Mutation, Now, Operation, RequestId, ResetPolicy, ServerLife, Timing, VoterResponse,
 };
 
 pub use super::messages::{Link, ONE_WAY};
@@ -65,7 +65,7 @@ impl Lab {
             timing: Timing::of_ttl(TTL),
             voters: quorate_proto::VoterList::of(voters),
             on_epoch_reset: ResetPolicy::Continue,
-            is_lock: false,
+            policy: LeasePolicy::Election,
             trust_servers: quorate_proto::TrustServers::None,
             planted,
         };

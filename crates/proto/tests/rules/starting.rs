@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Candidate, CandidateSettings, Cooldown, Event, KnownVoter, Moment, Mutation, Observation, Randomness,
-    Timing, observer_wait,
+    Candidate, CandidateSettings, Cooldown, Event, KnownVoter, LeasePolicy, Moment, Mutation, Observation,
+    Randomness, Timing, observer_wait,
 };
 
 use super::lab::{Lab, ONE_WAY, Participant, TTL};
@@ -60,7 +60,7 @@ impl Lab {
     pub fn start_lock(&mut self, participant: usize, ttl: Duration) {
         self.start_with(
             participant,
-            CandidateSettings { timing: Timing::of_ttl(ttl), is_lock: true, ..self.settings() },
+            CandidateSettings { timing: Timing::of_ttl(ttl), policy: LeasePolicy::Lock, ..self.settings() },
         );
     }
 
@@ -102,7 +102,7 @@ impl Lab {
 
     /// Starts a candidate that expects its election to be free, with what its process knows by now.
     pub fn start_with_what_is_known(&mut self, participant: usize) {
-        self.make(participant, CandidateSettings { is_lock: true, ..self.settings() });
+        self.make(participant, CandidateSettings { policy: LeasePolicy::Lock, ..self.settings() });
         let now = self.moment(participant);
         let Participant { candidate, known, .. } = &mut self.participants[participant];
         candidate.as_mut().unwrap().expect_free(now, known);

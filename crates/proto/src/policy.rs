@@ -1,0 +1,65 @@
+//! Everything that a lock does differently from an election. Other code asks these questions, not which of the two it is.
+
+/// What a lease is taken for. Both follow the same protocol, and can compete for one name.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum LeasePolicy {
+    /// Long work of a process that stays, and watches the voters all the time.
+    #[default]
+    Election,
+    /// Short work, for which a caller waits. The process may end at any moment.
+    Lock,
+}
+
+impl LeasePolicy {
+    /// Whether it asks for grants without a poll, if its process knows the voters already.
+    #[must_use]
+    pub const fn expects_free_name(self) -> bool {
+        matches!(self, Self::Lock)
+    }
+
+    /// Whether the uptime of servers that have never granted counts as the age of their data.
+    #[must_use]
+    pub const fn counts_unused_uptime(self) -> bool {
+        matches!(self, Self::Lock)
+    }
+
+    /// Whether it waits only briefly for silent voters before an epoch reset: it may not live for a voter timeout.
+    #[must_use]
+    pub const fn resets_early(self) -> bool {
+        matches!(self, Self::Lock)
+    }
+
+    /// Whether it hands its waiting time on to later processes: it reads marks while it waits, leaves marks when it
+    /// gives up, and ends only after those last requests.
+    #[must_use]
+    pub const fn hands_on_waiting(self) -> bool {
+        matches!(self, Self::Lock)
+    }
+
+    /// Whether waiters queue, and ask in turn.
+    #[must_use]
+    pub const fn takes_turns(self) -> bool {
+        matches!(self, Self::Lock)
+    }
+
+    /// Whether a release goes to all voters at once. An election releases a quorum first.
+    #[must_use]
+    pub const fn releases_all_at_once(self) -> bool {
+        matches!(self, Self::Lock)
+    }
+
+    /// Whether a caller is blocked until it leads. That caller gets reports of progress, and long waits are warnings.
+    #[must_use]
+    pub const fn has_waiting_caller(self) -> bool {
+        matches!(self, Self::Lock)
+    }
+
+    /// Its name in messages.
+    #[must_use]
+    pub const fn noun(self) -> &'static str {
+        match self {
+            Self::Election => "election",
+            Self::Lock => "lock",
+        }
+    }
+}
