@@ -78,13 +78,9 @@
 //! Without default features (`default-features = false`) this is the library alone, without the binary's command line,
 //! HTTP and configuration. Add the feature `metrics` for `Metrics`. Needs Linux, and Rust 1.95 or later.
 
-#[cfg(feature = "cli")]
-mod leases;
-mod library;
-
 #[cfg(feature = "metrics")]
-pub use library::Metrics;
-pub use library::{
+pub use quorate_library::Metrics;
+pub use quorate_library::{
     Assignment, Balance, Election, ElectionBuilder, Elections, ElectionsBuilder, Error, Event, EventKind,
     Events, Leadership, Lock, LockBuilder, Locks, LocksBuilder, NotAcquired, Onlooker, Voters, VotersBuilder,
 };

@@ -1,7 +1,6 @@
 //! `quorate agent`: holds locks and leaderships for other programs, which ask over HTTP.
 
 use clap::{Arg, Args, value_parser};
-use quorate::Voters;
 use quorate_agent::LeaseLimits;
 use quorate_config::keys::{ELECTION, SOCKET, SOCKET_MODE, WATCHDOG};
 use quorate_config::{Config, Loaded, Watchdog};
@@ -69,7 +68,7 @@ pub(super) fn execute(
     let (_, stops) = supervision.begin(&run::stops(), &[])?;
     let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
     let limits = LeaseLimits { leases: max_leases, waiting: max_waiting };
-    quorate_agent::serve_leases(&config, stops, limits, |context| Voters::serve_leases(&config, context))
+    quorate_agent::serve_leases(&config, stops, limits)
 }
 
 /// A file may be shared with `run`, so keys for that are no error.

@@ -166,7 +166,7 @@ fn surface() -> String {
     let mut items = Vec::new();
     let mut exported = Vec::from_iter(exported());
     // From the lowest layer up.
-    exported.sort_by_key(|(module, _)| !module.starts_with("quorate_"));
+    exported.sort_by_key(|(module, _)| module == "quorate_library");
     for (module, names) in exported {
         let files: Vec<_> = sources(&module);
         let all: Vec<Item> = files.iter().flat_map(|file| parse_file(file).items).collect();

@@ -1,20 +1,19 @@
 //! The process of `quorate agent`: the endpoints of `run`, on a Unix socket too, and no election of its own.
 //!
-//! The caller adds the routes of leases. As in `run`, elections are on the main thread and HTTP is on another one, so
+//! [`quorate_leases`] has the routes of leases. As in `run`, elections are on the main thread and HTTP is on another one, so
 //! that no number of requests delays a renewal.
 
 use std::sync::Arc;
 
 use anyhow::Context;
-use axum::Router;
 use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::{clock, memory};
+use quorate_leases::{LeaseContext, LeaseLimits};
 use quorate_proto::{Operation, Timing, VoterView};
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
-use quorate_runtime::metrics::LeaseMetrics;
-use quorate_runtime::{Directory, ElectionHandle, ElectionSettings, Mode, Node, ScopedVoter, VoterState};
+use quorate_runtime::{ElectionHandle, Mode, Node, Preference, ScopedVoter, VoterState};
 use quorate_supervisor::guardian::Stops;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime;
@@ -36,54 +35,12 @@ const MEMORY_PER_LEASE: u64 = 40_000;
 /// However little memory there is, the agent is not of less use than this.
 const MIN_LEASES: u16 = 100;
 
-/// How much the clients of an agent may ask for at a time.
-#[derive(Clone, Copy, Debug)]
-pub struct LeaseLimits {
-    /// Leases that are held or waited for. Each may keep a connection open.
-    pub leases: u16,
-    /// Requests that wait.
-    pub waiting: u16,
-}
-
-impl LeaseLimits {
-    /// How many requests may wait for one name. A quarter of the places is left to other names.
-    #[must_use]
-    pub fn waiting_for_name(self) -> u16 {
-        let places = self.waiting.min(self.leases);
-        places - places / 4
-    }
-}
-
-/// What the leases of an agent are made of.
-pub struct LeaseContext {
-    /// The agent at its voters.
-    pub node: Node,
-    /// The same voters.
-    pub voters: Arc<[Voter]>,
-    /// The configured settings, for any name.
-    pub settings: ElectionSettings,
-    /// Lists the elections for which clients campaign.
-    pub directory: Directory,
-    /// Counts the leases.
-    pub metrics: LeaseMetrics,
-    /// Limits them.
-    pub limits: LeaseLimits,
-    /// Cancelled when the process has to end.
-    pub shutdown: CancellationToken,
-}
-
-/// Serves leases until the process ends. `start` is called once, within the runtime of the elections. It returns the
-/// routes, and a future that ends after the shutdown, when all leases are released.
+/// Serves leases until the process ends.
 ///
 /// # Errors
 ///
 /// If the port or the socket cannot be bound, or the HTTP server cannot start or ends unexpectedly.
-pub fn serve_leases<F: Future<Output = ()>>(
-    config: &Config,
-    stops: Stops,
-    limits: LeaseLimits,
-    start: impl FnOnce(LeaseContext) -> (Router, F),
-) -> anyhow::Result<Exit> {
+pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyhow::Result<Exit> {
     let (limits, most_connections) = within_descriptors(within_memory(limits), config.http.socket.is_some());
     // Without a socket, clients expect the agent on its port.
     let taken_port = if config.http.socket.is_some() { TakenPort::Replace } else { TakenPort::Refuse };
@@ -110,10 +67,17 @@ pub fn serve_leases<F: Future<Output = ()>>(
             Mode::Set { weight: None },
             node.admission(),
         )?;
-        let (directory, metrics) = (server.directory.clone(), server.metrics.of_leases(seen.clone())?);
-        let context =
-            LeaseContext { node, voters, settings, directory, metrics, limits, shutdown: shutdown.clone() };
-        let (routes, released) = start(context);
+        let (routes, released) = quorate_leases::start(LeaseContext {
+            node,
+            voters,
+            key_prefix: config.key_prefix.clone(),
+            settings,
+            preference: Preference { priority: config.priority, failback: config.failback },
+            directory: server.directory.clone(),
+            metrics: server.metrics.of_leases(seen.clone())?,
+            limits,
+            shutdown: shutdown.clone(),
+        });
         let leases = LeaseRoutes { routes, most_connections, voters_seen: seen };
         let mut http = server.begin(config, port, socket, Some(leases))?;
         let failure = shutdown.run_until_cancelled(http.broken()).await;

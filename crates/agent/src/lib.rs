@@ -26,4 +26,5 @@ pub use campaign::{
 };
 pub use exit::Exit;
 pub use http_server::TakenPort;
-pub use lease_host::{LeaseContext, LeaseLimits, serve_leases};
+pub use lease_host::serve_leases;
+pub use quorate_leases::LeaseLimits;

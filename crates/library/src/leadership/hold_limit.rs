@@ -15,7 +15,7 @@ use tracing::instrument::WithSubscriber;
 use tracing::warn;
 
 use super::{Leadership, LeadershipGuard};
-use crate::library::holding::{SlotState, pass};
+use crate::holding::{SlotState, pass};
 
 pub(super) struct HoldLimit {
     /// From here on the work must be stopping.
@@ -44,7 +44,7 @@ impl HoldLimit {
 impl Leadership {
     /// Tells the work to stop after `longest`, and releases the lease after the usual time to stop. Call it once, before
     /// the program gets this leadership.
-    pub(in crate::library) fn hold_at_most(&self, longest: Option<Duration>) {
+    pub(crate) fn hold_at_most(&self, longest: Option<Duration>) {
         let Some(longest) = longest else { return };
         let margins = self.guard.inner.handle.candidate_info().margins;
         let soft = clock::now().at.plus(longest);

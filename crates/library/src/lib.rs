@@ -1,7 +1,8 @@
 //! The public Rust API: voters that elections share, elections that campaign on request, leaderships with their fencing
 //! token, locks for short work, and sets of elections that are spread over the programs that take part in them.
 //!
-//! Nothing else is promised (docs/adr/0006-library.md).
+//! Programs use it through the crate `quorate`, and only what that exports is promised (docs/adr/0006-library.md). So each
+//! `pub` method of the types below is public API. What only `quorate agent` needs is in [`hosting`], which is not exported.
 
 mod builder;
 mod election;
@@ -9,8 +10,7 @@ mod elections;
 mod error;
 mod events;
 mod holding;
-#[cfg(feature = "cli")]
-pub(crate) mod hosting;
+pub mod hosting;
 mod leadership;
 mod lock;
 #[cfg(feature = "metrics")]

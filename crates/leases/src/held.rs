@@ -7,13 +7,12 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_library::Leadership;
+use quorate_library::hosting::{self, LeadershipView};
 use quorate_proto::lease::{Deadlines, Lease, Promise, StopReason};
 use quorate_proto::{Moment, Term};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
-
-use crate::Leadership;
-use crate::library::hosting::LeadershipView;
 
 /// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
 const SHORTEST_SLEEP: Duration = Duration::from_millis(1);
@@ -70,7 +69,7 @@ impl Held {
             slot,
             term: leadership.term(),
             ttl,
-            view: leadership.view(),
+            view: LeadershipView::of(leadership),
             lease: Mutex::new(lease),
             deleted: Notify::new(),
             keeps: watch::Sender::new(0),
@@ -151,7 +150,7 @@ impl Held {
 
     /// Releases the name, once [`hold`](Self::hold) has returned. Returns when every voter has responded or timed out.
     pub(super) async fn release(&self, leadership: Leadership) {
-        leadership.hand_over().await;
+        hosting::hand_over(leadership).await;
         self.released.cancel();
         self.view.settled().await;
     }

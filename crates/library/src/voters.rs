@@ -65,7 +65,6 @@ impl Voters {
     }
 
     /// The voters of a node that exists already.
-    #[cfg(feature = "cli")]
     pub(super) fn of_node(voters: &[Voter], key_prefix: &str, node: Node) -> Self {
         let admission = node.admission().clone();
         let nodes = Arc::new(Mutex::new(BTreeMap::from([(key_prefix.to_owned(), node)])));
@@ -140,6 +139,7 @@ impl VotersBuilder {
     /// needs a majority of each list until all programs have both and `quorate change-voters` has run.
     ///
     /// ```
+    /// # use quorate_library as quorate;
     /// // From one server to three.
     /// let voters = quorate::Voters::builder()
     ///     .voter("a", "redis://redis-a")

@@ -12,7 +12,7 @@ use quorate_redis::Reply;
 use quorate_runtime::{HolderInfo, Leader, REQUESTS_OF_ONE_TRY, ScopedVoter};
 
 use super::LockBuilder;
-use crate::library::error::Error;
+use crate::error::Error;
 
 /// What the voters have shown of one name.
 #[derive(Default)]

@@ -4,11 +4,10 @@ use axum::Json;
 use axum::http::header::{CACHE_CONTROL, RETRY_AFTER};
 use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use quorate_library::{Error, NotAcquired};
 use quorate_proto::whole_ms;
 use quorate_runtime::metrics::LeaseFailure;
 use serde_json::{Map, Value, json};
-
-use crate::{Error, NotAcquired};
 
 #[derive(Debug)]
 pub(super) struct Refusal {

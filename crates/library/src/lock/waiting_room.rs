@@ -12,13 +12,13 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Timing};
 
 use super::slots::left_of;
-use crate::library::election::{Election, SharedElection};
-use crate::library::error::{Error, NotAcquired};
-use crate::library::leadership::Leadership;
+use crate::election::{Election, SharedElection};
+use crate::error::{Error, NotAcquired};
+use crate::leadership::Leadership;
 
 /// The rooms in which somebody is.
 #[derive(Default)]
-pub(in crate::library) struct WaitingRooms(Mutex<HashMap<RoomKey, Room>>);
+pub(crate) struct WaitingRooms(Mutex<HashMap<RoomKey, Room>>);
 
 /// The key prefix, the name, and the ttl: a taker whose ttl does not fit must not keep others from asking.
 pub(super) type RoomKey = (String, String, Duration);

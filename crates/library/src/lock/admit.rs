@@ -10,18 +10,18 @@ use tokio_util::task::AbortOnDropHandle;
 use tracing::instrument::WithSubscriber;
 
 use super::LockBuilder;
-use crate::library::builder::SILENCE;
-use crate::library::election::Election;
-use crate::library::error::Error;
-use crate::library::overload::why_not_admitted;
+use crate::builder::SILENCE;
+use crate::election::Election;
+use crate::error::Error;
+use crate::overload::why_not_admitted;
 
 /// All that the candidate of a lock is made of.
-pub(in crate::library) struct LockRequest {
-    pub(in crate::library) node: Node,
-    pub(in crate::library) settings: ElectionSettings,
-    pub(in crate::library) lock_log: LockLog,
-    pub(in crate::library) takes_turns: bool,
-    pub(in crate::library) metrics_sink: Option<Arc<dyn MetricsSink>>,
+pub(crate) struct LockRequest {
+    pub(crate) node: Node,
+    pub(crate) settings: ElectionSettings,
+    pub(crate) lock_log: LockLog,
+    pub(crate) takes_turns: bool,
+    pub(crate) metrics_sink: Option<Arc<dyn MetricsSink>>,
 }
 
 impl LockBuilder {

@@ -42,6 +42,7 @@ impl Voters {
     /// The name is any printable text of 1 to 200 bytes. All who lock the same thing use the same name.
     ///
     /// ```no_run
+    /// # use quorate_library as quorate;
     /// # use std::time::Duration;
     /// # async fn pay(voters: &quorate::Voters) -> Result<(), quorate::Error> {
     /// let lock = voters.lock("invoice-42").wait(Duration::from_secs(5)).take().await?;
@@ -181,7 +182,6 @@ impl LockBuilder {
         self.acquire(IfHeld::GiveUp).await
     }
 
-    #[cfg(feature = "cli")]
     pub(super) fn of_candidate(self, candidate: ElectionBuilder) -> Self {
         Self { candidate, ..self }
     }
@@ -304,7 +304,6 @@ impl Lock {
     }
 
     /// For work that does not stop when a guard is dropped, because it runs in another process.
-    #[cfg(feature = "cli")]
     pub(crate) fn into_leadership(self) -> Leadership {
         let leadership = self.leadership();
         drop(self);

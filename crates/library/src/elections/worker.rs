@@ -7,8 +7,8 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::Assignment;
-use crate::library::election::{Election, SharedElection};
-use crate::library::error::Error;
+use crate::election::{Election, SharedElection};
+use crate::error::Error;
 
 /// Sends assignments to the program. Unbounded, because it holds at most a `Lead` and a `Stop` for each election:
 /// nothing is won again before the program has dropped the leadership.

@@ -18,7 +18,7 @@ use super::LockBuilder;
 
 /// The names that some task of a program is watching, each with its key prefix. Other tasks leave them out.
 #[derive(Default)]
-pub(in crate::library) struct WatchedNames(Mutex<HashSet<(String, String)>>);
+pub(crate) struct WatchedNames(Mutex<HashSet<(String, String)>>);
 
 /// The names of one call that come after the one that it is taking.
 pub(super) struct LookAhead<'a> {

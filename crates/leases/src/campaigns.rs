@@ -6,14 +6,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_library::hosting::Host;
+use quorate_library::{Election, Error, Leadership};
 use quorate_proto::Moment;
 use quorate_runtime::{Directory, ElectionEntry};
 use tokio::runtime::Handle;
 use tokio::sync::OwnedMutexGuard;
 use tokio_util::task::TaskTracker;
-
-use crate::library::hosting::Host;
-use crate::{Election, Error, Leadership};
 
 pub(super) struct Campaigns {
     directory: Directory,

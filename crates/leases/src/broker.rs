@@ -7,12 +7,11 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use quorate_agent::{LeaseContext, LeaseLimits};
-use quorate_config::Config;
 use quorate_host::clock;
+use quorate_library::hosting::{self, Host, LeadershipView};
+use quorate_library::{Error, Leadership};
 use quorate_proto::lease::{Lease, Promise, StopReason};
 use quorate_proto::{EndReason, Moment, Mutation};
-use quorate_runtime::Preference;
 use quorate_runtime::admission::{Full, Places};
 use quorate_runtime::metrics::{LeaseFailure, LeaseKind, LeaseMetrics, LockSink};
 use tokio::runtime::Handle;
@@ -24,8 +23,7 @@ use super::campaigns::{Campaigns, Turn};
 use super::held::{Held, LeaseId};
 use super::refusal::Refusal;
 use super::request::Wanted;
-use crate::library::hosting::Host;
-use crate::{Error, Leadership};
+use super::{LeaseContext, LeaseLimits};
 
 /// At the end of the process, the time for a lock that was waited for to leave its queue. No task can be awaited for that.
 const LEAVING_TIME: Duration = Duration::from_millis(50);
@@ -80,14 +78,23 @@ struct Waiting<'a> {
 
 impl Leases {
     /// Must be called within the runtime of the elections.
-    pub(super) fn new(config: &Config, context: LeaseContext) -> Self {
-        let LeaseContext { node, voters, settings, directory, metrics, limits, shutdown } = context;
-        let preference = Preference { priority: config.priority, failback: config.failback };
+    pub(super) fn new(context: LeaseContext) -> Self {
+        let LeaseContext {
+            node,
+            voters,
+            key_prefix,
+            settings,
+            preference,
+            directory,
+            metrics,
+            limits,
+            shutdown,
+        } = context;
         let (lock_sink, tasks) = (Arc::new(LockSink(directory.metrics_sink())), TaskTracker::new());
         Self(Arc::new(Shared {
             ttl: settings.timing.ttl,
             drain_timeout: settings.drain_timeout,
-            host: Host::new(node, &voters, &config.key_prefix, settings, preference, lock_sink),
+            host: Host::new(node, &voters, &key_prefix, settings, preference, lock_sink),
             campaigns: Campaigns::new(directory, tasks.clone()),
             table: Mutex::default(),
             limits,
@@ -199,12 +206,16 @@ impl Shared {
         } else {
             lock.take_explained().await?
         };
-        Ok(Won { slot: lock.slot(), leadership: lock.into_leadership(), turn: None })
+        Ok(Won { slot: lock.slot(), leadership: hosting::into_leadership(lock), turn: None })
     }
 
     /// The lease and its first promise; `None` if the leadership is ending already.
     fn begin(&self, id: LeaseId, won: &Won, ttl: Duration, received: Moment) -> Option<(Arc<Held>, Promise)> {
-        let lease = Lease::new(won.leadership.view().deadlines()?, self.drain_timeout, Mutation::none());
+        let lease = Lease::new(
+            LeadershipView::of(&won.leadership).deadlines()?,
+            self.drain_timeout,
+            Mutation::none(),
+        );
         let held = Arc::new(Held::new(id, &won.leadership, won.slot, ttl, lease));
         let promise = held.promise(received).filter(|promise| promise.reason.is_none())?;
         Some((held, promise))

@@ -1,5 +1,5 @@
 //! The library as `quorate agent` uses it: locks and elections with the settings of a configuration, and leaderships
-//! whose work runs in another process. Nothing here is a part of the public API.
+//! whose work runs in another process. The crate `quorate` exports nothing of this module.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,25 +15,26 @@ use super::election::{Election, SharedElection};
 use super::error::Error;
 use super::holding::SlotState;
 use super::leadership::Leadership;
-use super::lock::LockBuilder;
+use super::lock::{Lock, LockBuilder};
 use super::voters::Voters;
 
 /// Makes the locks and elections of an agent.
-pub(crate) struct Host {
+pub struct Host {
     voters: Voters,
     template: ElectionBuilder,
 }
 
 /// Reads and ends a leadership, and does not keep it from being released.
 #[derive(Clone)]
-pub(crate) struct LeadershipView {
+pub struct LeadershipView {
     inner: Arc<SharedElection>,
     term: Term,
 }
 
 impl Host {
     /// `node` is that of `voters` and `key_prefix`. Another ttl than that of `settings` has the default timing.
-    pub(crate) fn new(
+    #[must_use]
+    pub fn new(
         node: Node,
         voters: &[Voter],
         key_prefix: &str,
@@ -45,12 +46,17 @@ impl Host {
         Self { voters: Voters::of_node(voters, key_prefix, node), template: template.key_prefix(key_prefix) }
     }
 
-    pub(crate) fn lock(&self, name: &str, ttl: Duration) -> LockBuilder {
+    /// Describes a lock.
+    pub fn lock(&self, name: &str, ttl: Duration) -> LockBuilder {
         self.voters.lock(name).of_candidate(self.template.for_lock(Some(name), 0).ttl(ttl))
     }
 
     /// Starts a candidate that does not campaign yet, and returns it with its entry for a directory.
-    pub(crate) fn election(
+    ///
+    /// # Errors
+    ///
+    /// As [`ElectionBuilder::start`].
+    pub fn election(
         &self,
         name: &str,
         ttl: Duration,
@@ -60,26 +66,40 @@ impl Host {
     }
 }
 
-impl Leadership {
-    pub(crate) fn view(&self) -> LeadershipView {
-        LeadershipView { inner: self.inner(), term: self.term() }
-    }
+/// A lock as a leadership whose work runs in another process, and so does not stop when a guard is dropped.
+#[must_use]
+pub fn into_leadership(lock: Lock) -> Leadership {
+    lock.into_leadership()
+}
+
+/// As [`Leadership::resign`], but returns as soon as the next leader can be elected.
+pub async fn hand_over(leadership: Leadership) {
+    leadership.hand_over().await;
 }
 
 impl LeadershipView {
+    /// The view of this leadership.
+    #[must_use]
+    pub fn of(leadership: &Leadership) -> Self {
+        Self { inner: leadership.inner(), term: leadership.term() }
+    }
+
     /// `None` once the leadership is over.
-    pub(crate) fn deadlines(&self) -> Option<Deadlines> {
+    #[must_use]
+    pub fn deadlines(&self) -> Option<Deadlines> {
         let claim = self.inner.handle.claim().filter(|claim| claim.term == self.term)?;
         Some(Deadlines { soft: claim.soft, hard: claim.hard, until: claim.until })
     }
 
     /// Notifies when the deadlines may have moved.
-    pub(crate) fn deadline_changes(&self) -> watch::Receiver<()> {
+    #[must_use]
+    pub fn deadline_changes(&self) -> watch::Receiver<()> {
         self.inner.handle.deadline_changes()
     }
 
     /// Why the election wants the work to stop, if it does.
-    pub(crate) fn ending(&self) -> Option<EndReason> {
+    #[must_use]
+    pub fn ending(&self) -> Option<EndReason> {
         match self.inner.slot.state() {
             SlotState::Held { term, ending } if term == self.term => ending,
             _ => None,
@@ -87,7 +107,7 @@ impl LeadershipView {
     }
 
     /// Gives the leadership up. It is renewed until it is handed over.
-    pub(crate) fn give_up(&self, is_process_ending: bool) {
+    pub fn give_up(&self, is_process_ending: bool) {
         if is_process_ending {
             self.inner.handle.drain();
         }
@@ -95,7 +115,7 @@ impl LeadershipView {
     }
 
     /// Returns when every voter has acknowledged the release, or its timeout has passed.
-    pub(crate) async fn settled(&self) {
+    pub async fn settled(&self) {
         // An error means that the election's task is gone.
         let _ = self.inner.control.progress().wait_for(|progress| progress.settled >= self.term).await;
     }

@@ -7,10 +7,10 @@ use std::time::Duration;
 use quorate_proto::Timing;
 use quorate_runtime::{ElectionSettings, Margins, MetricsSink};
 
-pub(in crate::library) struct Configured {
-    pub(in crate::library) settings: ElectionSettings,
+pub(crate) struct Configured {
+    pub(crate) settings: ElectionSettings,
     /// Receives the events of locks.
-    pub(in crate::library) lock_sink: Arc<dyn MetricsSink>,
+    pub(crate) lock_sink: Arc<dyn MetricsSink>,
 }
 
 impl Configured {
@@ -42,17 +42,13 @@ impl fmt::Debug for Configured {
     }
 }
 
-#[cfg(feature = "cli")]
 impl super::ElectionBuilder {
-    pub(in crate::library) fn configured(
-        configured: Configured,
-        preference: quorate_runtime::Preference,
-    ) -> Self {
+    pub(crate) fn configured(configured: Configured, preference: quorate_runtime::Preference) -> Self {
         Self { preference, configured: Some(Arc::new(configured)), ..Self::new(String::new()) }
     }
 
     /// As [`start`](Self::start), and returns the election's entry for another directory.
-    pub(in crate::library) fn start_listed(
+    pub(crate) fn start_listed(
         self,
         voters: &crate::Voters,
         sink: Arc<dyn MetricsSink>,

@@ -17,8 +17,8 @@ use quorate_runtime::admission::Caller;
 use super::look_ahead::LookAhead;
 use super::slots::left_of;
 use super::{IfHeld, Lock, LockBuilder, is_one_try};
-use crate::library::error::{Error, NotAcquired};
-use crate::library::voters::Voters;
+use crate::error::{Error, NotAcquired};
+use crate::voters::Voters;
 
 /// Each name takes its own round trips, while the earlier ones are held.
 const MOST_NAMES: usize = 1000;
@@ -28,6 +28,7 @@ impl Voters {
     /// does not matter, and a name that is given twice counts once.
     ///
     /// ```no_run
+    /// # use quorate_library as quorate;
     /// # async fn transfer(voters: &quorate::Voters) -> Result<(), quorate::Error> {
     /// let locks = voters.lock_all(["account-7", "account-3"]).take().await?;
     /// for lock in locks.iter() {

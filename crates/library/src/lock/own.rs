@@ -14,15 +14,15 @@ use tokio::task;
 use tracing::warn;
 
 use super::{IfHeld, Lock, LockBuilder, is_one_try};
-use crate::library::error::NotAcquired;
-use crate::library::leadership::Leadership;
+use crate::error::NotAcquired;
+use crate::leadership::Leadership;
 
 /// Long enough for a guard that has moved to be released by short work, short enough for a person who watches.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Who took each lock that a program holds.
 #[derive(Default)]
-pub(in crate::library) struct HeldLocks(Mutex<Entries>);
+pub(crate) struct HeldLocks(Mutex<Entries>);
 
 #[derive(Default)]
 struct Entries {

@@ -11,7 +11,7 @@ use quorate_proto::Moment;
 use quorate_redis::MOST_SLOTS;
 
 use super::{IfHeld, Lock, LockBuilder, is_one_try};
-use crate::library::error::{Error, NotAcquired};
+use crate::error::{Error, NotAcquired};
 
 impl LockBuilder {
     /// Lets up to `holders` have the lock at a time: 1 to 64, 1 by default. Each holder has a [slot](Lock::slot) of its
