@@ -37,6 +37,7 @@ use problem::Problems;
 use quorate_host::files;
 use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{Listed, PasswordSource, VoterSettings};
+pub use quorate_work::Watchdog;
 pub use values::LIST;
 use values::Values;
 
@@ -147,19 +148,6 @@ words! {
         Candidate = "candidate",
         /// While it leads.
         Leader = "leader",
-    }
-}
-
-words! {
-    /// What happens if work has not stopped near the end of the lease.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-    pub enum Watchdog {
-        /// Nothing more.
-        None = "none",
-        /// The process ends itself, if it runs.
-        Exit = "exit",
-        /// The kernel kills the process, even if it is stopped or frozen.
-        Kill = "kill",
     }
 }
 

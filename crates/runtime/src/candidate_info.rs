@@ -6,8 +6,8 @@ use std::time::Duration;
 use quorate_proto::Term;
 use quorate_redis::VoterLists;
 
-use super::claim::Margins;
 use super::events::Leader;
+use crate::Margins;
 
 /// The constant properties of a candidate.
 #[derive(Clone, Debug)]

@@ -23,7 +23,7 @@ use super::metrics_sink::{MetricEvent, MetricsSink};
 use super::resigning::Resigner;
 use super::steering::{CandidateStatus, RevisionStatus, Roster, Switcher, WorkPolicy};
 use super::verify::Verifier;
-use super::work_state::WorkState;
+use crate::WorkState;
 
 /// How long a candidate stays away from an election of a set that it resigned, as a part of the ttl: long enough for
 /// another one to be elected, but less than the ttl for which the others wait before they hand an election over to it.

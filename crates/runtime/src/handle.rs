@@ -22,11 +22,11 @@ pub(super) use self::changes::LeaderChange;
 pub(super) use self::operator_state::OperatorState;
 pub(super) use self::work::{WorkRecord, WorkResults};
 use super::candidate_info::CandidateInfo;
-use super::claim::Claim;
 use super::events::{ElectionEvent, Leader, rfc3339};
 use super::observed::Observations;
 use super::status::{InertReason, Phase, Role, Snapshot};
 use super::waiting::Wait;
+use crate::Claim;
 
 /// Reads the state of an election. Clones share it.
 #[derive(Clone)]

@@ -6,9 +6,7 @@
 //! A process may run many elections over the same voters, each with a task of its own.
 
 pub mod admission;
-mod alarm;
 mod candidate_info;
-mod claim;
 mod control;
 mod directory;
 mod driver;
@@ -35,7 +33,6 @@ mod verify;
 mod voter_change;
 mod voter_health;
 mod waiting;
-mod work_state;
 
 use std::io;
 use std::sync::Arc;
@@ -44,18 +41,14 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-pub use alarm::Alarm;
 pub use candidate_info::CandidateInfo;
-pub use claim::StopDecision;
-pub use claim::{Claim, Margins};
 pub use control::{CandidateControl, DesiredState, ElectionProgress, ForeignRecord};
 pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{GateErrorKind, GateName};
 pub use handle::ElectionHandle;
 pub use metrics_sink::{
-    AttemptResult, ENDS, ElectionReason, JobEnd, MetricEvent, MetricsSink, OperationKind, WorkEnd, end_word,
-    reset_word,
+    AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
 };
 pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node};
 pub use observed::VoterState;
@@ -68,12 +61,13 @@ pub use steering::{Pause, Preference, Tenure};
 pub use verify::{Verification, Verifier};
 pub use voter_change::{VoterChangeStage, VoterChangeStatus, voter_change};
 pub use waiting::{Wait, seconds};
-pub use work_state::WorkState;
 
+pub use quorate_host::alarm::Alarm;
 use quorate_host::clock;
 use quorate_proto::{Candidate, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::Notification;
 pub use quorate_redis::VoterErrorKind;
+pub use quorate_work::{Claim, JobEnd, Margins, StopDecision, WorkEnd, WorkState};
 
 /// How many release notifications may wait for the election's task: several from each of nine voters. Further ones are
 /// dropped, and the next poll finds the release.

@@ -5,6 +5,7 @@
 
 use quorate_proto::{EndReason, Operation, ResetKind, VoterIndex};
 use quorate_redis::VoterErrorKind;
+use quorate_work::WorkEnd;
 
 use quorate_proto::words;
 use std::time::Duration;
@@ -30,32 +31,6 @@ words! {
         Expired = "expired",
         /// No leader had been seen before.
         Vacant = "vacant",
-    }
-}
-
-words! {
-    /// How the work of a term ended.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-    pub enum WorkEnd {
-        /// It exited by itself, and nothing that it left behind had to be killed.
-        Exited = "exited",
-        /// It stopped as requested, in time.
-        Stopped = "stopped",
-        /// It, or something it had left behind, was killed.
-        Killed = "killed",
-    }
-}
-
-words! {
-    /// How a command ended that `exec` does not start again.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
-    pub enum JobEnd {
-        /// It exited by itself with 0.
-        Completed = "completed",
-        /// It exited by itself with another code.
-        Failed = "failed",
-        /// It was stopped before its end.
-        Interrupted = "interrupted",
     }
 }
 

@@ -9,11 +9,11 @@ use quorate_proto::{
 };
 use quorate_redis::VoterLists;
 
-use super::claim::Claim;
 use super::events::{ElectionEventKind, Leader, Transition, rfc3339};
 use super::handle::{OperatorState, WorkRecord};
 use super::status::{ForeignKey, InertReason, Phase, StandingWord, VoterStatus};
 use super::waiting::Wait;
+use crate::Claim;
 
 /// How many of the latest changes `/status` shows.
 const TRANSITIONS_KEPT: usize = 16;

@@ -10,7 +10,7 @@ use super::events::{Leader, rfc3339};
 use super::handle::ElectionHandle;
 use super::status::{Phase, Role};
 use super::voter_change::{VoterChangeStatus, voter_change};
-use super::work_state::WorkState;
+use crate::WorkState;
 
 /// The `/status` document of a candidate that takes part in several elections. Each election also has a longer one.
 #[derive(Clone, Debug, Serialize)]

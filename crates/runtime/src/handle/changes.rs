@@ -6,8 +6,8 @@ use std::sync::atomic::Ordering;
 use quorate_proto::{EndReason, Moment, Now, Term, VoterIndex};
 
 use super::ElectionHandle;
-use crate::claim::Claim;
-use crate::claim::StopDecision;
+use crate::Claim;
+use crate::StopDecision;
 use crate::events::{ElectionEventKind, Leader};
 use crate::metrics_sink::{ElectionReason, end_word};
 use crate::observed::{CandidateActivity, Observations, ObservedLeader, VoterState};

@@ -99,7 +99,7 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
     use super::*;
-    use quorate_host::clock;
+    use crate::clock;
 
     #[tokio::test]
     async fn an_alarm_rings_at_its_instant_and_not_before() {

@@ -10,10 +10,11 @@ use std::time::Duration;
 
 use nix::sys::time::TimeSpec;
 use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
-use quorate_host::clock;
 use tokio::io::unix::AsyncFd;
 use tokio::runtime::{self, Handle};
 use tokio::task::AbortHandle;
+
+use crate::clock;
 
 /// When an alarm rings, in nanoseconds of `CLOCK_BOOTTIME`, and its unique number.
 pub(super) type Ring = (u64, u64);

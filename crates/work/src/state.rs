@@ -22,3 +22,29 @@ words! {
         Failed = "failed",
     }
 }
+
+words! {
+    /// How the work of a term ended.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum WorkEnd {
+        /// It exited by itself, and nothing that it left behind had to be killed.
+        Exited = "exited",
+        /// It stopped as requested, in time.
+        Stopped = "stopped",
+        /// It, or something it had left behind, was killed.
+        Killed = "killed",
+    }
+}
+
+words! {
+    /// How a command ended that `exec` does not start again.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum JobEnd {
+        /// It exited by itself with 0.
+        Completed = "completed",
+        /// It exited by itself with another code.
+        Failed = "failed",
+        /// It was stopped before its end.
+        Interrupted = "interrupted",
+    }
+}

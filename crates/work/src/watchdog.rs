@@ -1,0 +1,17 @@
+//! How the hard deadline of a claim is enforced.
+
+use quorate_proto::words;
+use serde::{Deserialize, Serialize};
+
+words! {
+    /// What happens if work has not stopped near the end of the lease.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum Watchdog {
+        /// Nothing more.
+        None = "none",
+        /// The process ends itself, if it runs.
+        Exit = "exit",
+        /// The kernel kills the process, even if it is stopped or frozen.
+        Kill = "kill",
+    }
+}
