@@ -20,7 +20,7 @@ use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::slice;
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::task::Poll;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -203,14 +203,17 @@ pub(super) enum PendingReply {
     Alone(Pin<Box<dyn Future<Output = ScriptReply> + Send>>),
 }
 
-impl PendingReply {
-    /// The script's response, and when it was read. After an error, the server may have executed the request.
-    pub(super) async fn reply(self) -> ScriptReply {
-        match self {
+/// After an error, the server may have executed the request.
+impl Future for PendingReply {
+    type Output = ScriptReply;
+
+    fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<ScriptReply> {
+        let unreachable = |_| Err(VoterError::new(VoterErrorKind::Unreachable));
+        match self.get_mut() {
             Self::Waiting(reply) => {
-                reply.await.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Unreachable)))
+                Pin::new(reply).poll(context).map(|reply| reply.unwrap_or_else(unreachable))
             }
-            Self::Alone(reply) => reply.await,
+            Self::Alone(reply) => reply.as_mut().poll(context),
         }
     }
 }
@@ -362,7 +365,7 @@ impl InFlightPermit {
         let (connection, sent) = (&self.queue.connection, clock::now().at);
         // The server answers in order: while it answers earlier commands, this one has not had its turn.
         let moved_ago = || connection.queue_moved_ago(limit);
-        let responses = timeout::within(limit, pin!(connection.request(asked)), moved_ago).await;
+        let responses = timeout::within(sent, limit, pin!(connection.request(asked)), moved_ago).await;
         let received = clock::now().at;
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
             Ok(responses) => {

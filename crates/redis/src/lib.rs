@@ -22,6 +22,7 @@ mod queue;
 mod reading;
 mod redis;
 mod reply;
+mod request;
 mod scope;
 mod secret;
 mod settings;
@@ -37,24 +38,18 @@ mod warnings;
 mod wire;
 
 use std::collections::HashMap;
-use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::try_join;
-use quorate_host::clock;
-use quorate_proto::{
-    ClockReading, Instance, KnownVoter, ListVersion, Operation, ServerUse, VoterRequest, VoterResponse,
-};
+use quorate_proto::{ClockReading, Instance, KnownVoter};
 
-use self::batches::PendingReply;
 use self::group::Members;
 use self::kind::Kind;
 use self::known::VoterCache;
+use self::request::ScopedRequest;
 use self::shared_connection::ConnectionState;
-use self::subscriptions::Listener;
-use self::timeout::TimedOut;
+use self::subscriptions::{ChangedChannels, Listener};
 use self::transport::Route;
 
 pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
@@ -81,15 +76,6 @@ pub use self::subscriptions::Notification;
 pub use self::voter_lists::{Listed, VoterLists};
 pub use self::warnings::Warnings;
 
-#[derive(Clone, Debug)]
-struct ScopedRequest {
-    scope: Scope,
-    request: VoterRequest,
-    list: ListVersion,
-    /// The JSON about the holder that a grant stores.
-    who: Option<Arc<str>>,
-}
-
 /// One configured server.
 #[derive(Clone)]
 pub struct Voter {
@@ -109,6 +95,8 @@ struct ConnectedVoter {
     state: Mutex<ConnectionState>,
     /// The listeners of each channel.
     listeners: Arc<Mutex<HashMap<String, Vec<Listener>>>>,
+    /// Channels whose subscriptions have yet to follow their listeners.
+    changed_channels: Mutex<ChangedChannels>,
     /// How to call each ticket of a queue, by its text.
     tickets: Arc<Mutex<HashMap<String, Arc<queue::Calls>>>>,
     /// Channels to which the present connection could not subscribe, and why.
@@ -131,6 +119,7 @@ impl ConnectedVoter {
             route: Route::default(),
             state: Mutex::default(),
             listeners: Arc::default(),
+            changed_channels: Mutex::default(),
             tickets: Arc::default(),
             failed_subscriptions: Mutex::default(),
             unreadable: Mutex::default(),
@@ -261,106 +250,6 @@ impl Voter {
         }
     }
 
-    /// Sends one request and waits for the response for `timeout`, connecting included. A grant stores `who`.
-    /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
-    /// time are sent together. One that waits behind others gets up to ten timeouts while the voter answers those. A request without a version of the lists is repeated if the voter has a later one.
-    ///
-    /// Must be called inside a tokio runtime.
-    pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
-        loop {
-            let list = request.list.unwrap_or_else(|| scope.lists().list().version());
-            let reply = self.ask_once(scope, request, list, who, timeout).await;
-            let VoterResponse::LaterList(version) = reply.response else { return reply };
-            scope.lists().follow(version);
-            if request.list.is_some() {
-                return reply;
-            }
-        }
-    }
-
-    async fn ask_once(
-        &self,
-        scope: &Scope,
-        request: &VoterRequest,
-        list: ListVersion,
-        who: &str,
-        timeout: Duration,
-    ) -> Reply {
-        let (mut used, began) = (None, clock::now().at);
-        let queued_at = OnceLock::new();
-        let asked = {
-            let asking = pin!(async {
-                let (connection, _) = used.insert((self.connection(timeout).await?, clock::now().at));
-                let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
-                let (mut request, may_be_unused) = (*request, !lock(&self.shared().known).has_seen_floor);
-                let is_used = connection.prepare(&mut request.operation, may_be_unused).await?;
-                let answering =
-                    connection.ask(ScopedRequest { scope: scope.clone(), request, list, who }, timeout);
-                if matches!(answering, PendingReply::Waiting(_)) {
-                    queued_at.get_or_init(|| Arc::clone(connection));
-                }
-                let shared = self.shared();
-                // A release promises nothing.
-                let (response, received) = if shared.kind.members().is_none()
-                    || matches!(request.operation, Operation::Release { .. })
-                {
-                    answering.reply().await?
-                } else {
-                    Box::pin(try_join(answering.reply(), shared.witnessed(connection, timeout))).await?.0
-                };
-                let mut parsed = wire::parse_response(scope, list, request.operation, &response);
-                if is_used
-                    && let Ok(wire::ParsedResponse { response: VoterResponse::Observed(shown), .. }) =
-                        &mut parsed
-                {
-                    shown.server_use = Some(ServerUse::Used);
-                }
-                // Damaged data on the server does not mean that the connection is broken.
-                let is_about_data =
-                    ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning));
-                let is_unreadable =
-                    |failure: &VoterError| failure.kind == VoterErrorKind::Malformed && !is_about_data;
-                if parsed.as_ref().is_err_and(is_unreadable) {
-                    // Later responses on this connection may then belong to other requests.
-                    connection.set_broken();
-                }
-                Ok((parsed?, received))
-            });
-            timeout::within(timeout, asking, || queued_at.get()?.queue_moved_ago(timeout)).await
-        };
-        let asked = match asked {
-            Ok(asked) => asked,
-            Err(TimedOut::Voter) => {
-                Err(self.shared().route.refine_error(VoterError::new(VoterErrorKind::Timeout)))
-            }
-            Err(TimedOut::InQueue) => return Reply::unsent(),
-        };
-        if let Some((connection, sent)) = &used {
-            match asked.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
-                Some(error) => self.shared().note_error(connection, error, *sent, timeout),
-                None => self.shared().retry_subscriptions(connection, timeout),
-            }
-        }
-        match asked {
-            Ok((wire::ParsedResponse { response, details, error: failure }, received)) => {
-                let took = received.leader_elapsed(began);
-                lock(&self.shared().known).answered(scope, &request.operation, &response, received, took);
-                let version =
-                    || used.map(|(connection, _)| connection.version().to_owned()).unwrap_or_default();
-                let details = details.map(|details| Details { server_version: version(), ..details });
-                Reply { response, received, details, error: failure }
-            }
-            Err(failure) => {
-                let failure = failure.of_user(self.username());
-                lock(&self.shared().known).failed(&failure, began);
-                // A replica may refuse to run the script, which then cannot answer *replica*.
-                let is_replica = matches!(failure.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);
-                let response = if is_replica { VoterResponse::Replica } else { VoterResponse::Silent };
-                Reply { response, received: clock::now().at, details: None, error: Some(failure) }
-            }
-        }
-    }
-
     /// What earlier elections of this key prefix have read from this voter, if it answered the last request.
     #[must_use]
     pub fn known(&self, scope: &Scope) -> Option<KnownVoter> {
@@ -388,11 +277,12 @@ impl Voter {
     /// Problems that this election has with the voter although requests are answered.
     #[must_use]
     pub fn warnings(&self, scope: &Scope) -> Warnings {
+        let shared = self.shared();
         let notifications =
-            lock(&self.shared().failed_subscriptions).get(&scope.keys.notification).cloned().map(Box::new);
+            lock(&shared.failed_subscriptions).get(&scope.keys.notification).cloned().map(Box::new);
         Warnings {
             subscription: notifications,
-            password: lock(&self.shared().unreadable).clone().map(Box::new),
+            password: lock(&shared.unreadable).clone().map(Box::new),
             hidden_sentinels: self.root.kind.members().and_then(|members| members.hidden()).map(Box::new),
         }
     }

@@ -219,6 +219,11 @@ impl ConnectedVoter {
         lock(&self.state).connected()
     }
 
+    /// The open connection, unless it may be dead.
+    pub(super) fn healthy_connection(&self) -> Option<Arc<VoterConnection>> {
+        self.connected().filter(|connection| connection.liveness.suspect_for().is_none())
+    }
+
     /// Whether this is the present connection, even if it is broken.
     pub(super) fn is_present(&self, connection: &Arc<VoterConnection>) -> bool {
         lock(&self.state).is_present(connection)

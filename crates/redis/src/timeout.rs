@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use quorate_host::clock;
+use quorate_proto::Moment;
 
 /// After so many timeouts the wait is not extended any more.
 const MAX_WAIT: u32 = 10;
@@ -23,14 +24,16 @@ pub(super) enum TimedOut {
     InQueue,
 }
 
-/// Waits for a request. `queue_moved_ago` says when the voter last answered others, if this one has had to wait for them.
+/// Waits for a request that `began` then. `queue_moved_ago` says when the voter last answered others, if this one has had to wait for them.
 pub(super) async fn within<F: Future>(
+    began: Moment,
     timeout: Duration,
     mut request: Pin<&mut F>,
     queue_moved_ago: impl Fn() -> Option<Duration>,
 ) -> Result<F::Output, TimedOut> {
-    let (began, margin) = (clock::now().at, timeout / LATE_OF_TIMEOUT);
-    let (mut since, mut wait) = (began, timeout);
+    let margin = timeout / LATE_OF_TIMEOUT;
+    let mut since = clock::now().at;
+    let mut wait = timeout.saturating_sub(since.leader_elapsed(began));
     loop {
         if let Ok(output) = tokio::time::timeout(wait, request.as_mut()).await {
             return Ok(output);

@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 
 use futures_util::future::join_all;
-use quorate_proto::{GrantTerm, Operation, RecordVersion};
+use quorate_proto::{GrantTerm, Instance, Operation, RecordVersion};
 use redis::{ServerErrorKind, Value, cmd};
 
 use super::{Script, ScriptTexts, VoterConnection};
@@ -26,33 +26,64 @@ const RELEASED_SCRIPTS: [&str; 4] = [
     "5201055f116ce2174ee8fd352352c8637cea6ad5",
 ];
 
-impl VoterConnection {
-    /// Does what has to come before an operation. Loads the marker before one that lets the server grant. Before a poll
-    /// that asks whether the server is unused, looks for the marker: if it is there, or `may_be_unused` is false, takes the
-    /// question out of the poll and returns `true`.
-    pub(crate) async fn prepare(
-        &self,
-        operation: &mut Operation,
-        may_be_unused: bool,
-    ) -> Result<bool, VoterError> {
-        // The rare steps are boxed: thousands of requests wait at a time, and each would have room for them.
-        match operation {
-            Operation::Observe { options, .. } if options.asks_if_unused => {
-                options.asks_if_unused =
-                    may_be_unused && !self.naming.may_have_moved() && !Box::pin(self.knows_quorate()).await?;
-                return Ok(!options.asks_if_unused);
-            }
+/// What has to come before an operation.
+enum Preparation {
+    None,
+    /// Before a poll that asks whether the server is unused.
+    LookForMarker,
+    /// Before an operation that lets the server with this memory grant.
+    LoadMarker(Instance),
+    /// A release must not overtake an adopt that waits for the marker: the voter would stay held for a ttl.
+    AwaitMarker,
+}
+
+impl Preparation {
+    fn of(operation: &Operation) -> Self {
+        match *operation {
+            Operation::Observe { options, .. } if options.asks_if_unused => Self::LookForMarker,
             Operation::Join { instance, floor: Some(_), .. }
             | Operation::Grant { seen: RecordVersion { instance, .. }, term: GrantTerm::Adopt(_), .. } => {
+                Self::LoadMarker(instance)
+            }
+            Operation::Release { .. } => Self::AwaitMarker,
+            _ => Self::None,
+        }
+    }
+}
+
+impl VoterConnection {
+    /// Whether [`Self::prepare`] has nothing to do for this operation.
+    pub(crate) fn is_prepared_for(&self, operation: &Operation) -> bool {
+        match Preparation::of(operation) {
+            Preparation::None => true,
+            Preparation::LookForMarker => false,
+            Preparation::LoadMarker(instance) => {
+                self.marked.try_lock().is_ok_and(|marked| *marked == Some(instance))
+            }
+            Preparation::AwaitMarker => self.marked.try_lock().is_ok(),
+        }
+    }
+
+    /// Does what has to come before an operation. Returns `true` for a poll that need not ask whether the server is
+    /// unused, because the marker is there or `may_be_unused` is false.
+    pub(crate) async fn prepare(
+        &self,
+        operation: &Operation,
+        may_be_unused: bool,
+    ) -> Result<bool, VoterError> {
+        match Preparation::of(operation) {
+            Preparation::None => {}
+            Preparation::LookForMarker => {
+                return Ok(!may_be_unused || self.naming.may_have_moved() || self.knows_quorate().await?);
+            }
+            Preparation::LoadMarker(instance) => {
                 let mut marked = self.marked.lock().await;
-                if *marked != Some(*instance) {
-                    Box::pin(self.load(&MARKER)).await?;
-                    *marked = Some(*instance);
+                if *marked != Some(instance) {
+                    self.load(&MARKER).await?;
+                    *marked = Some(instance);
                 }
             }
-            // It must not overtake an adopt that waits for the marker: the voter would stay held for a ttl.
-            Operation::Release { .. } => drop(self.marked.lock().await),
-            _ => {}
+            Preparation::AwaitMarker => drop(self.marked.lock().await),
         }
         Ok(false)
     }

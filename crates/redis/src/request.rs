@@ -1,0 +1,177 @@
+//! One request to a voter, from the choice of the connection to the parsed response.
+//!
+//! Thousands of requests wait at a time, so their futures are small: each step that is rare runs in a `Box`.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join;
+use quorate_host::clock;
+use quorate_proto::{ListVersion, Moment, Operation, ServerUse, VoterRequest, VoterResponse};
+
+use super::batches::PendingReply;
+use super::redis::VoterConnection;
+use super::timeout::{self, TimedOut};
+use super::wire::{self, ParsedResponse};
+use super::{ConnectedVoter, Details, Reply, Scope, Voter, VoterError, VoterErrorKind, lock};
+
+/// A request as the script gets it.
+#[derive(Clone, Debug)]
+pub(super) struct ScopedRequest {
+    pub(super) scope: Scope,
+    pub(super) request: VoterRequest,
+    pub(super) list: ListVersion,
+    /// The JSON about the holder that a grant stores.
+    pub(super) who: Option<Arc<str>>,
+}
+
+/// A request and how far it has come.
+struct Call<'a> {
+    scope: &'a Scope,
+    request: &'a VoterRequest,
+    list: ListVersion,
+    timeout: Duration,
+    began: Moment,
+    /// The connection that it uses, and since when.
+    connection: Option<(Arc<VoterConnection>, Moment)>,
+    /// It is a poll that asks whether the server is unused, and the answer is known to be no.
+    is_server_used: bool,
+}
+
+/// The script's response and when it was read, or why there is none.
+type Outcome = Result<Result<(String, Moment), VoterError>, TimedOut>;
+
+impl Voter {
+    /// Sends one request and waits for the response for `timeout`, connecting included. A grant stores `who`.
+    ///
+    /// Any number of requests may be under way. They share the connection and the attempt to open it, and many at a
+    /// time are sent together. One that waits behind others gets up to ten timeouts while the voter answers those.
+    /// A request without a version of the lists is repeated if the voter has a later one.
+    ///
+    /// Must be called inside a tokio runtime.
+    pub async fn ask(&self, scope: &Scope, request: &VoterRequest, who: &str, timeout: Duration) -> Reply {
+        loop {
+            let mut call = Call {
+                scope,
+                request,
+                list: request.list.unwrap_or_else(|| scope.lists().list().version()),
+                timeout,
+                began: clock::now().at,
+                connection: None,
+                is_server_used: false,
+            };
+            let outcome = call.send(self, who).await;
+            let reply = call.finish(self, outcome);
+            let VoterResponse::LaterList(version) = reply.response else { return reply };
+            scope.lists().follow(version);
+            if request.list.is_some() {
+                return reply;
+            }
+        }
+    }
+}
+
+impl Call<'_> {
+    async fn send(&mut self, voter: &Voter, who: &str) -> Outcome {
+        let Self { began, timeout, .. } = *self;
+        let open = voter.shared().healthy_connection();
+        let connection = match open.filter(|connection| connection.is_prepared_for(&self.request.operation)) {
+            Some(connection) => Arc::clone(&self.connection.insert((connection, began)).0),
+            None => match timeout::within(began, timeout, Box::pin(self.prepare(voter)).as_mut(), || None)
+                .await?
+            {
+                Ok(connection) => connection,
+                Err(error) => return Ok(Err(error)),
+            },
+        };
+        let pending = connection.ask(self.scoped_request(who), timeout);
+        let is_queued = matches!(pending, PendingReply::Waiting(_));
+        let queue_moved_ago = || is_queued.then(|| connection.queue_moved_ago(timeout))?;
+        let shared = voter.shared();
+        // A release promises nothing.
+        if shared.kind.members().is_none() || matches!(self.request.operation, Operation::Release { .. }) {
+            return timeout::within(began, timeout, pin!(pending), queue_moved_ago).await;
+        }
+        let mut witnessed = Box::pin(try_join(pending, shared.witnessed(&connection, timeout)));
+        let outcome = timeout::within(began, timeout, witnessed.as_mut(), queue_moved_ago).await?;
+        Ok(outcome.map(|(response, ())| response))
+    }
+
+    /// Connects, and does what has to come before the operation.
+    async fn prepare(&mut self, voter: &Voter) -> Result<Arc<VoterConnection>, VoterError> {
+        let connection = voter.connection(self.timeout).await?;
+        self.connection = Some((Arc::clone(&connection), clock::now().at));
+        let may_be_unused = !lock(&voter.shared().known).has_seen_floor;
+        self.is_server_used = connection.prepare(&self.request.operation, may_be_unused).await?;
+        Ok(connection)
+    }
+
+    fn scoped_request(&self, who: &str) -> ScopedRequest {
+        let mut request = *self.request;
+        if let Operation::Observe { options, .. } = &mut request.operation {
+            options.asks_if_unused &= !self.is_server_used;
+        }
+        let who = matches!(request.operation, Operation::Grant { .. }).then(|| who.into());
+        ScopedRequest { scope: self.scope.clone(), request, list: self.list, who }
+    }
+
+    /// Makes the reply, and notes what it shows about the voter and the connection.
+    fn finish(self, voter: &Voter, outcome: Outcome) -> Reply {
+        let shared = voter.shared();
+        let response = match outcome {
+            Ok(response) => response,
+            Err(TimedOut::Voter) => Err(shared.route.refine_error(VoterError::new(VoterErrorKind::Timeout))),
+            Err(TimedOut::InQueue) => return Reply::unsent(),
+        };
+        let parsed = response.and_then(|(text, received)| Ok((self.parse(&text)?, received)));
+        if let Some((connection, sent)) = &self.connection {
+            match parsed.as_ref().map_or_else(Some, |(parsed, _)| parsed.error.as_ref()) {
+                Some(error) => shared.note_error(connection, error, *sent, self.timeout),
+                None => shared.retry_subscriptions(connection, self.timeout),
+            }
+        }
+        match parsed {
+            Ok((parsed, received)) => self.answered(&shared, parsed, received),
+            Err(error) => self.failed(&shared, error.of_user(voter.username())),
+        }
+    }
+
+    fn parse(&self, text: &str) -> Result<ParsedResponse, VoterError> {
+        let mut parsed = wire::parse_response(self.scope, self.list, self.request.operation, text);
+        match &mut parsed {
+            Ok(ParsedResponse { response: VoterResponse::Observed(shown), .. }) if self.is_server_used => {
+                shown.server_use = Some(ServerUse::Used);
+            }
+            // Later responses on this connection may belong to other requests.
+            Err(error) if error.kind == VoterErrorKind::Malformed && !is_about_data(text) => {
+                self.connection.iter().for_each(|(connection, _)| connection.set_broken());
+            }
+            _ => {}
+        }
+        parsed
+    }
+
+    fn answered(self, shared: &ConnectedVoter, parsed: ParsedResponse, received: Moment) -> Reply {
+        let ParsedResponse { response, details, error } = parsed;
+        let took = received.leader_elapsed(self.began);
+        lock(&shared.known).answered(self.scope, &self.request.operation, &response, received, took);
+        let version = || self.connection.map(|(connection, _)| connection.version().to_owned());
+        let details =
+            details.map(|details| Details { server_version: version().unwrap_or_default(), ..details });
+        Reply { response, received, details, error }
+    }
+
+    fn failed(self, shared: &ConnectedVoter, error: VoterError) -> Reply {
+        lock(&shared.known).failed(&error, self.began);
+        // A replica may refuse to run the script, which then cannot answer *replica*.
+        let is_replica = matches!(error.kind, VoterErrorKind::ReadOnly | VoterErrorKind::Replica);
+        let response = if is_replica { VoterResponse::Replica } else { VoterResponse::Silent };
+        Reply { response, received: clock::now().at, details: None, error: Some(error) }
+    }
+}
+
+/// Whether an unreadable response shows damaged data on the server, which does not mean that the connection is broken.
+fn is_about_data(response: &str) -> bool {
+    ["observed\t", "error\t"].iter().any(|beginning| response.starts_with(beginning))
+}
