@@ -89,7 +89,7 @@ on_every_server! {
         let other = [rig.scope.notes(NotesAbout::Prefix, "other")];
         rig.voter.notes(&other, &[note("x", "1", minute)], None, PATIENT).await.unwrap();
         let changes = rig.scope.of_prefix();
-        rig.voter.listen(&changes, listener).unwrap().await.unwrap();
+        rig.voter.listen(&changes, listener).unwrap().await;
         let kinds = [rig.scope.notes(NotesAbout::Election, "present"), rig.scope.notes(NotesAbout::Prefix, "other")];
         let written = [note("a", "one", minute), note("b", "two", minute), note("a", "three", minute)];
         let read = rig.voter.notes(&kinds, &written, Some(&changes), PATIENT).await.unwrap();

@@ -108,7 +108,7 @@ impl Voter {
             let backlog_ttl = connection.backlog_ttl().await;
             let deaf = connection.subscribe(&channels).await.err();
             if deaf.is_none() {
-                match connection.unsubscribe(scope.hint_channel()).await {
+                match connection.unsubscribe(&channels).await {
                     Err(error) if error.is_disabled_command() => {
                         failing.push(("UNSUBSCRIBE".to_owned(), error));
                     }

@@ -210,9 +210,9 @@ impl VoterConnection {
         self.confirmed(connection.subscribe(channels)).await
     }
 
-    pub(super) async fn unsubscribe(&self, channel: &str) -> Result<(), VoterError> {
+    pub(super) async fn unsubscribe(&self, channels: &[String]) -> Result<(), VoterError> {
         let mut connection = self.connection.clone();
-        self.confirmed(connection.unsubscribe(channel)).await
+        self.confirmed(connection.unsubscribe(channels)).await
     }
 
     /// Waits with a limit, because a call that waits keeps the connection open.

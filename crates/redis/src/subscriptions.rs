@@ -1,17 +1,17 @@
 //! Release notifications: the listeners of each election, and the subscriptions on the connection that they share.
 //!
 //! A channel that the server refuses does not affect other elections, and late responses on an old connection do not
-//! affect the one that replaced it.
+//! affect the one that replaced it. Channels whose listeners come or go at the same time share their commands.
 
 use std::slice;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use quorate_proto::ReleasedRecord;
-use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
+use tokio::runtime::Handle;
+use tokio::sync::{mpsc, watch};
 
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::VoterConnection;
@@ -44,12 +44,25 @@ impl Notification {
 /// A listener, and the notification that it gets. Several candidates of one election may share a voter.
 pub(super) type Listener = (Notification, mpsc::Sender<Box<Notification>>);
 
+/// Channels that have gained a listener or lost their last one, since the server was last told.
+#[derive(Default)]
+pub(super) struct ChangedChannels {
+    channels: Vec<String>,
+    /// The task that will tell the server. It has the sender, and drops it when it ends.
+    task: Option<watch::Receiver<()>>,
+}
+
 impl Voter {
     /// From now on sends `listener` a notification whenever this voter publishes a release of the scope's election, on
     /// this connection and all later ones. A notification for a full listener is dropped; the next poll makes up for
-    /// it. Returns the task that subscribes, if there is a connection already.
+    /// it. If there is a connection already, returns a future that ends when the server has answered or its time has
+    /// passed. The subscription does not depend on that future.
     #[expect(clippy::must_use_candidate, reason = "few need to wait for it")]
-    pub fn listen(&self, scope: &Scope, listener: mpsc::Sender<Box<Notification>>) -> Option<JoinHandle<()>> {
+    pub fn listen(
+        &self,
+        scope: &Scope,
+        listener: mpsc::Sender<Box<Notification>>,
+    ) -> Option<impl Future<Output = ()> + use<>> {
         let notification = Notification::unknown(scope);
         {
             let mut listeners = lock(&self.root.listeners);
@@ -58,9 +71,8 @@ impl Voter {
             of_this_scope.retain(|(_, listener)| !listener.is_closed());
             of_this_scope.push((notification, listener));
         }
-        let (connection, runtime) = (self.shared().connected()?, tokio::runtime::Handle::try_current().ok()?);
-        let (shared, channel) = (self.shared(), scope.keys.notification.clone());
-        Some(runtime.spawn(async move { shared.subscribe(&connection, &[channel]).await }))
+        let mut task = self.shared().note_changed(&scope.keys.notification)?;
+        Some(async move { while task.changed().await.is_ok() {} })
     }
 
     /// Removes a listener of this scope's releases. The last one to go ends the subscription.
@@ -75,12 +87,7 @@ impl Voter {
             listeners.remove(&scope.keys.notification);
             lock(&self.shared().failed_subscriptions).remove(&scope.keys.notification);
         }
-        if let (Some(connection), Ok(runtime)) =
-            (self.shared().connected(), tokio::runtime::Handle::try_current())
-        {
-            let (shared, channel) = (self.shared(), scope.keys.notification.clone());
-            runtime.spawn(async move { shared.unsubscribe(&connection, channel).await });
-        }
+        self.shared().note_changed(&scope.keys.notification);
     }
 }
 
@@ -143,7 +150,7 @@ impl ConnectedVoter {
             for (channel, outcome) in channels.iter().zip(outcomes) {
                 unheard.remove(channel);
                 match outcome {
-                    _ if !listeners.contains_key(channel) => given_up.push(channel),
+                    _ if !listeners.contains_key(channel) => given_up.push(channel.clone()),
                     Err(error) => {
                         unheard.insert(channel.clone(), error.of_user(self.settings.username()));
                     }
@@ -152,17 +159,51 @@ impl ConnectedVoter {
             }
         }
         // If the listeners left before this command was sent, nothing else ends the subscription.
-        for channel in given_up {
-            let _ = connection.unsubscribe(channel).await;
+        if !given_up.is_empty() {
+            let _ = connection.unsubscribe(&given_up).await;
         }
     }
 
-    /// Ends a subscription, unless there is a new listener: the server may get the two commands in either order.
-    pub(super) async fn unsubscribe(&self, connection: &Arc<VoterConnection>, channel: String) {
-        // If it fails, messages arrive without a listener, which does no harm.
-        let _ = connection.unsubscribe(&channel).await;
-        if lock(&self.listeners).contains_key(&channel) {
-            self.subscribe(connection, slice::from_ref(&channel)).await;
+    /// Ends subscriptions, except for those with a new listener: the server may get the two commands in either order.
+    async fn unsubscribe(&self, connection: &Arc<VoterConnection>, mut channels: Vec<String>) {
+        for together in channels.chunks(MOST_TOGETHER) {
+            // If it fails, messages arrive without a listener, which does no harm.
+            let _ = connection.unsubscribe(together).await;
         }
+        channels.retain(|channel| self.has_listener(channel));
+        self.subscribe(connection, &channels).await;
+    }
+
+    fn has_listener(&self, channel: &str) -> bool {
+        lock(&self.listeners).contains_key(channel)
+    }
+
+    /// Lets the subscription of a channel follow its listeners, and returns the task that does so. `None` without a
+    /// connection: the next one subscribes to all channels.
+    fn note_changed(self: &Arc<Self>, channel: &str) -> Option<watch::Receiver<()>> {
+        let runtime = self.connected().and(Handle::try_current().ok())?;
+        let mut changed = lock(&self.changed_channels);
+        changed.channels.push(channel.to_owned());
+        // A task whose sender is gone has ended with its runtime.
+        if let Some(task) = changed.task.as_ref().filter(|task| task.has_changed().is_ok()) {
+            return Some(task.clone());
+        }
+        let (running, task) = watch::channel(());
+        changed.task = Some(task.clone());
+        drop(changed);
+        runtime.spawn(Arc::clone(self).update_subscriptions(running));
+        Some(task)
+    }
+
+    async fn update_subscriptions(self: Arc<Self>, _running: watch::Sender<()>) {
+        // Lets every task that is ready note its channel first.
+        tokio::task::yield_now().await;
+        let mut channels = std::mem::take(&mut *lock(&self.changed_channels)).channels;
+        let Some(connection) = self.connected() else { return };
+        channels.sort_unstable();
+        channels.dedup();
+        let (wanted, unwanted): (Vec<_>, _) =
+            channels.into_iter().partition(|channel| self.has_listener(channel));
+        join(self.subscribe(&connection, &wanted), self.unsubscribe(&connection, unwanted)).await;
     }
 }

@@ -85,7 +85,7 @@ on_every_server! {
         rig.server.suspend().unwrap();
         let (tell, mut notifications) = mpsc::channel(1);
         let subscribing = voter.listen(&rig.scope, tell).unwrap();
-        tokio::time::timeout(PATIENT, subscribing).await.unwrap().unwrap();
+        tokio::time::timeout(PATIENT, subscribing).await.unwrap();
         assert_eq!(voter.warnings(&rig.scope).subscription.unwrap().kind, VoterErrorKind::Timeout);
         rig.server.resume().unwrap();
         assert!(answered(&look(&voter, PATIENT).await));

@@ -185,6 +185,26 @@ async fn thousands_of_subscriptions_do_not_break_the_connection() {
     assert_eq!(address.accepted(), 1);
 }
 
+#[tokio::test]
+async fn listeners_that_come_and_go_together_share_their_commands() {
+    let (server, _address, voter) = behind_a_forwarder(Duration::ZERO);
+    assert!(answered(&look(&voter, PATIENT).await));
+    let shows = |section, text| server.command(&["INFO", section]).unwrap().contains(text);
+    let (listener, _notifications) = mpsc::channel(1);
+    let scopes: Vec<_> =
+        (0..1000).map(|number| Scope::new("quorate", &number.to_string(), ["a"], "a")).collect();
+    for scope in &scopes {
+        voter.listen(scope, listener.clone());
+    }
+    eventually("all are subscribed", || shows("stats", "pubsub_channels:1000\r")).await;
+    for scope in &scopes[1..] {
+        voter.stop_listening(scope, &listener);
+    }
+    eventually("one is left", || shows("stats", "pubsub_channels:1\r")).await;
+    assert!(shows("commandstats", "cmdstat_subscribe:calls=2,"));
+    assert!(shows("commandstats", "cmdstat_unsubscribe:calls=2,"));
+}
+
 fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forwarder>, Voters) {
     // It runs a runtime of its own.
     let servers = std::thread::spawn(move || Servers::experienced(3, ttl)).join().unwrap();
