@@ -6,14 +6,12 @@
 use std::sync::Arc;
 
 use anyhow::Context;
-use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::{clock, memory};
 use quorate_leases::{LeaseContext, LeaseLimits};
-use quorate_proto::{Operation, Timing, VoterView};
 use quorate_redis::Voter;
 use quorate_runtime::admission::Admission;
-use quorate_runtime::{ElectionHandle, Mode, Node, Preference, ScopedVoter, VoterState};
+use quorate_runtime::{ElectionHandle, Mode, Node, Preference, poll_voters};
 use quorate_supervisor::guardian::Stops;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::runtime;
@@ -60,13 +58,18 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             Admission::default(),
         );
         let seen = ElectionHandle::new(settings.candidate_info.clone(), clock::now());
-        tokio::spawn(watch_voters(node.clone(), seen.clone(), settings.timing));
         let mut server = HttpServer::new(
             config,
             settings.candidate_info.clone(),
             Mode::Set { weight: None },
             node.admission(),
         )?;
+        tokio::spawn(poll_voters(
+            node.clone(),
+            seen.clone(),
+            settings.timing,
+            server.directory.metrics_sink(),
+        ));
         let (routes, released) = quorate_leases::start(LeaseContext {
             node,
             voters,
@@ -130,31 +133,4 @@ fn within_descriptors(wanted: LeaseLimits, has_socket: bool) -> (LeaseLimits, us
         );
     }
     (LeaseLimits { leases, ..wanted }, share.min(CONNECTIONS_LIMIT + usize::from(leases)))
-}
-
-/// Polls the voters for liveness, readiness, metrics and the log, and so keeps the connections ready for the first lease. Such a
-/// poll writes nothing, and does not count as a use of a new server.
-async fn watch_voters(node: Node, seen: ElectionHandle, timing: Timing) {
-    let voters = node.scoped(&seen.candidate_info().election).enumerate();
-    let seen = &seen;
-    let watch = async |(index, ScopedVoter { voter, scope })| {
-        let mut was_reachable = true;
-        while node.lists().asks(index) {
-            let reply = voter.ask(&scope, &Operation::observe(None).into(), "", timing.voter_timeout).await;
-            let error: Option<Arc<str>> = reply.error.map(|error| error.to_string().into());
-            let reachable = error.is_none();
-            match (&error, std::mem::replace(&mut was_reachable, reachable)) {
-                (Some(error), true) => {
-                    tracing::warn!(voter = voter.name(), %error, "a voter cannot grant leases");
-                }
-                (None, false) => tracing::info!(voter = voter.name(), "a voter can grant leases again"),
-                _ => {}
-            }
-            seen.stepped(clock::now().at);
-            let view = VoterView { reachable, ..VoterView::default() };
-            seen.set_voter(index, VoterState { view, error, ..VoterState::default() });
-            tokio::time::sleep(if reachable { timing.ttl / 2 } else { timing.observe_interval }).await;
-        }
-    };
-    join_all(voters.map(watch)).await;
 }

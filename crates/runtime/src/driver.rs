@@ -235,7 +235,9 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let (id, Reply { response, received, .. }) = (answered.sent.id, &answered.reply);
         let event = Event::Response { id, received: *received, response: *response };
         // After a later list the voter has done and shown nothing, and the core asks again.
-        if matches!(response, VoterResponse::LaterList(_)) || self.may_be_retired(answered) {
+        if matches!(response, VoterResponse::LaterList(_))
+            || self.voter_health.may_be_retired(answered, self.handle.candidate_info().voters.list())
+        {
             return self.turn(event);
         }
         let now = clock::now();
@@ -253,17 +255,6 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         self.report_wait(now.at);
         self.watch_voter(now, answered);
         self.watch_leader(now, answered, renewed);
-    }
-
-    /// Whether a silent voter is a former one, and the present ones have not denied that it is retired. To report it would
-    /// make people start it again.
-    fn may_be_retired(&self, answered: &CompletedRequest) -> bool {
-        if answered.reply.response != VoterResponse::Silent {
-            return false;
-        }
-        let (voter, list) = (answered.sent.voter, self.handle.candidate_info().voters.list());
-        let is_denied = || list.asked().contains(voter) && self.voter_health.is_complete(list.present());
-        !list.present().contains(voter) && !is_denied()
     }
 
     fn work_stopped(&mut self, reason: EndReason) {

@@ -13,6 +13,7 @@ mod driver;
 mod events;
 mod gate_metrics;
 mod handle;
+mod idle_polls;
 mod in_flight;
 mod marks;
 #[cfg(feature = "metrics")]
@@ -47,6 +48,7 @@ pub use directory::{Directory, ElectionEntries, ElectionEntry, Mode};
 pub use events::{ElectionEvent, ElectionEventKind, HolderInfo, Leader, Transition, printable, rfc3339};
 pub use gate_metrics::{GateErrorKind, GateName};
 pub use handle::ElectionHandle;
+pub use idle_polls::poll_voters;
 pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
 };

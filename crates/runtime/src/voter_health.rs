@@ -1,10 +1,13 @@
-//! What each voter last reported, and its errors, which are logged when its state changes.
+//! The monitor of voters: what each voter last reported, and its errors, which are logged when its state changes.
+//!
+//! It sends no requests. It gets the responses of an election's driver, or those of `idle_polls`.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    Instance, LeaseKey, Moment, Now, Observation, VoterIndex, VoterResponse, VoterSet, VoterView, whole_ms,
+    Instance, LeaseKey, Moment, Now, Observation, VoterIndex, VoterList, VoterResponse, VoterSet, VoterView,
+    whole_ms,
 };
 use quorate_redis::{Message, SharedLog, VoterError, VoterErrorKind, Warnings};
 
@@ -47,6 +50,8 @@ struct VoterEntry {
     is_blocked: bool,
     /// Its memory was too young to vote when it was first seen, and still is.
     is_joining: bool,
+    /// It has lost the memory of `last` and has not begun another one, and this was reported.
+    is_empty: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -84,9 +89,11 @@ struct LogSource {
 }
 
 impl LogSource {
-    /// Within a ttl every other election has noticed the same.
+    /// Within a ttl every other election has noticed the same. The task of a lock discards its log, so it leaves each
+    /// message to others.
     fn is_first(&self, log: &SharedLog, message: Message, at: Moment) -> bool {
-        log.is_first(&self.election, message, at, self.ttl.max(SHORTEST_LOG_INTERVAL))
+        tracing::enabled!(tracing::Level::ERROR)
+            && log.is_first(&self.election, message, at, self.ttl.max(SHORTEST_LOG_INTERVAL))
     }
 }
 
@@ -139,6 +146,14 @@ impl VoterHealth {
         voters.iter().all(|voter| self.voters[voter].is_heard)
     }
 
+    /// Whether a silent voter is a former one, and the present ones have not denied that it is retired. To report it would
+    /// make people start it again.
+    pub(super) fn may_be_retired(&self, completed: &CompletedRequest, list: VoterList) -> bool {
+        let voter = completed.sent.voter;
+        let is_denied = || list.asked().contains(voter) && self.is_complete(list.present());
+        completed.reply.response == VoterResponse::Silent && !list.present().contains(voter) && !is_denied()
+    }
+
     /// Notes how a request ended. Returns whether an observation showed that the holder had changed the record.
     pub(super) fn note(&mut self, now: Now, answered: &CompletedRequest, report: &dyn MetricsSink) -> bool {
         let CompletedRequest { sent, reply } = answered;
@@ -167,6 +182,10 @@ impl VoterHealth {
                 entry.recover(&self.log_source, sent.operation, reply.received);
             }
             None => {}
+        }
+        // A candidate's poll would have begun a new memory. This one has written nothing.
+        if sent.operation == OperationKind::Observe && reply.response == VoterResponse::Amnesia {
+            entry.note_empty(&self.log_source, (sent.voter, reply.received), report);
         }
         let VoterResponse::Observed(observation) = &reply.response else { return false };
         let took = reply.received.leader_elapsed(sent.at);
@@ -310,6 +329,32 @@ impl VoterEntry {
         }
     }
 
+    /// A voter that was never seen with a memory is new, and has lost nothing.
+    fn note_empty(
+        &mut self,
+        source: &LogSource,
+        (voter, at): (VoterIndex, Moment),
+        report: &dyn MetricsSink,
+    ) {
+        if self.last.is_some() && !self.is_empty {
+            self.is_empty = true;
+            self.report_data_loss(source, (voter, at), report);
+        }
+    }
+
+    fn report_data_loss(
+        &self,
+        source: &LogSource,
+        (voter, at): (VoterIndex, Moment),
+        report: &dyn MetricsSink,
+    ) {
+        if source.is_first(&self.log, ("data", "lost"), at) {
+            tracing::warn!(election = %source.election, voter = %self.name,
+                "voter lost its data; it cannot vote until it has rejoined");
+        }
+        report.note(MetricEvent::Amnesia { voter });
+    }
+
     fn remember(
         &mut self,
         source: &LogSource,
@@ -320,12 +365,9 @@ impl VoterEntry {
         let shown = (observation.seen.instance, observation.seen.version);
         let last = self.last.replace(shown);
         let is_another_memory = last.is_some_and(|(instance, _)| instance != shown.0);
-        if is_another_memory {
-            if source.is_first(&self.log, ("data", "lost"), at) {
-                tracing::warn!(election = %source.election, voter = %self.name,
-                    "voter lost its data; it cannot vote until it has rejoined");
-            }
-            report.note(MetricEvent::Amnesia { voter });
+        let is_reported = std::mem::take(&mut self.is_empty);
+        if is_another_memory && !is_reported {
+            self.report_data_loss(source, (voter, at), report);
         }
         let memory = &observation.memory;
         let is_young = !memory.has_floor || !memory.missing_age(source.ttl).is_zero();

@@ -123,3 +123,34 @@ fn a_lease_that_the_voters_have_lost_goes_to_no_other_client_before_its_end() {
     while lease.keep(ttl).code == 200 && lease.reason.is_none() {}
     rival.follows(0, lease.times.ends_at());
 }
+
+#[test]
+fn an_idle_agent_logs_and_counts_once_that_voters_have_lost_their_data() {
+    let voters = Voters::experienced(3, SHORT_TTL);
+    let a = Host::new("a", &voters, SHORT_TTL);
+    let of = |family: &str, labels: &str| a.agent.metric(&format!("quorate_voter_{family}{{{labels}}}"));
+    let losses =
+        || ["a", "b", "c"].map(|voter| of("amnesia_total", &format!("voter=\"{voter}\"")).to_string());
+    let polls = || of("request_duration_seconds_count", r#"voter="a",operation="observe""#);
+    eventually("it has seen the data", || of("up", r#"voter="a""#) > 0.0 && of("up", r#"voter="b""#) > 0.0);
+    let emptied = &voters.servers[..2];
+    for server in emptied {
+        assert_eq!(server.command(&["FLUSHALL"]).unwrap(), "OK");
+    }
+    eventually("the losses are counted", || losses() == ["1", "1", "0"]);
+    let before = polls();
+    eventually("it has polled an empty voter again", || polls() > before);
+    for server in emptied {
+        assert_eq!(server.command(&["DBSIZE"]).unwrap(), "0", "its polls write nothing");
+    }
+
+    voters.educate(SHORT_TTL);
+    // One poll may have been under way.
+    let before = polls();
+    eventually("it has seen the new memory", || polls() > before + 1.0);
+    assert_eq!(losses(), ["1", "1", "0"], "a new memory is no second loss");
+    let lines = a.agent.logged("voter lost its data");
+    let mut named: Vec<_> = lines.iter().map(|line| line["voter"].as_str().unwrap()).collect();
+    named.sort_unstable();
+    assert_eq!(named, ["a", "b"]);
+}

@@ -1,0 +1,54 @@
+//! Polls the voters of a process that may have no election, and gives the responses to the monitor of voters.
+//!
+//! Liveness, readiness, metrics and the log then show the voters as they do for an election, and the connections are
+//! ready for the first lease. These polls write nothing, and do not count as a use of a new server.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use futures_util::future::join_all;
+use quorate_host::clock;
+use quorate_proto::{Operation, RequestId, Timing, VoterIndex, VoterView};
+
+use crate::in_flight::{CompletedRequest, SentRequest};
+use crate::voter_health::VoterHealth;
+use crate::{ElectionHandle, MetricsSink, Node, OperationKind, ScopedVoter, VoterPort};
+
+/// Polls each voter of `node` until it is retired. `handle` belongs to no running election, and shows the results.
+pub async fn poll_voters(
+    node: Node,
+    handle: ElectionHandle,
+    timing: Timing,
+    metrics_sink: Arc<dyn MetricsSink>,
+) {
+    let info = handle.candidate_info();
+    let voters: Vec<_> = node.scoped(&info.election).collect();
+    let health = Mutex::new(VoterHealth::new(info, voters.iter().map(VoterPort::log)));
+    let keep_polling = async |(index, voter): (VoterIndex, ScopedVoter)| {
+        while node.lists().asks(index) {
+            let completed = poll(index, &voter, timing).await;
+            let now = clock::now();
+            let view = VoterView { reachable: completed.reply.error.is_none(), ..VoterView::default() };
+            let state = {
+                let mut health = health.lock().unwrap_or_else(PoisonError::into_inner);
+                if !health.may_be_retired(&completed, node.lists().list()) {
+                    health.note(now, &completed, &*metrics_sink);
+                    health.note_warnings(now, index, voter.warnings(), &*metrics_sink);
+                }
+                health.state(now, index, &view)
+            };
+            handle.stepped(now.at);
+            handle.set_voter(index, state);
+            tokio::time::sleep(if view.reachable { timing.ttl / 2 } else { timing.observe_interval }).await;
+        }
+    };
+    join_all(voters.into_iter().enumerate().map(keep_polling)).await;
+}
+
+async fn poll(index: VoterIndex, voter: &ScopedVoter, timing: Timing) -> CompletedRequest {
+    // Only the core needs an id to match a response with its request.
+    let id = RequestId(0);
+    let sent =
+        SentRequest { id, voter: index, operation: OperationKind::Observe, at: clock::now().at, over: None };
+    let reply = voter.ask(Operation::observe(None).into(), Arc::default(), timing.voter_timeout).await;
+    CompletedRequest { sent, reply }
+}
