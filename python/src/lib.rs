@@ -54,6 +54,15 @@ mod native {
     #[pymodule_export]
     const VERSION: &str = env!("CARGO_PKG_VERSION");
 
+    // The package checks these ranges itself, because a Python integer may not fit into the Rust type.
+    #[pymodule_export]
+    const PRIORITY: (u16, u16) = (*quorate_settings::PRIORITY.start(), *quorate_settings::PRIORITY.end());
+    #[pymodule_export]
+    const WEIGHT: (u16, u16) = (*quorate_settings::WEIGHT.start(), *quorate_settings::WEIGHT.end());
+    #[pymodule_export]
+    const LOCK_LIMIT: (usize, usize) =
+        (*quorate_settings::LOCK_LIMIT.start(), *quorate_settings::LOCK_LIMIT.end());
+
     #[pymodule_init]
     fn init() {
         super::logs::install();

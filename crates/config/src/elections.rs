@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use quorate_host::files;
 use quorate_redis::{InvalidText, check_election};
+use quorate_settings::WEIGHT;
 
 use self::pattern::Pattern;
 use super::judge::Judge;
@@ -25,7 +26,6 @@ const MOST_ELECTIONS: usize = 10_000;
 const MOST_EXPANDED: usize = 10 * MOST_ELECTIONS;
 /// Room for the most names of the greatest length, in UTF-16 with `\r\n`.
 const FILE_LIMIT_BYTES: u64 = 4 * 1024 * 1024;
-const LARGEST_WEIGHT: u16 = 1000;
 
 /// Several elections.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,7 +65,7 @@ pub(super) fn elections(
     warnings: &mut Vec<String>,
 ) -> Option<(String, Option<ElectionSet>)> {
     let is_balanced = judge.one_of("balance", true, &[("share", true), ("none", false)]);
-    let weight = judge.number("weight", 1, 1..=LARGEST_WEIGHT);
+    let weight = judge.number("weight", 1, WEIGHT);
     let several = |names: BTreeSet<String>, file| {
         let (is_balanced, weight) = (is_balanced?, weight?);
         let first = names.first().cloned().unwrap_or_default();

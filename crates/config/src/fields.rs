@@ -8,6 +8,7 @@ use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{
     DEFAULT_KEY_PREFIX, InvalidText, check_election, check_key_prefix, check_text_for_people,
 };
+use quorate_settings::would_never_halt;
 
 use super::judge::{Judge, checked_file};
 use super::keys::{HARD_FENCE, WATCHDOG};
@@ -114,7 +115,7 @@ pub(super) fn status_file(judge: &mut Judge<'_>) -> Result<Option<PathBuf>, Prob
 
 pub(super) fn trust_servers(judge: &mut Judge<'_>, on_reset: Option<ResetPolicy>) -> Option<TrustServers> {
     let trust = judge.choice("trustServers", TrustServers::None, TrustServers::ALL, TrustServers::word)?;
-    if trust == TrustServers::All && on_reset == Some(ResetPolicy::Halt) {
+    if on_reset.is_some_and(|policy| would_never_halt(policy, trust)) {
         let rule = "takes voters that lost their data for new ones, so `onEpochReset: halt` would never halt";
         judge.refuse("trustServers", rule, "choose none or data, or remove onEpochReset");
         return None;

@@ -44,19 +44,19 @@ impl<'a> Judge<'a> {
         });
     }
 
-    /// A duration between two bounds, both included; `allowed` names them in messages.
+    /// A duration in this range, which `allowed` names in messages.
     pub(super) fn duration(
         &mut self,
         key: &str,
         default: Duration,
-        shortest: Duration,
-        longest: Duration,
+        range: RangeInclusive<Duration>,
         allowed: &str,
     ) -> Option<Duration> {
         let Some(entry) = self.written(key) else { return Some(default) };
         match duration::parse(&entry.value) {
-            Some(duration) if (shortest..=longest).contains(&duration) => return Some(duration),
+            Some(duration) if range.contains(&duration) => return Some(duration),
             Some(refused) => {
+                let (shortest, longest) = range.into_inner();
                 let (bound, limit) = if refused < shortest { ("least", shortest) } else { ("most", longest) };
                 let remedy = format!("give at {bound} {}", duration::format(limit));
                 self.refuse(key, format!("must be {allowed}"), remedy);

@@ -2,7 +2,8 @@
 //!
 //! Each error is a sentence with key, value, origin, what is allowed and what to do ([`ConfigError`]). All errors are
 //! reported together. Files that are named here could be read when the configuration was loaded; the servers are
-//! checked at run time. Keys, defaults and ranges: docs/configuration.md.
+//! checked at run time. Keys, defaults and ranges: docs/configuration.md. Rules that the libraries have, too, are in
+//! [`quorate_settings`].
 
 mod advertise;
 mod credentials;
@@ -49,8 +50,8 @@ pub use environment::Environment;
 pub use gates::{GateSettings, PodInfo};
 pub use log::{Log, LogFormat, LogLevel};
 pub use problem::{ConfigError, Origin, Problem};
+pub use quorate_settings::timing::ElectionTiming;
 pub use socket::Socket;
-pub use timing::ElectionTiming;
 
 /// Read if no other file is named and this one exists.
 pub const DEFAULT_FILE: &str = "/etc/quorate/quorate.yaml";

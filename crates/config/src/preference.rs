@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
+use quorate_settings::PRIORITY;
+
 use super::duration;
 use super::judge::Judge;
 
-const HIGHEST_PRIORITY: u16 = 1000;
 const NEVER: &str = "never";
 const AFTER: &str = "after ";
 /// The shortest ttl, and a week.
@@ -13,11 +14,11 @@ const FAILBACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::
 
 pub(super) fn priority(judge: &mut Judge<'_>) -> Option<u16> {
     let Some(entry) = judge.text("priority") else { return Some(0) };
-    let priority = entry.value.parse().ok().filter(|priority| *priority <= HIGHEST_PRIORITY);
+    let priority = entry.value.parse().ok().filter(|priority| PRIORITY.contains(priority));
     if priority.is_none() {
         judge.refuse(
             "priority",
-            format!("must be a number from 0 to {HIGHEST_PRIORITY}"),
+            format!("must be a number from {} to {}", PRIORITY.start(), PRIORITY.end()),
             "give the preferred candidates 100, and leave it out at the others",
         );
     }

@@ -1,13 +1,11 @@
-//! The durations: derived from the ttl L unless given, and the inequality that they must satisfy, the ladder.
-//!
-//! The ladder (docs/configuration.md, Timing): a leader that misses one renewal must not be in jeopardy
-//! already, so `2·renewInterval + voterTimeout + stopGrace + fenceMargin + (L − D) < L`.
+//! Reads the durations, which derive from the ttl unless they are given. [`quorate_settings::timing`] has the rules.
 
 use std::time::Duration;
 
-use quorate_proto::{
-    DEFAULT_TTL, LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
-    leader_validity, required_ttl,
+use quorate_proto::{DEFAULT_TTL, Timing, leader_validity};
+use quorate_settings::timing::{
+    Bounds, DRAIN_TIMEOUT, ElectionTiming, FENCE_MARGIN, OBSERVE_INTERVAL, RENEW_INTERVAL, STOP_GRACE, TTL,
+    VOTER_TIMEOUT, is_valid_ttl,
 };
 
 use super::duration;
@@ -19,62 +17,28 @@ use super::values::SourcedValue;
 const PRESETS: [(&str, Duration); 3] =
     [("fast", Duration::from_secs(5)), ("lan", DEFAULT_TTL), ("regions", Duration::from_secs(30))];
 
-/// Shorter intervals would send a voter more than a hundred requests a second; shorter timeouts fail on many networks.
-const SHORTEST_INTERVAL: Duration = Duration::from_millis(10);
-const LONGEST_DRAIN: Duration = Duration::from_hours(1);
-const DEFAULT_DRAIN: Duration = Duration::from_secs(30);
-
-/// All durations of one election.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ElectionTiming {
-    /// The durations that the core uses.
-    pub core: Timing,
-    /// How long the work may take to stop when leadership is being lost.
-    pub stop_grace: Duration,
-    /// How long before the end of the lease all work must have stopped.
-    pub fence_margin: Duration,
-    /// How long the work may take to stop when leadership goes on until then.
-    pub drain_timeout: Duration,
-}
-
-impl ElectionTiming {
-    /// The durations that are derived from a ttl.
-    #[must_use]
-    pub fn of_ttl(ttl: Duration) -> Self {
-        Self {
-            core: Timing::of_ttl(ttl),
-            stop_grace: default_stop_grace(ttl),
-            fence_margin: default_fence_margin(ttl),
-            drain_timeout: DEFAULT_DRAIN,
-        }
-    }
-}
-
 /// The configured durations. `None` if a problem was noted.
 pub(super) fn judge(judge: &mut Judge<'_>) -> Option<ElectionTiming> {
     let known = ttl(judge);
     // Without a valid ttl, the others are still checked as far as possible.
-    let ttl = known.unwrap_or(LONGEST_TTL);
+    let ttl = known.unwrap_or(*TTL.end());
     let derived = ElectionTiming::of_ttl(ttl);
-    let mut within = |key, default, shortest, longest: Duration, longest_name: &str| {
-        let allowed = format!("{} to {longest_name}", duration::format(shortest));
-        judge.duration(key, default, shortest, longest, &allowed)
+    let mut within = |key, default, bounds: Bounds| {
+        let range = bounds.at(ttl);
+        let mut max = format!("{} of timing.ttl", bounds.max.word());
+        if known.is_some() {
+            max = format!("{} ({max})", duration::format(*range.end()));
+        }
+        judge.duration(key, default, range, &format!("{} to {max}", duration::format(bounds.min)))
     };
-    let share = |part: u32, of_it: &str| match known {
-        Some(ttl) => format!("{} ({of_it} of timing.ttl)", duration::format(ttl / part)),
-        None => format!("{of_it} of timing.ttl"),
-    };
-    let (quarter, half) = (share(4, "a quarter"), share(2, "half"));
-    let shortest = SHORTEST_INTERVAL;
     let core = derived.core;
-    let renew_interval = within("timing.renewInterval", core.renew_interval, shortest, ttl / 2, &half);
-    let observe_interval =
-        within("timing.observeInterval", core.observe_interval, shortest, ttl / 4, &quarter);
-    let voter_timeout = within("timing.voterTimeout", core.voter_timeout, shortest, ttl / 4, &quarter);
-    let stop_grace = within("timing.stopGrace", derived.stop_grace, Duration::ZERO, ttl / 2, &half);
-    let fence_margin = within("timing.fenceMargin", derived.fence_margin, shortest, ttl / 4, &quarter);
-    let drain_timeout =
-        within("timing.drainTimeout", derived.drain_timeout, Duration::ZERO, LONGEST_DRAIN, "1h");
+    let renew_interval = within("timing.renewInterval", core.renew_interval, RENEW_INTERVAL);
+    let observe_interval = within("timing.observeInterval", core.observe_interval, OBSERVE_INTERVAL);
+    let voter_timeout = within("timing.voterTimeout", core.voter_timeout, VOTER_TIMEOUT);
+    let stop_grace = within("timing.stopGrace", derived.stop_grace, STOP_GRACE);
+    let fence_margin = within("timing.fenceMargin", derived.fence_margin, FENCE_MARGIN);
+    let allowed = format!("{} to 1h", duration::format(*DRAIN_TIMEOUT.start()));
+    let drain_timeout = judge.duration("timing.drainTimeout", derived.drain_timeout, DRAIN_TIMEOUT, &allowed);
     let timing = ElectionTiming {
         core: Timing {
             ttl: known?,
@@ -103,8 +67,8 @@ fn ttl(judge: &mut Judge<'_>) -> Option<Duration> {
     if preset_wins {
         return Some(preset);
     }
-    let ttl = judge.duration("timing.ttl", DEFAULT_TTL, SHORTEST_TTL, LONGEST_TTL, "1s to 10m")?;
-    if ttl.subsec_nanos() % 1_000_000 == 0 {
+    let ttl = judge.duration("timing.ttl", DEFAULT_TTL, TTL, "1s to 10m")?;
+    if is_valid_ttl(ttl) {
         return Some(ttl);
     }
     judge.refuse("timing.ttl", "must be whole milliseconds from 1s to 10m", "the voters count in them");
@@ -116,12 +80,11 @@ fn check_ladder<'a>(
     timing: &ElectionTiming,
     written: impl Fn(&str) -> Option<&'a SourcedValue>,
 ) -> Result<(), Problem> {
-    let ElectionTiming { core, stop_grace, fence_margin, drain_timeout: _ } = *timing;
-    let clock_margin = core.ttl.saturating_sub(leader_validity(core.ttl));
-    let needed = required_ttl(&core, stop_grace, fence_margin);
-    if needed < core.ttl {
+    if timing.survives_missed_renewal() {
         return Ok(());
     }
+    let ElectionTiming { core, stop_grace, fence_margin, drain_timeout: _ } = *timing;
+    let clock_margin = core.ttl.saturating_sub(leader_validity(core.ttl));
     let shown = |key: &str, value: Duration| {
         let origin = written(key).map_or_else(|| "derived".to_owned(), |entry| entry.origin.to_string());
         format!("{key} ({}, {origin})", duration::format(value))
@@ -134,32 +97,9 @@ fn check_ladder<'a>(
         shown("timing.stopGrace", stop_grace),
         shown("timing.fenceMargin", fence_margin),
         duration::format(clock_margin),
-        duration::format(needed),
+        duration::format(timing.required_ttl()),
         shown("timing.ttl", core.ttl),
     );
     let remedy = "raise timing.ttl, or lower or remove the others, which are then derived from it";
     Err(Problem::new("timing", rule, remedy))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_derived_fits_in_the_ladder_at_every_ttl() {
-        for ttl_ms in (1_000..=600_000).step_by(37) {
-            let timing = ElectionTiming::of_ttl(Duration::from_millis(ttl_ms));
-            assert_eq!(check_ladder(&timing, |_| None), Ok(()), "{ttl_ms}");
-        }
-    }
-
-    #[test]
-    fn the_ladder_is_refused_at_equality() {
-        let mut timing = ElectionTiming::of_ttl(Duration::from_secs(10));
-        let left = Duration::from_millis(10_000 - 4_000 - 500 - 500 - 102);
-        timing.stop_grace = left;
-        assert!(check_ladder(&timing, |_| None).is_err());
-        timing.stop_grace = left.saturating_sub(Duration::from_nanos(1));
-        assert!(check_ladder(&timing, |_| None).is_ok());
-    }
 }

@@ -1,10 +1,10 @@
 //! The lists of voters: each an odd number of different servers.
 
-use std::collections::BTreeMap;
-
 use quorate_proto::{MOST_VOTERS, TrustServers};
-use quorate_redis::{
-    Credentials, Endpoint, InvalidText, Listed, TlsSettings, VoterSettings, check_voter, with_former_voters,
+use quorate_redis::{Credentials, Endpoint, InvalidText, Listed, TlsSettings, VoterSettings, check_voter};
+use quorate_settings::{
+    CredentialsError, Duplicate, VoterCountError, check_voter_count, duplicates, lacks_password,
+    merge_credentials, with_former_voters,
 };
 
 use super::credentials::{AuthSection, credentials_or, tls_or};
@@ -37,24 +37,20 @@ pub(super) fn judge(
     };
     let counted = problems.note(check_count(written.voters.len(), allow_single, &written.origin));
     let common = Common { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
-    let mut voters = Vec::new();
-    for (index, voter) in written.voters.iter().take(MOST_VOTERS).enumerate() {
+    let validated = written.voters.iter().take(MOST_VOTERS).enumerate().filter_map(|(index, voter)| {
         let label = format!("{VOTERS}[{index}].");
-        voters
-            .extend(one(voter, &label, &common, environment, problems).map(|judged| (judged, &voter.origin)));
-    }
-    check_distinct(&voters, problems);
-    let mut voters: Vec<VoterSettings> = voters.into_iter().map(|(voter, _)| voter).collect();
+        Some((one(voter, &label, &common, environment, problems)?, &voter.origin))
+    });
+    let (mut voters, origins): (Vec<_>, Vec<_>) = validated.unzip();
+    check_distinct(&voters, &origins, problems);
     if let Some(former) = values.lists.get(FORMER_VOTERS)
         && voters.len() == written.voters.len()
         && let Some(all) = with_former(&voters, former, &common, environment, problems)
     {
         voters = all;
     }
-    let is_open =
-        |voter: &VoterSettings| voter.credentials.username.is_some() && voter.credentials.password.is_none();
     if let Some(username) = values.get("auth.username")
-        && voters.iter().any(is_open)
+        && voters.iter().any(|voter| lacks_password(&voter.credentials))
     {
         let rule = "needs a password";
         let remedy = "give auth.passwordFile (--password-file) or auth.passwordEnv (--password-env)";
@@ -98,17 +94,17 @@ fn with_former(
 }
 
 fn check_count(count: usize, allow_single: bool, origin: &Origin) -> Result<(), Problem> {
-    let (rule, remedy) = match count {
-        0 => ("must be 3, 5, 7 or 9 servers, and none is given".to_owned(), format!("name them by {EXAMPLE}")),
-        1 if allow_single => return Ok(()),
-        1 => (
+    let Err(error) = check_voter_count(count, allow_single) else { return Ok(()) };
+    let (rule, remedy) = match error {
+        VoterCountError::Empty => ("must be 3, 5, 7 or 9 servers, and none is given".to_owned(), format!("name them by {EXAMPLE}")),
+        VoterCountError::Single => (
             "must be 3, 5, 7 or 9 servers, and 1 is given, whose every restart loses the memory of the election".to_owned(),
             "add two, or set allowSingleVoter: true".to_owned(),
         ),
-        count if count > MOST_VOTERS => {
+        VoterCountError::TooMany => {
             (format!("must be 3, 5, 7 or 9 servers, and {count} are given"), "remove some".to_owned())
         }
-        count if count % 2 == 0 => (
+        VoterCountError::Even => (
             format!(
                 "must be an odd number of servers, 3, 5, 7 or 9, and {count} are given, which tolerate no more \
                  failures than {}",
@@ -116,7 +112,6 @@ fn check_count(count: usize, allow_single: bool, origin: &Origin) -> Result<(), 
             ),
             "add or remove one".to_owned(),
         ),
-        _ => return Ok(()),
     };
     Err(Problem::new(VOTERS, rule, remedy).at(origin))
 }
@@ -175,8 +170,7 @@ fn url(written: &WrittenVoter, label: &str) -> Result<(Endpoint, Credentials), P
     })
 }
 
-/// A voter's credentials from its URL, its own keys and the common keys. Two that contradict each other are refused,
-/// because one would be ignored.
+/// A voter's credentials from its URL, its own keys and the common keys.
 fn joined(
     from_url: Credentials,
     own: Credentials,
@@ -184,28 +178,18 @@ fn joined(
     label: &str,
     origin: &Origin,
 ) -> Result<Credentials, Problem> {
-    let mut auth = credentials_or(own, common);
-    let refuse = |rule: &str, remedy: &str| Err(Problem::new(format!("{label}url"), rule, remedy).at(origin));
-    if let Err(InvalidText { rule, remedy }) = auth.add_for_sentinels(&from_url) {
-        return refuse(&rule, remedy);
-    }
-    match (from_url.username, &auth.username) {
-        (Some(_), Some(_)) => {
-            return refuse("has a username, and auth has one too", "remove one of the two");
+    let problem = |rule: &str, remedy: &str| Problem::new(format!("{label}url"), rule, remedy).at(origin);
+    let auth = merge_credentials(credentials_or(own, common), from_url).map_err(|error| match error {
+        CredentialsError::TwoUsernames => {
+            problem("has a username, and auth has one too", "remove one of the two")
         }
-        (Some(username), None) => auth.username = Some(username),
-        (None, _) => {}
-    }
-    match (from_url.password, &auth.password) {
-        (Some(_), Some(_)) => {
-            let remedy = "remove one of the two, best that in the URL";
-            return refuse("has a password, and auth has one too", remedy);
+        CredentialsError::TwoPasswords => {
+            problem("has a password, and auth has one too", "remove one of the two, best that in the URL")
         }
-        (Some(password), None) => auth.password = Some(password),
-        (None, _) => {}
-    }
+        CredentialsError::Sentinels(InvalidText { rule, remedy }) => problem(&rule, remedy),
+    })?;
     // If the username is the common one, this is reported once for all voters.
-    if auth.username.is_some() && auth.password.is_none() && common.username.is_none() {
+    if lacks_password(&auth) && common.username.is_none() {
         let rule = "must have a password, because the voter has a username";
         let remedy = "give auth.passwordFile or auth.passwordEnv; in a URL a password follows a colon: redis://:PASSWORD@HOST";
         return Err(Problem::new(format!("{label}auth"), rule, remedy).at(origin));
@@ -213,25 +197,25 @@ fn joined(
     Ok(auth)
 }
 
-fn check_distinct(voters: &[(VoterSettings, &Origin)], problems: &mut Problems) {
-    let mut names: BTreeMap<&str, &Origin> = BTreeMap::new();
-    let mut addresses: BTreeMap<String, &VoterSettings> = BTreeMap::new();
-    for (voter, origin) in voters {
-        if names.insert(&voter.name, origin).is_some() {
-            let problem =
-                Problem::new(VOTERS, "must have different names", "give each voter a name of its own");
-            problems.push(problem.with_value(&voter.name).at(origin));
-        }
-        let address = voter.endpoint.address.server();
-        if let Some(first) = addresses.get(&address) {
-            let rule = format!(
-                "must be different servers, and {} and {} ({} and {}) are both {address}, which would vote twice; \
-                 another database or scheme does not make another server",
-                first.name, voter.name, first.endpoint, voter.endpoint
-            );
-            problems.push(Problem::new(VOTERS, rule, "give each voter a server of its own").at(origin));
-        } else {
-            addresses.insert(address, voter);
+fn check_distinct(voters: &[VoterSettings], origins: &[&Origin], problems: &mut Problems) {
+    for (index, (voter, origin)) in voters.iter().zip(origins).enumerate() {
+        for duplicate in duplicates(voter, &voters[..index]) {
+            let problem = match duplicate {
+                Duplicate::Name => {
+                    Problem::new(VOTERS, "must have different names", "give each voter a name of its own")
+                        .with_value(&voter.name)
+                }
+                Duplicate::Server(first) => {
+                    let server = voter.endpoint.address.server();
+                    let rule = format!(
+                        "must be different servers, and {} and {} ({} and {}) are both {server}, which would vote twice; \
+                         another database or scheme does not make another server",
+                        first.name, voter.name, first.endpoint, voter.endpoint
+                    );
+                    Problem::new(VOTERS, rule, "give each voter a server of its own")
+                }
+            };
+            problems.push(problem.at(origin));
         }
     }
 }

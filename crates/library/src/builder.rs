@@ -6,14 +6,13 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use quorate_proto::{
-    DEFAULT_TTL, LONGEST_TTL, ResetPolicy, SHORTEST_TTL, Timing, TrustServers, default_fence_margin,
-    default_stop_grace, required_ttl,
-};
+use quorate_proto::{DEFAULT_TTL, ResetPolicy, Timing};
 use quorate_redis::{DEFAULT_KEY_PREFIX, check_election, check_key_prefix, check_text_for_people, slot_name};
 use quorate_runtime::{
     self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
 };
+use quorate_settings::timing::{ElectionTiming, TTL, VOTER_TIMEOUT, is_valid_ttl};
+use quorate_settings::{PRIORITY, would_never_halt};
 use tokio::runtime::Handle;
 use tracing::Dispatch;
 use tracing::subscriber::NoSubscriber;
@@ -25,10 +24,6 @@ use super::lock::LockRequest;
 #[cfg(feature = "metrics")]
 use super::metrics::Metrics;
 use super::voters::Voters;
-
-/// Shorter timeouts do not cover a round trip over a wide-area network.
-const SHORTEST_TIMEOUT: Duration = Duration::from_millis(10);
-const HIGHEST_PRIORITY: u16 = 1000;
 
 /// The log subscriber of locks, which discards everything. Not `Dispatch::none()`: tracing does not register that one,
 /// so a log statement that first runs under it would stay disabled for the rest of the program.
@@ -272,15 +267,11 @@ impl ElectionBuilder {
     ) -> Result<driver::ElectionSettings, Error> {
         let election = check_election(name)
             .map_err(|unfit| Error::unfit(if is_lock { "lock" } else { "election" }, name, unfit))?;
-        if self.preference.priority > HIGHEST_PRIORITY {
-            let error = Error::setting(
-                "priority",
-                format!("must be 0 to {HIGHEST_PRIORITY}"),
-                "give the preferred candidates 100",
-            );
+        if !PRIORITY.contains(&self.preference.priority) {
+            let error = Error::out_of_range("priority", &PRIORITY, "give the preferred candidates 100");
             return Err(error.with_value(&self.preference.priority.to_string()));
         }
-        if self.on_epoch_reset == ResetPolicy::Halt && voters.trust() == TrustServers::All {
+        if would_never_halt(self.on_epoch_reset, voters.trust()) {
             let rule = "would never halt: TrustServers::All takes voters that lost their data for new ones";
             return Err(Error::setting("on_epoch_reset", rule, "leave it out, or trust the servers less"));
         }
@@ -324,34 +315,32 @@ impl ElectionBuilder {
         let refuse = |setting, value, rule: String, remedy| {
             Err(Error::setting(setting, rule, remedy).with_value(&format!("{value:?}")))
         };
-        if !(SHORTEST_TTL..=LONGEST_TTL).contains(&ttl) || !ttl.subsec_nanos().is_multiple_of(1_000_000) {
-            let rule = format!("must be whole milliseconds from {SHORTEST_TTL:?} to {LONGEST_TTL:?}");
+        if !is_valid_ttl(ttl) {
+            let rule = format!("must be whole milliseconds from {:?} to {:?}", TTL.start(), TTL.end());
             return refuse("ttl", ttl, rule, "10 s is right for most");
         }
-        let derived = Timing::of_ttl(ttl);
-        let timing = Timing { voter_timeout: self.voter_timeout.unwrap_or(derived.voter_timeout), ..derived };
-        if !(SHORTEST_TIMEOUT..=ttl / 4).contains(&timing.voter_timeout) {
-            let rule = format!("must be {SHORTEST_TIMEOUT:?} to {:?}, a quarter of the ttl", ttl / 4);
+        let mut timing = ElectionTiming::of_ttl(ttl);
+        timing.core.voter_timeout = self.voter_timeout.unwrap_or(timing.core.voter_timeout);
+        timing.stop_grace = self.stop_grace.unwrap_or(timing.stop_grace);
+        let ElectionTiming { core, stop_grace, fence_margin, drain_timeout: _ } = timing;
+        let allowed = VOTER_TIMEOUT.at(ttl);
+        if !allowed.contains(&core.voter_timeout) {
+            let share = VOTER_TIMEOUT.max.word();
+            let rule = format!("must be {:?} to {:?}, {share} of the ttl", allowed.start(), allowed.end());
             return refuse(
                 "voter_timeout",
-                timing.voter_timeout,
+                core.voter_timeout,
                 rule,
                 "leave it out: it derives from the ttl",
             );
         }
-        let margins = Margins {
-            stop_grace: self.stop_grace.unwrap_or(default_stop_grace(ttl)),
-            fence_margin: default_fence_margin(ttl),
-        };
-        let fixed = required_ttl(&timing, Duration::ZERO, margins.fence_margin);
-        if required_ttl(&timing, margins.stop_grace, margins.fence_margin) >= ttl {
-            let longest = ttl.saturating_sub(fixed);
-            let rule = format!(
-                "must be less than {longest:?}, so that one missed renewal does not end a leadership"
-            );
-            return refuse("stop_grace", margins.stop_grace, rule, "lower it, or raise the ttl");
+        if !timing.survives_missed_renewal() {
+            let limit = timing.stop_grace_limit();
+            let rule =
+                format!("must be less than {limit:?}, so that one missed renewal does not end a leadership");
+            return refuse("stop_grace", stop_grace, rule, "lower it, or raise the ttl");
         }
-        Ok((timing, margins))
+        Ok((core, Margins { stop_grace, fence_margin }))
     }
 }
 

@@ -10,6 +10,7 @@ use std::fmt;
 
 use quorate_proto::{EndReason, Term, Timing};
 use quorate_runtime::{Directory, ElectionSet};
+use quorate_settings::WEIGHT;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 
@@ -24,8 +25,6 @@ use super::voters::Voters;
 
 /// What a set is called in metrics, as in the agent.
 const DEFAULT_NAME: &str = "several";
-/// The largest weight: programs whose capacities differ by more than a factor of a thousand do not share a set.
-const LARGEST_WEIGHT: u16 = 1000;
 /// For this part of the ttl a program does not campaign for an election that it has resigned by itself.
 const PAUSE_PART_OF_TTL: u32 = 4;
 
@@ -198,9 +197,10 @@ impl ElectionsBuilder {
     /// gives no random number.
     pub fn start(self, voters: &Voters) -> Result<Elections, Error> {
         let Self { names, each, name, weight, balance } = self;
-        if !(1..=LARGEST_WEIGHT).contains(&weight) {
-            let rule = format!("must be 1 to {LARGEST_WEIGHT}");
-            return Err(Error::setting("weight", rule, "leave it out for 1").with_value(&weight.to_string()));
+        if !WEIGHT.contains(&weight) {
+            return Err(
+                Error::out_of_range("weight", &WEIGHT, "leave it out for 1").with_value(&weight.to_string())
+            );
         }
         let names = checked(names.into_iter())?;
         let StartedSet { set, directory, timing, in_metrics } =

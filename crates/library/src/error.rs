@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use quorate_proto::{TRUST_REMEDY, TrustServers};
@@ -197,6 +198,14 @@ impl Error {
         remedy: impl Into<String>,
     ) -> Self {
         Self::Setting { setting: setting.into(), value: None, rule: rule.into(), remedy: remedy.into() }
+    }
+
+    pub(super) fn out_of_range(
+        setting: &str,
+        range: &RangeInclusive<impl fmt::Display>,
+        remedy: &str,
+    ) -> Self {
+        Self::setting(setting, format!("must be {} to {}", range.start(), range.end()), remedy)
     }
 
     /// Adds the value to the message. It must not be a secret.

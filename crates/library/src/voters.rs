@@ -1,18 +1,22 @@
 //! The voters of a program's elections, and the connections to them.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use quorate_host::files::{self, FileError};
-use quorate_proto::{MOST_VOTERS, TrustServers};
+use quorate_proto::TrustServers;
 use quorate_redis::{
     Credentials, Endpoint, Listed, PasswordSource, Secret, TlsIdentity, TlsSettings, Voter, VoterLists,
-    VoterSettings, check_voter, with_former_voters,
+    VoterSettings, check_voter,
 };
 use quorate_runtime::Node;
 use quorate_runtime::admission::Admission;
+use quorate_settings::{
+    CredentialsError, Duplicate, VoterCountError, check_voter_count, duplicates, lacks_password,
+    merge_credentials, with_former_voters,
+};
 
 use super::error::Error;
 use super::lock::{HeldLocks, WaitingRooms, WatchedNames};
@@ -237,22 +241,12 @@ impl VotersBuilder {
     pub fn build(self) -> Result<Voters, Error> {
         self.check_count()?;
         self.check_files()?;
-        let mut names = BTreeSet::new();
-        let mut servers: BTreeMap<String, &str> = BTreeMap::new();
         let mut all = Vec::with_capacity(self.voters.len());
         for (name, url) in &self.voters {
             let settings = self.settings(name, url)?;
-            if !names.insert(name) {
-                let error = Error::setting("voter", "must have a name of its own", "rename one of the two");
-                return Err(error.with_value(name));
+            if let Some(duplicate) = duplicates(&settings, &all).next() {
+                return Err(duplicate_error(duplicate).with_value(name));
             }
-            let server = settings.endpoint.address.server();
-            if let Some(first) = servers.get(&server) {
-                let rule = format!("must be a server of its own, and {first} is {server} already");
-                let remedy = "give each voter its own server: another database or scheme does not make one";
-                return Err(Error::setting("voter", rule, remedy).with_value(name));
-            }
-            servers.insert(server, name);
             all.push(settings);
         }
         let former = self.former_voters.iter().map(|(name, url)| self.settings(name, url));
@@ -262,11 +256,10 @@ impl VotersBuilder {
     }
 
     fn check_count(&self) -> Result<(), Error> {
-        let remedy = match self.voters.len() {
-            1 if self.is_single_allowed => return Ok(()),
-            1 => "add two, or call allow_single_voter",
-            3..=MOST_VOTERS if self.voters.len() % 2 == 1 => return Ok(()),
-            _ => {
+        let remedy = match check_voter_count(self.voters.len(), self.is_single_allowed) {
+            Ok(()) => return Ok(()),
+            Err(VoterCountError::Single) => "add two, or call allow_single_voter",
+            Err(VoterCountError::Empty | VoterCountError::Even | VoterCountError::TooMany) => {
                 "an even number tolerates no more failures than the odd one below it, and more than 9 are slow"
             }
         };
@@ -304,23 +297,17 @@ impl VotersBuilder {
         })?;
         let (mut endpoint, from_url) = Endpoint::parse(&url.0).map_err(|error| Error::url(name, error))?;
         endpoint.add_tls(&self.tls).map_err(|error| Error::url(name, error))?;
-        let refuse =
-            |rule: &str, remedy: &str| Err(Error::setting(format!("the URL of voter {name}"), rule, remedy));
-        let mut common = self.credentials.clone();
-        common.add_for_sentinels(&from_url).map_err(|error| Error::url(name, error))?;
-        let Credentials { username, password, .. } = from_url;
-        if username.is_some() && self.credentials.username.is_some() {
-            return refuse("has a username, and one is given for all voters", "remove one of the two");
-        }
-        if password.is_some() && self.credentials.password.is_some() {
-            return refuse("has a password, and one is given for all voters", "remove one of the two");
-        }
-        let credentials = Credentials {
-            username: username.or_else(|| self.credentials.username.clone()),
-            password: password.or_else(|| self.credentials.password.clone()),
-            ..common
+        let given_twice = |part: &str| {
+            let rule = format!("has a {part}, and one is given for all voters");
+            Error::setting(format!("the URL of voter {name}"), rule, "remove one of the two")
         };
-        if credentials.username.is_some() && credentials.password.is_none() {
+        let credentials =
+            merge_credentials(self.credentials.clone(), from_url).map_err(|error| match error {
+                CredentialsError::TwoUsernames => given_twice("username"),
+                CredentialsError::TwoPasswords => given_twice("password"),
+                CredentialsError::Sentinels(invalid) => Error::url(name, invalid),
+            })?;
+        if lacks_password(&credentials) {
             return Err(Error::setting(
                 "username",
                 "needs a password",
@@ -334,6 +321,18 @@ impl VotersBuilder {
             trust: self.trust,
             listed: Listed::Present,
         })
+    }
+}
+
+fn duplicate_error(duplicate: Duplicate<'_>) -> Error {
+    match duplicate {
+        Duplicate::Name => Error::setting("voter", "must have a name of its own", "rename one of the two"),
+        Duplicate::Server(first) => {
+            let server = first.endpoint.address.server();
+            let rule = format!("must be a server of its own, and {} is {server} already", first.name);
+            let remedy = "give each voter its own server: another database or scheme does not make one";
+            Error::setting("voter", rule, remedy)
+        }
     }
 }
 

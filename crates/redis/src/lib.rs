@@ -7,7 +7,6 @@
 mod admin;
 mod batches;
 mod error;
-mod former_voters;
 mod group;
 mod inspection;
 mod kind;
@@ -54,7 +53,6 @@ use self::transport::Route;
 
 pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
-pub use self::former_voters::with_former_voters;
 pub use self::group::{GroupSurvey, MemberAnswer};
 pub use self::inspection::{Inspection, ServerBehind};
 pub use self::naming::{

@@ -11,6 +11,11 @@ T = TypeVar("T")
 
 VERSION: str
 
+# The smallest and the largest value of each setting.
+PRIORITY: tuple[int, int]
+WEIGHT: tuple[int, int]
+LOCK_LIMIT: tuple[int, int]
+
 # These five exist only for type checkers.
 HolderFields = tuple[str | None, int | None, str, int]
 LeaderFields = tuple[str | None, str | None, int]

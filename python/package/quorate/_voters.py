@@ -21,11 +21,6 @@ from .errors import SettingError
 
 Path = Union[str, "PathLike[str]"]
 
-#: The largest priority, and the largest weight.
-_LARGEST = 1000
-#: The largest limit of a lock.
-_MOST_SLOTS = 64
-
 
 class Voters:
     """The Redis servers that grant locks and leaderships: the URL of one, or three, five, seven or nine by name.
@@ -210,7 +205,7 @@ class Voters:
         texts(name=name)
         if balance not in ("share", "none"):
             raise SettingError(f'balance = {balance!r} must be "share" or "none"')
-        weight = _number("weight", weight, least=1)
+        weight = _number("weight", weight, _native.WEIGHT)
         settings = _settings(ttl, stop_grace, identity, address, key_prefix, priority, failback_after, metrics)
         native = self._native.elections(texts_of(names), name, weight, balance == "share", settings)
         return Elections(native, Wanted(self._scope(key_prefix), (), 1, identity))
@@ -244,7 +239,7 @@ def _lock_settings(
         "only_if_free": bool(only_if_free),
         "hold_at_least": least,
         "hold_at_most": most,
-        "limit": _number("limit", holders, least=1, most=_MOST_SLOTS),
+        "limit": _number("limit", holders, _native.LOCK_LIMIT),
         "ttl": milliseconds("ttl", ttl),
         "identity": identity,
         "key_prefix": key_prefix,
@@ -272,13 +267,14 @@ def _settings(
         "identity": identity,
         "address": address,
         "key_prefix": key_prefix,
-        "priority": _number("priority", priority, least=0),
+        "priority": _number("priority", priority, _native.PRIORITY),
         "failback_after": limit("failback_after", failback_after),
         "metrics": None if metrics is None else metrics._native,
     }
 
 
-def _number(setting: str, number: int, least: int, most: int = _LARGEST) -> int:
+def _number(setting: str, number: int, allowed: tuple[int, int]) -> int:
+    least, most = allowed
     if isinstance(number, bool) or not isinstance(number, int) or not least <= number <= most:
         raise SettingError(f"{setting} = {number!r} must be a whole number from {least} to {most}")
     return number

@@ -8,7 +8,7 @@ use std::time::Duration;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_redis::MOST_SLOTS;
+use quorate_settings::LOCK_LIMIT;
 
 use super::{IfHeld, Lock, LockBuilder, is_one_try};
 use crate::error::{Error, NotAcquired};
@@ -25,11 +25,11 @@ impl LockBuilder {
     }
 
     pub(super) fn check_limit(&self) -> Result<(), Error> {
-        if (1..=MOST_SLOTS).contains(&self.limit) {
+        if LOCK_LIMIT.contains(&self.limit) {
             return Ok(());
         }
         let remedy = "give how many may have the lock at a time";
-        let error = Error::setting("limit", format!("must be 1 to {MOST_SLOTS}"), remedy);
+        let error = Error::out_of_range("limit", &LOCK_LIMIT, remedy);
         Err(error.with_value(&self.limit.to_string()))
     }
 

@@ -1,8 +1,8 @@
-//! The rules for `formerVoters` next to `voters`. The configuration and the library share them.
+//! The rules for `formerVoters` next to `voters`.
 
-use quorate_proto::MOST_VOTERS;
+use quorate_redis::{InvalidText, Listed, VoterSettings};
 
-use super::{InvalidText, Listed, VoterSettings};
+use crate::voters::{check_voter_count, with_same_server};
 
 /// The voters of both lists, each once: `voters` in their order, then those that are only in `former`. A voter that is in
 /// both has its settings from `voters`, which must be a valid list by itself. An empty `former` changes nothing.
@@ -16,7 +16,7 @@ pub fn with_former_voters(
 ) -> Result<Vec<VoterSettings>, InvalidText> {
     let refuse = |rule: String, remedy| Err(InvalidText { rule, remedy });
     let count = former.len();
-    if count > MOST_VOTERS || count > 0 && count.is_multiple_of(2) {
+    if count > 0 && check_voter_count(count, true).is_err() {
         let rule = format!("must be 1, 3, 5, 7 or 9 servers, and {count} are given");
         return refuse(
             rule,
@@ -39,7 +39,7 @@ pub fn with_former_voters(
                 return refuse(rule, "a name in both lists is one server, so give a new server a new name");
             }
             same.listed = Listed::Both;
-        } else if let Some(twin) = voters.iter().find(|voter| voter.endpoint.address.server() == server) {
+        } else if let Some(twin) = with_same_server(&old, &voters) {
             let rule = format!(
                 "must not name a server twice, and {name} and {} are both {server}, which would vote twice",
                 twin.name

@@ -1,0 +1,134 @@
+//! The durations of an election: their defaults, the range of each, and the inequality that they must satisfy together.
+//!
+//! That inequality is the ladder (docs/configuration.md, Timing): a leader with the ttl L that misses one renewal must
+//! not be in jeopardy already, so `2·renewInterval + voterTimeout + stopGrace + fenceMargin + (L − D) < L`.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use quorate_proto::{
+    LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace, required_ttl, words,
+};
+
+/// Shorter intervals would send a voter more than a hundred requests a second; shorter timeouts fail on many networks.
+const MIN_INTERVAL: Duration = Duration::from_millis(10);
+const DEFAULT_DRAIN: Duration = Duration::from_secs(30);
+
+/// The range of the ttl. See also [`is_valid_ttl`].
+pub const TTL: RangeInclusive<Duration> = SHORTEST_TTL..=LONGEST_TTL;
+/// The range of the time between two renewals.
+pub const RENEW_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Half };
+/// The range of the time between two polls.
+pub const OBSERVE_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
+/// The range of the timeout of one request.
+pub const VOTER_TIMEOUT: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
+/// The range of the stop grace in a configuration. In the libraries only the ladder limits it.
+pub const STOP_GRACE: Bounds = Bounds { min: Duration::ZERO, max: ShareOfTtl::Half };
+/// The range of the fence margin.
+pub const FENCE_MARGIN: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Quarter };
+/// The range of the drain timeout.
+pub const DRAIN_TIMEOUT: RangeInclusive<Duration> = Duration::ZERO..=Duration::from_hours(1);
+
+/// A range whose end depends on the ttl. It includes both bounds.
+#[derive(Clone, Copy, Debug)]
+pub struct Bounds {
+    /// The shortest duration.
+    pub min: Duration,
+    /// The longest one.
+    pub max: ShareOfTtl,
+}
+
+words! {
+    /// A share of the ttl, with its name in messages.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum ShareOfTtl {
+        /// L/4.
+        Quarter = "a quarter",
+        /// L/2.
+        Half = "half",
+    }
+}
+
+impl Bounds {
+    /// The range for this ttl.
+    #[must_use]
+    pub fn at(self, ttl: Duration) -> RangeInclusive<Duration> {
+        match self.max {
+            ShareOfTtl::Quarter => self.min..=ttl / 4,
+            ShareOfTtl::Half => self.min..=ttl / 2,
+        }
+    }
+}
+
+/// Whether it is within [`TTL`], and whole milliseconds, in which the voters count.
+#[must_use]
+pub fn is_valid_ttl(ttl: Duration) -> bool {
+    TTL.contains(&ttl) && ttl.subsec_nanos().is_multiple_of(1_000_000)
+}
+
+/// All durations of one election.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ElectionTiming {
+    /// The durations that the core uses.
+    pub core: Timing,
+    /// How long the work may take to stop when leadership is being lost.
+    pub stop_grace: Duration,
+    /// How long before the end of the lease all work must have stopped.
+    pub fence_margin: Duration,
+    /// How long the work may take to stop when leadership goes on until then.
+    pub drain_timeout: Duration,
+}
+
+impl ElectionTiming {
+    /// The durations that are derived from a ttl.
+    #[must_use]
+    pub fn of_ttl(ttl: Duration) -> Self {
+        Self {
+            core: Timing::of_ttl(ttl),
+            stop_grace: default_stop_grace(ttl),
+            fence_margin: default_fence_margin(ttl),
+            drain_timeout: DEFAULT_DRAIN,
+        }
+    }
+
+    /// The left side of the ladder.
+    #[must_use]
+    pub fn required_ttl(&self) -> Duration {
+        required_ttl(&self.core, self.stop_grace, self.fence_margin)
+    }
+
+    /// Whether the durations satisfy the ladder.
+    #[must_use]
+    pub fn survives_missed_renewal(&self) -> bool {
+        self.required_ttl() < self.core.ttl
+    }
+
+    /// The shortest stop grace that does not satisfy the ladder with the other durations.
+    #[must_use]
+    pub fn stop_grace_limit(&self) -> Duration {
+        self.core.ttl.saturating_sub(Self { stop_grace: Duration::ZERO, ..*self }.required_ttl())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_derived_fits_in_the_ladder_at_every_ttl() {
+        for ttl_ms in (1_000..=600_000).step_by(37) {
+            let timing = ElectionTiming::of_ttl(Duration::from_millis(ttl_ms));
+            assert!(timing.survives_missed_renewal(), "{ttl_ms}");
+        }
+    }
+
+    #[test]
+    fn the_ladder_is_refused_at_equality() {
+        let mut timing = ElectionTiming::of_ttl(Duration::from_secs(10));
+        let left = Duration::from_millis(10_000 - 4_000 - 500 - 500 - 102);
+        timing.stop_grace = left;
+        assert!(!timing.survives_missed_renewal());
+        timing.stop_grace = left.saturating_sub(Duration::from_nanos(1));
+        assert!(timing.survives_missed_renewal());
+    }
+}

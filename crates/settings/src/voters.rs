@@ -1,0 +1,59 @@
+//! A list of voters is an odd number of different servers with different names.
+
+use quorate_proto::MOST_VOTERS;
+use quorate_redis::VoterSettings;
+
+/// Why a list cannot have this number of voters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum VoterCountError {
+    /// There is none.
+    Empty,
+    /// There is one, and that was not allowed.
+    Single,
+    /// An even number tolerates no more failures than the odd one below it.
+    Even,
+    /// There are more than nine.
+    TooMany,
+}
+
+/// What a voter has in common with an earlier one of its list.
+#[derive(Clone, Copy, Debug)]
+pub enum Duplicate<'a> {
+    /// Its name.
+    Name,
+    /// The server of this voter, which would vote twice. Another database or scheme does not make another server.
+    Server(&'a VoterSettings),
+}
+
+/// Accepts 3, 5, 7 or 9 voters, and 1 if that is allowed.
+///
+/// # Errors
+///
+/// For any other number.
+pub fn check_voter_count(count: usize, is_single_allowed: bool) -> Result<(), VoterCountError> {
+    match count {
+        0 => Err(VoterCountError::Empty),
+        1 if !is_single_allowed => Err(VoterCountError::Single),
+        _ if count > MOST_VOTERS => Err(VoterCountError::TooMany),
+        _ if count.is_multiple_of(2) => Err(VoterCountError::Even),
+        _ => Ok(()),
+    }
+}
+
+/// Each reason why `voter` cannot be in one list with the `earlier` ones.
+pub fn duplicates<'a>(
+    voter: &VoterSettings,
+    earlier: &'a [VoterSettings],
+) -> impl Iterator<Item = Duplicate<'a>> + use<'a> {
+    let name = earlier.iter().any(|other| other.name == voter.name).then_some(Duplicate::Name);
+    name.into_iter().chain(with_same_server(voter, earlier).map(Duplicate::Server))
+}
+
+/// The first of `others` that is the same server as `voter`.
+pub(crate) fn with_same_server<'a>(
+    voter: &VoterSettings,
+    others: &'a [VoterSettings],
+) -> Option<&'a VoterSettings> {
+    let server = voter.endpoint.address.server();
+    others.iter().find(|other| other.endpoint.address.server() == server)
+}
