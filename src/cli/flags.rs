@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches, value_parser};
 use quorate_config::keys::{
     CONFIG_ENVIRONMENT, ELECTION, FORMER_VOTERS, HARD_FENCE, KEYS, Key, SOCKET, SOCKET_MODE, VOTER_LISTS,
-    VOTERS, WATCHDOG,
+    VOTERS, find,
 };
 use quorate_config::{Flags, LIST, duration};
 use quorate_host::files;
@@ -80,24 +80,10 @@ fn argument(key: &Key) -> Option<Arg> {
     Some(argument.help(help).hide([HARD_FENCE, SOCKET, SOCKET_MODE].contains(&key.path)))
 }
 
-/// Keys that only candidates read.
-const FOR_CANDIDATES: [&str; 10] = [
-    "priority",
-    "identity",
-    "cluster",
-    "advertise",
-    "readiness",
-    WATCHDOG,
-    "statusFile",
-    "http.listen",
-    "log.format",
-    "log.level",
-];
-
 /// For commands that only poll voters: they accept a candidate's flags, but their help shows only those they read.
 pub(super) fn of_asking(argument: Arg) -> Arg {
-    let is_read = !FOR_CANDIDATES.contains(&argument.get_id().as_str());
-    if is_read { argument } else { argument.hide(true) }
+    let is_for_candidates = find(argument.get_id().as_str()).is_some_and(|key| key.is_for_candidates);
+    if is_for_candidates { argument.hide(true) } else { argument }
 }
 
 /// Markdown as plain text for help: a link becomes its words, and a link in parentheses is left out.

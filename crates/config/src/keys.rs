@@ -25,6 +25,8 @@ pub struct Key {
     pub default: &'static str,
     /// Its allowed values.
     pub allowed: &'static str,
+    /// Only candidates read it, so commands that only poll the voters leave its flag out of their help.
+    pub is_for_candidates: bool,
     /// What `--print-config` shows, if it is set.
     pub(super) shown: fn(&Config) -> Option<PrintedValue>,
 }
@@ -36,12 +38,16 @@ const fn key(
     shown: fn(&Config) -> Option<PrintedValue>,
     meaning: &'static str,
 ) -> Key {
-    Key { path, flag: None, value: "", meaning, default, allowed, shown }
+    Key { path, flag: None, value: "", meaning, default, allowed, is_for_candidates: false, shown }
 }
 
 impl Key {
     const fn flag(self, flag: &'static str, value: &'static str) -> Self {
         Self { flag: Some(flag), value, ..self }
+    }
+
+    const fn for_candidates(self) -> Self {
+        Self { is_for_candidates: true, ..self }
     }
 
     /// The allowed words, if nothing else is allowed.
@@ -84,7 +90,7 @@ pub const KEYS: &[Key] = &[
     key("weight", "`1`", "1 to 1000", |c| c.election_set.as_ref().map(|several| text(several.weight.to_string())),
         "How many of several elections this candidate leads, compared to the others: with 2 twice as many as with 1"),
     key("priority", "`0`", "0 to 1000", |c| (c.priority > 0).then(|| text(c.priority.to_string())),
-        "A candidate leads only if [no candidate with a higher priority](operations.md#preferred-candidates) is able to").flag("--priority", "NUMBER"),
+        "A candidate leads only if [no candidate with a higher priority](operations.md#preferred-candidates) is able to").flag("--priority", "NUMBER").for_candidates(),
     key("failback", "`never`", "`never`, or `after` and a duration from `1s` to `168h`: `after 10m`", |c| c.failback.map(|after| text(preference::written(after))),
         "Whether this candidate takes over from a leader with a lower priority, once it has been able to lead for so long"),
     key(VOTERS, "none, must be given", "3, 5, 7 or 9; 1 with `allowSingleVoter`", |c| voters(&c.voters, Listed::Present),
@@ -98,11 +104,11 @@ pub const KEYS: &[Key] = &[
     key("keyPrefix", "`quorate`", "1 to 64 of `A-Z a-z 0-9 . _ - : /`", |c| Some(text(&c.key_prefix)),
         "What every key on the voters begins with. Election names must be unique per prefix on the same voters, and all elections of a prefix have the same voters").flag("--key-prefix", "PREFIX"),
     key("identity", "`$POD_NAME`, else the host name", "at most 253 bytes, no control characters", |c| Some(text(&c.identity)),
-        "The candidate's name. Shown to people; `switchover` finds a candidate by it").flag("--identity", "NAME"),
+        "The candidate's name. Shown to people; `switchover` finds a candidate by it").flag("--identity", "NAME").for_candidates(),
     key("cluster", "none", "at most 253 bytes, no control characters", |c| c.cluster.as_ref().map(text),
-        "The name of the candidate's cluster. Shown to people").flag("--cluster", "NAME"),
+        "The name of the candidate's cluster. Shown to people").flag("--cluster", "NAME").for_candidates(),
     key("advertise", "`$POD_IP`, else the host name, with the port of `http.listen`", "at most 253 bytes, no control characters", |c| Some(text(c.advertise.address(c.http.listen.port()))),
-        "The address at which others reach the candidate's [HTTP API](http-api.md). Shown to people").flag("--advertise", "ADDRESS"),
+        "The address at which others reach the candidate's [HTTP API](http-api.md). Shown to people").flag("--advertise", "ADDRESS").for_candidates(),
     key("auth.username", "the user `default`", "no spaces; needs a password", |_| None,
         "The user on the voters").flag("--username", "NAME"),
     key("auth.passwordFile", "none", "a readable file, not empty", |_| None,
@@ -142,17 +148,17 @@ pub const KEYS: &[Key] = &[
     key("timing.drainTimeout", "`30s`", "`0s` to `1h`", |c| Some(time(c.timing.drain_timeout)),
         "How long the work may take to stop after SIGTERM or `quorate resign`"),
     key("readiness", "`candidate`", "`candidate`, `leader`", |c| Some(text(c.readiness.word())),
-        "When [`/readyz`](http-api.md) answers 200: while able to take part, or while leading").flag("--readiness", "WHO"),
+        "When [`/readyz`](http-api.md) answers 200: while able to take part, or while leading").flag("--readiness", "WHO").for_candidates(),
     key(WATCHDOG, "`exec`: `kill`, `run`: `none`", "`none`, `exit`, `kill`", |c| watchdog(c, WATCHDOG),
-        "What happens if work has not stopped near the end of the lease: nothing more, the process ends itself, or the kernel kills it, also while it is stopped or frozen ([exec.md](exec.md#if-quorate-itself-cannot-run))").flag("--watchdog", "WHAT"),
+        "What happens if work has not stopped near the end of the lease: nothing more, the process ends itself, or the kernel kills it, also while it is stopped or frozen ([exec.md](exec.md#if-quorate-itself-cannot-run))").flag("--watchdog", "WHAT").for_candidates(),
     key(HARD_FENCE, "none", "`none`, `exit`, `kill`", |c| watchdog(c, HARD_FENCE),
         "The former name of `watchdog`").flag("--hard-fence", "WHAT"),
     key("onEpochReset", "`continue`", "`continue`, `halt`", |c| Some(text(reset_policy(c.on_epoch_reset))),
         "What to do when a majority of voters lost its data: begin a new epoch, or wait for [an operator](voters.md#quorate-reset). The same for all elections of a key prefix. Never concerns the first start, so a candidate that starts when all voters are empty does not halt"),
     key("statusFile", "none", "the path of a file in an existing directory", |c| c.status_file.as_deref().map(path),
-        "The [status file](http-api.md#the-status-file), for workers that read files").flag("--status-file", "FILE"),
+        "The [status file](http-api.md#the-status-file), for workers that read files").flag("--status-file", "FILE").for_candidates(),
     key("http.listen", "`[::]:9797`", "IP address and port", |c| Some(text(c.http.listen.to_string())),
-        "Where HTTP listens; `[::]` takes IPv4 too; port 0 lets the kernel choose. If it is not configured, [`exec` may take another port](exec.md#several-on-one-host)").flag("--listen", "IP:PORT"),
+        "Where HTTP listens; `[::]` takes IPv4 too; port 0 lets the kernel choose. If it is not configured, [`exec` may take another port](exec.md#several-on-one-host)").flag("--listen", "IP:PORT").for_candidates(),
     key(SOCKET, "none", "a path of at most 100 bytes in an existing directory", |c| c.http.socket.as_ref().map(|socket| path(&socket.path)),
         "The Unix socket on which `quorate agent` listens, too").flag("--socket", "PATH"),
     key(SOCKET_MODE, "`0600`", "an octal mode from `0600` to `0777`", |c| c.http.socket.as_ref().map(|socket| text(format!("{:04o}", socket.mode))),
@@ -180,9 +186,9 @@ pub const KEYS: &[Key] = &[
     key("gates.leaseMirror.name", "the election, [encoded](#names-of-elections)", "the name of a Lease", |c| c.gates.lease_mirror.as_ref().map(text),
         "The name of that Lease"),
     key("log.format", "`auto`", "`json`, `plain`, `auto`", |c| Some(text(c.log.format.word())),
-        "The shape of a line on standard error; `auto` is plain on a terminal, else JSON. Colours only on a terminal without `NO_COLOR`").flag("--log-format", "FORMAT"),
+        "The shape of a line on standard error; `auto` is plain on a terminal, else JSON. Colours only on a terminal without `NO_COLOR`").flag("--log-format", "FORMAT").for_candidates(),
     key("log.level", "`info`", "`error`, `warn`, `info`, `debug`, `trace`", |c| Some(text(c.log.level.word())),
-        "The least important level that is shown").flag("--log-level", "LEVEL"),
+        "The least important level that is shown").flag("--log-level", "LEVEL").for_candidates(),
 ];
 
 /// The election, or the names of several unless they come from a file.
