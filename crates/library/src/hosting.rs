@@ -67,7 +67,6 @@ impl Host {
 }
 
 /// A lock as a leadership whose work runs in another process, and so does not stop when a guard is dropped.
-#[must_use]
 pub fn into_leadership(lock: Lock) -> Leadership {
     lock.into_leadership()
 }
