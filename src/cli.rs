@@ -16,7 +16,6 @@ mod health_flags;
 mod history;
 mod inject;
 mod install;
-mod interpreter;
 mod man;
 mod output;
 mod pause;

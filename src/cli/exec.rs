@@ -2,13 +2,11 @@
 
 mod child;
 mod commands;
-mod crash_loop;
 mod follow;
 mod hold;
 mod lifecycle;
 mod link;
 mod outcome;
-mod program;
 mod roles;
 mod rollout;
 mod slots;
@@ -25,17 +23,19 @@ use nix::sys::signal::Signal;
 use quorate_agent::TakenPort;
 use quorate_agent::{AgentContext, AgentExtension};
 use quorate_config::{Config, Loaded, Watchdog};
+use quorate_supervisor::crash_loop::CrashLoop;
+use quorate_supervisor::executable::{self, NotRunnable};
 use quorate_supervisor::gate::runner::{
     self, Acquire, Backoffs, CommandPlan, FORWARDED, OnExit, OnLost, Slots,
 };
 use quorate_supervisor::guardian::{DeadlineSender, Isolation, StopSignals, Task};
-use quorate_supervisor::processes;
+use quorate_supervisor::isolation::{self, PidNamespace};
+use quorate_supervisor::{processes, protections};
 
-use self::crash_loop::CrashLoop;
 use self::outcome::ExitPolicy;
 use super::flags::{ConfigFlags, positive, time};
 use super::health_flags::HealthFlags;
-use super::{Exit, Supervision, interpreter, output, supervision};
+use super::{Exit, Supervision, output, supervision};
 
 pub(super) use follow::ChildArguments;
 
@@ -220,10 +220,13 @@ pub(super) fn execute(
     let lifecycle = arguments.lifecycle.lifecycle();
     if supervision.is_alone() {
         // Checked before the election, because a leadership without a command would be useless.
-        let command = program::can_be_run(arguments.command.first().map_or(OsStr::new(""), |name| name));
+        let command =
+            executable::check_command(arguments.command.first().map_or(OsStr::new(""), |name| name));
         let mut lines = arguments.roles.lines().chain(arguments.health.cmd.as_deref());
-        if let Err((code, sentence)) = command.and_then(|()| lines.try_for_each(interpreter::check_line)) {
-            output::print_error(&sentence);
+        if let Err(NotRunnable { code, message }) =
+            command.and_then(|()| lines.try_for_each(executable::check_line))
+        {
+            output::print_error(&message);
             return Ok(Exit::Command(code));
         }
         let from_runtime = &container_stops(arguments, is_set);
@@ -233,9 +236,14 @@ pub(super) fn execute(
     // The command must not inherit an ignored stop signal.
     processes::unignore(arguments.stop_signal.unwrap_or(Signal::SIGTERM))
         .context("--stop-signal cannot be used")?;
-    let isolation = choose_isolation(arguments.pid_namespace, lifecycle.runs_commands())?;
+    let pid_namespace = match arguments.pid_namespace {
+        Namespace::Auto => PidNamespace::Auto,
+        Namespace::Always => PidNamespace::Always,
+        Namespace::Never => PidNamespace::Never,
+    };
+    let isolation = isolation::choose(pid_namespace, lifecycle.runs_commands())?;
     let (mut config, _written_at_the_end) = quorate_agent::begin(loaded)?;
-    supervision::log_protections(&config.election, watchdog(&config), isolation, &deadline_sender);
+    protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
     if arguments.limit > 1 {
         config.election_set = Some(slots::elections(&config.election, arguments.limit));
     }
@@ -308,23 +316,6 @@ fn single_extension(
 
 fn watchdog(config: &Config) -> Watchdog {
     config.watchdog.unwrap_or(Watchdog::Kill)
-}
-
-/// A probe or hook that is a command would not find the work under its own PIDs in a namespace.
-fn choose_isolation(wanted: Namespace, has_command_probe: bool) -> anyhow::Result<Isolation> {
-    // If parts of `/proc` are hidden from this process, they have to stay hidden from the command, too.
-    let is_wanted = match wanted {
-        Namespace::Auto => !has_command_probe && !supervision::is_proc_masked(),
-        Namespace::Always => true,
-        Namespace::Never => false,
-    };
-    let is_possible = is_wanted && supervision::can_make_namespace();
-    if wanted == Namespace::Always && !is_possible {
-        bail!(
-            "--pid-namespace always: no PID namespace can be made here; it takes CAP_SYS_ADMIN and a /proc of this namespace"
-        );
-    }
-    Ok(if is_possible { Isolation::Namespace } else { Isolation::Group })
 }
 
 fn plan(

@@ -8,8 +8,9 @@ use std::path::PathBuf;
 use anyhow::{Context, bail};
 use clap::Args;
 use quorate_host::files;
+use quorate_supervisor::executable;
 
-use super::{Exit, interpreter, output};
+use super::{Exit, output};
 
 /// Copy this program into a directory, so that it can wrap a command of another image
 #[derive(Debug, Args)]
@@ -36,7 +37,7 @@ pub(super) fn execute(arguments: &InstallArguments) -> anyhow::Result<Exit> {
     }
     let target = directory.join("quorate");
     files::replace(&target, copy).with_context(|| format!("cannot write {}", target.display()))?;
-    if interpreter::is_dynamic(&target) {
+    if executable::is_dynamic(&target) {
         output::print_error(
             "this program needs the C library that it was built with: in an image without it the copy does not run \
              (`make static` builds one that does)",

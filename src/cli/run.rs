@@ -10,6 +10,7 @@ use nix::sys::signal::Signal;
 use quorate_agent::TakenPort;
 use quorate_agent::{AgentContext, AgentExtension};
 use quorate_config::{Config, Loaded, Watchdog};
+use quorate_supervisor::executable::{self, NotRunnable};
 use quorate_supervisor::gate::fence;
 use quorate_supervisor::gate::health::Probe;
 use quorate_supervisor::gate::runner::ELECTION;
@@ -19,7 +20,7 @@ use quorate_supervisor::processes;
 
 use super::flags::ConfigFlags;
 use super::health_flags::HealthFlags;
-use super::{Exit, Supervision, interpreter, output, supervision};
+use super::{Exit, Supervision, output, supervision};
 
 /// Campaign for leadership, and answer over HTTP who leads
 #[derive(Debug, Args)]
@@ -89,8 +90,10 @@ pub(super) fn execute(
         output::print_error(sentence);
         return Ok(Exit::Configuration);
     }
-    if let Some(Err((code, sentence))) = arguments.health.cmd.as_deref().map(interpreter::check_line) {
-        output::print_error(&sentence);
+    if let Some(Err(NotRunnable { code, message })) =
+        arguments.health.cmd.as_deref().map(executable::check_line)
+    {
+        output::print_error(&message);
         return Ok(Exit::Command(code));
     }
     if kind == Watchdog::Kill && supervision.is_alone() {

@@ -36,7 +36,7 @@ use crate::processes::{self, ProcessExit};
 
 pub use deadline::DeadlineSender;
 pub(crate) use launcher::CANNOT_RUN;
-pub use launcher::can_thread_make_namespaces;
+pub(crate) use launcher::can_thread_make_namespaces;
 pub use role::{Guarded, Isolation, ProcessRole, Task, this_program, work_command};
 pub(crate) use stops::container_stop_signal;
 pub use stops::{StopListener, StopSignals, Stops};

@@ -6,6 +6,10 @@
 //!
 //! Each uses only those below it in this list. Nothing here sends a request to a voter.
 
+pub mod crash_loop;
+pub mod executable;
 pub mod gate;
 pub mod guardian;
+pub mod isolation;
 pub mod processes;
+pub mod protections;

@@ -1,9 +1,9 @@
 //! The exit code of `exec`, from the outcome of its runner.
 
+use quorate_supervisor::crash_loop::CrashLoop;
 use quorate_supervisor::gate::runner::{ExecOutcome, Obstacle};
 
 use super::WhenExited;
-use super::crash_loop::CrashLoop;
 use crate::cli::Exit;
 
 /// What the exit code depends on, besides the outcome.

@@ -18,7 +18,7 @@ const QUICK_CRASHES: u32 = 3;
 const STAY_UP: Duration = Duration::from_secs(45);
 
 /// The crashes in a row before this process.
-pub(super) struct CrashLoop {
+pub struct CrashLoop {
     file: PathBuf,
     crashes: u32,
     begun: Moment,
@@ -26,7 +26,8 @@ pub(super) struct CrashLoop {
 
 impl CrashLoop {
     /// A missing or damaged file counts as no crash.
-    pub(super) fn load(state_dir: &Path) -> Self {
+    #[must_use]
+    pub fn load(state_dir: &Path) -> Self {
         let file = state_dir.join(FILE);
         let text = files::read(&file).ok().and_then(files::text);
         let crashes = text.and_then(|text| text.trim().parse().ok()).unwrap_or(0);
@@ -36,11 +37,13 @@ impl CrashLoop {
     }
 
     /// How long this process does not campaign at first.
-    pub(super) fn first_pause(&self) -> Duration {
+    #[must_use]
+    pub fn first_pause(&self) -> Duration {
         if self.crashes < QUICK_CRASHES { Duration::ZERO } else { STAY_UP }
     }
 
-    pub(super) fn log_pause(&self, election: &str) {
+    /// Logs that pause, if there is one.
+    pub fn log_pause(&self, election: &str) {
         if !self.first_pause().is_zero() {
             tracing::warn!(
                 election,
@@ -52,7 +55,7 @@ impl CrashLoop {
     }
 
     /// Notes how this process ends.
-    pub(super) fn save(&self, has_failed: bool) {
+    pub fn save(&self, has_failed: bool) {
         let is_soon = clock::now().at.is_before(self.begun.plus(self.first_pause() + STAY_UP));
         let crashes = self.crashes.saturating_add(1);
         if has_failed

@@ -1,5 +1,7 @@
 //! Whether the command of `exec` can be run, before anybody campaigns for it.
 
+mod interpreter;
+
 use std::env;
 use std::ffi::OsStr;
 use std::fs;
@@ -7,14 +9,38 @@ use std::io;
 use std::path::Path;
 
 use nix::unistd::{AccessFlags, eaccess};
-use quorate_supervisor::guardian::code;
 
-use crate::cli::interpreter;
+pub use self::interpreter::{check_line, is_dynamic};
+use crate::guardian::code;
+
+/// Why a command cannot be run.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
+pub struct NotRunnable {
+    /// The exit code that a shell would give.
+    pub code: u8,
+    /// The cause, and what to do.
+    pub message: String,
+}
+
+impl NotRunnable {
+    fn not_found(message: String) -> Self {
+        Self { code: code::NOT_FOUND, message }
+    }
+
+    fn not_executable(message: String) -> Self {
+        Self { code: code::NOT_EXECUTABLE, message }
+    }
+}
 
 /// Looks for the command where execvp(3) will. A file for another architecture is noticed only when it is run.
-pub(super) fn can_be_run(name: &OsStr) -> Result<(), (u8, String)> {
+///
+/// # Errors
+///
+/// The command or its interpreter is missing, or may not be executed.
+pub fn check_command(name: &OsStr) -> Result<(), NotRunnable> {
     if name.is_empty() {
-        return Err((code::NOT_FOUND, "the command is empty: name one after --".to_owned()));
+        return Err(NotRunnable::not_found("the command is empty: name one after --".to_owned()));
     }
     let is_path = name.as_encoded_bytes().contains(&b'/');
     let places: Vec<_> = if is_path {
@@ -22,7 +48,7 @@ pub(super) fn can_be_run(name: &OsStr) -> Result<(), (u8, String)> {
     } else {
         env::split_paths(&interpreter::search_path()).map(|place| place.join(name)).collect()
     };
-    let mut found = Err((code::NOT_FOUND, format!("{}: no such command", name.display())));
+    let mut found = Err(NotRunnable::not_found(format!("{}: no such command", name.display())));
     for place in places {
         match is_executable(&place) {
             Ok(true) => match interpreter::check(&place) {
@@ -30,10 +56,10 @@ pub(super) fn can_be_run(name: &OsStr) -> Result<(), (u8, String)> {
                 missing => found = missing,
             },
             Ok(false) => {
-                found = Err((code::NOT_EXECUTABLE, format!("{}: is not executable", place.display())));
+                found = Err(NotRunnable::not_executable(format!("{}: is not executable", place.display())));
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => found = Err((code::NOT_EXECUTABLE, format!("{}: {error}", place.display()))),
+            Err(error) => found = Err(NotRunnable::not_executable(format!("{}: {error}", place.display()))),
         }
     }
     found

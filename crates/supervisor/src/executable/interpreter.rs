@@ -10,7 +10,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use quorate_supervisor::guardian::code;
+use super::NotRunnable;
 
 /// How much of a script the kernel reads (`BINPRM_BUF_SIZE`); longer than the header of a program.
 const BEGINNING: u64 = 256;
@@ -21,8 +21,8 @@ const SHELLS: [&[u8]; 5] = [b"sh", b"bash", b"dash", b"ksh", b"zsh"];
 ///
 /// # Errors
 ///
-/// The exit code and the sentence for a command that cannot be started.
-pub(super) fn check(command: &Path) -> Result<(), (u8, String)> {
+/// It is missing.
+pub(super) fn check(command: &Path) -> Result<(), NotRunnable> {
     // A user may be allowed to run a program and not to read it.
     let Ok(file) = File::open(command) else { return Ok(()) };
     let mut beginning = Vec::new();
@@ -36,15 +36,15 @@ pub(super) fn check(command: &Path) -> Result<(), (u8, String)> {
                 OsStr::from_bytes(&loader).display())
         }),
     };
-    problem.map_or(Ok(()), |problem| Err((code::NOT_FOUND, format!("{}: {problem}", command.display()))))
+    problem.map_or(Ok(()), |problem| Err(NotRunnable::not_found(format!("{}: {problem}", command.display()))))
 }
 
-/// The same for a line that `sh -c` will run, if it begins with the path of a file.
+/// Checks the interpreter or loader for a line that `sh -c` will run, if the line begins with the path of a file.
 ///
 /// # Errors
 ///
-/// As [`check`].
-pub(super) fn check_line(line: &str) -> Result<(), (u8, String)> {
+/// It is missing.
+pub fn check_line(line: &str) -> Result<(), NotRunnable> {
     let is_literal = |character: char| character.is_alphanumeric() || "/._-+,:@%".contains(character);
     match line.split_ascii_whitespace().next() {
         Some(word) if word.contains('/') && word.chars().all(is_literal) => check(Path::new(word)),
@@ -53,7 +53,8 @@ pub(super) fn check_line(line: &str) -> Result<(), (u8, String)> {
 }
 
 /// Whether a program is started by a loader, which comes with the C library that the program needs.
-pub(super) fn is_dynamic(program: &Path) -> bool {
+#[must_use]
+pub fn is_dynamic(program: &Path) -> bool {
     let mut header = [0; 64];
     File::open(program)
         .is_ok_and(|file| file.read_exact_at(&mut header, 0).is_ok() && loader(&file, &header).is_some())
@@ -146,14 +147,14 @@ mod tests {
         let path = folder.path().join("job");
         let said = |text: &[u8]| {
             std::fs::write(&path, text).unwrap();
-            check(&path).err().map(|(_, sentence)| sentence).unwrap_or_default()
+            check(&path).err().map(|error| error.message).unwrap_or_default()
         };
         for line in ["#!/bin/sh", "#! /bin/sh -e", "#!/usr/bin/env python3", "#!/usr/bin/env\tbash"] {
             let refused = said(format!("{line}\r\ntrue\r\n").as_bytes());
             let remedy = format!("`sed -i 's/\\r$//' {}`", path.display());
             assert!(refused.contains("Windows line ends") && refused.ends_with(&remedy), "{line}: {refused}");
             let used = format!(" {} --now", path.display());
-            assert_eq!(check_line(&used), Err((127, refused)));
+            assert_eq!(check_line(&used), Err(NotRunnable { code: 127, message: refused }));
             assert_eq!(check_line(&format!("'{}'", path.display())), Ok(()), "only a shell can read that");
             assert_eq!(said(format!("{line}\ntrue\n").as_bytes()), "", "{line}");
         }

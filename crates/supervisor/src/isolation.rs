@@ -1,0 +1,108 @@
+//! Chooses whether the command runs in a PID namespace of its own.
+
+use std::fs;
+use std::process::Stdio;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+
+use crate::guardian::{self, Isolation, Task, work_command};
+use crate::processes;
+
+/// `CAP_SYS_ADMIN`, which a PID namespace needs. A user namespace does not, but would change the command's user.
+const MAKES_NAMESPACES: u64 = 1 << 21;
+
+/// Whether the user wants a PID namespace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PidNamespace {
+    /// If one can be made, and does no harm.
+    Auto,
+    /// The command must not run without one.
+    Always,
+    /// None.
+    Never,
+}
+
+/// A PID namespace is required, and cannot be made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "--pid-namespace always: no PID namespace can be made here; it takes CAP_SYS_ADMIN and a /proc of this namespace"
+)]
+pub struct NoNamespace;
+
+/// Call it on the thread that will start the command, or before there is a second thread. `has_command_probe`: a probe or
+/// hook is a command, which would not find the work under its own PIDs in a namespace.
+///
+/// # Errors
+///
+/// [`PidNamespace::Always`] cannot be met.
+pub fn choose(wanted: PidNamespace, has_command_probe: bool) -> Result<Isolation, NoNamespace> {
+    // If parts of `/proc` are hidden from this process, they have to stay hidden from the command, too.
+    let is_wanted = match wanted {
+        PidNamespace::Auto => !has_command_probe && !is_proc_masked(),
+        PidNamespace::Always => true,
+        PidNamespace::Never => false,
+    };
+    let is_possible = is_wanted && can_make_namespace();
+    if wanted == PidNamespace::Always && !is_possible {
+        return Err(NoNamespace);
+    }
+    Ok(if is_possible { Isolation::Namespace } else { Isolation::Group })
+}
+
+/// Whether a PID namespace can be made here. Tries it in a thread, and if that fails as for a command, which takes
+/// forty times as long.
+fn can_make_namespace() -> bool {
+    if processes::own_mask("CapEff") & MAKES_NAMESPACES == 0 {
+        return false;
+    }
+    // A system call filter, such as systemd's SystemCallFilter, may kill the process that tries it: then use a child.
+    let is_filtered = processes::own_mask("Seccomp") != 0;
+    if !is_filtered && guardian::can_thread_make_namespaces() {
+        return true;
+    }
+    let task = Task {
+        stop_signal: Signal::SIGTERM,
+        drain_timeout: Duration::ZERO,
+        stop_grace: Duration::ZERO,
+        nice: 0,
+        command: vec!["/proc/self/exe".into(), "version".into()],
+    };
+    let mut probe = work_command(Isolation::Namespace, &task);
+    probe.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    probe.status().is_ok_and(|status| status.success())
+}
+
+/// Whether parts of `/proc` are covered by other mounts, as container engines do. A new `/proc` would show them.
+fn is_proc_masked() -> bool {
+    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
+    mounts.lines().any(covers_proc)
+}
+
+/// File systems that are normally mounted below `/proc`, and hide nothing.
+const AT_HOME_IN_PROC: [&str; 3] = ["autofs", "binfmt_misc", "nfsd"];
+
+fn covers_proc(mount: &str) -> bool {
+    let Some((place, source)) = mount.split_once(" - ") else { return false };
+    let is_below = place.split(' ').nth(4).is_some_and(|point| point.starts_with("/proc/"));
+    is_below && source.split(' ').next().is_none_or(|kind| !AT_HOME_IN_PROC.contains(&kind))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_covers_a_part_of_proc_is_told_from_what_belongs_there() {
+        for (mount, covers) in [
+            ("24 30 0:22 / /proc rw,nosuid shared:12 - proc proc rw", false),
+            ("35 24 0:33 / /proc/sys/fs/binfmt_misc rw shared:16 - autofs systemd-1 rw,fd=29", false),
+            ("36 35 0:40 / /proc/sys/fs/binfmt_misc rw shared:17 - binfmt_misc binfmt_misc rw", false),
+            ("601 590 0:58 /sys /proc/sys ro,nosuid - proc proc rw", true),
+            ("606 590 0:63 / /proc/acpi ro,relatime - tmpfs tmpfs ro", true),
+            ("30 1 0:5 / /processes rw - ext4 /dev/vda rw", false),
+        ] {
+            assert_eq!(covers_proc(mount), covers, "{mount}");
+        }
+    }
+}
