@@ -23,7 +23,6 @@ mod reset;
 mod resign;
 mod run;
 mod status;
-mod supervision;
 mod switchover;
 mod version;
 mod voters;
@@ -36,7 +35,8 @@ use anyhow::Context;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{CommandFactory, Parser, Subcommand};
-use quorate_agent::Exit;
+use quorate_agent::exec::ChildArguments;
+use quorate_agent::{Exit, Supervision};
 use quorate_host::style;
 use tokio::runtime;
 
@@ -45,7 +45,6 @@ use quorate_config::masking::masked;
 use quorate_config::{Config, ElectionName, Environment, Loaded, load_with};
 use quorate_host::files;
 use quorate_supervisor::guardian::ProcessRole;
-use supervision::Supervision;
 
 /// Leader election by a majority of independent Redis servers.
 #[derive(Debug, Parser)]
@@ -127,7 +126,7 @@ pub fn main() -> Exit {
         ProcessRole::Elector(guarded, line) => (Supervision::Guarded(guarded), line),
         ProcessRole::Launcher(stage) => return Exit::Command(stage.play()),
     };
-    let ended = match exec::ChildArguments::parse(&line) {
+    let ended = match ChildArguments::parse(&line) {
         Some(child) => child.execute(supervision),
         None => match Arguments::try_parse_from(&line) {
             Ok(arguments) => execute(arguments.command, supervision),

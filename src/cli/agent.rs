@@ -6,7 +6,7 @@ use quorate_config::keys::{ELECTION, SOCKET, SOCKET_MODE, WATCHDOG};
 use quorate_config::{Config, Loaded, Watchdog};
 
 use super::flags::ConfigFlags;
-use super::{Exit, Supervision, output, run};
+use super::{Exit, Supervision, output};
 
 /// Hold locks and leaderships for other programs, which ask over HTTP
 #[derive(Debug, Args)]
@@ -65,7 +65,7 @@ pub(super) fn execute(
         output::print(&super::warned(loaded).to_yaml()?)?;
         return Ok(Exit::Success);
     }
-    let (_, stops) = supervision.begin(&run::stops(), &[])?;
+    let (_, stops) = supervision.begin(&quorate_agent::stop_signals(), &[])?;
     let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
     let limits = LeaseLimits { leases: max_leases, waiting: max_waiting };
     quorate_agent::serve_leases(&config, stops, limits)

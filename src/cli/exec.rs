@@ -1,43 +1,25 @@
 //! `quorate exec`: run a command while leading.
 
-mod child;
-mod commands;
-mod follow;
-mod hold;
 mod lifecycle;
-mod link;
-mod outcome;
 mod roles;
 mod rollout;
-mod slots;
 
-use std::ffi::{OsStr, OsString};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use nix::sys::signal::Signal;
-use quorate_agent::TakenPort;
-use quorate_agent::{AgentContext, AgentExtension};
-use quorate_config::{Config, Loaded, Watchdog};
-use quorate_supervisor::crash_loop::CrashLoop;
-use quorate_supervisor::executable::{self, NotRunnable};
-use quorate_supervisor::gate::runner::{
-    self, Acquire, Backoffs, CommandPlan, FORWARDED, OnExit, OnLost, Slots,
-};
-use quorate_supervisor::guardian::{DeadlineSender, Isolation, StopSignals, Task};
-use quorate_supervisor::isolation::{self, PidNamespace};
-use quorate_supervisor::{processes, protections};
+use quorate_agent::exec::{self, ExecSettings};
+use quorate_config::Loaded;
+use quorate_redis::MOST_SLOTS;
+use quorate_supervisor::gate::runner::{OnExit, OnLost};
+use quorate_supervisor::isolation::PidNamespace;
 
-use self::outcome::ExitPolicy;
 use super::flags::{ConfigFlags, positive, time};
 use super::health_flags::HealthFlags;
-use super::{Exit, Supervision, output, supervision};
-
-pub(super) use follow::ChildArguments;
+use super::{Exit, Supervision, output};
 
 /// Run a command while leading, never longer, and nowhere else at the same time
 #[derive(Debug, Args)]
@@ -91,7 +73,7 @@ pub(super) struct ExecArguments {
         default_value = "1",
         allow_hyphen_values = true,
         value_name = "N",
-        value_parser = slots::limit
+        value_parser = limit
     )]
     limit: usize,
     /// Run the command in a PID namespace of its own, so that the kernel kills all of its processes at once; auto: if
@@ -180,203 +162,58 @@ ends with the command's code (124: stopped by --hold-at-most, 125: Quorate's lau
 ends with 75 if it was not elected in time or leadership was lost, and with 69 if no quorum of voters answered in \
 that time.";
 
-/// The signals that ask for a clean end. SIGHUP is forwarded to the command. SIGINT stays ignored if it was ignored
-/// before, as in the background jobs of scripts.
-fn stops() -> Vec<Signal> {
-    let interrupts = (!processes::is_ignored(Signal::SIGINT)).then_some(Signal::SIGINT);
-    [Signal::SIGTERM].into_iter().chain(interrupts).collect()
-}
-
-/// The signals by which a container runtime may stop a pod. If such a signal were only forwarded, the work would stop
-/// without its hook, and the kubelet might kill the container before the lease is released.
-fn container_stops(arguments: &ExecArguments, is_set: bool) -> Vec<Signal> {
-    /// Those of nginx and php-fpm, of haproxy, and of httpd.
-    const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
-    // The commands of a set, and those with roles, get the image's signal only if it is forwarded.
-    let gets_its_signal = arguments.stop_signal.is_some() || !is_set && arguments.roles.roles().is_none();
-    let is_in_pod = arguments.state_dir.is_some();
-    if is_in_pod && gets_its_signal || arguments.lifecycle.lifecycle().pre_stop.is_some() {
-        stops().into_iter().chain(OF_IMAGES).chain(arguments.stop_signal).collect()
-    } else {
-        Vec::new()
-    }
-}
-
 pub(super) fn execute(
     loaded: Loaded,
     arguments: &ExecArguments,
     supervision: Supervision,
 ) -> anyhow::Result<Exit> {
-    let is_set = loaded.config.election_set.is_some();
-    let refusal = commands::refusal(arguments)
-        .filter(|_| is_set)
-        .or_else(|| roles::refusal(arguments))
-        .or_else(|| hold::refusal(arguments))
-        .or_else(|| slots::refusal(arguments, &loaded.config));
-    if let Some(sentence) = refusal {
-        output::print_error(sentence);
-        return Ok(Exit::Configuration);
+    let settings = arguments.settings();
+    if let Err(error) = exec::validate(&settings, &loaded.config, supervision) {
+        output::print_error(&error.message);
+        return Ok(error.exit);
     }
-    let lifecycle = arguments.lifecycle.lifecycle();
-    if supervision.is_alone() {
-        // Checked before the election, because a leadership without a command would be useless.
-        let command =
-            executable::check_command(arguments.command.first().map_or(OsStr::new(""), |name| name));
-        let mut lines = arguments.roles.lines().chain(arguments.health.cmd.as_deref());
-        if let Err(NotRunnable { code, message }) =
-            command.and_then(|()| lines.try_for_each(executable::check_line))
-        {
-            output::print_error(&message);
-            return Ok(Exit::Command(code));
+    exec::run(loaded, &settings, supervision)
+}
+
+impl ExecArguments {
+    fn settings(&self) -> ExecSettings {
+        ExecSettings {
+            command: self.command.clone(),
+            stop_signal: self.stop_signal,
+            on_exit: match self.on_exit {
+                WhenExited::Release => OnExit::Release,
+                WhenExited::Exit => OnExit::Exit,
+                WhenExited::Hold => OnExit::Hold,
+            },
+            exits_on_failure: self.on_failure == WhenFailed::Exit,
+            on_lost: self.on_lost.map(|on_lost| match on_lost {
+                WhenLost::Restandby => OnLost::Restandby,
+                WhenLost::Exit => OnLost::Exit,
+            }),
+            state_dir: self.state_dir.clone(),
+            acquire_timeout: self.acquire_timeout,
+            conflict_exit_code: self.conflict_exit_code,
+            hold_at_least: self.hold_at_least,
+            hold_at_most: self.hold_at_most,
+            limit: self.limit,
+            pid_namespace: match self.pid_namespace {
+                Namespace::Auto => PidNamespace::Auto,
+                Namespace::Always => PidNamespace::Always,
+                Namespace::Never => PidNamespace::Never,
+            },
+            roles: self.roles.roles(),
+            health: self.health.check(),
+            health_backoff: self.health.backoff,
+            lifecycle: self.lifecycle.lifecycle(),
+            rollout: self.rollout.settings(),
         }
-        let from_runtime = &container_stops(arguments, is_set);
-        return supervision::guard(&loaded.config, StopSignals { kinds: &stops(), from_runtime });
-    }
-    let (deadline_sender, stops) = supervision.begin(&stops(), &FORWARDED)?;
-    // The command must not inherit an ignored stop signal.
-    processes::unignore(arguments.stop_signal.unwrap_or(Signal::SIGTERM))
-        .context("--stop-signal cannot be used")?;
-    let pid_namespace = match arguments.pid_namespace {
-        Namespace::Auto => PidNamespace::Auto,
-        Namespace::Always => PidNamespace::Always,
-        Namespace::Never => PidNamespace::Never,
-    };
-    let isolation = isolation::choose(pid_namespace, lifecycle.runs_commands())?;
-    let (mut config, _written_at_the_end) = quorate_agent::begin(loaded)?;
-    protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
-    if arguments.limit > 1 {
-        config.election_set = Some(slots::elections(&config.election, arguments.limit));
-    }
-    let options = quorate_agent::CampaignOptions {
-        is_lock: arguments.acquire_timeout.is_some(),
-        work_policy: Some(rollout::policy(arguments, &config)),
-    };
-    quorate_agent::campaign(
-        &config,
-        TakenPort::Replace,
-        stops,
-        options,
-        |AgentContext { address, shutdown, .. }| {
-            let mut plan = plan(&config, arguments, isolation, address);
-            if is_set {
-                return commands::extension(plan, config.log, shutdown);
-            }
-            plan.exits_on_failure = arguments.on_failure == WhenFailed::Exit;
-            let crash_loop =
-                arguments.state_dir.as_deref().filter(|_| plan.exits_on_failure).map(CrashLoop::load);
-            if let Some(crash_loop) = &crash_loop {
-                crash_loop.log_pause(&config.election);
-                plan.first_pause = crash_loop.first_pause();
-            }
-            let policy = ExitPolicy {
-                on_exit: arguments.on_exit,
-                conflict_code: arguments.conflict_exit_code,
-                crash_loop,
-            };
-            Ok(if arguments.limit > 1 {
-                slots::extension(
-                    plan,
-                    Slots::builder(&config.election, arguments.limit),
-                    policy,
-                    deadline_sender,
-                    shutdown,
-                )
-            } else {
-                single_extension(plan, policy, deadline_sender)
-            })
-        },
-    )
-}
-
-/// The runner of a single election is a thread of this process.
-fn single_extension(
-    mut plan: CommandPlan,
-    policy: ExitPolicy,
-    deadline_sender: DeadlineSender,
-) -> AgentExtension<'static> {
-    // For the election's thread, and for the command's thread, which it starts. The other threads already run.
-    plan.task.nice = processes::raise_priority();
-    let (started, is_started) = tokio::sync::oneshot::channel();
-    let mut unstarted = Some((plan, deadline_sender, started));
-    let gates = Box::new(move |context| {
-        let (plan, deadline_sender, started) =
-            unstarted.take().context("a single election has begun twice")?;
-        let (gate, outcome) =
-            runner::start(plan, context, deadline_sender).context("no thread for the command")?;
-        // The receiver is dropped only when the process ends.
-        let _ = started.send(outcome);
-        Ok(vec![gate])
-    });
-    let companion = Box::pin(async move {
-        let Ok(outcome) = is_started.await?.await else { bail!("the thread of the command broke") };
-        Ok(policy.exit(outcome))
-    });
-    AgentExtension { gates, companion, outlasts: true }
-}
-
-fn watchdog(config: &Config) -> Watchdog {
-    config.watchdog.unwrap_or(Watchdog::Kill)
-}
-
-fn plan(
-    config: &Config,
-    arguments: &ExecArguments,
-    isolation: Isolation,
-    address: SocketAddr,
-) -> CommandPlan {
-    let ExecArguments { stop_signal, on_exit, on_lost, acquire_timeout, health, .. } = arguments;
-    let is_job = acquire_timeout.is_some() && *on_exit == WhenExited::Exit;
-    let environment = vec![
-        ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
-        ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
-        // Removes the variable of an outer `quorate exec` if this one writes no file.
-        ("QUORATE_STATUS_FILE".to_owned(), config.status_file.clone().map(PathBuf::into_os_string)),
-    ];
-    CommandPlan {
-        task: Task {
-            stop_signal: stop_signal.unwrap_or(Signal::SIGTERM),
-            drain_timeout: config.timing.drain_timeout,
-            stop_grace: config.timing.stop_grace,
-            // Set by the process that raises its priority, and starts the command.
-            nice: 0,
-            command: arguments.command.clone(),
-        },
-        is_stop_signal_given: stop_signal.is_some(),
-        environment,
-        on_exit: match on_exit {
-            WhenExited::Release => OnExit::Release,
-            WhenExited::Exit => OnExit::Exit,
-            WhenExited::Hold => OnExit::Hold,
-        },
-        // Set unless there are several commands.
-        exits_on_failure: false,
-        first_pause: Duration::ZERO,
-        on_lost: match on_lost {
-            None | Some(WhenLost::Exit) if is_job => OnLost::ExitJob,
-            None | Some(WhenLost::Restandby) => OnLost::Restandby,
-            Some(WhenLost::Exit) => OnLost::Exit,
-        },
-        acquire: acquire_timeout.map_or(Acquire::Forever, Acquire::Within),
-        roles: arguments.roles.roles(),
-        isolation,
-        watchdog: watchdog(config),
-        hold_at_least: arguments.hold_at_least,
-        hold_at_most: arguments.hold_at_most,
-        health: health.check(),
-        lifecycle: arguments.lifecycle.lifecycle(),
-        backoffs: Backoffs::new(health.backoff),
     }
 }
 
-/// The address at which processes of this host reach an agent that listens on `bound`.
-pub(super) fn reachable(bound: SocketAddr) -> SocketAddr {
-    let ip = match bound.ip() {
-        IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
-        // The socket takes IPv4, too, and more hosts have a loopback of IPv4 than one of IPv6.
-        IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
-        ip => ip,
-    };
-    SocketAddr::new(ip, bound.port())
+/// Parses `--limit`.
+fn limit(text: &str) -> Result<usize, String> {
+    let limit = text.parse().ok().filter(|limit| (1..=MOST_SLOTS).contains(limit));
+    limit.ok_or_else(|| format!("must be 1 to {MOST_SLOTS}: how many may run the command at a time"))
 }
 
 fn signal(text: &str) -> Result<Signal, String> {

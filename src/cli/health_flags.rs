@@ -21,7 +21,7 @@ pub(super) struct HealthFlags {
     tcp: Option<HealthPort>,
     /// Run this with sh -c; code 0 is healthy. Under `exec` in the environment of the command, but outside of its PID namespace
     #[arg(long = "health-cmd", group = "probe", value_name = "LINE")]
-    pub(super) cmd: Option<String>,
+    cmd: Option<String>,
     /// Time between health checks
     #[arg(long = "health-interval", requires = "probe", allow_hyphen_values = true, value_name = "DURATION", default_value = "5s", value_parser = positive)]
     interval: Duration,

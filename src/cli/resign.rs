@@ -22,9 +22,9 @@ use quorate_host::files;
 
 use self::agent::Agent;
 use self::find::{AgentFilter, ResignTarget};
-use super::exec::reachable;
 use super::output::OutputFormat;
 use super::{Exit, block_on, output};
+use quorate_agent::agent_discovery::reachable;
 
 /// Ask an agent to hand over leadership, and not to campaign for a while
 #[derive(Debug, Args)]

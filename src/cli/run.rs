@@ -1,26 +1,12 @@
 //! `quorate run`: campaign, and report the leader.
 
-use std::future::pending;
-use std::time::Duration;
-
-use anyhow::Context;
 use clap::Args;
-use futures_util::future::OptionFuture;
-use nix::sys::signal::Signal;
-use quorate_agent::TakenPort;
-use quorate_agent::{AgentContext, AgentExtension};
-use quorate_config::{Config, Loaded, Watchdog};
-use quorate_supervisor::executable::{self, NotRunnable};
-use quorate_supervisor::gate::fence;
-use quorate_supervisor::gate::health::Probe;
-use quorate_supervisor::gate::runner::ELECTION;
-use quorate_supervisor::gate::worker_health::WorkerHealth;
-use quorate_supervisor::guardian::{StopSignals, Task};
-use quorate_supervisor::processes;
+use quorate_agent::sidecar::{self, SidecarSettings};
+use quorate_config::Loaded;
 
 use super::flags::ConfigFlags;
 use super::health_flags::HealthFlags;
-use super::{Exit, Supervision, output, supervision};
+use super::{Exit, Supervision, output};
 
 /// Campaign for leadership, and answer over HTTP who leads
 #[derive(Debug, Args)]
@@ -76,74 +62,11 @@ pub(super) fn execute(
         output::print(&loaded.config.to_yaml()?)?;
         return Ok(Exit::Success);
     }
-    let kind = loaded.config.watchdog.unwrap_or(Watchdog::None);
-    let is_set = loaded.config.election_set.is_some();
-    let watchdog = "watchdog: it would end this process, and with it all its elections, because one lease has run out; \
-                    leave it out, or use `exec`, which has one for each command";
-    let one_worker = "--health-http: `run` checks one worker for all its elections, and replaces no {election}; \
-                      leave it out, or use `exec`, which checks the command of each";
-    let probe = arguments.health.check().map(|check| check.probe);
-    let has_name =
-        probe.is_some_and(|probe| matches!(probe, Probe::Http(_)) && probe.to_string().contains(ELECTION));
-    let refused = (kind != Watchdog::None).then_some(watchdog).or(has_name.then_some(one_worker));
-    if let Some(sentence) = refused.filter(|_| is_set) {
-        output::print_error(sentence);
-        return Ok(Exit::Configuration);
+    let settings =
+        SidecarSettings { health: arguments.health.check(), health_backoff: arguments.health.backoff };
+    if let Err(error) = sidecar::validate(&settings, &loaded.config) {
+        output::print_error(&error.message);
+        return Ok(error.exit);
     }
-    if let Some(Err(NotRunnable { code, message })) =
-        arguments.health.cmd.as_deref().map(executable::check_line)
-    {
-        output::print_error(&message);
-        return Ok(Exit::Command(code));
-    }
-    if kind == Watchdog::Kill && supervision.is_alone() {
-        return supervision::guard(&loaded.config, StopSignals { kinds: &stops(), from_runtime: &[] });
-    }
-    let (deadline_sender, stops) = supervision.begin(&stops(), &[])?;
-    let (config, _written_at_the_end) = quorate_agent::begin(loaded)?;
-    quorate_agent::campaign(
-        &config,
-        TakenPort::Refuse,
-        stops,
-        quorate_agent::CampaignOptions::default(),
-        |AgentContext { directory, .. }| {
-            let only = directory.all().pop().filter(|_| !is_set);
-            let watchdog = async move {
-                let Some(only) = only else { return pending().await };
-                fence::run_watchdog(only.handle.clone(), kind, deadline_sender)
-                    .await
-                    .context("the kernel refuses a timer")
-            };
-            let checks = worker_health(&config, &arguments.health).map(|health| health.start(directory));
-            let checks = checks.transpose().context("cannot start the thread for health checks")?;
-            let companion = Box::pin(async move {
-                tokio::select! {
-                    ended = watchdog => ended.map(|()| Exit::NotElected),
-                    Some(_) = OptionFuture::from(checks) => {
-                        tracing::error!("the thread for health checks has ended: handing over");
-                        Ok(Exit::Bug)
-                    }
-                }
-            });
-            // Programs that ask before each action have stopped when a leadership ends.
-            Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
-        },
-    )
-}
-
-fn worker_health(config: &Config, flags: &HealthFlags) -> Option<WorkerHealth> {
-    let task = Task {
-        stop_signal: Signal::SIGTERM,
-        drain_timeout: Duration::ZERO,
-        stop_grace: config.timing.stop_grace,
-        nice: rustix::process::getpriority_process(None).unwrap_or(0),
-        command: Vec::new(),
-    };
-    Some(WorkerHealth { check: flags.check()?, backoff: flags.backoff, task })
-}
-
-/// The signals that ask for a clean end. SIGHUP stays ignored if it was ignored before (`nohup`).
-pub(super) fn stops() -> Vec<Signal> {
-    let hangs_up = (!processes::is_ignored(Signal::SIGHUP)).then_some(Signal::SIGHUP);
-    [Signal::SIGTERM, Signal::SIGINT].into_iter().chain(hangs_up).collect()
+    sidecar::run(loaded, &settings, supervision)
 }

@@ -4,7 +4,7 @@
 //! in the same network namespace, and removes them with the process. Nothing is ever sent there.
 
 use std::fs;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::linux::net::SocketAddrExt;
 use std::os::unix::net::{SocketAddr as Name, UnixDatagram};
 
@@ -24,4 +24,16 @@ pub fn agents() -> Vec<SocketAddr> {
     let table = String::from_utf8_lossy(&table);
     let prefix = format!(" @{PREFIX}");
     table.lines().filter_map(|line| line.split_once(&prefix)?.1.parse().ok()).collect()
+}
+
+/// The address at which processes of this host reach an agent that listens on `bound`.
+#[must_use]
+pub fn reachable(bound: SocketAddr) -> SocketAddr {
+    let ip = match bound.ip() {
+        IpAddr::V4(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
+        // The socket takes IPv4, too, and more hosts have a loopback of IPv4 than one of IPv6.
+        IpAddr::V6(ip) if ip.is_unspecified() => IpAddr::V4(Ipv4Addr::LOCALHOST),
+        ip => ip,
+    };
+    SocketAddr::new(ip, bound.port())
 }

@@ -21,8 +21,7 @@ use quorate_runtime::{
     CandidateInfo, Directory, ElectionError, ElectionSet, ElectionSettings, JoinedElection, Margins, Mode,
     Node, Preference,
 };
-use quorate_supervisor::gate::runner::RunnerContext;
-use quorate_supervisor::gate::{Gate, Gates};
+use quorate_supervisor::gate::Gate;
 use quorate_supervisor::guardian::Stops;
 use quorate_supervisor::processes;
 use tokio::runtime::{self, Handle};
@@ -34,9 +33,11 @@ use super::name_file::NameFile;
 #[cfg(not(feature = "kubernetes"))]
 use super::no_cluster::Cluster;
 use crate::Exit;
+use crate::gates::Gates;
 #[cfg(feature = "kubernetes")]
 use crate::kubernetes::Cluster;
 use crate::status_file_handle::StatusFileHandle;
+use crate::supervised::LocalElection;
 use crate::{planted, telemetry};
 
 /// Starts the log of a process that campaigns. The process may have several threads from here on.
@@ -91,7 +92,7 @@ pub struct AgentContext {
 pub type CompanionTask = Pin<Box<dyn Future<Output = anyhow::Result<Exit>>>>;
 
 /// Makes the gates of an election, on the main thread. They have to close before its lease is released.
-pub type GateMaker<'a> = Box<dyn FnMut(RunnerContext) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
+pub type GateMaker<'a> = Box<dyn FnMut(LocalElection) -> anyhow::Result<Vec<Box<dyn Gate>>> + 'a>;
 
 /// What a command adds to the agent.
 pub struct AgentExtension<'a> {
@@ -218,12 +219,11 @@ impl Agent<'_> {
         if let Some(cluster) = &self.cluster {
             joined.metrics_sink = cluster.metrics_sink(handle.clone(), Arc::clone(&joined.metrics_sink));
         }
-        let mut all = (self.gates)(RunnerContext {
+        let mut all = (self.gates)(LocalElection {
             handle: handle.clone(),
             resigner: joined.task.resigner.clone(),
             control: joined.task.control.clone(),
             metrics_sink: Arc::clone(&joined.metrics_sink),
-            shutdown: self.shutdown.clone(),
         })?;
         all.extend(self.file.gate(&handle.candidate_info().election));
         all.extend(self.cluster.as_mut().and_then(Cluster::take_gate));

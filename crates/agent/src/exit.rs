@@ -2,6 +2,8 @@
 
 use std::process::ExitCode;
 
+use quorate_supervisor::executable::NotRunnable;
+
 /// How a command ended, as an exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
@@ -21,6 +23,27 @@ pub enum Exit {
     NotElected,
     /// The code of the command that `exec` ran.
     Command(u8),
+}
+
+/// Why a command does not start with its options.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct StartError {
+    /// The exit code.
+    pub exit: Exit,
+    /// The cause, and what to do.
+    pub message: String,
+}
+
+impl StartError {
+    pub(crate) fn conflict(message: &str) -> Self {
+        Self { exit: Exit::Configuration, message: message.to_owned() }
+    }
+}
+
+impl From<NotRunnable> for StartError {
+    fn from(NotRunnable { code, message }: NotRunnable) -> Self {
+        Self { exit: Exit::Command(code), message }
+    }
 }
 
 impl From<Exit> for ExitCode {

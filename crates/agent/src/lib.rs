@@ -1,12 +1,15 @@
 //! The agent: a process that campaigns for one election or a set, and shows the result by HTTP, metrics, a status file
 //! and Kubernetes objects.
 //!
-//! [`campaign()`] puts these parts together, for `quorate run` and `quorate exec` alike. [`serve_leases`] does
+//! [`campaign()`] puts these parts together, for `quorate run` ([`sidecar`]) and `quorate exec` ([`exec`]) alike.
+//! [`serve_leases`] does
 //! that for `quorate agent`.
 
 pub mod agent_discovery;
 mod campaign;
+pub mod exec;
 mod exit;
+mod gates;
 mod http;
 mod http_server;
 #[cfg(feature = "kubernetes")]
@@ -16,15 +19,19 @@ mod name_file;
 #[cfg(not(feature = "kubernetes"))]
 mod no_cluster;
 mod planted;
+pub mod sidecar;
 mod socket;
 mod status_file;
 mod status_file_handle;
+mod supervised;
+mod supervision;
 pub mod telemetry;
 
 pub use campaign::{
     AgentContext, AgentExtension, CampaignOptions, CompanionTask, GateMaker, begin, campaign, settings,
 };
-pub use exit::Exit;
+pub use exit::{Exit, StartError};
 pub use http_server::TakenPort;
 pub use lease_host::serve_leases;
 pub use quorate_leases::LeaseLimits;
+pub use supervision::{Supervision, stop_signals};

@@ -34,16 +34,8 @@ words! {
     }
 }
 
-/// Every end of a leadership.
-pub const ENDS: [EndReason; 5] = [
-    EndReason::Resigned,
-    EndReason::Lapsed,
-    EndReason::Lost,
-    EndReason::ClockDiverged,
-    EndReason::ClockStood,
-];
-
 pub use quorate_proto::end_word;
+pub use quorate_work::ENDS;
 
 /// The word for a kind of epoch reset in JSON, logs and labels.
 #[must_use]

@@ -1,11 +1,11 @@
 //! Gates: what opens and closes with a leadership, such as the command of `exec` and the status file.
 //!
-//! Promise: a lease is released only after every gate has closed, and expires if a gate takes too long (`closing`). A
-//! gate learns of `soft` and of renewals from [`ElectionHandle`], and keeps its deadlines without the election's task.
+//! Promise: a gate reports "closed" only when nothing acts for the term any more, and the lease is released only after
+//! that. A gate learns of `soft` and of renewals from [`Leadership`], and keeps its deadlines without the election's task.
 
 mod backoff;
 mod children;
-mod closing;
+mod election;
 pub mod fence;
 pub mod health;
 mod helper;
@@ -17,15 +17,30 @@ pub mod thread;
 pub mod worker_health;
 
 pub use self::backoff::Backoff;
-pub(crate) use self::closing::Closing;
-pub use self::closing::GateKind;
+pub use self::election::{Election, Leadership, LeaseName};
 pub use self::signal_forwarding::{Forwards, may_stop_command, stops_standby};
 
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use quorate_proto::{EndReason, Term};
-use quorate_runtime::{BoxFuture, ElectionHandle, Work};
 use tokio::sync::oneshot;
+
+/// Killed processes exit, and healthy gates close, within this time. They get it even if the drain timeout is over.
+pub const SETTLE_TIME: Duration = Duration::from_secs(1);
+
+/// What a gate controls.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum GateKind {
+    /// The command of `exec`.
+    Command,
+    /// The status file.
+    StatusFile,
+    /// A status file whose deadline has passed during the leadership.
+    LapsedStatusFile,
+    /// The objects that show the leader in Kubernetes.
+    Kubernetes,
+}
 
 /// Something that opens and closes with a leadership.
 pub trait Gate: Send + 'static {
@@ -38,28 +53,7 @@ pub trait Gate: Send + 'static {
     /// Begins to close at once. The future completes when nothing that this gate let through acts for the term any
     /// more. A gate that only publishes hints limits this time itself. A gate that cannot prove it stays pending: the
     /// lease is then not released, but expires.
-    fn close(&mut self, reason: EndReason) -> BoxFuture<()>;
-}
-
-/// All gates of a candidate, as the work of its election.
-pub struct Gates {
-    /// The gates.
-    pub all: Vec<Box<dyn Gate>>,
-    /// The leadership that they follow.
-    pub handle: ElectionHandle,
-    /// How long they may take to close.
-    pub drain_timeout: Duration,
-}
-
-impl Work for Gates {
-    fn start(&mut self, term: Term) {
-        self.all.iter_mut().for_each(|gate| gate.open(term));
-    }
-
-    fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
-        let closing = Closing(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
-        Box::pin(closing.wait(self.handle.clone(), reason, self.drain_timeout))
-    }
+    fn close(&mut self, reason: EndReason) -> BoxFuture<'static, ()>;
 }
 
 /// A command to a gate that runs in a thread of its own.
@@ -105,7 +99,7 @@ impl<S: FnMut(GateCommand) + Send + 'static> Gate for ThreadedGate<S> {
         (self.send)(GateCommand::Open(term));
     }
 
-    fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
+    fn close(&mut self, reason: EndReason) -> BoxFuture<'static, ()> {
         let (done, is_closed) = oneshot::channel();
         (self.send)(GateCommand::Close(reason, done));
         match self.longest {
@@ -116,4 +110,28 @@ impl<S: FnMut(GateCommand) + Send + 'static> Gate for ThreadedGate<S> {
 }
 
 #[cfg(test)]
-mod tests;
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+
+    use futures_util::FutureExt;
+    use tokio::sync::mpsc;
+
+    use super::*;
+
+    fn is_ready(pending: &mut BoxFuture<'_, ()>) -> bool {
+        pending.now_or_never().is_some()
+    }
+
+    #[test]
+    fn a_gate_whose_thread_is_gone_has_proven_nothing() {
+        let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
+        let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
+        drop(receiver);
+        assert!(!is_ready(&mut remote.close(EndReason::Resigned)));
+        let (orders, mut receiver) = mpsc::channel(ORDERS_WAITING);
+        let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
+        let mut stopping = remote.close(EndReason::Resigned);
+        drop(receiver.try_recv().unwrap());
+        assert!(!is_ready(&mut stopping), "dropped is not done");
+    }
+}

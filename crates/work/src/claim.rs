@@ -2,7 +2,16 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Moment, Term};
+use quorate_proto::{EndReason, Moment, Term};
+
+/// Every end of a leadership.
+pub const ENDS: [EndReason; 5] = [
+    EndReason::Resigned,
+    EndReason::Lapsed,
+    EndReason::Lost,
+    EndReason::ClockDiverged,
+    EndReason::ClockStood,
+];
 
 /// How long before its end a leadership is given up. Both are configured, and measured by this host's clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +88,19 @@ impl Claim {
     #[must_use]
     pub fn leads_before_soft(&self, now: Moment) -> bool {
         now.is_before(self.soft)
+    }
+
+    /// Whether work that cannot resume after a stop has to stop. After [`StopDecision::RanOut`] the claim must be replaced
+    /// by [`Self::given_up`], before any renewal is applied.
+    #[must_use]
+    pub fn stop_decision(&self, now: Moment) -> StopDecision {
+        if self.sealed {
+            StopDecision::GivenUp
+        } else if self.leads_before_soft(now) {
+            StopDecision::Leads
+        } else {
+            StopDecision::RanOut
+        }
     }
 
     /// Whether work must not run any more, by the clock that reaches `hard` first.

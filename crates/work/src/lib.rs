@@ -7,6 +7,6 @@ mod claim;
 mod state;
 mod watchdog;
 
-pub use claim::{Claim, Margins, StopDecision};
+pub use claim::{Claim, ENDS, Margins, StopDecision};
 pub use state::{JobEnd, WorkEnd, WorkState};
 pub use watchdog::Watchdog;

@@ -5,7 +5,6 @@ use std::time::Duration;
 use clap::Args;
 use quorate_supervisor::gate::runner::Roles;
 
-use super::{ExecArguments, WhenExited};
 use crate::cli::flags::positive;
 
 #[derive(Debug, Args)]
@@ -24,38 +23,8 @@ pub(super) struct RoleFlags {
 }
 
 impl RoleFlags {
-    /// What a shell will run.
-    pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
-        [&self.promote, &self.demote].into_iter().filter_map(|line| line.as_deref())
-    }
-
     pub(super) fn roles(&self) -> Option<Roles> {
         let (promote, demote) = (self.promote.clone()?, self.demote.clone()?);
         Some(Roles { promote, demote, promote_timeout: self.promote_timeout })
     }
-}
-
-/// What is impossible with roles, as a sentence.
-pub(super) fn refusal(arguments: &ExecArguments) -> Option<&'static str> {
-    arguments.roles.roles()?;
-    let is_given = [
-        (
-            arguments.on_exit == WhenExited::Hold,
-            "--on-exit hold: nobody leads without a command that can be promoted",
-        ),
-        (
-            arguments.acquire_timeout.is_some(),
-            "--acquire-timeout: a command that can be promoted runs on standbys, too",
-        ),
-        (
-            !arguments.hold_at_least.is_zero(),
-            "--hold-at-least: it is for jobs, and not for a command that can be promoted",
-        ),
-        (
-            arguments.hold_at_most.is_some(),
-            "--hold-at-most: it is for jobs, and not for a command that can be promoted",
-        ),
-        (arguments.limit > 1, "--limit: only the leader's command is promoted, and there is one leader"),
-    ];
-    is_given.into_iter().find_map(|(is_given, sentence)| is_given.then_some(sentence))
 }

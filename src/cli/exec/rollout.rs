@@ -3,16 +3,9 @@
 use std::time::Duration;
 
 use clap::Args;
-use quorate_config::{Config, Readiness};
-use quorate_runtime::steering::{Revision, WorkPolicy};
+use quorate_agent::exec::RolloutSettings;
 
-use super::{ExecArguments, WhenExited};
 use crate::cli::flags::{positive, time};
-
-/// Work without a startup probe may take a while, too.
-const TRIAL_MARGIN: Duration = Duration::from_mins(2);
-/// In `--state-dir`.
-const LEDGER_FILE: &str = "revisions.json";
 
 #[derive(Debug, Args)]
 #[command(
@@ -37,24 +30,14 @@ pub(super) struct RolloutFlags {
     unready_timeout: Duration,
 }
 
-pub(super) fn policy(arguments: &ExecArguments, config: &Config) -> WorkPolicy {
-    let (flags, lifecycle) = (&arguments.rollout, arguments.lifecycle.lifecycle());
-    // A command with roles runs in every pod, and a job is no rollout.
-    let has_trials = arguments.roles.roles().is_none() && arguments.acquire_timeout.is_none();
-    let name = flags.revision.clone().filter(|name| has_trials && !name.is_empty());
-    let revision = name.zip(flags.workload.clone()).map(|(name, workload)| Revision {
-        workload,
-        name,
-        min_ready: flags.min_ready,
-        needs_trial: config.readiness == Readiness::Leader,
-        ledger_file: arguments.state_dir.as_ref().map(|directory| directory.join(LEDGER_FILE)),
-    });
-    WorkPolicy {
-        revision,
-        has_readiness: lifecycle.has_readiness(),
-        trial_timeout: flags.trial_timeout.unwrap_or(lifecycle.start_allowance() + TRIAL_MARGIN),
-        doubles_trial_timeout: flags.trial_timeout.is_none() && lifecycle.startup.is_none(),
-        unready_timeout: (arguments.on_exit != WhenExited::Exit).then_some(flags.unready_timeout),
-        has_slots: arguments.limit > 1,
+impl RolloutFlags {
+    pub(super) fn settings(&self) -> RolloutSettings {
+        RolloutSettings {
+            revision: self.revision.clone(),
+            workload: self.workload.clone(),
+            min_ready: self.min_ready,
+            trial_timeout: self.trial_timeout,
+            unready_timeout: self.unready_timeout,
+        }
     }
 }

@@ -8,8 +8,8 @@ use quorate_runtime::printable;
 
 use super::agent::Agent;
 use super::status::AgentStatus;
-use crate::cli::exec::reachable;
 use crate::cli::style::some_of;
+use quorate_agent::agent_discovery::reachable;
 
 /// What the agent must be. Empty fields accept any.
 pub(super) struct AgentFilter {

@@ -79,14 +79,14 @@ impl ElectionHandle {
     #[must_use]
     pub fn seal_past_soft(&self, now: Now) -> StopDecision {
         let mut observations = self.observations();
-        let Some(claim) = self.claim().filter(|claim| !claim.sealed) else { return StopDecision::GivenUp };
-        if claim.leads_before_soft(now.at) {
-            return StopDecision::Leads;
+        let Some(claim) = self.claim() else { return StopDecision::GivenUp };
+        let decision = claim.stop_decision(now.at);
+        if decision == StopDecision::RanOut {
+            self.seal(&mut observations, *claim, now, EndReason::Lapsed);
+            drop(observations);
+            self.notify_deadlines();
         }
-        self.seal(&mut observations, *claim, now, EndReason::Lapsed);
-        drop(observations);
-        self.notify_deadlines();
-        StopDecision::RanOut
+        decision
     }
 
     fn seal(&self, observations: &mut Observations, claim: Claim, now: Now, reason: EndReason) {

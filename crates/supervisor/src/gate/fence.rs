@@ -12,12 +12,13 @@ use nix::sys::signal::{SigEvent, SigevNotify, Signal};
 use nix::sys::time::TimeSpec;
 use nix::sys::timer::{Expiration, Timer, TimerSetTimeFlags};
 use nix::time::ClockId;
+use quorate_host::alarm::Alarm;
 use quorate_host::clock;
 use quorate_proto::{Moment, nanos};
-use quorate_runtime::{Alarm, Claim, ElectionHandle};
+use quorate_work::{Claim, Watchdog};
 
+use super::Leadership;
 use crate::guardian::DeadlineSender;
-pub use quorate_config::Watchdog;
 
 /// The fence around this process. Its timer does not outlast an `execve`.
 pub(super) struct Fence {
@@ -96,7 +97,7 @@ fn instant(claim: &Claim) -> Moment {
 ///
 /// The kernel refuses a timer.
 pub async fn run_watchdog(
-    handle: ElectionHandle,
+    leadership: &dyn Leadership,
     kind: Watchdog,
     deadline_sender: DeadlineSender,
 ) -> io::Result<()> {
@@ -104,10 +105,10 @@ pub async fn run_watchdog(
         std::future::pending::<()>().await;
     }
     let (mut fence, mut alarm, mut moves) =
-        (Fence::new(kind, deadline_sender)?, Alarm::new()?, handle.deadline_changes());
+        (Fence::new(kind, deadline_sender)?, Alarm::new()?, leadership.deadline_changes());
     loop {
         let now = clock::now().at;
-        match handle.claim() {
+        match leadership.claim() {
             Some(claim) if !claim.is_past_hard(now) => {
                 fence.raise(&claim, now)?;
                 tokio::select! {
@@ -128,7 +129,7 @@ pub async fn run_watchdog(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_runtime::Margins;
+    use quorate_work::Margins;
 
     #[test]
     fn the_fence_is_in_the_middle_of_the_margin() {

@@ -108,6 +108,15 @@ impl fmt::Display for Probe {
 }
 
 impl Check {
+    /// The line for `sh -c`, if the check is a command.
+    #[must_use]
+    pub fn shell_line(&self) -> Option<&str> {
+        match &self.probe {
+            Probe::Command(line) => Some(line),
+            Probe::Http(_) | Probe::Tcp(_) => None,
+        }
+    }
+
     /// Returns the reason once too many checks in a row have failed.
     pub(super) async fn until_unhealthy(&self, election: &str, helpers: &Helpers) -> String {
         let mut is_starting = true;

@@ -7,7 +7,6 @@
 //!
 //! The thread lives as long as the process, because the kernel kills the command when the thread that started it ends.
 
-mod acquire;
 mod checks;
 mod cleanup;
 mod ending;
@@ -20,7 +19,6 @@ mod policy;
 mod promotable;
 mod report;
 mod roles;
-mod slots;
 mod stopping;
 mod work;
 
@@ -32,66 +30,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use quorate_host::alarm::Alarm;
 use quorate_proto::{Moment, Term};
-use quorate_redis::without_slot;
-use quorate_runtime::{Alarm, CandidateControl, ElectionHandle, MetricsSink, Resigner};
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::children::Children;
 use super::fence::Fence;
 use super::signal_forwarding::{Forwards, stops_standby};
-use super::{Gate, GateCommand, GateKind, ORDERS_WAITING, thread, threaded};
+use super::{Election, Gate, GateCommand, GateKind, Leadership, LeaseName, ORDERS_WAITING, thread, threaded};
 use crate::guardian::{DeadlineSender, work_command};
 use crate::processes::ProcessExit;
 use work::ProcessTree;
 
 pub use super::signal_forwarding::FORWARDED;
-pub use acquire::{Acquire, Obstacle};
+pub use nesting::OuterLeases;
 pub(super) use plan::set_environment;
-pub use plan::{CommandPlan, ELECTION, Environment, OnExit, OnLost};
+pub use plan::{Acquire, CommandPlan, ELECTION, Environment, OnExit, OnLost};
 pub use policy::Backoffs;
 pub use report::Report;
 pub use roles::Roles;
-pub use slots::{Slots, SlotsBuilder};
-
-/// What a runner depends on.
-pub struct RunnerContext {
-    /// The leadership to follow.
-    pub handle: ElectionHandle,
-    /// Hands leadership over.
-    pub resigner: Resigner,
-    /// Says whether to campaign.
-    pub control: CandidateControl,
-    /// Counts events.
-    pub metrics_sink: Arc<dyn MetricsSink>,
-    /// Cancelled when the process must end. The runner cancels it, too.
-    pub shutdown: CancellationToken,
-}
-
-impl RunnerContext {
-    /// Notes that the election runs this command. To be called before the election begins.
-    pub fn expect_command(&self, plan: &CommandPlan) {
-        self.handle.expect_work();
-        if plan.roles.is_some() {
-            // Here, because the election may begin before the runner has started the first demotion.
-            self.apply(Report::Preparing(true));
-        }
-        plan.first_report().into_iter().for_each(|report| self.apply(report));
-    }
-}
-
-/// All that a runner knows of its election.
-pub struct ElectionLink {
-    /// The lease to follow.
-    pub handle: ElectionHandle,
-    /// Cancelled when the process must end. The runner cancels it, too.
-    pub shutdown: CancellationToken,
-    /// Passes a report to the election. Must not block.
-    pub reporter: Box<dyn Fn(Report) + Send>,
-    /// With `--limit`: all slots. The lease to follow is then that of the slot that was won.
-    pub slots: Option<Slots>,
-}
 
 /// Why `exec` ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,49 +66,45 @@ pub enum ExecOutcome {
     Lost,
 }
 
+/// Why a candidate was not elected in time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Obstacle {
+    /// Another candidate or client holds the lease.
+    Holder,
+    /// The `exec` whose command has started this one holds the lease, so the wait would never end.
+    Itself,
+    /// Fewer than a quorum of voters answer.
+    NoQuorum,
+    /// Anything else, such as a pause: nobody is known to do the work.
+    Other,
+}
+
 /// Starts the runner. Returns the gate, and a receiver for the outcome, which is sent when no command runs any more.
+///
+/// The election must have got [`CommandPlan::first_reports`]. `shutdown` is cancelled when the process must end; the
+/// runner cancels it, too.
 ///
 /// # Errors
 ///
 /// The system refuses a thread, a signal handler or a timer.
 pub fn start(
     plan: CommandPlan,
-    context: RunnerContext,
-    deadline_sender: DeadlineSender,
-) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
-    context.expect_command(&plan);
-    let (handle, shutdown) = (context.handle.clone(), context.shutdown.clone());
-    let link = ElectionLink {
-        handle,
-        shutdown,
-        reporter: Box::new(move |report| context.apply(report)),
-        slots: None,
-    };
-    start_linked(plan, link, deadline_sender)
-}
-
-/// Like [`start`], for an election that may run in another process.
-///
-/// # Errors
-///
-/// The same as those of [`start`].
-pub fn start_linked(
-    plan: CommandPlan,
-    link: ElectionLink,
+    election: Box<dyn Election>,
+    shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
     let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
     let (decided, outcome) = oneshot::channel();
-    let begin = move || Runner::new(plan, link, deadline_sender, receiver, decided);
+    let begin = move || Runner::new(plan, election, shutdown, deadline_sender, receiver, decided);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;
     Ok((threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None), outcome))
 }
 
 struct Runner {
     plan: CommandPlan,
-    handle: ElectionHandle,
-    reporter: Rc<dyn Fn(Report) + Send>,
-    slots: Option<Slots>,
+    election: Rc<dyn Election>,
+    /// That of the present or the last term.
+    leadership: Arc<dyn Leadership>,
     shutdown: CancellationToken,
     orders: mpsc::Receiver<GateCommand>,
     forwards: Forwards,
@@ -170,12 +124,12 @@ struct Runner {
 impl Runner {
     fn new(
         plan: CommandPlan,
-        link: ElectionLink,
+        election: Box<dyn Election>,
+        shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
         orders: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
-        let ElectionLink { handle, shutdown, reporter, slots } = link;
         Ok(Self {
             children: Children::new()?,
             fence: Fence::new(plan.watchdog, deadline_sender)?,
@@ -186,9 +140,8 @@ impl Runner {
             outcome: None,
             decided: Some(decided),
             plan,
-            handle,
-            reporter: reporter.into(),
-            slots,
+            leadership: election.leadership(),
+            election: election.into(),
             shutdown,
             orders,
         })
@@ -209,18 +162,14 @@ impl Runner {
 
     /// Waits until this candidate leads; no command runs meanwhile. `None`: the election has ended.
     async fn stand_by(&mut self) -> Option<Term> {
-        let CommandPlan { acquire, hold_at_least, .. } = self.plan;
-        let handles = self.slots.as_ref().map_or_else(|| vec![self.handle.clone()], Slots::handles);
-        let mut given_up = Box::pin(acquire::given_up(acquire, hold_at_least, handles));
+        let mut given_up = self.election.acquire_failure(self.plan.acquire, self.plan.hold_at_least);
         loop {
             let is_campaigning = self.outcome.is_none() && !self.shutdown.is_cancelled();
             tokio::select! {
                 biased;
                 order = self.orders.recv() => match order? {
                     GateCommand::Open(term) if is_campaigning => {
-                        if let Some(slots) = &self.slots {
-                            self.handle = slots.won().1;
-                        }
+                        self.leadership = self.election.leadership();
                         return Some(term);
                     }
                     // `Close` follows at once.
@@ -253,17 +202,16 @@ impl Runner {
     /// Variables that the command gets, and those that it must not inherit.
     fn environment(&self, term: Option<Term>) -> Environment {
         let mut environment = self.plan.environment.clone();
-        let election = &self.handle.candidate_info().election;
-        let (name, slot) = (without_slot(election), self.slots.as_ref().map_or(0, |slots| slots.won().0));
-        environment.push(("QUORATE_ELECTION".to_owned(), Some(name.into())));
+        let LeaseName { election, slot, label } = self.leadership.lease_name();
+        environment.push(("QUORATE_ELECTION".to_owned(), Some(election.into())));
         environment.push(("QUORATE_SLOT".to_owned(), Some(slot.to_string().into())));
-        environment.extend(term.map(|term| nesting::variable(election, term)));
+        environment.extend(term.map(|term| nesting::variable(&label, term)));
         environment.push(("QUORATE_TERM".to_owned(), term.map(|term| term.to_string().into())));
         environment
     }
 
     fn report(&self, report: Report) {
-        (self.reporter)(report);
+        self.election.report(report);
     }
 
     /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.

@@ -6,8 +6,7 @@ use std::io;
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::whole_ms;
-use quorate_runtime::Directory;
+use quorate_proto::{Moment, whole_ms};
 use tokio::sync::oneshot;
 
 use super::children::{Children, Starter};
@@ -20,6 +19,18 @@ use crate::guardian::Task;
 /// The longest time between two checks of an unhealthy worker: nobody may be working meanwhile.
 const RECOVERY_INTERVAL: Duration = Duration::from_secs(1);
 
+/// The elections that share a worker. No method may block.
+pub trait WorkerElections: Send + 'static {
+    /// Their common name, for logs.
+    fn name(&self) -> &str;
+
+    /// Whether this candidate leads one of them at `now`.
+    fn leads_any(&self, now: Moment) -> bool;
+
+    /// While the worker is not healthy, they hand over and do not campaign.
+    fn set_worker_healthy(&self, is_healthy: bool);
+}
+
 /// How the worker of all elections of a process is checked.
 pub struct WorkerHealth {
     /// The check.
@@ -31,14 +42,14 @@ pub struct WorkerHealth {
 }
 
 impl WorkerHealth {
-    /// Starts the checks. No election of the directory campaigns before one has passed. The receiver fails if their
+    /// Starts the checks. No election campaigns before one has passed. The receiver fails if their
     /// thread breaks.
     ///
     /// # Errors
     ///
     /// The system refuses a thread or a signal handler.
-    pub fn start(self, directory: Directory) -> io::Result<oneshot::Receiver<()>> {
-        directory.set_worker_healthy(false);
+    pub fn start(self, elections: impl WorkerElections) -> io::Result<oneshot::Receiver<()>> {
+        elections.set_worker_healthy(false);
         let (is_running, broken) = oneshot::channel();
         thread::start("quorate-health", Children::new, move |runtime, mut children| {
             let (_is_running, starter) = (is_running, children.starter());
@@ -48,28 +59,28 @@ impl WorkerHealth {
                     children.reap();
                 }
             };
-            runtime.block_on(async { tokio::join!(self.follow(&directory, starter), reaping) });
+            runtime.block_on(async { tokio::join!(self.follow(&elections, starter), reaping) });
         })?;
         Ok(broken)
     }
 
     /// Never returns.
-    async fn follow(self, directory: &Directory, starter: Starter) {
+    async fn follow(self, elections: &impl WorkerElections, starter: Starter) {
         let Self { check, backoff, task } = self;
         let mut backoff = Backoffs::new(backoff).health;
         // Failures count only after a success, so the worker may take any time to start.
         let check = Check { start_period: Duration::ZERO, ..check };
-        let election = &directory.candidate_info().election;
+        let election = elections.name();
         let helpers = Helpers { starter, task, environment: Vec::new() };
         loop {
             until_healthy(&check, election, &helpers).await;
             tracing::info!(%election, "the worker is healthy: campaigning");
-            directory.set_worker_healthy(true);
+            elections.set_worker_healthy(true);
             let begun = clock::now().at;
             let why = check.until_unhealthy(election, &helpers).await;
             let now = clock::now().at;
-            let leads = directory.all().iter().any(|entry| entry.handle.holds(now));
-            directory.set_worker_healthy(false);
+            let leads = elections.leads_any(now);
+            elections.set_worker_healthy(false);
             if leads {
                 let pause = backoff.after(now.observer_elapsed(begun));
                 tracing::warn!(%election, why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");

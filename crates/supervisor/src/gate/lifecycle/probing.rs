@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_runtime::WorkState;
+use quorate_work::WorkState;
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep};
 
 use super::Lifecycle;

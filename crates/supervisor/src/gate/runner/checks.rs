@@ -29,9 +29,9 @@ impl Runner {
             return Box::pin(pending());
         }
         let (lifecycle, handlers) = (self.plan.lifecycle.clone(), self.handlers(Some(term)));
-        let reporter = Rc::clone(&self.reporter);
+        let election = Rc::clone(&self.election);
         Box::pin(async move {
-            lifecycle.until_failure(&handlers, |state| reporter(Report::Work(term, state))).await
+            lifecycle.until_failure(&handlers, |state| election.report(Report::Work(term, state))).await
         })
     }
 
@@ -49,7 +49,7 @@ impl Runner {
 
     fn handlers(&self, term: Option<Term>) -> Handlers {
         Handlers {
-            election: self.handle.candidate_info().election.clone(),
+            election: self.leadership.election().to_owned(),
             host: self.plan.lifecycle.host.clone(),
             helpers: Helpers {
                 starter: self.children.starter(),

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Term};
-use quorate_runtime::{JobEnd, WorkEnd, WorkState, end_word};
+use quorate_proto::{EndReason, Moment, Term, end_word};
+use quorate_work::{JobEnd, WorkEnd, WorkState};
 
 use super::lease::Lease;
 use super::work::ProcessTree;
 use super::{OnExit, Report, Runner};
-use crate::gate::closing::SETTLE_TIME;
+use crate::gate::SETTLE_TIME;
 use crate::processes::ProcessExit;
 
 /// The exit code of a command that `--hold-at-most` has stopped, as `timeout` has it.
@@ -44,7 +44,7 @@ impl Runner {
             (false, None) if !work.is_overdue => WorkEnd::Exited,
             (false, _) => WorkEnd::Stopped,
         };
-        let (election, term) = (&self.handle.candidate_info().election, lease.map(|lease| lease.term));
+        let (election, term) = (self.leadership.election(), lease.map(|lease| lease.term));
         let to_until_ms = lease.map(|lease| signed_ms(now, lease.claim.until));
         tracing::info!(%election, term, how = how.word(), code = ended.code, to_until_ms,
             "command ended, with all its processes");
@@ -84,7 +84,7 @@ impl Runner {
         } else if ending.reason.is_none() && !ending.was_signalled {
             self.report(Report::JobEnded(term, if code == 0 { JobEnd::Completed } else { JobEnd::Failed }));
         } else if self.plan.is_job() {
-            tracing::warn!(election = %self.handle.candidate_info().election, term, code,
+            tracing::warn!(election = %self.leadership.election(), term, code,
                 reason = ending.reason.map_or("signal", end_word),
                 "the job was stopped before its end, and may be incomplete");
             self.report(Report::JobEnded(term, JobEnd::Interrupted));

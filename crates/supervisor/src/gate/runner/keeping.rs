@@ -21,7 +21,7 @@ impl Runner {
         if left.is_zero() || self.plan.on_exit == OnExit::Hold {
             return None;
         }
-        tracing::info!(election = %self.handle.candidate_info().election, keep_ms = whole_ms(left),
+        tracing::info!(election = %self.leadership.election(), keep_ms = whole_ms(left),
             "keeping the lease: the command ended before --hold-at-least");
         loop {
             let left = end.observer_elapsed(clock::now().at);

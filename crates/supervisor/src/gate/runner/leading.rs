@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use futures_util::future::{LocalBoxFuture, OptionFuture};
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Term, whole_ms};
-use quorate_runtime::{WorkState, end_word};
+use quorate_proto::{EndReason, Moment, Term, end_word, whole_ms};
+use quorate_work::WorkState;
 
 use super::lease::Lease;
 use super::stopping::Limit;
@@ -31,7 +31,7 @@ struct Leading {
 impl Runner {
     /// Runs the command for a term, until all its processes have ended.
     pub(super) async fn lead(&mut self, term: Term) {
-        let mut moves = self.handle.deadline_changes();
+        let mut moves = self.leadership.deadline_changes();
         let Some(mut leading) = self.begin(term) else { return };
         let mut unhealthy = self.unhealthy(self.plan.health.clone(), Some(term));
         let mut failing = self.failing(term);
@@ -73,7 +73,7 @@ impl Runner {
     fn begin(&mut self, term: Term) -> Option<Leading> {
         let now = clock::now();
         let (lease, now) = (self.lease(term, now)?, now.at);
-        let election = &self.handle.candidate_info().election;
+        let election = self.leadership.election();
         let command = self.command(Some(term));
         let started =
             self.fence.raise(&lease.claim, now).and_then(|()| self.children.starter().start(command));
@@ -121,7 +121,7 @@ impl Runner {
         if leading.work.end.is_some() {
             leading.pre_stop = None;
         } else if leading.hook_deadline(&self.plan.task).is_some_and(|end| !now.at.is_before(end)) {
-            tracing::warn!(election = %self.handle.candidate_info().election, term = leading.lease.term,
+            tracing::warn!(election = %self.leadership.election(), term = leading.lease.term,
                 "the preStop hook is cut short: the time to stop or the lease is nearly over");
             self.send_stop_signal(leading);
         }
@@ -140,7 +140,7 @@ impl Runner {
     /// Asks the command to stop, unless it has ended or was asked before. A later reason can only shorten the time.
     fn stop(&self, leading: &mut Leading, reason: EndReason, limit: Limit) {
         if leading.reason.is_none() && leading.work.end.is_none() {
-            tracing::info!(election = %self.handle.candidate_info().election, reason = end_word(reason), "stopping the work");
+            tracing::info!(election = %self.leadership.election(), reason = end_word(reason), "stopping the work");
             leading.reason = Some(reason);
             self.report(Report::Work(leading.lease.term, WorkState::Stopping));
             if !leading.work.is_overdue {
@@ -167,7 +167,7 @@ impl Runner {
     fn give_up(&mut self, leading: &mut Leading, failure: &Failure) {
         let now = clock::now().at;
         let pause = self.plan.backoffs.exit.after(now.observer_elapsed(leading.work.begun));
-        tracing::warn!(election = %self.handle.candidate_info().election, term = leading.lease.term,
+        tracing::warn!(election = %self.leadership.election(), term = leading.lease.term,
             why = failure.why, pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         leading.work.is_given_up = true;
         self.hand_over(pause, true);
@@ -180,7 +180,7 @@ impl Runner {
     /// already only gets less time.
     fn stop_overdue(&self, leading: &mut Leading, now: Moment) {
         if leading.limit.is_none() {
-            tracing::warn!(election = %self.handle.candidate_info().election, term = leading.lease.term,
+            tracing::warn!(election = %self.leadership.election(), term = leading.lease.term,
                 hold_at_most_ms = self.plan.hold_at_most.map(whole_ms),
                 "stopping the command: it has run for as long as --hold-at-most allows");
             leading.work.is_overdue = true;
@@ -198,7 +198,7 @@ impl Runner {
 
     pub(super) fn resign_unhealthy(&mut self, work: &ProcessTree, why: &str) {
         let pause = self.plan.backoffs.health.after(clock::now().at.observer_elapsed(work.begun));
-        tracing::warn!(election = %self.handle.candidate_info().election, term = work.term, why,
+        tracing::warn!(election = %self.leadership.election(), term = work.term, why,
             pause_ms = whole_ms(pause), "the work is unhealthy: handing over");
         self.hand_over(pause, true);
     }
@@ -215,7 +215,7 @@ impl Runner {
             self.end(outcome);
         } else if ending.reason.is_none() && self.plan.on_exit == OnExit::Release {
             let pause = self.back_off(&ending);
-            tracing::info!(election = %self.handle.candidate_info().election, pause_ms = whole_ms(pause),
+            tracing::info!(election = %self.leadership.election(), pause_ms = whole_ms(pause),
                 "handing over: the command has ended");
         }
         for done in closing {

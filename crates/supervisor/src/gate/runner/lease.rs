@@ -1,11 +1,10 @@
 //! The lease that work depends on: the fence moves with each renewal, and the end has a reason and a limit.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Now, Term};
-use quorate_runtime::{Claim, StopDecision};
+use quorate_work::{Claim, StopDecision};
 use tokio::sync::oneshot;
 
 use super::stopping::Limit;
@@ -32,18 +31,20 @@ impl Lease {
 impl Runner {
     /// The lease of this term, if work may still start under it.
     pub(super) fn lease(&self, term: Term, now: Now) -> Option<Lease> {
-        let is_current = |claim: &Arc<Claim>| claim.term == term && claim.leads_before_soft(now.at);
+        let is_current = |claim: &Claim| claim.term == term && claim.leads_before_soft(now.at);
         // A late renewal would leave a leader whose work never starts.
-        if self.handle.claim()?.term == term && self.handle.seal_past_soft(now) == StopDecision::RanOut {
+        if self.leadership.claim()?.term == term
+            && self.leadership.seal_past_soft(now) == StopDecision::RanOut
+        {
             self.report(Report::RanOut(term));
         }
-        let claim = *self.handle.claim().filter(is_current)?;
+        let claim = self.leadership.claim().filter(is_current)?;
         Some(Lease { term, claim, closing: Vec::new() })
     }
 
     pub(super) fn apply_renewals(&mut self, lease: &mut Lease, now: Moment) {
-        if let Some(claim) = self.handle.claim().filter(|claim| claim.term == lease.term) {
-            lease.claim = *claim;
+        if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == lease.term) {
+            lease.claim = claim;
         }
         if let Err(error) = self.fence.raise(&lease.claim, now) {
             tracing::error!(%error, "cannot set the timer that kills the command in time");
@@ -52,7 +53,7 @@ impl Runner {
 
     /// Whether the work must stop because of the time: the reason, and when the work is killed.
     pub(super) fn check_soft_deadline(&mut self, lease: &mut Lease, now: Now) -> Option<(EndReason, Limit)> {
-        match self.handle.seal_past_soft(now) {
+        match self.leadership.seal_past_soft(now) {
             StopDecision::Leads => return None,
             StopDecision::RanOut => self.report(Report::RanOut(lease.term)),
             // The election has given up the lease. Its reason is queued, or will follow: no need to wait for it.

@@ -4,10 +4,10 @@ use std::ffi::OsString;
 use std::process::Command;
 use std::time::Duration;
 
+use quorate_work::Watchdog;
 use serde::{Deserialize, Serialize};
 
-use super::{Acquire, Backoffs, Report, Roles};
-use crate::gate::fence::Watchdog;
+use super::{Backoffs, Report, Roles};
 use crate::gate::health::{Check, Probe};
 use crate::gate::lifecycle::Lifecycle;
 use crate::guardian::{Isolation, Task};
@@ -35,6 +35,17 @@ pub enum OnLost {
     Exit,
     /// End the process, also after a handover: the command is a job, which must not begin twice.
     ExitJob,
+}
+
+/// How long to wait to be elected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Acquire {
+    /// As long as it takes.
+    Forever,
+    /// For this long, and then until another candidate is seen to lead, or fewer than a quorum of voters answer after
+    /// half a ttl. Voters that were just started, and the lease of a crashed leader, get more time: otherwise a nightly
+    /// job would be skipped although nobody runs it.
+    Within(Duration),
 }
 
 /// Variables by name; `None` removes the variable.
@@ -96,9 +107,12 @@ impl CommandPlan {
     }
 
     /// What the election has to know before it begins.
-    pub(super) fn first_report(&self) -> Option<Report> {
+    pub fn first_reports(&self) -> impl Iterator<Item = Report> {
         let Self { first_pause: pause, backoffs, .. } = *self;
-        (!pause.is_zero()).then_some(Report::HandOver { pause, has_failed: true, backoffs })
+        // The election may begin before the runner has started the first demotion.
+        let demotion = self.roles.is_some().then_some(Report::Preparing(true));
+        let pause = (!pause.is_zero()).then_some(Report::HandOver { pause, has_failed: true, backoffs });
+        demotion.into_iter().chain(pause)
     }
 
     /// Whether the command is a job: it runs once, and only if this candidate is elected in time.

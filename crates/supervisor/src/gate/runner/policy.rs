@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::EndReason;
+use quorate_work::Watchdog;
 use serde::{Deserialize, Serialize};
 
 use super::ending::CommandExit;
 use super::{ExecOutcome, OnExit, OnLost, Report, Runner};
 use crate::gate::Backoff;
-use crate::gate::fence::Watchdog;
 
 /// Shortest and longest pause between two runs of a command that ends by itself. With a pause of a second, a command
 /// that fails at once neither spins nor keeps other candidates from trying.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
-use quorate_runtime::WorkState;
+use quorate_work::WorkState;
 
 use super::cleanup::{Cleanup, NO_TERM};
 use super::roles::{PromotedTerm, Roles};
@@ -39,7 +39,7 @@ struct PromotableProcess {
 impl Runner {
     /// Runs until the election has ended and no process of the command is left.
     pub(super) async fn run_promotable(&mut self, roles: &Roles) {
-        let mut moves = self.handle.deadline_changes();
+        let mut moves = self.leadership.deadline_changes();
         let mut node = PromotableProcess {
             work: None,
             unhealthy: Box::pin(std::future::pending()),
@@ -127,7 +127,7 @@ impl Runner {
             return;
         }
         let pause = self.back_off_from_start(Duration::ZERO);
-        tracing::warn!(election = %self.handle.candidate_info().election, term, pause_ms = whole_ms(pause),
+        tracing::warn!(election = %self.leadership.election(), term, pause_ms = whole_ms(pause),
             "the command does not run: handing over");
     }
 
@@ -137,7 +137,7 @@ impl Runner {
             self.resign_unhealthy(work, why);
         } else {
             if !clock::now().at.is_before(self.failed_until) {
-                tracing::warn!(election = %self.handle.candidate_info().election, why,
+                tracing::warn!(election = %self.leadership.election(), why,
                     "the work is unhealthy: not campaigning until it is healthy");
             }
             self.hand_over(self.plan.backoffs.health.shortest(), true);
@@ -172,7 +172,7 @@ impl Runner {
                 self.report(Report::Work(acting.lease.term, WorkState::Stopping));
             }
         } else if let (None, None, Some(last)) = (node.limit, &node.acting, node.last) {
-            tracing::info!(election = %self.handle.candidate_info().election, "stopping the command");
+            tracing::info!(election = %self.leadership.election(), "stopping the command");
             work.ask_to_stop(stop_signal);
             // A demotion may have used up most of the drain timeout.
             node.limit = Some(last.latest(now.at.plus(stop_grace)));
@@ -195,7 +195,7 @@ impl Runner {
 
     fn start_promotable(&mut self, node: &mut PromotableProcess) {
         let now = clock::now().at;
-        let election = self.handle.candidate_info().election.clone();
+        let election = self.leadership.election().to_owned();
         match self.children.starter().start(self.command(None)) {
             Ok(child) => {
                 tracing::info!(%election, pid = child.pid.as_raw(), "command started");
@@ -225,7 +225,7 @@ impl Runner {
         } else {
             let pause = self.back_off(&ending);
             node.next_start = clock::now().at.plus(pause);
-            tracing::info!(election = %self.handle.candidate_info().election, pause_ms = whole_ms(pause),
+            tracing::info!(election = %self.leadership.election(), pause_ms = whole_ms(pause),
                 "the command has ended: not campaigning until it is started again");
         }
         let Some(mut acting) = acting else { return };

@@ -5,12 +5,10 @@
 
 use std::time::Duration;
 
-use quorate_host::clock;
-use quorate_proto::{Cooldown, Term};
-use quorate_runtime::{JobEnd, MetricEvent, WorkEnd, WorkState};
+use quorate_proto::Term;
+use quorate_work::{JobEnd, WorkEnd, WorkState};
 use serde::{Deserialize, Serialize};
 
-use super::RunnerContext;
 use super::policy::Backoffs;
 
 /// An event of the command that concerns its election.
@@ -45,50 +43,4 @@ pub enum Report {
     },
     /// The command of this term has ended, and is not run again.
     JobEnded(Term, JobEnd),
-}
-
-impl RunnerContext {
-    /// Applies a report to the election, its readiness, its metrics and its history. Does not block.
-    pub fn apply(&self, report: Report) {
-        let Self { handle, resigner, control, metrics_sink, shutdown: _ } = self;
-        match report {
-            Report::Preparing(is_preparing) => {
-                handle.set_preparing(is_preparing);
-                if is_preparing { control.stop_campaigning() } else { control.campaign() }
-            }
-            Report::HandOver { pause, has_failed, backoffs: _ } => {
-                if has_failed {
-                    if let Some(claim) = handle.claim() {
-                        handle.set_work_state(claim.term, WorkState::Failed);
-                    }
-                    handle.work_failed(clock::now().at.plus(pause));
-                }
-                resigner.resign(Cooldown::For(pause));
-            }
-            Report::Work(term, state) => handle.set_work_state(term, state),
-            Report::RanOut(term) => resigner.ran_out(term),
-            Report::Ended { term, how, code, has_failed } => {
-                metrics_sink.note(MetricEvent::WorkEnded(how));
-                if has_failed {
-                    metrics_sink.note(MetricEvent::WorkFailed { code });
-                }
-                if let Some(term) = term.filter(|_| has_failed) {
-                    handle.term_failed(term);
-                }
-                if let Some(term) = term {
-                    handle.set_work_state(
-                        term,
-                        if has_failed { WorkState::Failed } else { WorkState::Stopped },
-                    );
-                }
-                if let Some(term) = term.filter(|_| how == WorkEnd::Exited && code == 0 && !has_failed) {
-                    handle.work_completed(term);
-                }
-                if code == 0 {
-                    handle.work_succeeded();
-                }
-            }
-            Report::JobEnded(term, end) => handle.job_ended(term, end),
-        }
-    }
 }

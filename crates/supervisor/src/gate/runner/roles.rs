@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, killpg};
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
-use quorate_runtime::{WorkState, end_word};
+use quorate_proto::{EndReason, Moment, Now, Term, end_word, whole_ms};
+use quorate_work::WorkState;
 use serde::{Deserialize, Serialize};
 
 use super::lease::Lease;
@@ -59,7 +59,7 @@ impl Runner {
     pub(super) fn promote(&mut self, roles: &Roles, term: Term) -> Option<PromotedTerm> {
         let now = clock::now();
         let (lease, now) = (self.lease(term, now)?, now.at);
-        let election = &self.handle.candidate_info().election;
+        let election = self.leadership.election();
         tracing::info!(%election, term, "promoting the command");
         self.report(Report::Work(term, WorkState::Starting));
         // The fence first: the process may act as soon as the promotion has started.
@@ -117,7 +117,7 @@ impl Runner {
                 }
                 let is_over = !hook.promotes && acting.limit().is_some_and(|limit| !now.at.is_before(limit));
                 if is_over && !std::mem::replace(&mut acting.is_refused, true) {
-                    tracing::error!(election = %self.handle.candidate_info().election, term = acting.lease.term,
+                    tracing::error!(election = %self.leadership.election(), term = acting.lease.term,
                         "the demotion has not ended in time: killing the command");
                 }
                 return false;
@@ -129,7 +129,7 @@ impl Runner {
                 (promotes, code) if has_ended => acting.is_demoted = !promotes && code == 0,
                 (false, 0) => return true,
                 (false, code) => {
-                    tracing::error!(election = %self.handle.candidate_info().election, term = acting.lease.term, code,
+                    tracing::error!(election = %self.leadership.election(), term = acting.lease.term, code,
                         "the demotion failed: killing the command");
                     acting.is_refused = true;
                 }
@@ -143,7 +143,7 @@ impl Runner {
     }
 
     fn demote(&self, acting: &mut PromotedTerm, roles: &Roles, reason: EndReason) {
-        let (election, term) = (&self.handle.candidate_info().election, acting.lease.term);
+        let (election, term) = (self.leadership.election(), acting.lease.term);
         tracing::info!(%election, term, reason = end_word(reason), "demoting the command");
         self.report(Report::Work(term, WorkState::Stopping));
         match self.spawn_hook(&roles.demote, term, false) {
@@ -156,7 +156,7 @@ impl Runner {
     }
 
     fn note_promotion(&mut self, acting: &PromotedTerm, ended: ProcessExit, took: Duration) {
-        let (election, term) = (self.handle.candidate_info().election.clone(), acting.lease.term);
+        let (election, term) = (self.leadership.election().to_owned(), acting.lease.term);
         let (code, took_ms) = (ended.code, whole_ms(took));
         if acting.end.is_some() {
             tracing::info!(%election, term, took_ms, "leadership ended during the promotion");
@@ -173,7 +173,7 @@ impl Runner {
     /// The process goes on as a standby.
     pub(super) fn demoted(&mut self, acting: PromotedTerm) {
         self.lower_fence();
-        tracing::info!(election = %self.handle.candidate_info().election, term = acting.lease.term, "command demoted");
+        tracing::info!(election = %self.leadership.election(), term = acting.lease.term, "command demoted");
         self.report(Report::Work(acting.lease.term, WorkState::Stopped));
         if acting.reason().is_some_and(|reason| reason != EndReason::Resigned)
             && self.plan.on_lost == OnLost::Exit

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::{EndReason, Moment};
-use quorate_runtime::Claim;
+use quorate_work::Claim;
 
 use crate::guardian::Task;
 
@@ -55,7 +55,7 @@ impl Limit {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_runtime::Margins;
+    use quorate_work::Margins;
 
     const MARGINS: Margins =
         Margins { stop_grace: Duration::from_secs(3), fence_margin: Duration::from_millis(500) };

@@ -8,8 +8,8 @@ use nix::unistd::Pid;
 use quorate_proto::{Moment, Term};
 use tokio::sync::oneshot;
 
+use crate::gate::SETTLE_TIME;
 use crate::gate::children::Child;
-use crate::gate::closing::SETTLE_TIME;
 use crate::gate::signal_forwarding::may_stop_command;
 use crate::processes::{self, ProcessExit};
 

@@ -3,9 +3,8 @@
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Waker};
 
-use quorate_host::clock;
 use quorate_runtime::CandidateInfo;
-use tokio::sync::mpsc;
+use tokio::sync::oneshot;
 
 use super::*;
 
@@ -27,7 +26,8 @@ impl Gate for Slow {
 
     fn close(&mut self, reason: EndReason) -> BoxFuture<()> {
         self.calls.lock().unwrap().push(format!("{} closes {reason:?}", self.name));
-        Box::pin(closed(self.done.take().unwrap()))
+        let done = self.done.take().unwrap();
+        Box::pin(async { done.await.unwrap() })
     }
 }
 
@@ -70,17 +70,4 @@ async fn without_gates_there_is_nothing_to_wait_for() {
     let mut work = work_of(Vec::new());
     work.start(7);
     assert!(is_ready(&mut work.stop(EndReason::Resigned)));
-}
-
-#[test]
-fn a_gate_whose_thread_is_gone_has_proven_nothing() {
-    let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
-    let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
-    drop(receiver);
-    assert!(!is_ready(&mut remote.close(EndReason::Resigned)));
-    let (orders, mut receiver) = mpsc::channel(ORDERS_WAITING);
-    let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
-    let mut stopping = remote.close(EndReason::Resigned);
-    drop(receiver.try_recv().unwrap());
-    assert!(!is_ready(&mut stopping), "dropped is not done");
 }

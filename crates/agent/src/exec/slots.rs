@@ -10,32 +10,36 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
+use quorate_config::ElectionSet;
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
 use quorate_redis::slot_name;
 use quorate_runtime::{BoxFuture, ElectionHandle, Phase};
+use quorate_supervisor::gate::runner::{self, Acquire, CommandPlan, ExecOutcome, Obstacle, Report};
+use quorate_supervisor::gate::{Election, Gate, GateKind, Leadership};
+use quorate_supervisor::guardian::DeadlineSender;
 use tokio::sync::{Notify, oneshot};
 use tokio_util::sync::CancellationToken;
 
-use super::{CommandPlan, ElectionLink, ExecOutcome, Report, RunnerContext, start_linked};
-use crate::gate::{Gate, GateKind};
-use crate::guardian::DeadlineSender;
+use super::acquire;
+use crate::supervised::{LocalElection, LocalLeadership};
 
 /// Between two checks whether to campaign for another slot. Not while the command runs, or all slots are awaited.
 const LOOK: Duration = Duration::from_millis(5);
 
 /// The elections of all slots. Clones share them.
 #[derive(Clone)]
-pub struct Slots {
+pub(super) struct Slots {
     /// In the order of the slots.
-    all: Arc<[RunnerContext]>,
+    all: Arc<[LocalElection]>,
     choice: Arc<Choice>,
 }
 
 /// Collects the elections of the slots, which begin one by one.
-pub struct SlotsBuilder {
+pub(super) struct SlotsBuilder {
     name: String,
-    contexts: Vec<Option<RunnerContext>>,
+    elections: Vec<Option<LocalElection>>,
     choice: Arc<Choice>,
     /// The runner ends when its gate is dropped, so [`Slots`], which the runner has, must not keep it.
     running: Arc<Mutex<Option<Running>>>,
@@ -73,19 +77,18 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Slots {
     /// For the slots 0 to `limit` − 1 of this name.
-    #[must_use]
-    pub fn builder(name: &str, limit: usize) -> SlotsBuilder {
+    pub(super) fn builder(name: &str, limit: usize) -> SlotsBuilder {
         let state = Mutex::new(State { is_wanted: vec![false; limit], won: 0, is_open: false });
         SlotsBuilder {
             name: name.into(),
-            contexts: std::iter::repeat_with(|| None).take(limit).collect(),
+            elections: std::iter::repeat_with(|| None).take(limit).collect(),
             choice: Arc::new(Choice { state, closed: Notify::new() }),
             running: Arc::default(),
         }
     }
 
     /// Decides for which slots the process campaigns, until it ends.
-    pub async fn campaign(&self, shutdown: &CancellationToken) -> Infallible {
+    pub(super) async fn campaign(&self, shutdown: &CancellationToken) -> Infallible {
         while !shutdown.is_cancelled() {
             if self.want_more(clock::now().at) {
                 tokio::time::sleep(LOOK).await;
@@ -138,23 +141,40 @@ impl Slots {
         is_chosen
     }
 
+    /// The slot that was won last.
+    fn won(&self) -> usize {
+        lock(&self.choice.state).won
+    }
+}
+
+impl Election for Slots {
+    fn leadership(&self) -> Arc<dyn Leadership> {
+        let slot = self.won();
+        Arc::new(LocalLeadership { handle: self.all[slot].handle.clone(), slot })
+    }
+
     fn report(&self, report: Report) {
         if let Report::HandOver { pause, has_failed: true, .. } = report {
             // There is one command, so it has failed for all slots.
             self.all.iter().for_each(|slot| slot.handle.work_failed(clock::now().at.plus(pause)));
         }
-        self.all[self.won().0].apply(report);
+        self.all[self.won()].report(report);
     }
 
-    /// The slot that was won last, and its election.
-    pub(super) fn won(&self) -> (usize, ElectionHandle) {
-        let won = lock(&self.choice.state).won;
-        (won, self.all[won].handle.clone())
+    fn acquire_failure(
+        &self,
+        acquire: Acquire,
+        hold_at_least: Duration,
+    ) -> LocalBoxFuture<'static, Obstacle> {
+        let handles = self.all.iter().map(|slot| slot.handle.clone()).collect();
+        Box::pin(acquire::given_up(acquire, hold_at_least, handles))
     }
+}
 
-    pub(super) fn handles(&self) -> Vec<ElectionHandle> {
-        self.all.iter().map(|slot| slot.handle.clone()).collect()
-    }
+/// The elections of the slots, which are not spread: [`Slots`] decides for which of them the process campaigns.
+pub(super) fn elections(name: &str, limit: usize) -> ElectionSet {
+    let names = (0..limit).map(|slot| slot_name(name, slot)).collect();
+    ElectionSet { names, file: None, is_balanced: false, weight: 1 }
 }
 
 /// Whether another process has this slot, or has crashed with it.
@@ -166,43 +186,33 @@ fn is_held(handle: &ElectionHandle, now: Moment) -> bool {
 
 impl SlotsBuilder {
     /// Adds the election of a slot before it begins, and returns its gate. `None`: it is no slot of this name.
-    pub fn add(&mut self, context: RunnerContext) -> Option<Box<dyn Gate>> {
-        let election = &context.handle.candidate_info().election;
-        let slot = (0..self.contexts.len()).find(|slot| slot_name(&self.name, *slot) == *election)?;
-        context.control.stop_campaigning();
-        context.handle.expect_work();
-        self.contexts[slot] = Some(context);
+    pub(super) fn add(&mut self, election: LocalElection) -> Option<Box<dyn Gate>> {
+        let name = &election.handle.candidate_info().election;
+        let slot = (0..self.elections.len()).find(|slot| slot_name(&self.name, *slot) == *name)?;
+        election.control.stop_campaigning();
+        election.handle.expect_work();
+        self.elections[slot] = Some(election);
         Some(Box::new(SlotGate { slot, running: Arc::clone(&self.running), has_opened: false }))
     }
 
     /// The slots, once: when all have been added.
-    pub fn complete(&mut self) -> Option<Slots> {
-        self.contexts.iter().all(Option::is_some).then(|| Slots {
-            all: self.contexts.iter_mut().filter_map(Option::take).collect(),
+    pub(super) fn complete(&mut self) -> Option<Slots> {
+        self.elections.iter().all(Option::is_some).then(|| Slots {
+            all: self.elections.iter_mut().filter_map(Option::take).collect(),
             choice: Arc::clone(&self.choice),
         })
     }
 
-    /// Starts the runner, as [`start`](super::start) does. Nothing is won before [`Slots::campaign`] runs.
-    ///
-    /// # Errors
-    ///
-    /// The same.
-    pub fn start(
+    /// Starts the runner. Nothing is won before [`Slots::campaign`] runs.
+    pub(super) fn start(
         &self,
         slots: &Slots,
         plan: CommandPlan,
+        shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
     ) -> io::Result<oneshot::Receiver<ExecOutcome>> {
-        plan.first_report().into_iter().for_each(|report| slots.report(report));
-        let (first, reported) = (&slots.all[0], slots.clone());
-        let link = ElectionLink {
-            handle: first.handle.clone(),
-            shutdown: first.shutdown.clone(),
-            reporter: Box::new(move |report| reported.report(report)),
-            slots: Some(slots.clone()),
-        };
-        let (gate, outcome) = start_linked(plan, link, deadline_sender)?;
+        plan.first_reports().for_each(|report| slots.report(report));
+        let (gate, outcome) = runner::start(plan, Box::new(slots.clone()), shutdown, deadline_sender)?;
         *lock(&self.running) = Some(Running { gate, slots: slots.clone() });
         Ok(outcome)
     }

@@ -16,15 +16,14 @@ use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
-use quorate_runtime::WorkEnd;
-use quorate_supervisor::gate::runner::{Backoffs, OnExit, OnLost, Report, RunnerContext};
-use quorate_supervisor::gate::{Gate, GateCommand, GateKind, ORDERS_WAITING, threaded};
+use quorate_work::WorkEnd;
 use tokio::sync::{mpsc, oneshot};
 
-use super::commands::Commands;
-use super::follow::ChildArguments;
+use super::Commands;
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
-use crate::cli::Exit;
+use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, OnLost, Report};
+use crate::gate::{Election, Gate, GateCommand, GateKind, Leadership, ORDERS_WAITING, threaded};
+use crate::processes::ProcessExit;
 
 /// The code of a command that was killed.
 const KILLED: u8 = 128 + Signal::SIGKILL as u8;
@@ -32,7 +31,8 @@ const KILLED: u8 = 128 + Signal::SIGKILL as u8;
 /// The command of one election, from one child to the next.
 pub(super) struct ElectionCommand {
     commands: Arc<Commands>,
-    context: RunnerContext,
+    election: Box<dyn Election>,
+    leadership: Arc<dyn Leadership>,
     /// Closed when the election has ended.
     orders: mpsc::Receiver<GateCommand>,
     backoffs: Backoffs,
@@ -59,12 +59,12 @@ struct Child {
 
 impl ElectionCommand {
     /// Also returns the gate for the election.
-    pub(super) fn new(commands: Arc<Commands>, context: RunnerContext) -> (Box<dyn Gate>, Self) {
-        context.expect_command(&commands.plan);
+    pub(super) fn new(commands: Arc<Commands>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
+        let leadership = election.leadership();
         let (sender, orders) = mpsc::channel(ORDERS_WAITING);
         let gate = threaded(GateKind::Command, move |order| drop(sender.try_send(order)), None);
-        let backoffs = commands.plan.backoffs;
-        (gate, Self { commands, context, orders, backoffs, next_start: Moment::default() })
+        let backoffs = commands.plan.command.backoffs;
+        (gate, Self { commands, election, leadership, orders, backoffs, next_start: Moment::default() })
     }
 
     /// Runs until the election has ended, and with roles until its command has, too.
@@ -89,18 +89,18 @@ impl ElectionCommand {
         }
     }
 
-    fn election(&self) -> &str {
-        &self.context.handle.candidate_info().election
+    fn has_roles(&self) -> bool {
+        self.commands.plan.command.roles.is_some()
     }
 
-    fn has_roles(&self) -> bool {
-        self.commands.plan.roles.is_some()
+    fn may_work(&self) -> bool {
+        self.leadership.claim().is_some_and(|claim| claim.leads_before_soft(clock::now().at))
     }
 
     /// With roles: waits for the end of the pause. Returns `false` if the election or the process ends.
     async fn wait_for_next_start(&mut self) -> bool {
         let (election, pause) =
-            (self.election().to_owned(), self.next_start.observer_elapsed(clock::now().at));
+            (self.leadership.election().to_owned(), self.next_start.observer_elapsed(clock::now().at));
         let mut guardians = self.commands.guardians.subscribe();
         let mut may_start = pin!(async {
             tokio::time::sleep(pause).await;
@@ -127,14 +127,16 @@ impl ElectionCommand {
         let (mut guardian, mut child) = match self.spawn() {
             Ok(started) => started,
             Err(error) => {
-                tracing::error!(election = self.election(), term, %error, "the command cannot be started: handing over");
+                tracing::error!(election = self.leadership.election(), term, %error, "the command cannot be started: handing over");
                 return self.back_off(Duration::ZERO, true);
             }
         };
         // Not reaped yet, so it has a number.
         let pid = Pid::from_raw(guardian.id().and_then(|id| i32::try_from(id).ok()).unwrap_or(i32::MAX));
-        self.commands.guardians.send_modify(|all| drop(all.insert(pid, self.election().to_owned())));
-        let mut renewals = self.context.handle.deadline_changes();
+        self.commands
+            .guardians
+            .send_modify(|all| drop(all.insert(pid, self.leadership.election().to_owned())));
+        let mut renewals = self.leadership.deadline_changes();
         if let Some(term) = term {
             self.open(&mut child, term);
         }
@@ -172,14 +174,18 @@ impl ElectionCommand {
     }
 
     fn spawn(&self) -> io::Result<(tokio::process::Child, Child)> {
-        let info = self.context.handle.candidate_info();
+        let election = self.leadership.election();
         let (ours, theirs) = UnixStream::pair()?;
         let mut link = Link::new(ours)?;
-        let mut plan = self.commands.plan.for_election(&info.election);
+        let mut plan = self.commands.plan.command.for_election(election);
         plan.backoffs = self.backoffs;
-        let assignment = Assignment { plan, ttl: info.ttl, fence_margin: info.margins.fence_margin };
+        let assignment = Assignment {
+            plan,
+            lease_name: self.leadership.lease_name(),
+            fence_margin: self.commands.plan.fence_margin,
+        };
         link.send(&ToChild::Begin(Box::new(assignment)));
-        let command = ChildArguments { election: info.election.clone(), log: self.commands.log }.command();
+        let command = (self.commands.plan.child)(election);
         let input = Stdio::from(OwnedFd::from(theirs));
         let guardian = tokio::process::Command::from(command).stdin(input).process_group(0).spawn()?;
         let begun = clock::now().at;
@@ -198,7 +204,7 @@ impl ElectionCommand {
 
     /// Lets the child act for a term. If the term is over already, `Close` follows.
     fn open(&self, child: &mut Child, term: Term) {
-        match self.context.handle.claim().filter(|claim| claim.term == term && !child.is_gone) {
+        match self.leadership.claim().filter(|claim| claim.term == term && !child.is_gone) {
             Some(claim) => {
                 child.lease = Some((term, claim.until));
                 child.link.send(&ToChild::Lead(term, claim.until));
@@ -215,7 +221,7 @@ impl ElectionCommand {
         else {
             return;
         };
-        if let Some(claim) = self.context.handle.claim().filter(|claim| claim.term == *term) {
+        if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == *term) {
             *until = claim.until;
             child.link.send(&ToChild::Until(claim.until));
         }
@@ -245,14 +251,13 @@ impl ElectionCommand {
                     Report::HandOver { backoffs, .. } => self.backoffs = *backoffs,
                     // Somebody else has signalled the child: this process has not requested the stop.
                     Report::Ended { how: how @ WorkEnd::Stopped, .. }
-                        if !child.is_asked_to_end
-                            && self.context.handle.leads_before_soft(clock::now().at) =>
+                        if !child.is_asked_to_end && self.may_work() =>
                     {
                         *how = WorkEnd::Exited;
                     }
                     _ => {}
                 }
-                self.context.apply(report);
+                self.election.report(report);
             }
             FromChild::Closed(term) if child.lease.is_some_and(|(open, _)| open == term) => {
                 child.report_closed();
@@ -271,10 +276,10 @@ impl ElectionCommand {
         // Without roles, the end of its term ends a child.
         let is_expected = child.is_asked_to_end || !self.has_roles() && child.closing.is_some();
         child.has_left_unasked = !is_expected;
-        let plan = &self.commands.plan;
+        let plan = &self.commands.plan.command;
         if child.outcome.is_none() {
             let term = child.lease.map(|(term, _)| term);
-            self.context.apply(Report::Ended {
+            self.election.report(Report::Ended {
                 term,
                 how: WorkEnd::Killed,
                 code: KILLED,
@@ -284,10 +289,11 @@ impl ElectionCommand {
         match child.outcome {
             _ if child.is_asked_to_end => {}
             Some(ChildOutcome::Command(code)) if plan.on_exit == OnExit::Exit => {
-                self.commands.end_process(self.election(), Exit::Command(code), "--on-exit");
+                let outcome = ExecOutcome::Command(ProcessExit { code, signal: None });
+                self.commands.end_process(self.leadership.election(), outcome, "--on-exit");
             }
             Some(ChildOutcome::Lost) | None if plan.on_lost == OnLost::Exit && child.has_lost_lease() => {
-                self.commands.end_process(self.election(), Exit::NotElected, "--on-lost");
+                self.commands.end_process(self.leadership.election(), ExecOutcome::Lost, "--on-lost");
             }
             _ if is_expected => {}
             outcome => self.back_off(clock::now().at.observer_elapsed(child.begun), outcome.is_none()),
@@ -298,17 +304,17 @@ impl ElectionCommand {
     fn back_off(&mut self, lasted: Duration, has_failed: bool) {
         let pause = self.backoffs.exit.after(lasted);
         self.next_start = clock::now().at.plus(pause);
-        self.context.apply(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
+        self.election.report(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
         if self.has_roles() {
             // Until the next child has run its first demotion.
-            self.context.apply(Report::Preparing(true));
+            self.election.report(Report::Preparing(true));
         }
     }
 
     /// The guardian has ended, and its elector, too. Reports "closed" when that is safe.
     async fn finish(&mut self, mut child: Child, status: io::Result<ExitStatus>) {
         if let Some((term, until)) = child.lease {
-            let election = self.election();
+            let election = self.leadership.election();
             if status.as_ref().ok().and_then(ExitStatus::code).is_some() {
                 tracing::info!(
                     election,

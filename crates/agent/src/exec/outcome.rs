@@ -3,26 +3,29 @@
 use quorate_supervisor::crash_loop::CrashLoop;
 use quorate_supervisor::gate::runner::{ExecOutcome, Obstacle};
 
-use super::WhenExited;
-use crate::cli::Exit;
+use crate::Exit;
 
 /// What the exit code depends on, besides the outcome.
 pub(super) struct ExitPolicy {
-    pub(super) on_exit: WhenExited,
+    /// For a process that was asked to end, and has no exit code of a command.
+    pub(super) on_shutdown: Exit,
     pub(super) conflict_code: Option<u8>,
     pub(super) crash_loop: Option<CrashLoop>,
 }
 
 impl ExitPolicy {
+    /// Without `--conflict-exit-code` and without a count of crashes.
+    pub(super) fn on_shutdown(on_shutdown: Exit) -> Self {
+        Self { on_shutdown, conflict_code: None, crash_loop: None }
+    }
+
     /// Also notes the outcome for the next process of the pod.
     pub(super) fn exit(&self, outcome: ExecOutcome) -> Exit {
         if let Some(crash_loop) = &self.crash_loop {
             crash_loop.save(matches!(outcome, ExecOutcome::Failed(_)));
         }
         match outcome {
-            // A job succeeds only if its command does. A service succeeds if it was asked to stop.
-            ExecOutcome::ShutDown if self.on_exit == WhenExited::Exit => Exit::NotElected,
-            ExecOutcome::ShutDown => Exit::Success,
+            ExecOutcome::ShutDown => self.on_shutdown,
             ExecOutcome::Command(ended) => Exit::Command(ended.code),
             ExecOutcome::Failed(code) => Exit::Command(code),
             ExecOutcome::NotElected(Obstacle::Holder) => {

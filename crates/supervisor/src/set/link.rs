@@ -9,11 +9,13 @@ use std::marker::PhantomData;
 use std::os::unix::net::UnixStream;
 
 use quorate_proto::{EndReason, Moment, Term};
-use quorate_supervisor::gate::runner::{CommandPlan, Report};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::unix::{OwnedReadHalf, OwnedWriteHalf};
+
+use crate::gate::LeaseName;
+use crate::gate::runner::{CommandPlan, Report};
 
 /// If more bytes than this wait behind the kernel's buffer, the other side has not read for hundreds of messages.
 const LONGEST_BACKLOG: usize = 4096;
@@ -33,11 +35,11 @@ pub(super) enum ToChild {
     End,
 }
 
-/// The command of one election, and the times of its lease.
+/// The command of one election, and the name and the margin of its lease.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Assignment {
     pub(super) plan: CommandPlan,
-    pub(super) ttl: std::time::Duration,
+    pub(super) lease_name: LeaseName,
     pub(super) fence_margin: std::time::Duration,
 }
 
@@ -147,8 +149,8 @@ mod end_reason {
     use serde::de::Error;
     use serde::{Deserialize, Deserializer, Serializer};
 
-    use quorate_proto::EndReason;
-    use quorate_runtime::{ENDS, end_word};
+    use quorate_proto::{EndReason, end_word};
+    use quorate_work::ENDS;
 
     #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde calls it with a reference")]
     pub(super) fn serialize<S: Serializer>(reason: &EndReason, to: S) -> Result<S::Ok, S::Error> {
@@ -165,7 +167,7 @@ mod end_reason {
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
-    use quorate_runtime::ENDS;
+    use quorate_work::ENDS;
 
     #[tokio::test]
     async fn a_message_that_is_larger_than_the_kernels_buffer_arrives_whole_and_then_the_end() {

@@ -1,4 +1,4 @@
-//! Waits for gates to close, and limits how long they can hold a lease.
+//! Opens and closes all gates of an election, and limits how long they can hold a lease.
 //!
 //! Promise: once the work has ended or was killed, no gate holds the lease for longer than the drain timeout. A gate
 //! that is still open then is *stuck*: the lease is neither renewed nor released, so it expires (protocol.md rule 10).
@@ -10,52 +10,40 @@ use std::future::poll_fn;
 use std::task::Poll;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
 use quorate_host::clock;
-use quorate_proto::{EndReason, whole_ms};
-use quorate_runtime::ElectionHandle;
+use quorate_proto::{EndReason, Term, whole_ms};
+use quorate_runtime::{BoxFuture, ElectionHandle, Work};
+use quorate_supervisor::gate::{Gate, GateKind, SETTLE_TIME};
+use quorate_supervisor::processes;
 use tokio::time::timeout;
 
-use crate::processes;
-
-/// Killed processes exit, and healthy gates close, within this time. They get it even if the drain timeout is over.
-pub(super) const SETTLE_TIME: Duration = Duration::from_secs(1);
-
-/// What a gate controls.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum GateKind {
-    /// The command of `exec`.
-    Command,
-    /// The status file.
-    StatusFile,
-    /// A status file whose deadline has passed during the leadership.
-    LapsedStatusFile,
-    /// The objects that show the leader in Kubernetes.
-    Kubernetes,
+/// All gates of a candidate, as the work of its election.
+pub(crate) struct Gates {
+    /// The gates.
+    pub(crate) all: Vec<Box<dyn Gate>>,
+    /// The leadership that they follow.
+    pub(crate) handle: ElectionHandle,
+    /// How long they may take to close.
+    pub(crate) drain_timeout: Duration,
 }
 
-impl GateKind {
-    /// Why such a gate does not close, and what to do.
-    fn cause(self) -> &'static str {
-        match self {
-            Self::Command => {
-                "processes of the command have not exited: check the file systems and devices that they use"
-            }
-            Self::StatusFile => "writing statusFile hangs: put it on a local file system, such as /run",
-            Self::LapsedStatusFile => {
-                "writing statusFile hangs or fails: put it on a local file system with free space, such as /run"
-            }
-            Self::Kubernetes => "updating Kubernetes objects hangs: restart this candidate",
-        }
+impl Work for Gates {
+    fn start(&mut self, term: Term) {
+        self.all.iter_mut().for_each(|gate| gate.open(term));
+    }
+
+    fn stop(&mut self, reason: EndReason) -> BoxFuture<()> {
+        let closing = Closing(self.all.iter_mut().map(|gate| (gate.kind(), gate.close(reason))).collect());
+        Box::pin(closing.wait(self.handle.clone(), reason, self.drain_timeout))
     }
 }
 
 /// Gates that have begun to close, each with the future that completes when it has closed.
-pub(crate) struct Closing<'a>(pub(crate) Vec<(GateKind, BoxFuture<'a, ()>)>);
+struct Closing(Vec<(GateKind, BoxFuture<()>)>);
 
-impl Closing<'_> {
+impl Closing {
     /// Returns when all gates have closed. Marks the leadership as stuck for as long as they are late.
-    pub(crate) async fn wait(mut self, handle: ElectionHandle, reason: EndReason, drain_timeout: Duration) {
+    async fn wait(mut self, handle: ElectionHandle, reason: EndReason, drain_timeout: Duration) {
         let (begun, info) = (clock::now().at, handle.candidate_info());
         let waited = || clock::now().at.observer_elapsed(begun);
         // After a loss the command has until `hard`, however short the drain timeout is.
@@ -78,7 +66,7 @@ impl Closing<'_> {
         handle.set_stuck(true);
         let (election, waited_ms) = (&info.election, whole_ms(waited()));
         for (kind, _) in &self.0 {
-            tracing::error!(%election, waited_ms, cause = kind.cause(),
+            tracing::error!(%election, waited_ms, cause = cause(*kind),
                 "stuck: the leadership has not ended in time; letting the lease expire, and not \
                  campaigning until the cause is gone");
         }
@@ -101,3 +89,20 @@ impl Closing<'_> {
         self.0.iter().any(|(kind, _)| *kind == GateKind::Command) && !processes::can_kill_descendants()
     }
 }
+
+/// Why such a gate does not close, and what to do.
+fn cause(kind: GateKind) -> &'static str {
+    match kind {
+        GateKind::Command => {
+            "processes of the command have not exited: check the file systems and devices that they use"
+        }
+        GateKind::StatusFile => "writing statusFile hangs: put it on a local file system, such as /run",
+        GateKind::LapsedStatusFile => {
+            "writing statusFile hangs or fails: put it on a local file system with free space, such as /run"
+        }
+        GateKind::Kubernetes => "updating Kubernetes objects hangs: restart this candidate",
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -5,10 +5,12 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{Now, Term, whole_ms};
+use quorate_redis::object_name;
 use quorate_runtime::{ElectionHandle, InertReason, Phase, Snapshot, StandingWord, VoterStatus, Wait};
-use serde::{Deserialize, Serialize};
+use quorate_supervisor::gate::runner::{Acquire, Obstacle, OuterLeases};
 
-use super::nesting::{self, OuterLeases};
+/// Between two checks whether an outer `exec` holds the lease.
+const NESTING_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Between two checks whether another candidate leads. An election takes less than a millisecond.
 const LOOK: Duration = Duration::from_millis(2);
@@ -23,33 +25,9 @@ const TTLS_TO_DECIDE: u32 = 5;
 /// minute, and a host may be some seconds late.
 const OLDEST_OF_THIS_RUN: Duration = Duration::from_secs(50);
 
-/// Why a candidate was not elected in time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Obstacle {
-    /// Another candidate or client holds the lease.
-    Holder,
-    /// The `exec` whose command has started this one holds the lease, so the wait would never end.
-    Itself,
-    /// Fewer than a quorum of voters answer.
-    NoQuorum,
-    /// Anything else, such as a pause: nobody is known to do the work.
-    Other,
-}
-
-/// How long to wait to be elected.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Acquire {
-    /// As long as it takes.
-    Forever,
-    /// For this long, and then until another candidate is seen to lead, or fewer than a quorum of voters answer after
-    /// half a ttl. Voters that were just started, and the lease of a crashed leader, get more time: otherwise a nightly
-    /// job would be skipped although nobody runs it.
-    Within(Duration),
-}
-
 /// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`. `slots` has the
 /// election, or each of those of which any one will do.
-pub(super) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<ElectionHandle>) -> Obstacle {
+pub(crate) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<ElectionHandle>) -> Obstacle {
     let (begun, outer) = (clock::now(), OuterLeases::inherited());
     let limit = match acquire {
         Acquire::Within(limit) => limit,
@@ -72,16 +50,34 @@ pub(super) async fn given_up(acquire: Acquire, hold: Duration, slots: Vec<Electi
         }
     };
     let (is_nested, waits) = tokio::select! {
-        () = outer.seen_to_hold(&slots) => (true, Vec::new()),
-        waits = is_over => (outer.hold(&slots), waits),
+        () = until_held_by(&outer, &slots) => (true, Vec::new()),
+        waits = is_over => (are_held_by(&outer, &slots), waits),
     };
     if let Some(first) = slots.first().filter(|_| is_nested) {
-        nesting::log_refusal(&first.candidate_info().election);
+        OuterLeases::log_refusal(&first.candidate_info().election);
         // With a limit the wait would have ended in the same way, only later.
         return if acquire == Acquire::Forever { Obstacle::Itself } else { Obstacle::Holder };
     }
     let mut obstacles = zip(&slots, waits).map(|(handle, wait)| explain(handle, wait, begun.wall_us, hold));
     obstacles.find(|obstacle| *obstacle != Obstacle::Holder).unwrap_or(Obstacle::Holder)
+}
+
+/// Returns when the voters show that the outer leases hold all slots. Costs nothing if they are of other names.
+async fn until_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) {
+    if !slots.iter().all(|handle| outer.has_label(&object_name(&handle.candidate_info().election))) {
+        return std::future::pending().await;
+    }
+    while !are_held_by(outer, slots) {
+        tokio::time::sleep(NESTING_POLL_INTERVAL).await;
+    }
+}
+
+/// Whether the voters show that now.
+fn are_held_by(outer: &OuterLeases, slots: &[ElectionHandle]) -> bool {
+    slots.iter().all(|handle| {
+        let label = object_name(&handle.candidate_info().election);
+        handle.leader(clock::now().at).is_some_and(|leader| outer.contains(&label, leader.term))
+    })
 }
 
 /// Whether there is no reason to wait for this election any longer.

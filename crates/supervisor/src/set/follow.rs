@@ -4,80 +4,81 @@
 //! runner's reports go to the parent. If the parent sends nothing any more, the command is still stopped in time.
 //! Without roles a child serves one leadership. With roles it lives as long as the election.
 
-use std::ffi::OsString;
 use std::io;
 use std::os::unix::net::UnixStream;
-use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
 
-use anyhow::{Context, bail};
-use futures_util::future::OptionFuture;
-use quorate_agent::telemetry;
-use quorate_config::{Log, LogFormat, LogLevel};
+use futures_util::future::{BoxFuture, LocalBoxFuture, OptionFuture};
 use quorate_host::clock;
 use quorate_proto::{EndReason, Moment, Term};
-use quorate_runtime::{BoxFuture, CandidateInfo, ElectionHandle, ElectionReason, Margins};
-use quorate_supervisor::gate::Gate;
-use quorate_supervisor::gate::runner::{self, ElectionLink, ExecOutcome, FORWARDED, Report};
-use quorate_supervisor::guardian::{self, DeadlineSender, Input, StopListener, StopSignals};
-use quorate_supervisor::processes;
+use quorate_work::Margins;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
-use super::outcome::ExitPolicy;
-use super::{WhenExited, stops};
-use crate::cli::{Exit, Supervision, supervision};
+use super::relayed::RelayedLeadership;
+use crate::gate::runner::{self, Acquire, ExecOutcome, Obstacle, Report};
+use crate::gate::{Election, Gate, Leadership};
+use crate::guardian::{DeadlineSender, StopListener, Stops};
+use crate::processes;
 
-/// The hidden subcommand of a child.
-const SUBCOMMAND: &str = "__command";
-
-/// The command line of a child: what its guardian needs, which does not read the connection.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(in crate::cli) struct ChildArguments {
-    pub(super) election: String,
-    pub(super) log: Log,
+/// Why a child cannot follow its parent.
+#[derive(Debug, thiserror::Error)]
+pub enum FollowError {
+    /// The system refuses the connection.
+    #[error(transparent)]
+    Connection(io::Error),
+    /// The connection has ended before the first message.
+    #[error("the parent process is gone")]
+    ParentGone,
+    /// The system refuses a signal handler.
+    #[error("cannot listen for signals")]
+    Signals(#[source] io::Error),
+    /// The runner cannot be started.
+    #[error("no thread for the command")]
+    NoThread(#[source] io::Error),
+    /// The runner has ended without an outcome.
+    #[error("the thread of the command broke")]
+    RunnerBroke(#[from] oneshot::error::RecvError),
 }
 
-impl ChildArguments {
-    /// `None` for every other command line. The first word is the program's name.
-    pub(in crate::cli) fn parse(line: &[OsString]) -> Option<Self> {
-        let [_, subcommand, election, format, level] = line else { return None };
-        let format = LogFormat::ALL.iter().copied().find(|known| format == known.word())?;
-        let level = LogLevel::ALL.iter().copied().find(|known| level == known.word())?;
-        let election = election.to_str()?.to_owned();
-        (subcommand == SUBCOMMAND).then_some(Self { election, log: Log { format, level } })
+/// Runs the command that the parent assigns over `socket`. Returns how it ended, once all its processes have.
+///
+/// # Errors
+///
+/// See [`FollowError`].
+pub async fn follow_parent(
+    socket: UnixStream,
+    stops: Stops,
+    deadline_sender: DeadlineSender,
+) -> Result<ExecOutcome, FollowError> {
+    let mut link = Link::new(socket).map_err(FollowError::Connection)?;
+    let Some(ToChild::Begin(assignment)) = link.next().await else { return Err(FollowError::ParentGone) };
+    let stops = stops.listen().map_err(FollowError::Signals)?;
+    let follower = Follower::start(*assignment, link, deadline_sender).map_err(FollowError::NoThread)?;
+    follower.follow(stops).await
+}
+
+/// The parent's election, as the runner of a child sees it.
+struct ParentElection {
+    leadership: Arc<RelayedLeadership>,
+    reports: mpsc::UnboundedSender<Report>,
+}
+
+impl Election for ParentElection {
+    fn leadership(&self) -> Arc<dyn Leadership> {
+        self.leadership.clone()
     }
 
-    /// The child, ready to start. Its standard input must be its end of the connection.
-    pub(super) fn command(&self) -> Command {
-        let mut command = guardian::this_program();
-        command.args([SUBCOMMAND, &self.election, self.log.format.word(), self.log.level.word()]);
-        command
+    fn report(&self, report: Report) {
+        // The receiver is dropped only when the process exits.
+        let _ = self.reports.send(report);
     }
 
-    /// Runs the child: its guardian, or the elector below that.
-    pub(in crate::cli) fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
-        if supervision.is_alone() {
-            let stops = StopSignals { kinds: &stops(), from_runtime: &[] };
-            let ended = supervision::guard_elector(self.log, &self.election, stops, Input::Released)?;
-            return Ok(ended.unwrap_or(Exit::NotElected));
-        }
-        let socket = guardian::take_input().context("cannot take over the connection to the parent")?;
-        let (deadline_sender, stops) = supervision.begin(&stops(), &FORWARDED)?;
-        let _written_at_the_end = telemetry::begin(self.log)?;
-        let main =
-            tokio::runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
-        main.block_on(async {
-            let mut link = Link::new(UnixStream::from(socket))?;
-            let Some(ToChild::Begin(assignment)) = link.next().await else {
-                bail!("the parent process is gone")
-            };
-            let stops = stops.listen().context("cannot listen for signals")?;
-            let follower = Follower::start(self.election, *assignment, link, deadline_sender)
-                .context("no thread for the command")?;
-            let policy = ExitPolicy { on_exit: WhenExited::Exit, conflict_code: None, crash_loop: None };
-            Ok(policy.exit(follower.follow(stops).await?))
-        })
+    /// The elections of a set wait without a limit.
+    fn acquire_failure(&self, _: Acquire, _: Duration) -> LocalBoxFuture<'static, Obstacle> {
+        Box::pin(std::future::pending())
     }
 }
 
@@ -85,7 +86,7 @@ impl ChildArguments {
 struct Follower {
     link: Link<ToChild, FromChild>,
     /// The lease, as far as the parent has sent it.
-    handle: ElectionHandle,
+    leadership: Arc<RelayedLeadership>,
     shutdown: CancellationToken,
     has_roles: bool,
     /// Dropped to end the runner.
@@ -93,7 +94,7 @@ struct Follower {
     /// The term for which the gate is open, or is closing.
     term: Option<Term>,
     /// `Some` while the gate is closing.
-    closed: Option<BoxFuture<()>>,
+    closed: Option<BoxFuture<'static, ()>>,
     /// Not bounded: each report takes the end of a process or a health check, and they are read without waiting.
     reports: mpsc::UnboundedReceiver<Report>,
     outcome: oneshot::Receiver<ExecOutcome>,
@@ -101,48 +102,31 @@ struct Follower {
 
 impl Follower {
     fn start(
-        election: String,
-        Assignment { mut plan, ttl, fence_margin }: Assignment,
+        Assignment { mut plan, lease_name, fence_margin }: Assignment,
         link: Link<ToChild, FromChild>,
         deadline_sender: DeadlineSender,
     ) -> io::Result<Self> {
-        // The runner reads only the name and the margins.
-        let info = CandidateInfo {
-            election,
-            identity: String::new(),
-            cluster: None,
-            namespace: None,
-            node: None,
-            address: None,
-            voters: quorate_redis::VoterLists::of_names([]),
-            ttl,
-            margins: Margins { stop_grace: plan.task.stop_grace, fence_margin },
-        };
-        let (handle, shutdown) = (ElectionHandle::new(info, clock::now()), CancellationToken::new());
+        let margins = Margins { stop_grace: plan.task.stop_grace, fence_margin };
+        let leadership = Arc::new(RelayedLeadership::new(lease_name, margins));
+        let shutdown = CancellationToken::new();
         let (sender, reports) = mpsc::unbounded_channel();
-        let election = ElectionLink {
-            handle: handle.clone(),
-            shutdown: shutdown.clone(),
-            // The receiver is dropped only when the process exits.
-            reporter: Box::new(move |report| _ = sender.send(report)),
-            slots: None,
-        };
+        let election = Box::new(ParentElection { leadership: Arc::clone(&leadership), reports: sender });
         // For this thread, and for the command's thread, which it starts.
         plan.task.nice = processes::raise_priority();
         let has_roles = plan.roles.is_some();
-        let (gate, outcome) = runner::start_linked(plan, election, deadline_sender)?;
+        let (gate, outcome) = runner::start(plan, election, shutdown.clone(), deadline_sender)?;
         let gate = Some(gate);
-        Ok(Self { link, handle, shutdown, has_roles, gate, term: None, closed: None, reports, outcome })
+        Ok(Self { link, leadership, shutdown, has_roles, gate, term: None, closed: None, reports, outcome })
     }
 
     /// Returns how the command ended, once all its processes have.
-    async fn follow(mut self, mut stops: StopListener) -> anyhow::Result<ExecOutcome> {
+    async fn follow(mut self, mut stops: StopListener) -> Result<ExecOutcome, FollowError> {
         let (mut has_parent, mut is_ending, mut was_signalled) = (true, false, false);
         let outcome = loop {
             tokio::select! {
                 biased;
                 Some(report) = self.reports.recv() => self.relay(report),
-                outcome = &mut self.outcome => break outcome.context("the thread of the command broke")?,
+                outcome = &mut self.outcome => break outcome?,
                 Some(()) = OptionFuture::from(self.closed.as_mut()) => self.report_closed(),
                 message = self.link.next(), if has_parent => {
                     has_parent = message.is_some();
@@ -194,7 +178,7 @@ impl Follower {
                 self.link.send(&FromChild::Closed(term));
             }
             Some(&ToChild::Lead(term, until)) => {
-                self.handle.elected(clock::now(), term, until, ElectionReason::Vacant);
+                self.leadership.begin(clock::now(), term, until);
                 self.term = Some(term);
                 self.gate.iter_mut().for_each(|gate| gate.open(term));
             }
@@ -213,7 +197,7 @@ impl Follower {
     /// A renewal that is read after `hard` does not bring the work back. The parent, whose renewals were in time, has to
     /// learn that: it would go on leading without work.
     fn renew(&mut self, until: Moment) {
-        let claim = self.handle.extended(clock::now(), until);
+        let claim = self.leadership.extend(clock::now().at, until);
         if let Some(claim) =
             claim.filter(|claim| claim.sealed && self.term.is_some() && self.closed.is_none())
         {
@@ -227,7 +211,7 @@ impl Follower {
         if self.closed.is_none() || reason != EndReason::Resigned {
             let closed = gate.close(reason);
             self.closed.get_or_insert(closed);
-            self.handle.give_up(clock::now(), reason);
+            self.leadership.give_up(clock::now().at);
         }
     }
 
@@ -240,21 +224,5 @@ impl Follower {
             // The end of the guardian tells the parent.
             self.shutdown.cancel();
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_child_finds_its_arguments_and_no_other_command_line_is_taken_for_one() {
-        let log = Log { format: LogFormat::Json, level: LogLevel::Warn };
-        let arguments = ChildArguments { election: "--shard 3".to_owned(), log };
-        let mut line = vec![OsString::from("quorate")];
-        line.extend(arguments.command().get_args().map(OsString::from));
-        assert_eq!(ChildArguments::parse(&line), Some(arguments));
-        line[1] = "exec".into();
-        assert_eq!(ChildArguments::parse(&line), None);
     }
 }

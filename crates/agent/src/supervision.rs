@@ -5,17 +5,17 @@ use std::path::Path;
 
 use anyhow::Context;
 use nix::sys::signal::Signal;
-use quorate_agent::telemetry;
 use quorate_config::{Config, Log};
 use quorate_host::files;
 use quorate_supervisor::guardian::{self, DeadlineSender, Guarded, Input, StopSignals, Stops};
+use quorate_supervisor::processes;
 use serde_json::Value;
 
-use super::Exit;
+use crate::{Exit, telemetry};
 
 /// The role in which this process runs its command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Supervision {
+pub enum Supervision {
     /// Started by a user or a service manager, without a guardian.
     Alone,
     /// Started by a guardian, as its child.
@@ -23,13 +23,19 @@ pub(super) enum Supervision {
 }
 
 impl Supervision {
-    pub(super) fn is_alone(self) -> bool {
+    /// Whether no guardian watches this process.
+    #[must_use]
+    pub fn is_alone(self) -> bool {
         self == Self::Alone
     }
 
     /// Returns the way to report deadlines to the guardian, and the stop signals. Under a guardian, the signals `held`
     /// stay blocked until a thread unblocks them. Must be called before there is a second thread.
-    pub(super) fn begin(self, stops: &[Signal], held: &[Signal]) -> anyhow::Result<(DeadlineSender, Stops)> {
+    ///
+    /// # Errors
+    ///
+    /// The system refuses a signal handler, or the guardian is gone.
+    pub fn begin(self, stops: &[Signal], held: &[Signal]) -> anyhow::Result<(DeadlineSender, Stops)> {
         match self {
             Self::Alone => {
                 Ok((DeadlineSender::default(), Stops::begin(stops).context("cannot listen for signals")?))
@@ -40,9 +46,16 @@ impl Supervision {
     }
 }
 
+/// The signals that ask a process without a command for a clean end. SIGHUP stays ignored if it was ignored before (`nohup`).
+#[must_use]
+pub fn stop_signals() -> Vec<Signal> {
+    let hangs_up = (!processes::is_ignored(Signal::SIGHUP)).then_some(Signal::SIGHUP);
+    [Signal::SIGTERM, Signal::SIGINT].into_iter().chain(hangs_up).collect()
+}
+
 /// Runs the same command line in a child, which these signals end cleanly. Returns its exit code, when nothing of it is
 /// left.
-pub(super) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
+pub(crate) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<Exit> {
     let ended = guard_elector(config.log, &config.election, stops, Input::Kept)?;
     if let (None, Some(path)) = (ended, &config.status_file) {
         take_back(path, config);
@@ -51,7 +64,7 @@ pub(super) fn guard(config: &Config, stops: StopSignals<'_>) -> anyhow::Result<E
 }
 
 /// Like [`guard`], without a configuration. `None`: the elector was killed.
-pub(super) fn guard_elector(
+pub(crate) fn guard_elector(
     log: Log,
     election: &str,
     stops: StopSignals<'_>,

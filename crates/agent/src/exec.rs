@@ -1,0 +1,87 @@
+//! Puts `quorate exec` together: an agent whose elections run a command through the supervisor.
+//!
+//! [`run`] is called twice. The first process becomes the guardian, and starts the same command line as its elector.
+
+pub(crate) mod acquire;
+mod child;
+mod extension;
+mod outcome;
+mod settings;
+mod slots;
+mod validation;
+
+use anyhow::Context;
+use nix::sys::signal::Signal;
+use quorate_config::Loaded;
+use quorate_supervisor::gate::runner::FORWARDED;
+use quorate_supervisor::guardian::StopSignals;
+use quorate_supervisor::{isolation, processes, protections};
+
+pub use self::child::ChildArguments;
+use self::extension::SingleCommand;
+use self::settings::watchdog;
+pub use self::settings::{ExecSettings, RolloutSettings};
+pub use self::validation::validate;
+use crate::{AgentContext, CampaignOptions, Exit, Supervision, TakenPort, begin, campaign, supervision};
+
+/// Campaigns, and runs the command while leading, until the process ends. The settings must have passed [`validate`].
+/// Must be called before there is a second thread.
+///
+/// # Errors
+///
+/// If a part of the agent or of the supervisor cannot start, or ends unexpectedly.
+pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) -> anyhow::Result<Exit> {
+    let is_set = loaded.config.election_set.is_some();
+    if supervision.is_alone() {
+        let from_runtime = &container_stop_signals(settings, is_set);
+        return supervision::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime });
+    }
+    let (deadline_sender, stops) = supervision.begin(&stop_signals(), &FORWARDED)?;
+    // The command must not inherit an ignored stop signal.
+    processes::unignore(settings.stop_signal.unwrap_or(Signal::SIGTERM))
+        .context("--stop-signal cannot be used")?;
+    let isolation = isolation::choose(settings.pid_namespace, settings.lifecycle.runs_commands())?;
+    let (mut config, _written_at_the_end) = begin(loaded)?;
+    protections::log(&config.election, watchdog(&config), isolation, &deadline_sender);
+    if settings.limit > 1 {
+        config.election_set = Some(slots::elections(&config.election, settings.limit));
+    }
+    let options = CampaignOptions {
+        is_lock: settings.acquire_timeout.is_some(),
+        work_policy: Some(settings.work_policy(&config)),
+    };
+    campaign(&config, TakenPort::Replace, stops, options, |AgentContext { address, shutdown, .. }| {
+        let plan = settings.command_plan(&config, isolation, address);
+        if is_set {
+            return extension::for_set(plan, &config, shutdown);
+        }
+        let command = SingleCommand::new(plan, settings, &config.election, shutdown, deadline_sender);
+        Ok(if settings.limit > 1 {
+            command.for_slots(&config.election, settings.limit)
+        } else {
+            command.for_election()
+        })
+    })
+}
+
+/// The signals that ask for a clean end. SIGHUP is forwarded to the command. SIGINT stays ignored if it was ignored
+/// before, as in the background jobs of scripts.
+fn stop_signals() -> Vec<Signal> {
+    let interrupts = (!processes::is_ignored(Signal::SIGINT)).then_some(Signal::SIGINT);
+    [Signal::SIGTERM].into_iter().chain(interrupts).collect()
+}
+
+/// The signals by which a container runtime may stop a pod. If such a signal were only forwarded, the work would stop
+/// without its hook, and the kubelet might kill the container before the lease is released.
+fn container_stop_signals(settings: &ExecSettings, is_set: bool) -> Vec<Signal> {
+    /// Those of nginx and php-fpm, of haproxy, and of httpd.
+    const OF_IMAGES: [Signal; 3] = [Signal::SIGQUIT, Signal::SIGUSR1, Signal::SIGWINCH];
+    // The commands of a set, and those with roles, get the image's signal only if it is forwarded.
+    let gets_its_signal = settings.stop_signal.is_some() || !is_set && settings.roles.is_none();
+    let is_in_pod = settings.state_dir.is_some();
+    if is_in_pod && gets_its_signal || settings.lifecycle.pre_stop.is_some() {
+        stop_signals().into_iter().chain(OF_IMAGES).chain(settings.stop_signal).collect()
+    } else {
+        Vec::new()
+    }
+}

@@ -1,0 +1,80 @@
+//! The entry point of the child process that runs the command of one election of a set.
+
+use std::ffi::OsString;
+use std::os::unix::net::UnixStream;
+use std::process::Command;
+
+use anyhow::Context;
+use quorate_config::{Log, LogFormat, LogLevel};
+use quorate_supervisor::gate::runner::FORWARDED;
+use quorate_supervisor::guardian::{self, Input, StopSignals};
+use quorate_supervisor::set;
+
+use super::outcome::ExitPolicy;
+use super::stop_signals;
+use crate::{Exit, Supervision, supervision, telemetry};
+
+/// The hidden subcommand of a child.
+const SUBCOMMAND: &str = "__command";
+
+/// The command line of a child: what its guardian needs, which does not read the connection.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChildArguments {
+    pub(super) election: String,
+    pub(super) log: Log,
+}
+
+impl ChildArguments {
+    /// `None` for every other command line. The first word is the program's name.
+    #[must_use]
+    pub fn parse(line: &[OsString]) -> Option<Self> {
+        let [_, subcommand, election, format, level] = line else { return None };
+        let format = LogFormat::ALL.iter().copied().find(|known| format == known.word())?;
+        let level = LogLevel::ALL.iter().copied().find(|known| level == known.word())?;
+        let election = election.to_str()?.to_owned();
+        (subcommand == SUBCOMMAND).then_some(Self { election, log: Log { format, level } })
+    }
+
+    /// The child, ready to start. Its standard input must be its end of the connection.
+    pub(super) fn command(&self) -> Command {
+        let mut command = guardian::this_program();
+        command.args([SUBCOMMAND, &self.election, self.log.format.word(), self.log.level.word()]);
+        command
+    }
+
+    /// Runs the child: its guardian, or the elector below that.
+    ///
+    /// # Errors
+    ///
+    /// The system refuses a process, a thread or a descriptor, or the parent is gone.
+    pub fn execute(self, supervision: Supervision) -> anyhow::Result<Exit> {
+        if supervision.is_alone() {
+            let stops = StopSignals { kinds: &stop_signals(), from_runtime: &[] };
+            let ended = supervision::guard_elector(self.log, &self.election, stops, Input::Released)?;
+            return Ok(ended.unwrap_or(Exit::NotElected));
+        }
+        let socket = guardian::take_input().context("cannot take over the connection to the parent")?;
+        let (deadline_sender, stops) = supervision.begin(&stop_signals(), &FORWARDED)?;
+        let _written_at_the_end = telemetry::begin(self.log)?;
+        let main =
+            tokio::runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
+        let outcome = main.block_on(set::follow_parent(UnixStream::from(socket), stops, deadline_sender))?;
+        Ok(ExitPolicy::on_shutdown(Exit::NotElected).exit(outcome))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_child_finds_its_arguments_and_no_other_command_line_is_taken_for_one() {
+        let log = Log { format: LogFormat::Json, level: LogLevel::Warn };
+        let arguments = ChildArguments { election: "--shard 3".to_owned(), log };
+        let mut line = vec![OsString::from("quorate")];
+        line.extend(arguments.command().get_args().map(OsString::from));
+        assert_eq!(ChildArguments::parse(&line), Some(arguments));
+        line[1] = "exec".into();
+        assert_eq!(ChildArguments::parse(&line), None);
+    }
+}

@@ -1,0 +1,134 @@
+//! What `exec` adds to the agent: a gate for each election, and the task whose end decides the exit code.
+//!
+//! There are three shapes: one command for one election, one command for any of several slots, and a command for each
+//! election of a set.
+
+use anyhow::{Context, bail};
+use quorate_config::Config;
+use quorate_supervisor::crash_loop::CrashLoop;
+use quorate_supervisor::gate::runner::{self, CommandPlan, ExecOutcome, OnExit};
+use quorate_supervisor::guardian::DeadlineSender;
+use quorate_supervisor::processes;
+use quorate_supervisor::set::{CommandSet, SetPlan};
+use tokio::sync::oneshot;
+use tokio_util::sync::CancellationToken;
+
+use super::outcome::ExitPolicy;
+use super::slots::Slots;
+use super::{ChildArguments, ExecSettings};
+use crate::supervised::LocalElection;
+use crate::{AgentExtension, Exit};
+
+/// The only command of a process. Its runner is a thread of this process.
+pub(super) struct SingleCommand {
+    plan: CommandPlan,
+    policy: ExitPolicy,
+    shutdown: CancellationToken,
+    deadline_sender: DeadlineSender,
+}
+
+impl SingleCommand {
+    /// Raises the priority of the calling thread, which the runner's thread inherits. The other threads already run.
+    pub(super) fn new(
+        mut plan: CommandPlan,
+        settings: &ExecSettings,
+        election: &str,
+        shutdown: CancellationToken,
+        deadline_sender: DeadlineSender,
+    ) -> Self {
+        plan.exits_on_failure = settings.exits_on_failure;
+        let crash_loop = settings.state_dir.as_deref().filter(|_| plan.exits_on_failure).map(CrashLoop::load);
+        if let Some(crash_loop) = &crash_loop {
+            crash_loop.log_pause(election);
+            plan.first_pause = crash_loop.first_pause();
+        }
+        let policy = ExitPolicy {
+            // A job succeeds only if its command does. A service succeeds if it was asked to stop.
+            on_shutdown: if settings.on_exit == OnExit::Exit { Exit::NotElected } else { Exit::Success },
+            conflict_code: settings.conflict_exit_code,
+            crash_loop,
+        };
+        plan.task.nice = processes::raise_priority();
+        Self { plan, policy, shutdown, deadline_sender }
+    }
+
+    /// The runner starts with the election.
+    pub(super) fn for_election(self) -> AgentExtension<'static> {
+        let Self { plan, policy, shutdown, deadline_sender } = self;
+        let (started, is_started) = oneshot::channel();
+        let mut unstarted = Some((plan, shutdown, deadline_sender, started));
+        let gates = Box::new(move |election: LocalElection| {
+            let (plan, shutdown, deadline_sender, started) =
+                unstarted.take().context("a single election has begun twice")?;
+            election.expect_command(&plan);
+            let (gate, outcome) = runner::start(plan, Box::new(election), shutdown, deadline_sender)
+                .context("no thread for the command")?;
+            // The receiver is dropped only when the process ends.
+            let _ = started.send(outcome);
+            Ok(vec![gate])
+        });
+        let companion = Box::pin(async move {
+            let Ok(outcome) = is_started.await?.await else { bail!("the thread of the command broke") };
+            Ok(policy.exit(outcome))
+        });
+        AgentExtension { gates, companion, outlasts: true }
+    }
+
+    /// The runner starts with the election of the last slot.
+    pub(super) fn for_slots(self, name: &str, limit: usize) -> AgentExtension<'static> {
+        let Self { plan, policy, shutdown, deadline_sender } = self;
+        let mut builder = Slots::builder(name, limit);
+        let (started, is_started) = oneshot::channel();
+        let mut unstarted = Some((plan, shutdown.clone(), deadline_sender, started));
+        let gates = Box::new(move |election| {
+            let gate = builder.add(election).context("an election is no slot")?;
+            if let Some(slots) = builder.complete() {
+                let (plan, shutdown, deadline_sender, started) =
+                    unstarted.take().context("a slot has begun twice")?;
+                let outcome = builder
+                    .start(&slots, plan, shutdown, deadline_sender)
+                    .context("no thread for the command")?;
+                // The receiver is dropped only when the process ends.
+                let _ = started.send((slots, outcome));
+            }
+            Ok(vec![gate])
+        });
+        let companion = Box::pin(async move {
+            let Ok((slots, outcome)) = is_started.await else {
+                // The process was asked to end before its last election began.
+                return Ok(policy.exit(ExecOutcome::ShutDown));
+            };
+            let outcome = tokio::select! {
+                outcome = outcome => outcome,
+                never = slots.campaign(&shutdown) => match never {},
+            };
+            let Ok(outcome) = outcome else { bail!("the thread of the command broke") };
+            Ok(policy.exit(outcome))
+        });
+        AgentExtension { gates, companion, outlasts: true }
+    }
+}
+
+/// Each command runs in a child process. Must be called within the main runtime.
+pub(super) fn for_set(
+    plan: CommandPlan,
+    config: &Config,
+    shutdown: CancellationToken,
+) -> anyhow::Result<AgentExtension<'static>> {
+    let log = config.log;
+    let set_plan = SetPlan {
+        command: plan.clone(),
+        fence_margin: config.timing.fence_margin,
+        child: Box::new(move |election| ChildArguments { election: election.to_owned(), log }.command()),
+    };
+    let (commands, supervising) = CommandSet::new(set_plan, shutdown).context("cannot listen for signals")?;
+    let gates = Box::new(move |election: LocalElection| {
+        election.expect_command(&plan);
+        Ok(vec![commands.add(Box::new(election))])
+    });
+    let companion = Box::pin(async move {
+        let outcome = supervising.await.context("the task of a command failed")?;
+        Ok(ExitPolicy::on_shutdown(Exit::Success).exit(outcome))
+    });
+    Ok(AgentExtension { gates, companion, outlasts: true })
+}

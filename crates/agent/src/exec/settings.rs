@@ -1,0 +1,150 @@
+//! The options of `exec`, and what follows from them for the supervisor and for steering.
+
+use std::ffi::OsString;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+use quorate_config::{Config, Readiness, Watchdog};
+use quorate_runtime::steering::{Revision, WorkPolicy};
+use quorate_supervisor::gate::health::Check;
+use quorate_supervisor::gate::lifecycle::Lifecycle;
+use quorate_supervisor::gate::runner::{Acquire, Backoffs, CommandPlan, OnExit, OnLost, Roles};
+use quorate_supervisor::guardian::{Isolation, Task};
+use quorate_supervisor::isolation::PidNamespace;
+
+use crate::agent_discovery::reachable;
+
+/// Work without a startup probe may take a while, too.
+const TRIAL_MARGIN: Duration = Duration::from_mins(2);
+/// In `--state-dir`.
+const LEDGER_FILE: &str = "revisions.json";
+
+/// The options of `exec` that are no keys of the configuration. docs/exec.md explains them.
+#[derive(Clone, Debug)]
+pub struct ExecSettings {
+    /// The command with its arguments.
+    pub command: Vec<OsString>,
+    /// The signal that asks the command to stop, if the user has named one.
+    pub stop_signal: Option<Signal>,
+    /// What happens after the command has ended by itself.
+    pub on_exit: OnExit,
+    /// Whether a failure of the work ends the process. A set ignores it.
+    pub exits_on_failure: bool,
+    /// What happens after leadership was lost; `None`: a job ends, and other commands campaign again.
+    pub on_lost: Option<OnLost>,
+    /// A directory that outlives this process.
+    pub state_dir: Option<PathBuf>,
+    /// How long to wait to be elected; `None`: without a limit.
+    pub acquire_timeout: Option<Duration>,
+    /// The exit code if another candidate leads after that time.
+    pub conflict_exit_code: Option<u8>,
+    /// How long to keep the lease at least, from the start of the command.
+    pub hold_at_least: Duration,
+    /// How long the command may run for one term.
+    pub hold_at_most: Option<Duration>,
+    /// How many processes may run the command at a time.
+    pub limit: usize,
+    /// Whether the command gets a PID namespace.
+    pub pid_namespace: PidNamespace,
+    /// If given, the command runs on every candidate, and the leader's is promoted.
+    pub roles: Option<Roles>,
+    /// The health check.
+    pub health: Option<Check>,
+    /// The first pause after failed health checks.
+    pub health_backoff: Duration,
+    /// The probes and hooks.
+    pub lifecycle: Lifecycle,
+    /// Trials of a new revision, and work that stays unready.
+    pub rollout: RolloutSettings,
+}
+
+/// The options of docs/rollouts.md.
+#[derive(Clone, Debug)]
+pub struct RolloutSettings {
+    /// The revision of this pod. If it is missing or empty, there are no trials.
+    pub revision: Option<String>,
+    /// What all its revisions have in common.
+    pub workload: Option<String>,
+    /// How long work must be ready to prove its revision.
+    pub min_ready: Duration,
+    /// How long work on trial may take to become ready; `None`: what its probes allow, and a margin.
+    pub trial_timeout: Option<Duration>,
+    /// How long work may fail its readiness probe before its leader hands over.
+    pub unready_timeout: Duration,
+}
+
+pub(super) fn watchdog(config: &Config) -> Watchdog {
+    config.watchdog.unwrap_or(Watchdog::Kill)
+}
+
+impl ExecSettings {
+    /// For the supervisor. `address` is where the HTTP server listens.
+    pub(super) fn command_plan(
+        &self,
+        config: &Config,
+        isolation: Isolation,
+        address: SocketAddr,
+    ) -> CommandPlan {
+        let is_job = self.acquire_timeout.is_some() && self.on_exit == OnExit::Exit;
+        let environment = vec![
+            ("QUORATE_IDENTITY".to_owned(), Some(config.identity.clone().into())),
+            ("QUORATE_ADDRESS".to_owned(), Some(reachable(address).to_string().into())),
+            // Removes the variable of an outer `quorate exec` if this one writes no file.
+            ("QUORATE_STATUS_FILE".to_owned(), config.status_file.clone().map(PathBuf::into_os_string)),
+        ];
+        CommandPlan {
+            task: Task {
+                stop_signal: self.stop_signal.unwrap_or(Signal::SIGTERM),
+                drain_timeout: config.timing.drain_timeout,
+                stop_grace: config.timing.stop_grace,
+                // Set by the process that raises its priority, and starts the command.
+                nice: 0,
+                command: self.command.clone(),
+            },
+            is_stop_signal_given: self.stop_signal.is_some(),
+            environment,
+            on_exit: self.on_exit,
+            // Set unless there are several commands.
+            exits_on_failure: false,
+            first_pause: Duration::ZERO,
+            on_lost: match self.on_lost {
+                None | Some(OnLost::Exit) if is_job => OnLost::ExitJob,
+                on_lost => on_lost.unwrap_or(OnLost::Restandby),
+            },
+            acquire: self.acquire_timeout.map_or(Acquire::Forever, Acquire::Within),
+            roles: self.roles.clone(),
+            isolation,
+            watchdog: watchdog(config),
+            hold_at_least: self.hold_at_least,
+            hold_at_most: self.hold_at_most,
+            health: self.health.clone(),
+            lifecycle: self.lifecycle.clone(),
+            backoffs: Backoffs::new(self.health_backoff),
+        }
+    }
+
+    /// For steering.
+    pub(super) fn work_policy(&self, config: &Config) -> WorkPolicy {
+        let Self { rollout, lifecycle, .. } = self;
+        // A command with roles runs in every pod, and a job is no rollout.
+        let has_trials = self.roles.is_none() && self.acquire_timeout.is_none();
+        let name = rollout.revision.clone().filter(|name| has_trials && !name.is_empty());
+        let revision = name.zip(rollout.workload.clone()).map(|(name, workload)| Revision {
+            workload,
+            name,
+            min_ready: rollout.min_ready,
+            needs_trial: config.readiness == Readiness::Leader,
+            ledger_file: self.state_dir.as_ref().map(|directory| directory.join(LEDGER_FILE)),
+        });
+        WorkPolicy {
+            revision,
+            has_readiness: lifecycle.has_readiness(),
+            trial_timeout: rollout.trial_timeout.unwrap_or(lifecycle.start_allowance() + TRIAL_MARGIN),
+            doubles_trial_timeout: rollout.trial_timeout.is_none() && lifecycle.startup.is_none(),
+            unready_timeout: (self.on_exit != OnExit::Exit).then_some(rollout.unready_timeout),
+            has_slots: self.limit > 1,
+        }
+    }
+}

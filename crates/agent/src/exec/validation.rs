@@ -1,0 +1,106 @@
+//! Refuses options of `exec` that contradict each other, and commands that cannot be run.
+
+use std::ffi::OsStr;
+
+use quorate_config::Config;
+use quorate_supervisor::executable;
+use quorate_supervisor::gate::health::Check;
+use quorate_supervisor::gate::runner::OnExit;
+
+use super::ExecSettings;
+use crate::{StartError, Supervision};
+
+/// To be called before [`run`](super::run).
+///
+/// # Errors
+///
+/// The first problem that was found.
+pub fn validate(
+    settings: &ExecSettings,
+    config: &Config,
+    supervision: Supervision,
+) -> Result<(), StartError> {
+    let conflict = set_conflict(settings, config)
+        .or_else(|| roles_conflict(settings))
+        .or_else(|| hold_conflict(settings))
+        .or_else(|| slots_conflict(settings, config));
+    if let Some(message) = conflict {
+        return Err(StartError::conflict(message));
+    }
+    // A leadership without a command would be useless. The guardian has checked that for its elector.
+    if supervision.is_alone() {
+        executable::check_command(settings.command.first().map_or(OsStr::new(""), |name| name))?;
+        let roles = settings.roles.iter().flat_map(|roles| [roles.promote.as_str(), roles.demote.as_str()]);
+        roles
+            .chain(settings.health.as_ref().and_then(Check::shell_line))
+            .try_for_each(executable::check_line)?;
+    }
+    Ok(())
+}
+
+/// What has no meaning for a set.
+fn set_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
+    (config.election_set.is_some() && settings.acquire_timeout.is_some()).then_some(
+        "--acquire-timeout: it is for one election, and several are given. A process of a set leaves the elections \
+         outside of its share to others, so not being elected is no reason to give up. Start one exec for each job",
+    )
+}
+
+/// What is impossible with roles.
+fn roles_conflict(settings: &ExecSettings) -> Option<&'static str> {
+    settings.roles.as_ref()?;
+    let is_given = [
+        (
+            settings.on_exit == OnExit::Hold,
+            "--on-exit hold: nobody leads without a command that can be promoted",
+        ),
+        (
+            settings.acquire_timeout.is_some(),
+            "--acquire-timeout: a command that can be promoted runs on standbys, too",
+        ),
+        (
+            !settings.hold_at_least.is_zero(),
+            "--hold-at-least: it is for jobs, and not for a command that can be promoted",
+        ),
+        (
+            settings.hold_at_most.is_some(),
+            "--hold-at-most: it is for jobs, and not for a command that can be promoted",
+        ),
+        (settings.limit > 1, "--limit: only the leader's command is promoted, and there is one leader"),
+    ];
+    is_given.into_iter().find_map(|(is_given, message)| is_given.then_some(message))
+}
+
+/// What contradicts `--hold-at-most`.
+fn hold_conflict(settings: &ExecSettings) -> Option<&'static str> {
+    let longest = settings.hold_at_most?;
+    if settings.on_exit == OnExit::Hold {
+        return Some("--hold-at-most: --on-exit hold keeps the lease without a limit; remove one of the two");
+    }
+    (settings.hold_at_least > longest)
+        .then_some("--hold-at-most is shorter than --hold-at-least: raise the first, or lower the second")
+}
+
+/// What is impossible with several slots.
+fn slots_conflict(settings: &ExecSettings, config: &Config) -> Option<&'static str> {
+    let gates = &config.gates;
+    let shows_leader = gates.pod_label.is_some()
+        || gates.endpoint_slice.is_some()
+        || gates.lease_mirror.is_some()
+        || gates.pod_deletion_cost;
+    let is_given = [
+        (
+            config.election_set.is_some(),
+            "--limit: it is for one name, and several are given. Start one exec for each name",
+        ),
+        (
+            config.priority > 0 || config.failback.is_some(),
+            "--limit: priority and failback choose one leader, and slots go to any candidate. Remove them",
+        ),
+        (
+            shows_leader,
+            "--limit: gates show one leader in Kubernetes, and slots have several. Switch off all gates but events",
+        ),
+    ];
+    is_given.into_iter().find_map(|(is_given, message)| (is_given && settings.limit > 1).then_some(message))
+}

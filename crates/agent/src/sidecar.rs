@@ -1,0 +1,114 @@
+//! Puts `quorate run` together: an agent next to a worker that it does not start. It may check the worker's health, and may
+//! end itself when its lease runs out.
+
+use std::future::pending;
+use std::time::Duration;
+
+use anyhow::Context;
+use futures_util::future::OptionFuture;
+use nix::sys::signal::Signal;
+use quorate_config::{Config, Loaded, Watchdog};
+use quorate_supervisor::executable;
+use quorate_supervisor::gate::fence;
+use quorate_supervisor::gate::health::{Check, Probe};
+use quorate_supervisor::gate::runner::ELECTION;
+use quorate_supervisor::gate::worker_health::WorkerHealth;
+use quorate_supervisor::guardian::{StopSignals, Task};
+
+use crate::supervised::{AllElections, LocalLeadership};
+use crate::{
+    AgentContext, AgentExtension, CampaignOptions, Exit, StartError, Supervision, TakenPort, begin, campaign,
+    stop_signals, supervision,
+};
+
+/// The options of `run` that are no keys of the configuration.
+#[derive(Clone, Debug)]
+pub struct SidecarSettings {
+    /// The health check of the worker.
+    pub health: Option<Check>,
+    /// The first pause after failed health checks.
+    pub health_backoff: Duration,
+}
+
+/// To be called before [`run`].
+///
+/// # Errors
+///
+/// An option has no meaning for a set, or the command of the health check cannot be run.
+pub fn validate(settings: &SidecarSettings, config: &Config) -> Result<(), StartError> {
+    if let Some(message) = config.election_set.as_ref().and_then(|_| set_conflict(settings, config)) {
+        return Err(StartError::conflict(message));
+    }
+    Ok(settings.health.as_ref().and_then(Check::shell_line).map_or(Ok(()), executable::check_line)?)
+}
+
+fn set_conflict(settings: &SidecarSettings, config: &Config) -> Option<&'static str> {
+    let one_process = "watchdog: it would end this process, and with it all its elections, because one lease has run out; \
+                       leave it out, or use `exec`, which has one for each command";
+    let one_worker = "--health-http: `run` checks one worker for all its elections, and replaces no {election}; \
+                      leave it out, or use `exec`, which checks the command of each";
+    let has_name = settings.health.as_ref().is_some_and(|Check { probe, .. }| {
+        matches!(probe, Probe::Http(_)) && probe.to_string().contains(ELECTION)
+    });
+    (watchdog(config) != Watchdog::None).then_some(one_process).or(has_name.then_some(one_worker))
+}
+
+/// Campaigns until the process ends. The settings must have passed [`validate`]. Must be called before there is a second
+/// thread.
+///
+/// # Errors
+///
+/// If a part of the agent cannot start, or ends unexpectedly.
+pub fn run(loaded: Loaded, settings: &SidecarSettings, supervision: Supervision) -> anyhow::Result<Exit> {
+    let kind = watchdog(&loaded.config);
+    let is_set = loaded.config.election_set.is_some();
+    if kind == Watchdog::Kill && supervision.is_alone() {
+        return supervision::guard(&loaded.config, StopSignals { kinds: &stop_signals(), from_runtime: &[] });
+    }
+    let (deadline_sender, stops) = supervision.begin(&stop_signals(), &[])?;
+    let (config, _written_at_the_end) = begin(loaded)?;
+    campaign(
+        &config,
+        TakenPort::Refuse,
+        stops,
+        CampaignOptions::default(),
+        |AgentContext { directory, .. }| {
+            let only = directory.all().pop().filter(|_| !is_set);
+            let watchdog = async move {
+                let Some(only) = only else { return pending().await };
+                let leadership = LocalLeadership { handle: only.handle.clone(), slot: 0 };
+                fence::run_watchdog(&leadership, kind, deadline_sender)
+                    .await
+                    .context("the kernel refuses a timer")
+            };
+            let checks = worker_health(&config, settings).map(|health| health.start(AllElections(directory)));
+            let checks = checks.transpose().context("cannot start the thread for health checks")?;
+            let companion = Box::pin(async move {
+                tokio::select! {
+                    ended = watchdog => ended.map(|()| Exit::NotElected),
+                    Some(_) = OptionFuture::from(checks) => {
+                        tracing::error!("the thread for health checks has ended: handing over");
+                        Ok(Exit::Bug)
+                    }
+                }
+            });
+            // Programs that ask before each action have stopped when a leadership ends.
+            Ok(AgentExtension { gates: Box::new(|_| Ok(Vec::new())), companion, outlasts: false })
+        },
+    )
+}
+
+fn worker_health(config: &Config, settings: &SidecarSettings) -> Option<WorkerHealth> {
+    let task = Task {
+        stop_signal: Signal::SIGTERM,
+        drain_timeout: Duration::ZERO,
+        stop_grace: config.timing.stop_grace,
+        nice: rustix::process::getpriority_process(None).unwrap_or(0),
+        command: Vec::new(),
+    };
+    Some(WorkerHealth { check: settings.health.clone()?, backoff: settings.health_backoff, task })
+}
+
+fn watchdog(config: &Config) -> Watchdog {
+    config.watchdog.unwrap_or(Watchdog::None)
+}

@@ -1,0 +1,146 @@
+//! Connects the supervisor with elections of the runtime. Neither crate knows the other.
+//!
+//! Promise: each call goes straight to the election's shared state, on the caller's thread. The supervisor reads the very
+//! claim that the election publishes, and never waits for the election's task.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use quorate_host::clock;
+use quorate_proto::{Cooldown, Moment, Now};
+use quorate_redis::{object_name, without_slot};
+use quorate_runtime::{
+    CandidateControl, Claim, Directory, ElectionHandle, MetricEvent, MetricsSink, Resigner, StopDecision,
+    WorkEnd, WorkState,
+};
+use quorate_supervisor::gate::runner::{Acquire, CommandPlan, Obstacle, Report};
+use quorate_supervisor::gate::worker_health::WorkerElections;
+use quorate_supervisor::gate::{Election, Leadership, LeaseName};
+use tokio::sync::watch;
+
+use crate::exec::acquire;
+
+/// An election of this process, as the supervisor's [`Election`].
+pub struct LocalElection {
+    pub(crate) handle: ElectionHandle,
+    pub(crate) resigner: Resigner,
+    pub(crate) control: CandidateControl,
+    pub(crate) metrics_sink: Arc<dyn MetricsSink>,
+}
+
+/// The claim of such an election, as the supervisor's [`Leadership`].
+pub(crate) struct LocalLeadership {
+    pub(crate) handle: ElectionHandle,
+    /// 0 without `--limit`.
+    pub(crate) slot: usize,
+}
+
+/// All elections of this process, as the supervisor's [`WorkerElections`].
+pub(crate) struct AllElections(pub(crate) Directory);
+
+impl LocalElection {
+    /// Notes that the election runs this command. To be called before the election begins.
+    pub(crate) fn expect_command(&self, plan: &CommandPlan) {
+        self.handle.expect_work();
+        plan.first_reports().for_each(|report| self.report(report));
+    }
+}
+
+impl Election for LocalElection {
+    fn leadership(&self) -> Arc<dyn Leadership> {
+        Arc::new(LocalLeadership { handle: self.handle.clone(), slot: 0 })
+    }
+
+    /// Applies the report to the election, its readiness, its metrics and its history.
+    fn report(&self, report: Report) {
+        let Self { handle, resigner, control, metrics_sink } = self;
+        match report {
+            Report::Preparing(is_preparing) => {
+                handle.set_preparing(is_preparing);
+                if is_preparing { control.stop_campaigning() } else { control.campaign() }
+            }
+            Report::HandOver { pause, has_failed, backoffs: _ } => {
+                if has_failed {
+                    if let Some(claim) = handle.claim() {
+                        handle.set_work_state(claim.term, WorkState::Failed);
+                    }
+                    handle.work_failed(clock::now().at.plus(pause));
+                }
+                resigner.resign(Cooldown::For(pause));
+            }
+            Report::Work(term, state) => handle.set_work_state(term, state),
+            Report::RanOut(term) => resigner.ran_out(term),
+            Report::Ended { term, how, code, has_failed } => {
+                metrics_sink.note(MetricEvent::WorkEnded(how));
+                if has_failed {
+                    metrics_sink.note(MetricEvent::WorkFailed { code });
+                }
+                if let Some(term) = term.filter(|_| has_failed) {
+                    handle.term_failed(term);
+                }
+                if let Some(term) = term {
+                    handle.set_work_state(
+                        term,
+                        if has_failed { WorkState::Failed } else { WorkState::Stopped },
+                    );
+                }
+                if let Some(term) = term.filter(|_| how == WorkEnd::Exited && code == 0 && !has_failed) {
+                    handle.work_completed(term);
+                }
+                if code == 0 {
+                    handle.work_succeeded();
+                }
+            }
+            Report::JobEnded(term, end) => handle.job_ended(term, end),
+        }
+    }
+
+    fn acquire_failure(
+        &self,
+        acquire: Acquire,
+        hold_at_least: Duration,
+    ) -> LocalBoxFuture<'static, Obstacle> {
+        Box::pin(acquire::given_up(acquire, hold_at_least, vec![self.handle.clone()]))
+    }
+}
+
+impl Leadership for LocalLeadership {
+    fn election(&self) -> &str {
+        &self.handle.candidate_info().election
+    }
+
+    fn lease_name(&self) -> LeaseName {
+        LeaseName {
+            election: without_slot(self.election()).to_owned(),
+            slot: self.slot,
+            label: object_name(self.election()).into_owned(),
+        }
+    }
+
+    fn claim(&self) -> Option<Claim> {
+        self.handle.claim().as_deref().copied()
+    }
+
+    fn seal_past_soft(&self, now: Now) -> StopDecision {
+        self.handle.seal_past_soft(now)
+    }
+
+    fn deadline_changes(&self) -> watch::Receiver<()> {
+        self.handle.deadline_changes()
+    }
+}
+
+impl WorkerElections for AllElections {
+    fn name(&self) -> &str {
+        &self.0.candidate_info().election
+    }
+
+    fn leads_any(&self, now: Moment) -> bool {
+        self.0.all().iter().any(|entry| entry.handle.holds(now))
+    }
+
+    fn set_worker_healthy(&self, is_healthy: bool) {
+        self.0.set_worker_healthy(is_healthy);
+    }
+}

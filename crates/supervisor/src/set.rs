@@ -1,0 +1,149 @@
+//! One command for each election of a set, each in a child process with a guardian and a runner of its own.
+//!
+//! Each election has a gate and a task (`child`), which cost no process, thread or descriptor while no command runs.
+//! The tasks run on the main thread: the elections' thread must not start processes, which would inherit its priority.
+
+mod child;
+mod follow;
+mod link;
+mod relayed;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::process::Command;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::time::Duration;
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use quorate_host::clock;
+use quorate_proto::Moment;
+use tokio::sync::{mpsc, watch};
+use tokio::task::{JoinError, JoinSet};
+use tokio_util::sync::CancellationToken;
+
+use self::child::ElectionCommand;
+pub use self::follow::{FollowError, follow_parent};
+use crate::gate::runner::{CommandPlan, ExecOutcome};
+use crate::gate::{Election, Forwards, Gate, may_stop_command, stops_standby};
+
+/// How to run the command of each election.
+pub struct SetPlan {
+    /// With `{election}` in place of the name.
+    pub command: CommandPlan,
+    /// Time between killing a command and the end of its lease.
+    pub fence_margin: Duration,
+    /// The child process for an election of this name. It has to call [`follow_parent`] below a guardian.
+    pub child: Box<dyn Fn(&str) -> Command + Send + Sync>,
+}
+
+/// Takes the elections of a set as they begin.
+pub struct CommandSet {
+    commands: Arc<Commands>,
+    /// Holds at most one entry for each election.
+    added: mpsc::UnboundedSender<ElectionCommand>,
+}
+
+impl CommandSet {
+    /// Also returns the future that runs the commands. It completes after `shutdown`, when no command is left, and fails
+    /// if the task of a command has panicked. Must be called within the main runtime.
+    ///
+    /// # Errors
+    ///
+    /// The system refuses a signal handler.
+    pub fn new(
+        plan: SetPlan,
+        shutdown: CancellationToken,
+    ) -> io::Result<(Self, impl Future<Output = Result<ExecOutcome, JoinError>>)> {
+        let forwards = Forwards::new()?;
+        let commands = Arc::new(Commands {
+            plan,
+            shutdown,
+            guardians: watch::Sender::default(),
+            signalled: Mutex::default(),
+            outcome: OnceLock::new(),
+        });
+        let (added, receiver) = mpsc::unbounded_channel();
+        let supervising = Arc::clone(&commands).supervise(receiver, forwards);
+        Ok((Self { commands, added }, supervising))
+    }
+
+    /// Returns the gate for an election that has not begun yet, and has got [`CommandPlan::first_reports`].
+    #[must_use]
+    pub fn add(&self, election: Box<dyn Election>) -> Box<dyn Gate> {
+        let (gate, command) = ElectionCommand::new(Arc::clone(&self.commands), election);
+        // Without the receiver the process is ending, and no gate opens.
+        let _ = self.added.send(command);
+        gate
+    }
+}
+
+/// What the tasks of all elections share.
+struct Commands {
+    plan: SetPlan,
+    shutdown: CancellationToken,
+    /// The guardians of the children that have not been reaped, each with its election.
+    guardians: watch::Sender<BTreeMap<Pid, String>>,
+    /// When a signal that may stop a command was last forwarded, and to which guardians.
+    signalled: Mutex<Option<(Moment, BTreeSet<Pid>)>>,
+    /// Set by the first command that ends the process.
+    outcome: OnceLock<ExecOutcome>,
+}
+
+impl Commands {
+    /// Runs the task of each election, and forwards signals. Returns when the process ends and no task is left.
+    async fn supervise(
+        self: Arc<Self>,
+        mut added: mpsc::UnboundedReceiver<ElectionCommand>,
+        mut forwards: Forwards,
+    ) -> Result<ExecOutcome, JoinError> {
+        let mut tasks = JoinSet::new();
+        loop {
+            tokio::select! {
+                biased;
+                Some(command) = added.recv() => drop(tasks.spawn(command.run())),
+                Some(ended) = tasks.join_next() => ended?,
+                signal = forwards.next() => self.forward(signal),
+                () = self.shutdown.cancelled(), if tasks.is_empty() => {
+                    return Ok(self.outcome.get().copied().unwrap_or(ExecOutcome::ShutDown));
+                }
+            }
+        }
+    }
+
+    /// Forwards a signal to every command. If none runs, the signal may end this process.
+    fn forward(&self, signal: Signal) {
+        let guardians: BTreeSet<Pid> = self.guardians.borrow().keys().copied().collect();
+        for &guardian in &guardians {
+            // The guardian may have ended.
+            let _ = kill(guardian, signal);
+        }
+        if guardians.is_empty() && stops_standby(signal) {
+            tracing::info!(signal = signal.as_str(), "shutting down");
+            self.shutdown.cancel();
+        } else if !guardians.is_empty() && may_stop_command(signal) {
+            *self.signalled.lock().unwrap_or_else(PoisonError::into_inner) =
+                Some((clock::now().at, guardians));
+        }
+    }
+
+    /// Whether a forwarded signal has ended all commands. Then it was meant to end this process, too, and not to reload.
+    fn all_exited_after_signal(&self) -> bool {
+        let guardians = self.guardians.borrow();
+        self.signalled.lock().unwrap_or_else(PoisonError::into_inner).as_ref().is_some_and(
+            |(at, signalled)| {
+                clock::now().at.observer_elapsed(*at) < self.plan.command.task.drain_timeout
+                    && !signalled.iter().any(|guardian| guardians.contains_key(guardian))
+            },
+        )
+    }
+
+    /// Ends the process because of this election, unless it is ending already.
+    fn end_process(&self, election: &str, outcome: ExecOutcome, option: &str) {
+        if !self.shutdown.is_cancelled() {
+            tracing::info!(election, option, "shutting down: the command of one election ends exec");
+            self.outcome.get_or_init(|| outcome);
+            self.shutdown.cancel();
+        }
+    }
+}
