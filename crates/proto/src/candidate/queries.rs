@@ -3,13 +3,19 @@
 use std::time::Duration;
 
 use super::{Candidate, State};
-use crate::event::{VoterIndex, VoterView};
+use crate::event::{CandidateSettings, VoterIndex, VoterView};
 use crate::record::{Ballot, Standing, Term};
 use crate::time::Moment;
 use crate::trust::TrustServers;
 use crate::voter_set::VoterSet;
 
 impl Candidate {
+    /// The settings with which it was made.
+    #[must_use]
+    pub fn settings(&self) -> &CandidateSettings {
+        &self.settings
+    }
+
     /// The end of the validity, while leading: this candidate leads if and only if `now` is certainly before it. Only
     /// `handle` changes this.
     #[must_use]
