@@ -125,7 +125,8 @@ pub(super) struct Observations {
     pub(super) activity: CandidateActivity,
     pub(super) inert_reason: Option<InertReason>,
     pub(super) role_since_us: u64,
-    pub(super) observed: Option<ObservedLeader>,
+    /// Boxed, because a leader has none.
+    pub(super) observed: Option<Box<ObservedLeader>>,
     /// When this candidate first saw the observed leader.
     pub(super) leader_since: Option<Moment>,
     pub(super) is_jeopardy_reported: bool,
@@ -136,7 +137,16 @@ pub(super) struct Observations {
     /// `None` without a command.
     pub(super) work: Option<Box<WorkRecord>>,
     voters: Vec<Voter>,
-    transitions: VecDeque<Transition>,
+    transitions: VecDeque<StoredTransition>,
+}
+
+/// A [`Transition`] whose time is not formatted yet: most are never shown.
+struct StoredTransition {
+    wall_us: u64,
+    event: &'static str,
+    term: Option<Term>,
+    reason: Option<&'static str>,
+    leader: Option<Box<str>>,
 }
 
 impl Observations {
@@ -188,8 +198,12 @@ impl Observations {
         let observed = self.observed.as_ref().map(|observed| &observed.leader);
         let leader = observed
             .filter(|leader| event == ElectionEventKind::LeaderChanged.word() && Some(leader.term) == term)
-            .and_then(|leader| leader.identity.clone());
-        self.transitions.push_back(Transition { at: rfc3339(now.wall_us), event, term, reason, leader });
+            .and_then(|leader| leader.identity.as_deref().map(Box::from));
+        // An election that has only ever led has two.
+        if self.transitions.is_empty() {
+            self.transitions.reserve_exact(2);
+        }
+        self.transitions.push_back(StoredTransition { wall_us: now.wall_us, event, term, reason, leader });
     }
 
     /// The last round trip of each voter that counts.
@@ -198,7 +212,15 @@ impl Observations {
     }
 
     pub(super) fn transitions(&self) -> Vec<Transition> {
-        self.transitions.iter().cloned().collect()
+        let shown =
+            |&StoredTransition { wall_us, event, term, reason, ref leader }: &StoredTransition| Transition {
+                at: rfc3339(wall_us),
+                event,
+                term,
+                reason,
+                leader: leader.as_deref().map(str::to_owned),
+            };
+        self.transitions.iter().map(shown).collect()
     }
 
     pub(super) fn set_voter(&mut self, voter: VoterIndex, state: VoterState) {
@@ -223,7 +245,7 @@ impl Observations {
 
     pub(super) fn is_same_leader(&self, observed: Option<&ObservedLeader>) -> bool {
         let key = |leader: &ObservedLeader| (leader.ballot, leader.leader.term);
-        self.observed.as_ref().map(key) == observed.map(key)
+        self.observed.as_deref().map(key) == observed.map(key)
     }
 
     /// How many voters hold this leader's lease. A voter whose last acknowledgement has lapsed does not.

@@ -86,7 +86,8 @@ pub(super) struct Predecessor {
     voters: Arc<VoterLists>,
     /// For leaders whose records have no ttl.
     ttl: Duration,
-    seen: Option<PreviousLeader>,
+    /// Boxed, because a leader has none.
+    seen: Option<Box<PreviousLeader>>,
     notified: Option<Moment>,
     /// The latest ballots of this candidate.
     own: VecDeque<Ballot>,
@@ -124,7 +125,7 @@ impl Predecessor {
 
     /// Notes that the leader that was seen last has released a voter.
     fn released(&mut self, voter: VoterIndex, received: Moment) {
-        let Some(PreviousLeader { end, .. }) = &mut self.seen else { return };
+        let Some(PreviousLeader { end, .. }) = self.seen.as_deref_mut() else { return };
         let End::Open { released, by } = end else { return };
         let since = *released.get_or_insert(self.notified.unwrap_or(received));
         by.insert(voter);
@@ -137,7 +138,7 @@ impl Predecessor {
     pub(super) fn was_ourselves(&mut self, ballot: Ballot, now: Moment, is_released: bool) {
         let end = if is_released { End::Released(now) } else { End::Lapsed };
         let ourselves = PreviousLeader::new(ballot, self.ttl, now, end);
-        self.seen = Some(PreviousLeader { is_sign_certain: true, ..ourselves });
+        self.seen = Some(Box::new(PreviousLeader { is_sign_certain: true, ..ourselves }));
         self.notified = None;
     }
 
@@ -147,7 +148,7 @@ impl Predecessor {
         if let Some(ballot) =
             leader.filter(|&ballot| self.seen.as_ref().is_none_or(|seen| seen.ballot != ballot))
         {
-            self.seen = Some(PreviousLeader::new(ballot, self.ttl, received, End::open()));
+            self.seen = Some(Box::new(PreviousLeader::new(ballot, self.ttl, received, End::open())));
             self.notified = None;
         }
         let Some(seen) = self.seen.as_mut().filter(|seen| matches!(seen.end, End::Open { .. })) else {
@@ -207,7 +208,7 @@ impl Predecessor {
     pub(super) fn succeeded(&mut self, now: Moment) -> (ElectionReason, Option<Duration>) {
         let notified = self.notified.take();
         let Some(PreviousLeader { ttl, last_sign, is_sign_certain, is_cleared_up, end, .. }) =
-            self.seen.take()
+            self.seen.take().map(|seen| *seen)
         else {
             return (ElectionReason::Vacant, None);
         };

@@ -32,10 +32,8 @@ struct VoterEntry {
     name: Arc<str>,
     log: Arc<SharedLog>,
     last: Option<(Instance, u64)>,
-    ongoing_error: Option<OngoingError>,
-    /// When an error was last logged.
-    logged: Option<Moment>,
-    error: Option<Arc<str>>,
+    /// Boxed, because most voters never fail, and each election has an entry for each voter.
+    errors: Option<Box<VoterErrors>>,
     version: Option<Arc<str>>,
     who: Option<Arc<str>>,
     electorate: Option<Arc<str>>,
@@ -52,6 +50,15 @@ struct VoterEntry {
     is_joining: bool,
     /// It has lost the memory of `last` and has not begun another one, and this was reported.
     is_empty: bool,
+}
+
+#[derive(Debug, Default)]
+struct VoterErrors {
+    ongoing: Option<OngoingError>,
+    /// The text of the ongoing one.
+    text: Option<Arc<str>>,
+    /// When an error was last logged.
+    logged: Option<Moment>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -279,25 +286,26 @@ impl VoterHealth {
             is_own: false,
             clock_offset: entry.clock_offset,
             version: entry.version.clone(),
-            error: entry.error.clone().or(twin),
+            error: entry.errors.as_ref().and_then(|errors| errors.text.clone()).or(twin),
         }
     }
 }
 
 impl VoterEntry {
     fn note_error(&mut self, source: &LogSource, error: &VoterError, operation: OperationKind, at: Moment) {
-        let before = self.ongoing_error;
+        let errors = self.errors.get_or_insert_default();
+        let before = errors.ongoing;
         let since = before.map_or(at, |known| known.since);
         let told = before.and_then(|known| known.told);
         if before.is_none_or(|known| known.kind != error.kind) {
-            self.error = Some(Arc::from(error.to_string()));
+            errors.text = Some(Arc::from(error.to_string()));
         }
-        let is_quiet = self.logged.is_some_and(|logged| at.leader_elapsed(logged) < SHORTEST_LOG_INTERVAL);
+        let is_quiet = errors.logged.is_some_and(|logged| at.leader_elapsed(logged) < SHORTEST_LOG_INTERVAL);
         let is_due = told != Some(error.kind) && !is_quiet;
         let told = if is_due { Some(error.kind) } else { told };
-        self.ongoing_error = Some(OngoingError { kind: error.kind, operation, since, last: at, told });
+        errors.ongoing = Some(OngoingError { kind: error.kind, operation, since, last: at, told });
         if is_due {
-            self.logged = Some(at);
+            errors.logged = Some(at);
             let (election, kind) = (&source.election, error.kind.word());
             // These may concern the record or a key of this election alone.
             let is_own = matches!(error.kind, VoterErrorKind::Malformed | VoterErrorKind::Other);
@@ -308,8 +316,9 @@ impl VoterEntry {
     }
 
     fn recover(&mut self, source: &LogSource, operation: OperationKind, at: Moment) {
-        let Some(known) = self.ongoing_error.take_if(|known| known.is_over(operation, at)) else { return };
-        self.error = None;
+        let Some(errors) = &mut self.errors else { return };
+        let Some(known) = errors.ongoing.take_if(|known| known.is_over(operation, at)) else { return };
+        errors.text = None;
         if known.told.is_some() && source.is_first(&self.log, ("error", ""), at) {
             let after_ms = whole_ms(at.leader_elapsed(known.since));
             tracing::info!(election = %source.election, voter = %self.name, after_ms, "voter answers again");

@@ -141,7 +141,7 @@ impl ElectionHandle {
         if is_news {
             observations.leader_since = observed.as_ref().map(|_| now.at);
         }
-        observations.observed = observed;
+        observations.observed = observed.map(Box::new);
         if !is_news || self.holds(now.at) {
             return LeaderChange::None;
         }
