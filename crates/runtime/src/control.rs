@@ -8,6 +8,8 @@ use std::time::Duration;
 use quorate_proto::Term;
 use tokio::sync::watch;
 
+use super::inbox::{Inbox, InboxReader};
+
 /// What the owner of a candidate wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct DesiredState {
@@ -17,6 +19,11 @@ pub struct DesiredState {
     pub over: Term,
     /// How long this candidate leaves a free election to others before it asks for the lease.
     pub defer: Duration,
+}
+
+impl DesiredState {
+    /// A candidate campaigns until told otherwise.
+    pub(crate) const INITIAL: Self = Self { campaign: true, over: 0, defer: Duration::ZERO };
 }
 
 /// How far the election has followed.
@@ -60,59 +67,60 @@ pub enum ForeignRecord {
 /// The owner's side.
 #[derive(Clone, Debug)]
 pub struct CandidateControl {
-    desired: watch::Sender<DesiredState>,
+    inbox: Inbox,
     progress: watch::Receiver<ElectionProgress>,
 }
 
+/// The side of the election's task.
 pub(super) struct ControlReceiver {
-    pub(super) desired: watch::Receiver<DesiredState>,
+    pub(super) inbox: InboxReader,
     pub(super) progress: watch::Sender<ElectionProgress>,
 }
 
 impl CandidateControl {
     /// Both sides. The candidate campaigns until told otherwise.
     pub(super) fn new() -> (Self, ControlReceiver) {
-        let (desired, desired_receiver) =
-            watch::channel(DesiredState { campaign: true, over: 0, defer: Duration::ZERO });
+        let (inbox, reader) = Inbox::new();
         let (progress, progressed) = watch::channel(ElectionProgress::default());
-        (Self { desired, progress: progressed }, ControlReceiver { desired: desired_receiver, progress })
+        (Self { inbox, progress: progressed }, ControlReceiver { inbox: reader, progress })
     }
 
-    /// Wakes the election's task when the desired state is set, be it to the same.
-    pub(super) fn waker(&self) -> watch::Sender<DesiredState> {
-        self.desired.clone()
+    pub(super) fn inbox(&self) -> Inbox {
+        self.inbox.clone()
     }
 
     /// Campaigns from now on.
     pub fn campaign(&self) {
-        self.desired.send_modify(|desired| desired.campaign = true);
+        self.inbox.change_desired(|desired| desired.campaign = true);
     }
 
     /// Stops campaigning, and gives up a present attempt or leadership.
     pub fn stop_campaigning(&self) {
-        self.desired.send_modify(|desired| desired.campaign = false);
+        self.inbox.change_desired(|desired| desired.campaign = false);
     }
 
     /// Ends the leadership of this term, if there still is one, and does not campaign until told to.
     pub fn end(&self, term: Term) {
-        self.desired.send_modify(|desired| {
-            *desired = DesiredState { campaign: false, over: desired.over.max(term), ..*desired }
+        self.inbox.change_desired(|desired| {
+            *desired = DesiredState { campaign: false, over: desired.over.max(term), ..*desired };
         });
     }
 
     /// Ends the leadership of this term, if there still is one, and goes on campaigning as before.
     pub fn hand_over(&self, term: Term) {
-        self.desired.send_modify(|desired| desired.over = desired.over.max(term));
+        self.inbox.change_desired(|desired| desired.over = desired.over.max(term));
     }
 
     /// Sets how long to leave a free election to others before asking for the lease; [`Duration::MAX`]: for ever.
     pub fn defer(&self, by: Duration) {
-        self.desired.send_if_modified(|desired| std::mem::replace(&mut desired.defer, by) != by);
+        if self.inbox.desired().defer != by {
+            self.inbox.change_desired(|desired| desired.defer = by);
+        }
     }
 
     /// Whether the owner wants it to lead.
     pub(super) fn is_campaigning(&self) -> bool {
-        self.desired.borrow().campaign
+        self.inbox.desired().campaign
     }
 
     /// Notifies about progress. An error means that the election's task has ended.

@@ -79,12 +79,12 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
     }
 
     /// Returns the next request that ends. Never returns if there is none. Dropping the future loses nothing.
-    pub(super) async fn next(&mut self) -> CompletedRequest {
-        poll_fn(|context| self.poll_next(context)).await
+    pub(super) fn next(&mut self) -> impl Future<Output = Box<CompletedRequest>> {
+        poll_fn(|context| self.poll_next(context))
     }
 
     /// Sends new requests first, in their order.
-    fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<CompletedRequest> {
+    fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Box<CompletedRequest>> {
         let waited_for = self.gone_out;
         while self.gone_out < self.open.len() {
             self.gone_out += 1;
@@ -96,7 +96,7 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         answered.map_or(Poll::Pending, Poll::Ready)
     }
 
-    fn poll_one(&mut self, place: usize, context: &mut Context<'_>) -> Option<CompletedRequest> {
+    fn poll_one(&mut self, place: usize, context: &mut Context<'_>) -> Option<Box<CompletedRequest>> {
         let Poll::Ready(reply) = self.open[place].1.as_mut().poll(context) else { return None };
         let (sent, _) = self.open.remove(place);
         if self.open.is_empty() {
@@ -104,7 +104,7 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
             self.open = Vec::new();
         }
         self.gone_out -= 1;
-        Some(CompletedRequest { sent, reply })
+        Some(Box::new(CompletedRequest { sent, reply }))
     }
 
     /// What another election has read from a voter, if that can replace a poll.

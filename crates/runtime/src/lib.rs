@@ -15,6 +15,7 @@ mod gate_metrics;
 mod handle;
 mod idle_polls;
 mod in_flight;
+mod inbox;
 mod marks;
 #[cfg(feature = "metrics")]
 pub mod metrics;
@@ -34,6 +35,7 @@ mod verify;
 mod voter_change;
 mod voter_health;
 mod waiting;
+mod wake_filter;
 
 use std::io;
 use std::sync::Arc;
@@ -150,8 +152,6 @@ pub struct ElectionTask {
     lock_log: Option<LockLog>,
     turns: Option<Box<turns::Turns>>,
     admitted: driver::Admitted,
-    rounds: verify::Rounds,
-    resignations: resigning::Resignations,
 }
 
 /// What an election needs from its caller.
@@ -173,10 +173,10 @@ impl ElectionTask {
     #[must_use]
     pub fn new(settings: ElectionSettings) -> Self {
         let (control, control_receiver) = CandidateControl::new();
-        let (resigner, resignations) = Resigner::new(control.waker());
+        let resigner = Resigner::new(control.inbox());
         // Two quorum rounds: the one under way, and the requested one.
-        let patience = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
-        let (verifier, rounds) = Verifier::new(control.waker(), patience);
+        let timeout = settings.timing.voter_timeout * 2 + Duration::from_millis(100);
+        let verifier = Verifier::new(control.inbox(), timeout);
         Self {
             handle: ElectionHandle::new(settings.candidate_info.clone(), clock::now()),
             verifier,
@@ -188,8 +188,6 @@ impl ElectionTask {
             lock_log: None,
             turns: None,
             admitted: driver::Admitted::default(),
-            rounds,
-            resignations,
         }
     }
 
@@ -240,16 +238,17 @@ impl ElectionTask {
             let known: Vec<_> = dependencies.voters.iter().map(|voter| voter.known()).collect();
             candidate.expect_free(clock::now().at, &known);
         }
-        let asked = driver::TaskInputs {
+        let control::ControlReceiver { inbox, progress } = self.control_receiver;
+        let inputs = driver::TaskInputs {
+            handle: self.handle,
+            progress,
             member: self.member,
             lock_log: self.lock_log,
             turns: self.turns,
             admitted: self.admitted,
-            rounds: self.rounds,
-            control: self.control_receiver,
-            resignations: self.resignations,
+            rounds: verify::Rounds::new(self.control.inbox()),
         };
-        driver::Running::new(candidate, &self.settings, self.handle, asked, dependencies)
+        driver::Running::new(candidate, &self.settings, inputs, inbox, dependencies)
     }
 }
 

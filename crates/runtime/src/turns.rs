@@ -16,6 +16,7 @@ use tokio::sync::watch;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::ScopedVoter;
+use crate::driver::candidate_span;
 use crate::node::ReleaseListener;
 
 /// How often a waiter checks on the first one. With the grace of `queue.lua` this is what a stopped waiter costs.
@@ -207,7 +208,7 @@ impl Waiter {
             let ticket =
                 voter.ticket(scope, self.queues.process, self.queues.tickets.fetch_add(1, Ordering::Relaxed));
             let Err(error) = self.queue(&ticket, first_visit, patience).await else { return };
-            tracing::debug!(election = scope.election(), voter = voter.name(), %error, "cannot use the queue of a voter");
+            tracing::debug!(parent: &self.span(), voter = voter.name(), %error, "cannot use the queue of a voter");
             self.queues.note_failure(index);
             // A voter that was merely slow has the ticket. If this fails, too, the next waiter passes over it.
             tokio::spawn(async move { ticket.visit(QueueVisit::Leave, patience).await });
@@ -226,9 +227,14 @@ impl Waiter {
         patience: Duration,
     ) -> Result<(), VoterError> {
         let mut visited = ticket.visit(first_visit, patience).await?;
-        while let Some(place) = visited
-            && self.has_to_check(ticket, place).await
-        {
+        let mut logged_ahead = 0;
+        while let Some(place) = visited {
+            if std::mem::replace(&mut logged_ahead, place.ahead) != place.ahead {
+                tracing::debug!(parent: &self.span(), ahead = place.ahead, "waiting in the queue for the lock");
+            }
+            if !self.has_to_check(ticket, place).await {
+                break;
+            }
             visited = ticket.visit(QueueVisit::Wait, patience).await?;
         }
         if visited.is_none() {
@@ -267,6 +273,10 @@ impl Waiter {
                 () = &mut check => return true,
             }
         }
+    }
+
+    fn span(&self) -> tracing::Span {
+        candidate_span(self.releases.scoped().first().map_or("", |voter| voter.scope.election()), None)
     }
 
     async fn subscribe(&self) {

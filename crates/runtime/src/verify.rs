@@ -3,16 +3,12 @@
 //! At most one round is under way. Calls during a round wait for the next one: a result must rest on requests that were
 //! sent after the call. The core records each caller's promise before that caller gets its answer.
 
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_proto::{Moment, Term};
-use tokio::sync::{oneshot, watch};
+use tokio::sync::oneshot;
 
-use super::control::DesiredState;
-
-/// How many callers may wait; further ones get `Unknown` at once. The HTTP server admits fewer.
-const WAITING_LIMIT: usize = 1024;
+use super::inbox::Inbox;
 
 /// The answer to a caller that asks for a promise.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,17 +26,13 @@ pub enum Verification {
 /// Requests a verification of the leadership.
 #[derive(Clone)]
 pub struct Verifier {
-    next: NextRound,
-    /// Wakes the election's task, which looks for callers each time.
-    wake: watch::Sender<DesiredState>,
-    patience: Duration,
+    inbox: Inbox,
+    timeout: Duration,
 }
 
 impl Verifier {
-    /// For the election that `wake` wakes, and what its task needs to answer.
-    pub(super) fn new(wake: watch::Sender<DesiredState>, patience: Duration) -> (Self, Rounds) {
-        let rounds = Rounds::default();
-        (Self { next: rounds.next.clone(), wake, patience }, rounds)
+    pub(super) fn new(inbox: Inbox, timeout: Duration) -> Self {
+        Self { inbox, timeout }
     }
 
     /// Whether q voters confirmed `term` after this call. It promises no time, so it is for callers whose own work delays
@@ -52,53 +44,39 @@ impl Verifier {
     /// Verifies `term`, and delays its release for `at_most`, or for all of its validity if that is less.
     pub async fn verify(&self, term: Term, at_most: Duration) -> Verification {
         let (answer, response) = oneshot::channel();
-        self.next.add(Caller { term, at_most, answer });
-        self.wake.send_modify(|_| ());
-        tokio::select! {
-            response = tokio::time::timeout(self.patience, response) => {
-                response.ok().and_then(Result::ok).unwrap_or(Verification::Unknown)
-            }
-            () = self.wake.closed() => Verification::Unknown,
-        }
+        self.inbox.add_caller(Caller { term, at_most, answer });
+        let response = tokio::time::timeout(self.timeout, response).await;
+        response.ok().and_then(Result::ok).unwrap_or(Verification::Unknown)
     }
 }
 
-struct Caller {
+/// A call of [`Verifier::verify`]. Dropping it answers `Unknown`.
+#[derive(Debug)]
+pub(crate) struct Caller {
     term: Term,
     at_most: Duration,
     answer: oneshot::Sender<Verification>,
 }
 
-type Callers = Vec<Caller>;
-
-/// Callers that wait for a round to begin.
-#[derive(Clone, Default)]
-struct NextRound(Arc<Mutex<Callers>>);
-
-impl NextRound {
-    fn add(&self, caller: Caller) {
-        let mut callers = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if callers.len() < WAITING_LIMIT {
-            callers.push(caller);
-        }
-    }
-
-    /// Those that have not given up.
-    fn take(&self) -> Callers {
-        let mut callers = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
-        callers.retain(|caller| !caller.answer.is_closed());
-        callers
-    }
-}
-
-#[derive(Default)]
+/// The rounds of one election's task.
 pub(super) struct Rounds {
     last_request: u64,
-    under_way: Option<(u64, Moment, Callers)>,
-    next: NextRound,
+    under_way: Option<Box<Round>>,
+    /// Has the callers of the next round.
+    inbox: Inbox,
+}
+
+struct Round {
+    request: u64,
+    begun: Moment,
+    callers: Vec<Caller>,
 }
 
 impl Rounds {
+    pub(super) fn new(inbox: Inbox) -> Self {
+        Self { last_request: 0, under_way: None, inbox }
+    }
+
     /// Whether no round is under way.
     pub(super) fn is_idle(&self) -> bool {
         self.under_way.is_none()
@@ -106,15 +84,16 @@ impl Rounds {
 
     /// Returns a request for the core if callers wait and no round is under way that began less than `longest` ago.
     pub(super) fn begin(&mut self, now: Moment, longest: Duration) -> Option<u64> {
-        if self.under_way.as_ref().is_some_and(|(_, begun, _)| now.leader_elapsed(*begun) <= longest) {
+        if self.under_way.as_ref().is_some_and(|round| now.leader_elapsed(round.begun) <= longest) {
             return None;
         }
-        let callers = self.next.take();
+        let mut callers = self.inbox.take_callers();
+        callers.retain(|caller| !caller.answer.is_closed());
         if callers.is_empty() {
             return None;
         }
         self.last_request += 1;
-        self.under_way = Some((self.last_request, now, callers));
+        self.under_way = Some(Box::new(Round { request: self.last_request, begun: now, callers }));
         Some(self.last_request)
     }
 
@@ -126,8 +105,8 @@ impl Rounds {
         confirmed: Option<Term>,
         mut promise: impl FnMut(Term, Duration) -> Option<Duration>,
     ) {
-        let ended = self.under_way.take_if(|(under_way, ..)| *under_way == request);
-        let callers = ended.into_iter().flat_map(|(.., callers)| callers);
+        let ended = self.under_way.take_if(|round| round.request == request);
+        let callers = ended.into_iter().flat_map(|round| round.callers);
         for Caller { term, at_most, answer } in callers.filter(|caller| !caller.answer.is_closed()) {
             let verification = match confirmed {
                 None => Verification::Unknown,
@@ -149,7 +128,7 @@ mod tests {
 
     fn call_for(rounds: &Rounds, term: Term, at_most: Duration) -> oneshot::Receiver<Verification> {
         let (answer, response) = oneshot::channel();
-        rounds.next.add(Caller { term, at_most, answer });
+        rounds.inbox.add_caller(Caller { term, at_most, answer });
         response
     }
 
@@ -163,7 +142,8 @@ mod tests {
 
     #[test]
     fn only_a_caller_that_waits_for_time_in_the_confirmed_term_is_promised_any() {
-        let mut rounds = Rounds::default();
+        let (inbox, _reader) = Inbox::new();
+        let mut rounds = Rounds::new(inbox);
         let mut callers = [(7, LONGEST), (6, LONGEST * 2), (7, Duration::ZERO)]
             .map(|(term, at_most)| call_for(&rounds, term, at_most));
         let impatient = call_for(&rounds, 7, LONGEST * 3);
@@ -185,7 +165,8 @@ mod tests {
 
     #[test]
     fn whoever_asks_during_a_round_shares_the_next_one() {
-        let mut rounds = Rounds::default();
+        let (inbox, _reader) = Inbox::new();
+        let mut rounds = Rounds::new(inbox);
         let now = Moment::default();
         let mut first = call(&rounds);
         assert_eq!(rounds.begin(now, LONGEST), Some(1));
@@ -205,8 +186,20 @@ mod tests {
     }
 
     #[test]
+    fn callers_do_not_wait_for_a_task_that_has_ended() {
+        let (inbox, reader) = Inbox::new();
+        let rounds = Rounds::new(inbox);
+        let before = call(&rounds);
+        drop(reader);
+        for mut caller in [before, call(&rounds)] {
+            assert_eq!(caller.try_recv(), Err(oneshot::error::TryRecvError::Closed));
+        }
+    }
+
+    #[test]
     fn a_round_that_nobody_answers_does_not_block_the_next_for_ever() {
-        let mut rounds = Rounds::default();
+        let (inbox, _reader) = Inbox::new();
+        let mut rounds = Rounds::new(inbox);
         let _first = call(&rounds);
         assert_eq!(rounds.begin(Moment::default(), LONGEST), Some(1));
         let _second = call(&rounds);

@@ -3,14 +3,13 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, LeaseKey, Observation, Operation, RecordVersion, Standing, Term, VoterIndex, VoterRequest,
-    VoterResponse, VoterSet, VoterView,
+    Ballot, Candidate, LeaseKey, Observation, Operation, RecordVersion, Standing, Term, VoterIndex,
+    VoterRequest, VoterResponse, VoterSet, VoterView,
 };
 
-use crate::driver::Driver;
+use super::reporter::Reporter;
 use crate::in_flight::CompletedRequest;
 use crate::metrics_sink::OperationKind;
-use crate::port::{VoterPort, Work};
 
 /// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
 /// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
@@ -32,14 +31,66 @@ impl Releasing {
         Self { term, ballot, asked: VoterSet::EMPTY, heard: VoterSet::EMPTY }
     }
 
-    /// Notes the end of a request.
-    pub(super) fn note(&mut self, answered: &CompletedRequest) {
-        let voter = answered.sent.voter;
+    /// Notes a request that is about to be sent. Returns a delay for a release if enough others are under way to elect the
+    /// next leader.
+    pub(super) fn note_request(
+        &mut self,
+        voter: VoterIndex,
+        request: &VoterRequest,
+        core: &Candidate,
+    ) -> Option<Duration> {
+        if !matches!(request.operation, Operation::Release { ballot } if ballot == self.ballot) {
+            return None;
+        }
+        self.asked.insert(voter);
+        if core.settings().policy.releases_all_at_once() {
+            return None;
+        }
+        let can_elect = |&other: &VoterIndex| {
+            let VoterView { reachable, observation, .. } = core.voter(other);
+            other != voter
+                && reachable
+                && observation.is_some_and(|shown| can_vote_without(self.ballot, &shown))
+        };
+        let others: VoterSet = self.asked.iter().filter(can_elect).collect();
+        core.list().for_leases().is_quorum(others.among(core.voters_within(NEAR))).then_some(REST_WAITS)
+    }
+
+    /// Notes the end of a request. It may be the release after which another candidate can be elected.
+    ///
+    /// Only voters that had `granted` count. The process may end as soon as it is told, and its other releases may then be
+    /// lost. So any other voter may still be held by a process that has ended in this way.
+    pub(super) fn note_response(
+        &mut self,
+        CompletedRequest { sent, reply }: &CompletedRequest,
+        granted: VoterSet,
+        core: &Candidate,
+        reporter: &Reporter,
+    ) {
         // A voter that lost its data holds nothing any more. A voter may be asked twice.
-        let is_heard = matches!(answered.reply.response, VoterResponse::Released | VoterResponse::Amnesia);
-        let is_ours = answered.sent.operation == OperationKind::Release && self.asked.contains(voter);
-        if is_ours && is_heard {
-            self.heard.insert(voter);
+        let is_heard = matches!(reply.response, VoterResponse::Released | VoterResponse::Amnesia);
+        if is_heard && sent.operation == OperationKind::Release && self.asked.contains(sent.voter) {
+            self.heard.insert(sent.voter);
+        }
+        if core.list().for_leases().is_quorum(self.heard.among(granted)) {
+            reporter.publish_released(self.term);
+        }
+    }
+
+    /// Logs the result of the release, once no more acknowledgements are expected.
+    pub(super) fn log_result(&self, reporter: &Reporter) {
+        let Self { term, ballot: _, asked, heard } = *self;
+        let election = reporter.election();
+        let silent = asked.without(heard);
+        if heard.is_empty() {
+            tracing::warn!(%election, term,
+                "no voter acknowledged the release: nobody can lead until the lease expires");
+        } else if silent.is_empty() {
+            tracing::info!(%election, term, "released");
+        } else {
+            let silent: Vec<_> = silent.iter().map(|voter| reporter.voters.name(voter)).collect();
+            tracing::warn!(%election, term, silent = silent.join(","),
+                "released at {} of {} voters: at the others the lease has to expire", heard.len(), asked.len());
         }
     }
 }
@@ -49,63 +100,6 @@ fn can_vote_without(ballot: Ballot, shown: &Observation) -> bool {
     let RecordVersion { holder, released, .. } = shown.seen;
     let is_anothers = !released && holder.is_some_and(|holder| holder != ballot);
     shown.standing == Standing::Member && !is_anothers && !matches!(shown.key, LeaseKey::Foreign { .. })
-}
-
-impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
-    /// How long to delay a request: a release is delayed if enough others are under way to elect the next leader.
-    pub(super) fn may_wait(&mut self, voter: VoterIndex, request: &VoterRequest) -> Option<Duration> {
-        let releasing = self.releasing.as_mut()?;
-        if !matches!(request.operation, Operation::Release { ballot } if ballot == releasing.ballot) {
-            return None;
-        }
-        releasing.asked.insert(voter);
-        let ballot = releasing.ballot;
-        let is_of_use = |&asked: &VoterIndex| {
-            let VoterView { reachable, observation, .. } = self.core.voter(asked);
-            reachable && observation.is_some_and(|shown| can_vote_without(ballot, &shown))
-        };
-        let (list, mut of_use): (_, VoterSet) =
-            (self.core.list().for_leases(), releasing.asked.iter().filter(is_of_use).collect());
-        of_use.remove(voter);
-        (!self.is_lock && list.is_quorum(of_use.among(self.core.voters_within(NEAR)))).then_some(REST_WAITS)
-    }
-
-    /// Notes the end of a request. It may be the release after which another candidate can be elected.
-    ///
-    /// Only voters that had granted count. The process may end as soon as it is told, and its other releases may then be
-    /// lost. So any other voter may still be held by a process that has ended in this way.
-    pub(super) fn note_release(&mut self, answered: &CompletedRequest) {
-        let Some(attempt) = &mut self.attempt else { return };
-        let is_grant = matches!(answered.reply.response, VoterResponse::Granted { .. });
-        if is_grant && !answered.sent.at.is_before(attempt.begun) {
-            attempt.granted.insert(answered.sent.voter);
-        }
-        let Some(releasing) = &mut self.releasing else { return };
-        releasing.note(answered);
-        let term = releasing.term;
-        if self.core.list().for_leases().is_quorum(releasing.heard.among(attempt.granted)) {
-            self.progress
-                .send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
-        }
-    }
-
-    /// Logs the result of the release, once no more acknowledgements are expected.
-    pub(super) fn log_release(&mut self) {
-        let Some(Releasing { term, ballot: _, asked, heard }) = self.releasing.take() else { return };
-        let election = &self.handle.candidate_info().election;
-        let silent = asked.without(heard);
-        if heard.is_empty() {
-            tracing::warn!(%election, term,
-                "no voter acknowledged the release: nobody can lead until the lease expires");
-        } else if silent.is_empty() {
-            tracing::info!(%election, term, "released");
-        } else {
-            let (heard, asked) = (heard.len(), asked.len());
-            let silent: Vec<_> = silent.iter().map(|voter| self.voter_health.name(voter)).collect();
-            tracing::warn!(%election, term, silent = silent.join(","),
-                "released at {heard} of {asked} voters: at the others the lease has to expire");
-        }
-    }
 }
 
 #[cfg(test)]

@@ -16,6 +16,7 @@ use crate::metrics_sink::MetricsSink;
 use crate::port::Work;
 use crate::steering::{Change, SeatId};
 use crate::turns::Turns;
+use crate::wake_filter::filtered;
 use crate::{Dependencies, ElectionError, ElectionTask};
 
 /// An election that is ready to [`run`](Self::run). The handles of its task work before that.
@@ -117,10 +118,11 @@ async fn watched(
     shutdown: &CancellationToken,
 ) -> Result<(), ElectionError> {
     let mut running = pin!(running);
+    let broken = pin!(candidacy.broken());
     tokio::select! {
         biased;
         ended = &mut running => ended,
-        () = candidacy.broken() => {
+        () = filtered(broken) => {
             shutdown.cancel();
             running.await.and(Err(ElectionError::Steering))
         }

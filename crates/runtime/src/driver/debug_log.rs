@@ -1,0 +1,224 @@
+//! The debug log of one candidate: its inputs, each response of a voter, the core's decisions, and each wait.
+//!
+//! News is logged at `debug`, and what repeats at `trace`: renewals and polls with the same outcome as before. While
+//! `debug` is disabled, nothing is formatted or stored.
+//!
+//! Each line has a span `candidate` with the election and the term as its parent. The span is never entered, so lines
+//! of other levels do not show it. Voters appear by name only: a URL may contain a password.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use quorate_proto::{
+    Cooldown, Decision, Event, LeaseKey, Observation, Outlook, Refusal, Standing, Term, VoterIndex,
+    VoterResponse, WaitReason, whole_ms,
+};
+use tracing::field::display;
+use tracing::{Span, debug, trace};
+
+use super::reporter::{Reporter, milliseconds};
+use crate::admission::{Admission, Load};
+use crate::in_flight::{CompletedRequest, SentRequest};
+use crate::metrics_sink::OperationKind;
+
+/// Logs at `debug` if the first argument is true, else at `trace`.
+macro_rules! debug_if {
+    ($is_news:expr, $($line:tt)+) => {
+        if $is_news { debug!($($line)+) } else { trace!($($line)+) }
+    };
+}
+
+/// Empty until the first line is logged.
+#[derive(Default)]
+pub(super) struct DebugLog(Option<Box<History>>);
+
+/// What was last logged, to tell news from repetitions.
+#[derive(Default)]
+struct History {
+    /// The highest term that a voter has shown.
+    term: Option<Term>,
+    /// By voter and operation.
+    outcomes: BTreeMap<(VoterIndex, &'static str), String>,
+    wait_reason: Option<WaitReason>,
+    timed_wait: Option<&'static str>,
+}
+
+/// The parent of the debug lines about an election. `term` is the candidate's own, or else the highest that it has seen.
+pub(crate) fn candidate_span(election: &str, term: Option<Term>) -> Span {
+    tracing::debug_span!("candidate", %election, term)
+}
+
+impl DebugLog {
+    /// An event that the core is about to handle. [`Self::response`] logs the responses of voters.
+    pub(super) fn event(&mut self, event: &Event, reporter: &Reporter) {
+        if matches!(event, Event::Wake | Event::Response { .. }) {
+            return;
+        }
+        self.log(reporter, |_, span| match *event {
+            Event::Wake | Event::Response { .. } => {}
+            Event::ReleaseNotification { voter, .. } => {
+                debug!(parent: span, voter = reporter.voters.name(voter), "release notification received");
+            }
+            Event::Resign { cooldown: Cooldown::ForGood } => {
+                debug!(parent: span, "asked to stop campaigning")
+            }
+            Event::Resign { cooldown: Cooldown::For(cooldown) } => {
+                debug!(parent: span, cooldown_ms = whole_ms(cooldown), "asked to hand over");
+            }
+            Event::Campaign => debug!(parent: span, "asked to campaign"),
+            Event::Defer { by: Duration::MAX } => {
+                debug!(parent: span, "asked to defer to others without a limit")
+            }
+            Event::Defer { by: Duration::ZERO } => debug!(parent: span, "asked to stop deferring to others"),
+            Event::Defer { by } => debug!(parent: span, by_ms = whole_ms(by), "asked to defer to others"),
+            Event::Queued => debug!(parent: span, "entering the queue for the lock"),
+            Event::Turn { has_waited } => {
+                debug!(parent: span, has_waited, "no longer waiting in the queue for the lock")
+            }
+            Event::WorkStopped => debug!(parent: span, "the work has stopped"),
+            Event::Verify { .. } => trace!(parent: span, "asked to verify the leadership"),
+        });
+    }
+
+    /// A decision of the core. A reason to wait is logged once for as long as it lasts.
+    pub(super) fn decision(&mut self, decision: Decision, reporter: &Reporter) {
+        self.log(reporter, |history, span| {
+            if let Decision::Wait(reason) = decision {
+                if history.wait_reason.replace(reason) == Some(reason) {
+                    return;
+                }
+            } else {
+                history.wait_reason = None;
+                history.timed_wait = None;
+            }
+            debug!(parent: span, voters = %voter_numbers(reporter), "{decision}");
+        });
+    }
+
+    /// A wait whose end is known. A holder that renews its lease has no such end.
+    pub(super) fn wait(&mut self, outlook: &Outlook, reporter: &Reporter) {
+        self.log(reporter, |history, span| {
+            let message = match outlook {
+                Outlook { is_held: false, .. } => Some("waiting for voters to become old enough to vote"),
+                Outlook { held_at: None, .. } => Some("waiting for the lock of another client to expire"),
+                Outlook { is_overdue: true, .. } => {
+                    Some("waiting for a lease to expire: its holder has stopped renewing")
+                }
+                Outlook { .. } => None,
+            };
+            if std::mem::replace(&mut history.timed_wait, message) != message
+                && let Some(message) = message
+            {
+                let renewed_ago_ms = outlook.renewed_ago.map(whole_ms);
+                debug!(parent: span, renewed_ago_ms, wait_ms = whole_ms(outlook.wait), "{message}");
+            }
+        });
+    }
+
+    /// The candidate begins to wait for a permit. For a leader, that only delays polls.
+    pub(super) fn held_back(&mut self, admission: &Admission, is_leading: bool, reporter: &Reporter) {
+        self.log(reporter, |_, span| {
+            let Load { queued, window, .. } = admission.load();
+            debug_if!(!is_leading, parent: span, queued, window,
+                "waiting for admission: too many candidates of this process have open requests");
+        });
+    }
+
+    pub(super) fn admitted(&mut self, waited: Duration, is_leading: bool, reporter: &Reporter) {
+        self.log(reporter, |_, span| {
+            debug_if!(!is_leading, parent: span, waited_ms = milliseconds(waited), "admitted");
+        });
+    }
+
+    pub(super) fn request(&mut self, sent: &SentRequest, reporter: &Reporter) {
+        self.log(reporter, |_, span| {
+            trace!(parent: span, voter = reporter.voters.name(sent.voter), operation = sent.operation.word(),
+                "sending request");
+        });
+    }
+
+    /// The end of a request. Each grant, each release, and each confirm of an attempt is news.
+    pub(super) fn response(&mut self, answered: &CompletedRequest, is_electing: bool, reporter: &Reporter) {
+        let CompletedRequest { sent, reply } = answered;
+        self.log(reporter, |history, span| {
+            let voter = reporter.voters.name(sent.voter);
+            let operation = sent.operation.word();
+            let took_ms = milliseconds(reply.received.leader_elapsed(sent.at));
+            let outcome = reply
+                .error
+                .as_ref()
+                .map_or_else(|| outcome(&reply.response), |error| error.kind.word().to_owned());
+            let has_changed =
+                history.outcomes.insert((sent.voter, operation), outcome.clone()).as_ref() != Some(&outcome);
+            let is_news = match sent.operation {
+                OperationKind::Grant | OperationKind::Release => true,
+                OperationKind::Confirm => has_changed || is_electing,
+                OperationKind::Observe | OperationKind::Join => has_changed,
+            };
+            history.term = history.term.max(term_of(&reply.response));
+            let error = reply.error.as_ref().map(display);
+            let message = if error.is_some() { "request failed" } else { "request ended" };
+            debug_if!(is_news, parent: span, voter, operation, outcome, took_ms, error, "{message}");
+        });
+    }
+
+    /// Calls `write` if the debug log is enabled.
+    fn log(&mut self, reporter: &Reporter, write: impl FnOnce(&mut History, &Span)) {
+        if !reporter.is_debug_enabled() {
+            return;
+        }
+        let history = self.0.get_or_insert_default();
+        let term = reporter.handle.claim().map(|claim| claim.term).or(history.term);
+        reporter.log_to_caller(|| write(history, &candidate_span(reporter.election(), term)));
+    }
+}
+
+/// The core's messages show voters by their numbers: `0=a,1=b,2=c`.
+fn voter_numbers(reporter: &Reporter) -> String {
+    let names = reporter.handle.candidate_info().voters.names().iter().enumerate();
+    names.map(|(number, name)| format!("{number}={name}")).collect::<Vec<_>>().join(",")
+}
+
+fn term_of(response: &VoterResponse) -> Option<Term> {
+    match *response {
+        VoterResponse::Observed(Observation { term, .. })
+        | VoterResponse::Granted { term, .. }
+        | VoterResponse::Confirmed { term } => Some(term).filter(|&term| term > 0),
+        _ => None,
+    }
+}
+
+/// A response without its times and versions, so that it stays the same while the voter's state does.
+fn outcome(response: &VoterResponse) -> String {
+    let text = match *response {
+        VoterResponse::Observed(ref observation) => return observed(observation),
+        VoterResponse::Granted { term, .. } => return format!("granted term {term}"),
+        VoterResponse::Confirmed { term } => return format!("confirmed term {term}"),
+        VoterResponse::Refused(Refusal::Joining) => "refused: it may not vote yet",
+        VoterResponse::Refused(Refusal::Released) => "refused: this ballot was released already",
+        VoterResponse::Refused(Refusal::Changed) => "refused: its data has changed since the last poll",
+        VoterResponse::Refused(Refusal::Foreign) => "refused: another client has the lease key",
+        VoterResponse::Refused(Refusal::Held) => "refused: the holder's lease has not expired",
+        VoterResponse::Unchanged(_) => "unchanged",
+        VoterResponse::Lost => "this candidate does not hold it",
+        VoterResponse::Released => "released",
+        VoterResponse::Joined => "joined",
+        VoterResponse::Amnesia => "it lost its data",
+        VoterResponse::Mismatch { .. } => "its data belongs to another configuration",
+        VoterResponse::LaterList(_) => "it has a later list of voters",
+        VoterResponse::Replica => "it is a replica",
+        VoterResponse::Silent => "not sent: too many requests wait for this voter",
+    };
+    text.to_owned()
+}
+
+fn observed(Observation { standing, memory, seen, key, term, .. }: &Observation) -> String {
+    match (standing, key) {
+        (Standing::Joining, _) if !memory.has_floor => "joining: it is new or lost its data".to_owned(),
+        (Standing::Joining, _) => "joining: too young to vote".to_owned(),
+        (Standing::Member, LeaseKey::Foreign { .. }) => "another client has the lease key".to_owned(),
+        (Standing::Member, _) if seen.released || seen.holder.is_none() => "free".to_owned(),
+        (Standing::Member, LeaseKey::Holders { .. }) => format!("held with term {term}"),
+        (Standing::Member, LeaseKey::Free) => format!("lease of term {term} expired without a release"),
+    }
+}

@@ -1,0 +1,77 @@
+//! Events that the driver's own actions cause. The core handles them before any others.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use quorate_proto::{ClockReading, Cooldown, Event, Moment, RequestId, VoterResponse};
+
+/// A fifth of the size of an [`Event`]: each round of polls of an idle leader queues one for each voter.
+pub(super) enum FollowUp {
+    /// A poll that was not sent, because another election's reading replaces it.
+    SharedPoll {
+        id: RequestId,
+        at: Moment,
+        reading: ClockReading,
+    },
+    /// A request that was not sent, and counts as unanswered.
+    Skipped {
+        id: RequestId,
+        at: Moment,
+    },
+    WorkStopped,
+    /// Resign, and campaign again at once.
+    HandOver,
+    Verify {
+        request: u64,
+    },
+    /// An event that came while follow-ups of an earlier turn were still waiting.
+    Postponed(Box<Event>),
+}
+
+impl FollowUp {
+    /// Whether it is the result of a request that was never sent. No time passes for that, so it needs no new reading of
+    /// the clocks.
+    pub(super) fn is_immediate(&self) -> bool {
+        matches!(self, Self::SharedPoll { .. } | Self::Skipped { .. })
+    }
+}
+
+impl From<FollowUp> for Event {
+    fn from(follow_up: FollowUp) -> Self {
+        match follow_up {
+            FollowUp::SharedPoll { id, at, reading } => {
+                Self::Response { id, received: at, response: VoterResponse::Unchanged(reading) }
+            }
+            FollowUp::Skipped { id, at } => {
+                Self::Response { id, received: at, response: VoterResponse::Silent }
+            }
+            FollowUp::WorkStopped => Self::WorkStopped,
+            FollowUp::HandOver => Self::Resign { cooldown: Cooldown::For(Duration::ZERO) },
+            FollowUp::Verify { request } => Self::Verify { request },
+            FollowUp::Postponed(event) => *event,
+        }
+    }
+}
+
+/// The follow-ups that wait, oldest first.
+#[derive(Default)]
+pub(super) struct FollowUps(VecDeque<FollowUp>);
+
+impl FollowUps {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn push(&mut self, follow_up: FollowUp) {
+        self.0.push_back(follow_up);
+    }
+
+    pub(super) fn pop(&mut self) -> Option<FollowUp> {
+        let next = self.0.pop_front();
+        if self.0.is_empty() {
+            // Frees memory: of thousands of elections hardly one has follow-ups at a time.
+            self.0 = VecDeque::new();
+        }
+        next
+    }
+}

@@ -1,0 +1,171 @@
+//! Reports voters' data that is lost or does not fit the configuration: *inert*, *halted* and epoch resets.
+
+use std::time::Duration;
+
+use quorate_proto::{
+    Candidate, FORMAT, Mismatch, Now, RecordLocation, ResetKind, TRUST_REMEDY, Term, VoterIndex,
+    trust_of_format, whole_ms,
+};
+
+use super::observations;
+use super::reporter::{ACTIONS_TARGET, Reporter};
+use crate::control::ForeignRecord;
+use crate::metrics_sink::{MetricEvent, reset_word};
+use crate::status::InertReason;
+
+/// Why this candidate cannot be elected before a person acts, as last reported.
+#[derive(Default)]
+pub(super) struct Inertness {
+    mismatch: Option<Box<MismatchedSetting>>,
+    /// A majority of voters lost its data, and the policy forbids a new epoch.
+    is_halted: bool,
+}
+
+/// A [`Mismatch`] without the voter: any voter may be the first to show it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum MismatchedSetting {
+    Electorate,
+    Ttl { theirs: Duration, ours: Duration },
+}
+
+impl From<Mismatch> for MismatchedSetting {
+    fn from(mismatch: Mismatch) -> Self {
+        match mismatch {
+            Mismatch::Electorate { voter: _ } => Self::Electorate,
+            Mismatch::Ttl { voter: _, theirs, ours } => Self::Ttl { theirs, ours },
+        }
+    }
+}
+
+impl Inertness {
+    pub(super) fn has_mismatch(&self) -> bool {
+        self.mismatch.is_some()
+    }
+
+    pub(super) fn halt(&mut self, now: Now, kind: ResetKind, reporter: &Reporter) {
+        self.is_halted = true;
+        reporter.handle.set_inert_reason(Some(InertReason::Halted));
+        reporter.handle.remember(now, "halted", None, reset_word(kind));
+        tracing::error!(target: ACTIONS_TARGET, election = %reporter.election(), kind = reset_word(kind),
+            "halted: a majority of voters lost their data, and onEpochReset is halt; \
+             to begin a new epoch stop all candidates, run `quorate reset`, and start them");
+    }
+
+    /// Ends *halted* once this candidate leads, or every voter had a floor at its last response.
+    pub(super) fn end_halt_if_over(&mut self, is_leading: bool, core: &Candidate, reporter: &Reporter) {
+        let has_all_floors = || observations(core).all(|seen| seen.memory.has_floor);
+        if self.is_halted && !core.is_halted() && (is_leading || has_all_floors()) {
+            self.is_halted = false;
+            reporter.handle.set_inert_reason(None);
+        }
+    }
+
+    /// Reports that this candidate has become inert, or is not any more.
+    pub(super) fn set_mismatch(
+        &mut self,
+        now: Now,
+        mismatch: Option<Mismatch>,
+        core: &Candidate,
+        reporter: &Reporter,
+    ) {
+        let setting = mismatch.map(|mismatch| Box::new(mismatch.into()));
+        if self.mismatch == setting {
+            return;
+        }
+        self.mismatch = setting;
+        let election = reporter.election();
+        reporter.publish_foreign(None);
+        match mismatch {
+            None => tracing::info!(target: ACTIONS_TARGET, %election, "no longer inert"),
+            Some(Mismatch::Electorate { voter }) => report_foreign_record(now, voter, core, reporter),
+            Some(Mismatch::Ttl { voter, theirs, ours }) => reporter.log_rarely(("lock", "ttl"), now.at, || {
+                tracing::error!(target: ACTIONS_TARGET, %election, voter = reporter.voters.name(voter),
+                    theirs_ms = whole_ms(theirs), ours_ms = whole_ms(ours),
+                    "inert: timing.ttl differs from the leader's ttl by more than a factor of two; change it in smaller steps");
+            }),
+        }
+        let reason = mismatch.map(|mismatch| match mismatch {
+            Mismatch::Electorate { voter } if reporter.voters.foreign_format(voter).is_some() => {
+                InertReason::Format
+            }
+            Mismatch::Electorate { .. } => InertReason::Electorate,
+            Mismatch::Ttl { .. } => InertReason::Ttl,
+        });
+        reporter.handle.set_inert_reason(reason.or_else(|| self.is_halted.then_some(InertReason::Halted)));
+        reporter.handle.remember(now, "inert", None, reason.map_or("ended", InertReason::word));
+    }
+}
+
+/// Reports a record that other candidates wrote for other voters or in another format, and logs the remedy.
+fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter: &Reporter) {
+    let election = reporter.election();
+    let name = reporter.voters.name(voter);
+    let format = reporter.voters.foreign_format(voter);
+    let ours = core.trust_servers();
+    if let Some(theirs) = format.and_then(trust_of_format).filter(|&theirs| theirs != ours) {
+        reporter.publish_foreign(Some(ForeignRecord::Trust { theirs, ours }));
+        reporter.log_rarely(("lock", "format"), now.at, || {
+            tracing::error!(target: ACTIONS_TARGET, %election, voter = name,
+                "inert: this voter's data was written with trustServers: {theirs}, and this candidate has {ours}; {TRUST_REMEDY}");
+        });
+        return;
+    }
+    if let Some(theirs) = format {
+        reporter.publish_foreign(Some(ForeignRecord::Format(theirs.to_owned())));
+        reporter.log_rarely(("lock", "format"), now.at, || {
+            tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours = FORMAT,
+                "inert: this voter's record has the format of another version of Quorate; run one version everywhere");
+        });
+        return;
+    }
+    let theirs = reporter.voters.electorate(voter).unwrap_or("unreadable");
+    let ours = reporter.handle.candidate_info().voters.electorate();
+    reporter.publish_foreign(Some(ForeignRecord::Voters(theirs.to_owned())));
+    reporter.log_rarely(("lock", "electorate"), now.at, || {
+        tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours,
+            "inert: this voter's record belongs to another list of voters; `quorate status` with this \
+             configuration says which list to configure, also in a change of voters. To discard that list, stop its \
+             candidates and run `quorate reset` with the configured one");
+    });
+}
+
+/// Warns that the last holder of the name had a very different ttl.
+pub(super) fn report_ttls_apart(now: Now, theirs: Duration, ours: Duration, reporter: &Reporter) {
+    reporter.log_rarely(("lock", "former ttl"), now.at, || {
+        tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), theirs_ms = whole_ms(theirs),
+            ours_ms = whole_ms(ours),
+            "the last holder's ttl differs from this candidate's by more than a factor of two, so a loss of data \
+             at a voter may give two holders; use one ttl for this name");
+    });
+}
+
+pub(super) fn report_epoch_reset(
+    now: Now,
+    kind: ResetKind,
+    floor: Term,
+    core: &Candidate,
+    reporter: &Reporter,
+) {
+    let election = reporter.election();
+    if kind == ResetKind::First && observations(core).any(|shown| shown.location == RecordLocation::Memory) {
+        tracing::info!(target: ACTIONS_TARGET, %election, floor,
+            "upgrade: the voters begin to store format 2; their data is kept");
+        return;
+    }
+    reporter.count(MetricEvent::EpochReset(kind));
+    reporter.handle.remember(now, "epoch-reset", None, reset_word(kind));
+    match kind {
+        ResetKind::First => {
+            tracing::info!(target: ACTIONS_TARGET, %election, floor, "first epoch: the voters had no data");
+        }
+        ResetKind::Forgotten => {
+            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_word(kind), floor,
+            "epoch reset: a majority of voters lost their data; started a new epoch above the highest known term")
+        }
+        ResetKind::Unreadable => {
+            tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_word(kind), floor,
+            "epoch reset: a voter lost its data, and too few others can be reached to tell the highest term; started a new \
+             epoch above the highest known one")
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Turns what woke the task into events for the core: responses, notifications, and the requests of its owner.
+
+use quorate_host::clock;
+use quorate_proto::{Cooldown, EndReason, Event, Now, VoterResponse};
+use quorate_redis::{Notification, Reply, VoterErrorKind};
+
+use super::leadership::NO_COOLDOWN;
+use super::{Driver, Shutdown, other_leader};
+use crate::control::DesiredState;
+use crate::in_flight::CompletedRequest;
+use crate::metrics_sink::MetricEvent;
+use crate::observed::CandidateActivity;
+use crate::port::{VoterPort, Work};
+use crate::resigning::Resignation;
+
+/// What woke the task. Large values are boxed, because it is moved several times at each wakeup.
+pub(super) enum Woken {
+    Answered(Box<CompletedRequest>),
+    WorkStopped(EndReason),
+    Notified(Box<Notification>),
+    /// News from the queue for a lock.
+    Turn(Box<Event>),
+    Desired(DesiredState),
+    Resign(Resignation),
+    Shutdown,
+    Alarm,
+    /// The permit has come for which the task has waited.
+    Permitted,
+}
+
+impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+    /// `now` was read after the task woke, and after the last turn.
+    pub(super) fn handle_woken(&mut self, now: Now, woken: Woken) {
+        match woken {
+            Woken::Answered(answered) => self.on_response(now, &answered),
+            Woken::WorkStopped(reason) => {
+                self.leadership.note_work_stopped(now, reason, &self.core, &self.reporter);
+                self.turn(Event::WorkStopped);
+            }
+            Woken::Shutdown => self.shut_down(now),
+            Woken::Notified(notification) => self.on_notification(now, &notification),
+            Woken::Turn(event) => self.turn_at(now, *event),
+            Woken::Desired(desired) => {
+                self.apply_desired(desired);
+                self.verify();
+            }
+            Woken::Resign(resignation) => self.on_resignation(resignation),
+            Woken::Alarm | Woken::Permitted => self.turn_at(now, Event::Wake),
+        }
+    }
+
+    fn on_response(&mut self, now: Now, answered: &CompletedRequest) {
+        let CompletedRequest { sent, reply: Reply { response, received, .. } } = answered;
+        self.debug_log.response(answered, self.core.is_electing(), &self.reporter);
+        let event = Event::Response { id: sent.id, received: *received, response: *response };
+        let list = self.reporter.handle.candidate_info().voters.list();
+        // After a later list the voter has done and shown nothing, and the core asks again.
+        if matches!(response, VoterResponse::LaterList(_))
+            || self.reporter.voters.may_be_retired(answered, list)
+        {
+            return self.turn_at(now, event);
+        }
+        let renewed = self.reporter.note_response(now, answered, self.in_flight.warnings(sent.voter));
+        self.attempts.note_response(answered);
+        if let Some(releasing) = &mut self.releasing {
+            releasing.note_response(answered, self.attempts.granted(), &self.core, &self.reporter);
+        }
+        if let (Some(holder), VoterResponse::Granted { .. }) = (sent.over, response) {
+            self.predecessor.taken_over(holder, sent.voter, *received);
+        }
+        self.turn_at(now, event);
+        // Before the holder shows: a job on another thread gives up at that, and says when to try again.
+        self.waits.publish(now.at, &self.core, &self.reporter);
+        self.publish_voter(now, answered);
+        if !self.leadership.is_leading() {
+            let leader =
+                other_leader::find(now, answered, renewed, &mut self.predecessor, &self.core, &self.reporter);
+            other_leader::report(now, leader, &mut self.predecessor, &self.core, &self.reporter);
+        }
+    }
+
+    /// Publishes what the core knows about a voter after its response, and what that means for the quorum.
+    fn publish_voter(&mut self, now: Now, answered: &CompletedRequest) {
+        let voter = answered.sent.voter;
+        let mut state = self.reporter.voters.state(now, voter, &self.core.voter(voter));
+        let holder = state.view.observation.as_ref().and_then(|observation| observation.seen.holder);
+        state.is_own = holder.is_some_and(|ballot| self.predecessor.is_own(ballot));
+        if matches!(answered.reply.response, VoterResponse::Observed(_)) && state.view.same_server.is_some() {
+            self.reporter.count(MetricEvent::VoterError { voter, kind: VoterErrorKind::Duplicate });
+        }
+        let is_quorate = self.reporter.handle.set_voter(voter, state);
+        self.inertness.end_halt_if_over(self.leadership.is_leading(), &self.core, &self.reporter);
+        self.quorum_log.report(now, is_quorate, self.core.list().asked(), &self.reporter);
+    }
+
+    fn on_notification(&mut self, now: Now, notification: &Notification) {
+        // A process that ends gets the notification of its own release. Polls would only delay the next election.
+        if self.shutdown.is_some() && !self.leadership.is_leading() {
+            return;
+        }
+        let voters = &self.reporter.handle.candidate_info().voters;
+        let Some(voter) = voters.index_of(&notification.voter) else { return };
+        self.predecessor.notified(now.at);
+        self.turn_at(now, Event::ReleaseNotification { voter, released: notification.released });
+    }
+
+    /// Applies the desired state. The same state twice changes nothing.
+    pub(super) fn apply_desired(&mut self, desired: DesiredState) {
+        if self.shutdown.is_some() {
+            return;
+        }
+        let DesiredState { campaign, over, defer } = desired;
+        let before = std::mem::replace(&mut self.desired, desired);
+        // Before the core may campaign.
+        if campaign && let Some(event) = self.queueing.begin(self.reporter.election()) {
+            self.turn(event);
+        }
+        if defer != before.defer {
+            self.turn(Event::Defer { by: defer });
+        }
+        if campaign && !before.campaign {
+            if self.leadership.is_leading() {
+                self.leadership.cancel_cooldown();
+            } else {
+                self.reporter.handle.set_activity(CandidateActivity::Observing);
+            }
+            self.turn(Event::Campaign);
+        }
+        if !campaign && before.campaign {
+            self.parting.begin(clock::now().at, &self.core);
+        }
+        let is_over = self.leadership.term().is_some_and(|term| term <= over);
+        if !campaign {
+            self.resign(Cooldown::ForGood);
+        } else if is_over && !self.leadership.is_resigning() {
+            // During a handover, other changes of the desired state come here, too. They must not resign again.
+            self.resign(NO_COOLDOWN);
+        }
+    }
+
+    /// Begins a quorum round if somebody waits for one.
+    pub(super) fn verify(&mut self) {
+        if let Some(request) = self.rounds.begin(clock::now().at, self.timing().voter_timeout * 2) {
+            self.turn(Event::Verify { request });
+        }
+    }
+
+    /// Does nothing while the process ends: the core has resigned for good then.
+    fn on_resignation(&mut self, resignation: Resignation) {
+        match resignation {
+            _ if self.shutdown.is_some() => {}
+            Resignation::Asked(cooldown) => self.resign(cooldown),
+            Resignation::RanOut(term) if self.leadership.term() == Some(term) => {
+                self.leadership.note_ran_out();
+                self.resign(NO_COOLDOWN);
+            }
+            Resignation::RanOut(_) => {}
+        }
+    }
+
+    fn shut_down(&mut self, now: Now) {
+        let drain_timeout = self.leadership.drain_timeout();
+        let shutdown = Shutdown::begin(now.at, drain_timeout, self.timing(), self.leadership.is_leading());
+        self.shutdown = Some(Box::new(shutdown));
+        if self.desired.campaign {
+            self.parting.begin(now.at, &self.core);
+        }
+        self.reporter.handle.drain();
+        self.resign(Cooldown::ForGood);
+    }
+
+    fn resign(&mut self, cooldown: Cooldown) {
+        self.leadership.begin_resigning(cooldown);
+        self.turn(Event::Resign { cooldown });
+        self.leadership.show_cooldown(&self.reporter);
+    }
+}

@@ -1,0 +1,260 @@
+//! This candidate's own leadership: publishes the claim, starts and stops the work, and logs each transition.
+
+use std::task::{Context, Poll, Waker};
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{Candidate, Cooldown, EndReason, Moment, Now, Term, whole_ms};
+
+use super::follow_ups::FollowUp;
+use super::reporter::{ACTIONS_TARGET, Reporter, milliseconds};
+use crate::metrics_sink::{AttemptResult, ElectionReason, MetricEvent, end_word};
+use crate::observed::CandidateActivity;
+use crate::port::{BoxFuture, Work};
+use crate::renewals::Renewals;
+
+/// Resign, and campaign again at once.
+pub(super) const NO_COOLDOWN: Cooldown = Cooldown::For(Duration::ZERO);
+
+pub(super) struct Leadership<W> {
+    work: W,
+    work_state: WorkState,
+    /// How long the work may take to stop when the process ends.
+    drain_timeout: Duration,
+    /// From `Action::Elected` to `Action::Ended`.
+    term: Option<Term>,
+    /// A leadership that has ended, and whose owner has not been notified of the release yet.
+    unsettled: Option<Term>,
+    /// A resignation was requested, and the leadership has not ended yet.
+    resigning: Option<Cooldown>,
+    /// This leadership is given up because `soft` has passed, not on request.
+    ran_out: bool,
+    renewals: Renewals,
+}
+
+enum WorkState {
+    /// None, or stopped.
+    Idle,
+    /// It may be acting.
+    Running,
+    /// It was told to stop because leadership ends for this reason.
+    Stopping(BoxFuture<()>, EndReason),
+}
+
+/// How a leadership began.
+#[derive(Clone, Copy)]
+pub(super) struct Victory {
+    pub(super) term: Term,
+    /// The end of its validity.
+    pub(super) until: Moment,
+    /// How long the attempt took.
+    pub(super) took: Duration,
+    pub(super) reason: ElectionReason,
+    /// How long nobody had led, if that is known.
+    pub(super) gap: Option<Duration>,
+}
+
+impl<W: Work> Leadership<W> {
+    pub(super) fn new(work: W, ttl: Duration, drain_timeout: Duration) -> Self {
+        Self {
+            work,
+            work_state: WorkState::Idle,
+            drain_timeout,
+            term: None,
+            unsettled: None,
+            resigning: None,
+            ran_out: false,
+            renewals: Renewals::new(ttl),
+        }
+    }
+
+    pub(super) fn term(&self) -> Option<Term> {
+        self.term
+    }
+
+    pub(super) fn is_leading(&self) -> bool {
+        self.term.is_some()
+    }
+
+    /// Whether it leads, or has led and the release has not ended yet.
+    pub(super) fn has_lease(&self) -> bool {
+        self.term.is_some() || self.unsettled.is_some()
+    }
+
+    pub(super) fn is_resigning(&self) -> bool {
+        self.resigning.is_some()
+    }
+
+    /// Whether the work runs, and nobody has asked to end the leadership.
+    pub(super) fn is_steady(&self) -> bool {
+        matches!(self.work_state, WorkState::Running) && self.resigning.is_none()
+    }
+
+    pub(super) fn is_work_idle(&self) -> bool {
+        matches!(self.work_state, WorkState::Idle)
+    }
+
+    pub(super) fn drain_timeout(&self) -> Duration {
+        self.drain_timeout
+    }
+
+    /// Whether work or a promise keeps the last leadership from being released.
+    pub(super) fn holds_release_back(&self, core: &Candidate) -> bool {
+        !self.is_work_idle() || core.awaits_release()
+    }
+
+    /// The term of a leadership that has ended, and whose release nothing holds back. It is returned once, even if the
+    /// next leadership has begun by then.
+    pub(super) fn take_unsettled(&mut self, core: &Candidate) -> Option<Term> {
+        let is_over = self.is_leading() || !self.holds_release_back(core);
+        self.unsettled.take_if(|_| is_over)
+    }
+
+    pub(super) fn begin(&mut self, now: Now, victory: Victory, reporter: &Reporter) {
+        let Victory { term, until, took, reason, gap } = victory;
+        self.term = Some(term);
+        self.ran_out = false;
+        self.work_state = WorkState::Running;
+        if let Some(gap) = gap {
+            reporter.handle.note_gap(term, gap);
+        }
+        reporter.handle.elected(now, term, until, reason);
+        self.work.start(term);
+        reporter.count(MetricEvent::Attempt(AttemptResult::Won));
+        reporter.count(MetricEvent::Elected(reason));
+        if let Some(took) = gap {
+            reporter.count(MetricEvent::FailedOver { kind: reason, took });
+        }
+        tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term, reason = reason.word(),
+            took_ms = milliseconds(took), validity_ms = whole_ms(until.observer_elapsed(now.at)), "elected");
+    }
+
+    /// Notes that a quorum of voters was asked to confirm. Does nothing during an attempt.
+    pub(super) fn note_renewal_sent(&mut self, now: Moment, reporter: &Reporter) {
+        if self.is_leading() && self.renewals.sent(now) {
+            reporter.count(MetricEvent::RenewalFailed);
+        }
+    }
+
+    /// Moves the end of the claim after a renewal.
+    pub(super) fn extend(&mut self, now: Now, until: Moment, reporter: &Reporter) -> Option<FollowUp> {
+        let before = reporter.handle.claim()?;
+        if let Some((took, headroom)) = self.renewals.landed(now.at, before.until, until) {
+            reporter.count(MetricEvent::Renewed { took, headroom });
+        }
+        let claim = reporter.handle.extended(now, until)?;
+        if claim.sealed && !before.sealed {
+            // Past `hard` watchers count this leadership as over. It must not come back under the same term.
+            tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
+                "a renewal was acknowledged too late to continue: handing over");
+            self.resigning.get_or_insert(NO_COOLDOWN);
+            return Some(FollowUp::HandOver);
+        }
+        if !before.leads_before_soft(now.at) && !claim.sealed {
+            tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term = claim.term,
+                "no longer in jeopardy: a renewal was acknowledged");
+        }
+        None
+    }
+
+    /// Notes a request to resign. Of several cooldowns the longest counts.
+    pub(super) fn begin_resigning(&mut self, cooldown: Cooldown) {
+        self.resigning = self.resigning.max(Some(cooldown));
+    }
+
+    /// The owner wants to campaign again, and a resignation may still be under way.
+    pub(super) fn cancel_cooldown(&mut self) {
+        self.resigning = self.resigning.map(|_| NO_COOLDOWN);
+    }
+
+    /// Notes that the coming resignation is no choice: `soft` has passed.
+    pub(super) fn note_ran_out(&mut self) {
+        self.ran_out = true;
+    }
+
+    /// If a resignation was requested and the leadership is over, shows that this candidate does not campaign.
+    pub(super) fn show_cooldown(&mut self, reporter: &Reporter) {
+        if self.is_leading() {
+            return;
+        }
+        let end = match self.resigning.take() {
+            Some(Cooldown::ForGood) => None,
+            Some(Cooldown::For(pause)) if !pause.is_zero() => Some(clock::now().at.plus(pause)),
+            Some(Cooldown::For(_)) | None => return,
+        };
+        reporter.handle.set_activity(CandidateActivity::Resigned(end));
+    }
+
+    /// Asks running work to stop. Unless it stops at once, [`Self::poll_work_stopped`] reports when it has.
+    pub(super) fn stop_work(
+        &mut self,
+        now: Now,
+        reason: EndReason,
+        core: &Candidate,
+        reporter: &Reporter,
+    ) -> Option<FollowUp> {
+        if !matches!(self.work_state, WorkState::Running) {
+            return None;
+        }
+        let reason = self.reported_reason(reason);
+        let mut stop = self.work.stop(reason);
+        if stop.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready() {
+            self.note_work_stopped(now, reason, core, reporter);
+            return Some(FollowUp::WorkStopped);
+        }
+        reporter.handle.give_up(now, reason);
+        self.work_state = WorkState::Stopping(stop, reason);
+        None
+    }
+
+    /// Pending unless work is being stopped.
+    pub(super) fn poll_work_stopped(&mut self, context: &mut Context<'_>) -> Poll<EndReason> {
+        match &mut self.work_state {
+            WorkState::Stopping(stop, reason) => stop.as_mut().poll(context).map(|()| *reason),
+            WorkState::Idle | WorkState::Running => Poll::Pending,
+        }
+    }
+
+    /// Withdraws the claim, unless a promise delays the release: for others that is work that takes longer to stop.
+    pub(super) fn note_work_stopped(
+        &mut self,
+        now: Now,
+        reason: EndReason,
+        core: &Candidate,
+        reporter: &Reporter,
+    ) {
+        self.work_state = WorkState::Idle;
+        let Some(left) = core.promise_left(now.at) else {
+            reporter.handle.withdraw(now, reason);
+            return;
+        };
+        reporter.handle.give_up(now, reason);
+        tracing::info!(target: ACTIONS_TARGET, election = %reporter.election(), term = self.term.or(self.unsettled),
+            left_ms = whole_ms(left),
+            "keeping the lease for the time that /verify has promised; callers can ask for less with forMs");
+    }
+
+    /// Withdraws the claim; the work may still run. Returns the reason that was reported.
+    pub(super) fn end(&mut self, now: Now, term: Term, reason: EndReason, reporter: &Reporter) -> EndReason {
+        let reason = self.reported_reason(reason);
+        reporter.handle.withdraw(now, reason);
+        self.term = None;
+        self.unsettled = Some(term);
+        if self.renewals.ended() && reason != EndReason::Resigned {
+            reporter.count(MetricEvent::RenewalFailed);
+        }
+        reporter.count(MetricEvent::Ended(reason));
+        let election = reporter.election();
+        if reason == EndReason::Resigned {
+            tracing::info!(target: ACTIONS_TARGET, %election, term, "releasing");
+        } else {
+            tracing::warn!(target: ACTIONS_TARGET, %election, term, reason = end_word(reason), "lost");
+        }
+        reason
+    }
+
+    /// For the core, a leader that ran out of time resigns; for people, it lost its leadership.
+    fn reported_reason(&self, reason: EndReason) -> EndReason {
+        if self.ran_out && reason == EndReason::Resigned { EndReason::Lapsed } else { reason }
+    }
+}

@@ -1,0 +1,46 @@
+//! The short wait of a lock that stops campaigning: voters still have to take its marks, or to release its grants.
+
+use std::time::Duration;
+
+use quorate_proto::{Candidate, Moment};
+
+use super::voter_views;
+use crate::in_flight::InFlight;
+use crate::metrics_sink::OperationKind;
+use crate::port::VoterPort;
+
+/// How long a lock that gives up waits for its last requests, besides two round trips. A busy machine needs that long,
+/// and a voter that has just fallen silent costs no more.
+const PARTING: Duration = Duration::from_millis(100);
+
+#[derive(Default)]
+pub(super) struct Parting {
+    deadline: Option<Moment>,
+}
+
+impl Parting {
+    /// The candidate stops campaigning. The process of a lock may end as soon as it is told so.
+    pub(super) fn begin(&mut self, now: Moment, core: &Candidate) {
+        if !core.settings().policy.hands_on_waiting() {
+            return;
+        }
+        let slowest =
+            voter_views(core).filter(|voter| voter.reachable).filter_map(|voter| voter.round_trip).max();
+        let limit = (PARTING + 2 * slowest.unwrap_or_default()).min(core.settings().timing.voter_timeout);
+        self.deadline = Some(now.plus(limit));
+    }
+
+    pub(super) fn deadline(&self) -> Option<Moment> {
+        self.deadline
+    }
+
+    pub(super) fn is_waiting<V: VoterPort + ?Sized>(
+        &self,
+        now: Moment,
+        core: &Candidate,
+        in_flight: &InFlight<V>,
+    ) -> bool {
+        self.deadline.is_some_and(|deadline| now.is_before(deadline))
+            && (core.is_leaving_marks() || in_flight.open(OperationKind::Release) > 0)
+    }
+}

@@ -1,0 +1,182 @@
+//! Where the parts of the driver report to: the handle, the owner, the metrics and the log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quorate_proto::{Moment, Now, Term, VoterIndex};
+use quorate_redis::{Message, VoterErrorKind, Warnings};
+use tokio::sync::watch;
+use tracing::{Dispatch, Level};
+
+use crate::LockLog;
+use crate::control::{ElectionProgress, ForeignRecord};
+use crate::handle::ElectionHandle;
+use crate::in_flight::CompletedRequest;
+use crate::metrics_sink::{MetricEvent, MetricsSink};
+use crate::voter_health::{HIDDEN_SENTINELS, VoterHealth};
+
+/// The `target` of the log lines about the core's actions. JSON logs show it and filters match it, so it does not follow
+/// the module that logs.
+pub(super) const ACTIONS_TARGET: &str = "quorate_runtime::driver::actions";
+/// The same for the lines about what a candidate waits for.
+const WAITING_TARGET: &str = "quorate_runtime::driver::waiting";
+
+pub(super) struct Reporter {
+    pub(super) handle: ElectionHandle,
+    pub(super) voters: VoterHealth,
+    metrics_sink: Arc<dyn MetricsSink>,
+    progress: watch::Sender<ElectionProgress>,
+    /// As last published. Comparing with this copy spares each turn the lock of `progress`.
+    obstacles: Obstacles,
+    /// `None` unless this is a lock of the library.
+    caller: Option<Box<LockCaller>>,
+}
+
+/// The fields of [`ElectionProgress`] that say what keeps a candidate from being elected.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
+pub(super) struct Obstacles {
+    pub(super) is_taken: bool,
+    pub(super) is_queued: bool,
+    pub(super) is_hopeless: bool,
+    pub(super) is_outvoted: bool,
+    pub(super) is_trying: bool,
+}
+
+/// The caller of a lock of the library. The lock's task runs under a subscriber that discards every line.
+struct LockCaller {
+    subscriber: Dispatch,
+    is_debug_enabled: bool,
+    is_one_try: bool,
+}
+
+impl From<LockLog> for LockCaller {
+    fn from(LockLog { dispatch, is_one_try }: LockLog) -> Self {
+        let is_debug_enabled = tracing::dispatcher::with_default(&dispatch, is_debug_enabled);
+        Self { subscriber: dispatch, is_debug_enabled, is_one_try }
+    }
+}
+
+fn is_debug_enabled() -> bool {
+    tracing::enabled!(target: "quorate_runtime::driver::debug_log", Level::DEBUG)
+}
+
+impl Reporter {
+    pub(super) fn new(
+        handle: ElectionHandle,
+        voters: VoterHealth,
+        metrics_sink: Arc<dyn MetricsSink>,
+        progress: watch::Sender<ElectionProgress>,
+        lock_log: Option<LockLog>,
+    ) -> Self {
+        let caller = lock_log.map(|lock_log| Box::new(lock_log.into()));
+        Self { handle, voters, metrics_sink, progress, obstacles: Obstacles::default(), caller }
+    }
+
+    pub(super) fn election(&self) -> &str {
+        &self.handle.candidate_info().election
+    }
+
+    pub(super) fn is_library_lock(&self) -> bool {
+        self.caller.is_some()
+    }
+
+    /// Whether this is a lock whose caller does not wait for another holder.
+    pub(super) fn is_one_try(&self) -> bool {
+        self.caller.as_ref().is_some_and(|caller| caller.is_one_try)
+    }
+
+    pub(super) fn count(&self, event: MetricEvent) {
+        self.metrics_sink.note(event);
+    }
+
+    pub(super) fn publish_obstacles(&mut self, obstacles: Obstacles) {
+        if std::mem::replace(&mut self.obstacles, obstacles) == obstacles {
+            return;
+        }
+        let Obstacles { is_taken, is_queued, is_hopeless, is_outvoted, is_trying } = obstacles;
+        self.progress.send_modify(|progress| {
+            progress.is_taken = is_taken;
+            progress.is_queued = is_queued;
+            progress.is_hopeless = is_hopeless;
+            progress.is_outvoted = is_outvoted;
+            progress.is_trying = is_trying;
+        });
+    }
+
+    /// See [`ElectionProgress::foreign`].
+    pub(super) fn publish_foreign(&self, foreign: Option<ForeignRecord>) {
+        self.progress.send_modify(|progress| progress.foreign = foreign);
+    }
+
+    /// See [`ElectionProgress::released`].
+    pub(super) fn publish_released(&self, term: Term) {
+        self.progress.send_if_modified(|progress| std::mem::replace(&mut progress.released, term) != term);
+    }
+
+    /// See [`ElectionProgress::settled`].
+    pub(super) fn publish_settled(&self, term: Term) {
+        self.progress.send_modify(|progress| progress.settled = term);
+    }
+
+    pub(super) fn is_debug_enabled(&self) -> bool {
+        self.caller.as_ref().map_or_else(is_debug_enabled, |caller| caller.is_debug_enabled)
+    }
+
+    /// Logs also for a lock of the library, whose other lines are discarded.
+    pub(super) fn log_to_caller(&self, log: impl FnOnce()) {
+        match &self.caller {
+            Some(caller) => tracing::dispatcher::with_default(&caller.subscriber, log),
+            None => log(),
+        }
+    }
+
+    /// The same, but of the thousands of locks that a process may take only the first one logs the message.
+    pub(super) fn log_rarely(&self, message: Message, now: Moment, log: impl FnOnce()) {
+        if self.caller.is_none() || self.voters.is_new(message, now) {
+            self.log_to_caller(log);
+        }
+    }
+
+    /// Counts how a request ended, and logs changes of its voter's health. Returns whether an observation showed that
+    /// the holder had changed the record.
+    pub(super) fn note_response(
+        &mut self,
+        now: Now,
+        answered: &CompletedRequest,
+        warnings: Warnings,
+    ) -> bool {
+        let voter = answered.sent.voter;
+        let renewed = self.voters.note(now, answered, &*self.metrics_sink);
+        self.voters.note_warnings(now, voter, warnings, &*self.metrics_sink);
+        if self.is_library_lock() {
+            self.log_mismatch(answered);
+            self.log_hidden_sentinels(voter, now.at);
+        }
+        renewed
+    }
+
+    /// A lock succeeds next to a voter with data of another configuration, so no error would show that voter.
+    fn log_mismatch(&self, answered: &CompletedRequest) {
+        let error = answered.reply.error.as_ref();
+        let Some(error) = error.filter(|error| error.kind == VoterErrorKind::Mismatch) else { return };
+        self.log_rarely(("lock", "odd voter"), answered.reply.received, || {
+            tracing::warn!(target: WAITING_TARGET, election = %self.election(),
+                voter = self.voters.name(answered.sent.voter), kind = error.kind.word(), "voter error: {error}");
+        });
+    }
+
+    /// A lock has no metrics, and its other warnings about voters are discarded.
+    fn log_hidden_sentinels(&self, voter: VoterIndex, now: Moment) {
+        let Some(error) = self.voters.hidden_sentinels(voter) else { return };
+        self.log_rarely(("lock", "hidden sentinels"), now, || {
+            tracing::warn!(target: WAITING_TARGET, election = %self.election(), voter = self.voters.name(voter),
+                kind = error.kind.word(), "{HIDDEN_SENTINELS}: {error}");
+        });
+    }
+}
+
+/// For people, rounded to a microsecond.
+pub(super) fn milliseconds(duration: Duration) -> f64 {
+    (duration.as_secs_f64() * 1e6).round() / 1e3
+}

@@ -1,0 +1,250 @@
+//! What happens between two turns: when to wake, whether an event needs a permit, and whether the task is over.
+//!
+//! A standby needs a permit (`crate::admission`) for everything but its end. A leader needs one only to poll between two
+//! renewals.
+
+use std::time::Duration;
+
+use quorate_host::clock;
+use quorate_proto::{Moment, Now};
+
+use super::Driver;
+use super::inputs::Woken;
+use super::queueing::Interest;
+use super::reporter::Obstacles;
+use super::waiting::is_hopeless;
+use crate::REQUESTS_OF_ONE_TRY;
+use crate::control::DesiredState;
+use crate::metrics_sink::OperationKind;
+use crate::port::{VoterPort, Work};
+
+/// The loop turns at least this often within a ttl.
+const TURNS_PER_TTL: u32 = 4;
+
+/// How long an attempt to be elected waits for responses without sleeping: a sleeping processor may take as long to
+/// wake up as the response took to arrive (ADR 0013). On a local network an election is over by then.
+const AWAKE_LIMIT: Duration = Duration::from_millis(2);
+
+/// How the task waits for its next event.
+#[derive(Clone, Copy)]
+pub(super) struct NextWait {
+    pub(super) from: Moment,
+    pub(super) until: Moment,
+    /// A response is expected so soon that sleeping would delay it.
+    pub(super) is_urgent: bool,
+}
+
+impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
+    /// The first turn.
+    pub(super) fn begin(&mut self, desired: DesiredState) {
+        if !self.take_permit(clock::now().at) {
+            return self.admitted.keep(Woken::Desired(desired));
+        }
+        self.apply_desired(desired);
+        self.handle_woken(clock::now(), Woken::Alarm);
+        self.verify();
+    }
+
+    /// Handles an event, or keeps it until there is a permit.
+    pub(super) fn handle_or_keep(&mut self, now: Now, woken: Woken) {
+        if let Woken::Answered(answered) = &woken {
+            self.admitted.note_sample(answered, self.core.settings().timing.voter_timeout);
+        }
+        if self.can_wait(&woken, now.at) && !self.take_permit(now.at) {
+            self.admitted.keep(woken);
+            return self.reporter.handle.stepped(now.at);
+        }
+        let Some(held_back) = self.admitted.stop_waiting() else { return self.handle_woken(now, woken) };
+        if matches!(woken, Woken::Permitted) {
+            let waited = now.at.leader_elapsed(held_back.since);
+            self.debug_log.admitted(waited, self.leadership.is_leading(), &self.reporter);
+        }
+        for woken in held_back.into_events(woken) {
+            self.handle_woken(clock::now(), woken);
+        }
+    }
+
+    /// Returns `false` if the candidate has to wait for its permit.
+    fn take_permit(&mut self, now: Moment) -> bool {
+        if let Some(admission) = self.admitted.ask_for_permit(now) {
+            self.debug_log.held_back(admission, self.leadership.is_leading(), &self.reporter);
+        }
+        !self.admitted.is_held_back()
+    }
+
+    fn can_wait(&self, woken: &Woken, now: Moment) -> bool {
+        match woken {
+            Woken::Alarm => self.polls_can_wait_until(now).is_some(),
+            Woken::Answered(_) | Woken::Notified(_) | Woken::Turn(_) => self.is_plain_standby(now),
+            Woken::Desired(desired) => desired.campaign && self.is_plain_standby(now),
+            Woken::Permitted | Woken::WorkStopped(_) | Woken::Resign(_) | Woken::Shutdown => false,
+        }
+    }
+
+    /// Whether it has no ballot and is not ending.
+    fn is_plain_standby(&self, now: Moment) -> bool {
+        !self.leadership.has_lease()
+            && !self.core.is_electing()
+            && !self.leadership.holds_release_back(&self.core)
+            && self.shutdown.is_none()
+            && !self.is_parting(now)
+    }
+
+    fn is_parting(&self, now: Moment) -> bool {
+        self.parting.is_waiting(now, &self.core, &self.in_flight)
+    }
+
+    /// For a leader that only works, its next renewal. `None` if the candidate has to act in time.
+    fn polls_can_wait_until(&self, now: Moment) -> Option<Moment> {
+        if self.is_plain_standby(now) {
+            return Some(now.plus(self.timing().ttl));
+        }
+        if !self.leadership.is_steady() || !self.rounds.is_idle() {
+            return None;
+        }
+        let soft = self.reporter.handle.claim()?.soft;
+        Some(self.core.next_renewal()?.earliest(soft)).filter(|&due| now.is_before(due))
+    }
+
+    /// Finishes what the last turn has begun, and reports its result. Returns `None` when the task is over.
+    pub(super) fn prepare_wait(&mut self) -> Option<NextWait> {
+        if !self.admitted.is_held_back() {
+            self.settle_release();
+            self.keep_place_in_queue();
+            self.return_permit();
+        }
+        let now = clock::now().at;
+        self.report_obstacles(now);
+        if self.is_over(now) {
+            return None;
+        }
+        Some(NextWait { from: now, until: self.next_wake(now), is_urgent: self.is_racing(now) })
+    }
+
+    /// Reports the release of the last leadership to the owner once it has ended at every voter.
+    fn settle_release(&mut self) {
+        if self.in_flight.open(OperationKind::Release) == 0
+            && let Some(term) = self.leadership.take_unsettled(&self.core)
+        {
+            self.log_release();
+            self.reporter.publish_settled(term);
+        }
+    }
+
+    fn log_release(&mut self) {
+        if let Some(releasing) = self.releasing.take() {
+            releasing.log_result(&self.reporter);
+        }
+    }
+
+    fn keep_place_in_queue(&mut self) {
+        let interest = if self.leadership.is_leading() {
+            Interest::Holds
+        } else if self.is_campaigning() && self.leadership.is_work_idle() {
+            Interest::Wants
+        } else {
+            Interest::None
+        };
+        if let Some(event) = self.queueing.keep_place(interest, &self.core, &self.reporter) {
+            self.turn(event);
+        }
+    }
+
+    fn is_campaigning(&self) -> bool {
+        self.desired.campaign && self.shutdown.is_none()
+    }
+
+    /// Gives the permit back once a quorum has responded, so that a voter that hangs does not keep it.
+    fn return_permit(&mut self) {
+        if !self.admitted.has_permit() || self.core.is_electing() || self.is_in_single_try() {
+            return;
+        }
+        let list = self.core.list().for_leases();
+        let asked = self.in_flight.asked();
+        // Standbys have to go on polling silent voters: that proves them unreadable for an epoch reset.
+        let skips_silent = self.admitted.started().is_none() && !self.leadership.is_leading();
+        if !list.blocks(asked) || skips_silent && !list.blocks(self.in_flight.not_silent(asked)) {
+            self.admitted.return_permit();
+        }
+    }
+
+    /// A single try keeps its permit between its attempts, or its time would pass in the queue.
+    fn is_in_single_try(&self) -> bool {
+        let is_recent = |started| {
+            clock::now().at.leader_elapsed(started) < self.timing().voter_timeout * REQUESTS_OF_ONE_TRY
+        };
+        self.reporter.is_one_try()
+            && !self.leadership.is_leading()
+            && self.is_campaigning()
+            && self.admitted.started().is_some_and(is_recent)
+    }
+
+    /// Reports to the owner and the log what keeps this candidate from being elected.
+    fn report_obstacles(&mut self, now: Moment) {
+        let is_leading = self.leadership.is_leading();
+        let outlook = self.waits.publish(now, &self.core, &self.reporter);
+        match &outlook {
+            Some(outlook) => {
+                self.debug_log.wait(outlook, &self.reporter);
+                self.waits.log(now, outlook, self.desired.campaign, &self.core, &self.reporter);
+            }
+            None if is_leading => self.waits.forget_logged(),
+            None => {}
+        }
+        let has_waiting_caller = self.core.settings().policy.has_waiting_caller();
+        let obstacles = Obstacles {
+            is_taken: !is_leading && self.reporter.handle.is_taken(),
+            is_queued: self.queueing.has_met_others(),
+            is_hopeless: outlook.is_some_and(|outlook| is_hopeless(&outlook, self.timing())),
+            is_outvoted: self.inertness.has_mismatch() && self.core.is_outvoted(),
+            is_trying: has_waiting_caller && self.desired.campaign || self.is_parting(now),
+        };
+        self.reporter.publish_obstacles(obstacles);
+    }
+
+    /// Whether the process is ending, and nothing is left to do or to wait for.
+    fn is_over(&mut self, now: Moment) -> bool {
+        let Some(shutdown) = &mut self.shutdown else { return false };
+        if shutdown.gives_up(now, &self.reporter) {
+            return true;
+        }
+        if self.leadership.is_leading() || self.leadership.holds_release_back(&self.core) {
+            // A stuck gate must not keep the process from ending, once the lease has expired.
+            return !self.leadership.is_leading() && self.reporter.handle.is_stuck();
+        }
+        if self.in_flight.open(OperationKind::Release) > 0 {
+            // Each ends with its timeout, unless it waits behind thousands that the voter is answering.
+            shutdown.note_release_sent();
+            return false;
+        }
+        let Some(deadline) = shutdown.release_deadline(now, &self.core.settings().timing) else {
+            // No caller waits for the task of a library's lock, so its marks may take a whole voter timeout.
+            let is_marking = self.reporter.is_library_lock() && self.core.is_leaving_marks();
+            return !self.is_parting(now) && !is_marking;
+        };
+        let is_late = !now.is_before(deadline);
+        if is_late {
+            self.log_release();
+        }
+        is_late
+    }
+
+    fn next_wake(&self, now: Moment) -> Moment {
+        let heartbeat = now.plus(self.timing().ttl / TURNS_PER_TTL);
+        if self.admitted.is_held_back() {
+            return self.polls_can_wait_until(now).map_or(now, |due| due.earliest(heartbeat));
+        }
+        let claim = self.reporter.handle.claim();
+        let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
+        let ending = self.shutdown.as_ref().map(|shutdown| shutdown.next_deadline());
+        let parting = self.parting.deadline().filter(|_| self.is_parting(now));
+        ours.chain(self.core.poll_timeout()).chain(ending).chain(parting).fold(heartbeat, Moment::earliest)
+    }
+
+    /// Whether an attempt to be elected has begun less than [`AWAKE_LIMIT`] ago, and a quorum may respond in that time.
+    fn is_racing(&self, now: Moment) -> bool {
+        self.core.is_electing()
+            && self.attempts.has_begun_within(AWAKE_LIMIT, now)
+            && self.core.list().for_leases().is_quorum(self.core.voters_within(AWAKE_LIMIT))
+    }
+}

@@ -1,0 +1,137 @@
+//! What others ask of an election's task: the desired state, resignations and verifications.
+//!
+//! They share one small allocation and one waker. A channel for each would take more memory than the rest of the driver,
+//! and each would be polled at every wakeup.
+
+use std::future::poll_fn;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Poll, Waker};
+
+use tokio::task::coop::cooperative;
+
+use super::control::DesiredState;
+use super::resigning::Resignation;
+use super::verify::Caller;
+
+/// The side of those who ask. Clones are the same inbox.
+#[derive(Clone, Debug)]
+pub(crate) struct Inbox(Arc<Mutex<InboxState>>);
+
+/// The side of the task. Dropping it closes the inbox.
+pub(crate) struct InboxReader(Inbox);
+
+#[derive(Debug)]
+struct InboxState {
+    desired: DesiredState,
+    resignations: Vec<Resignation>,
+    /// Those that wait for a round of verification to begin.
+    callers: Vec<Caller>,
+    /// Something was posted since the task last took the desired state.
+    has_news: bool,
+    is_closed: bool,
+    task: Option<Waker>,
+}
+
+/// How many resignations may wait. A further one is not needed: those that wait hand over as well.
+const MAX_RESIGNATIONS: usize = 4;
+/// How many callers may wait for a verification; further ones get `Unknown` at once. The HTTP server admits fewer.
+const MAX_CALLERS: usize = 1024;
+
+impl Inbox {
+    /// Both sides.
+    pub(crate) fn new() -> (Self, InboxReader) {
+        let inbox = Self(Arc::new(Mutex::new(InboxState {
+            desired: DesiredState::INITIAL,
+            resignations: Vec::new(),
+            callers: Vec::new(),
+            has_news: false,
+            is_closed: false,
+            task: None,
+        })));
+        (inbox.clone(), InboxReader(inbox))
+    }
+
+    pub(crate) fn desired(&self) -> DesiredState {
+        self.state().desired
+    }
+
+    /// Wakes the task even if the state stays the same.
+    pub(crate) fn change_desired(&self, change: impl FnOnce(&mut DesiredState)) {
+        self.post(|state| change(&mut state.desired));
+    }
+
+    pub(crate) fn add_resignation(&self, resignation: Resignation) {
+        self.post(|state| {
+            if state.resignations.len() < MAX_RESIGNATIONS {
+                state.resignations.push(resignation);
+            }
+        });
+    }
+
+    /// Drops the caller if too many wait, or if the task has ended.
+    pub(crate) fn add_caller(&self, caller: Caller) {
+        self.post(|state| {
+            if !state.is_closed && state.callers.len() < MAX_CALLERS {
+                state.callers.push(caller);
+            }
+        });
+    }
+
+    pub(crate) fn take_callers(&self) -> Vec<Caller> {
+        std::mem::take(&mut self.state().callers)
+    }
+
+    fn post(&self, change: impl FnOnce(&mut InboxState)) {
+        let mut state = self.state();
+        change(&mut state);
+        state.has_news = true;
+        let task = state.task.take();
+        drop(state);
+        if let Some(task) = task {
+            task.wake();
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, InboxState> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl InboxReader {
+    /// The desired state. [`Self::changed`] returns only after the next post.
+    pub(crate) fn take_desired(&self) -> DesiredState {
+        let mut state = self.0.state();
+        state.has_news = false;
+        state.desired
+    }
+
+    pub(crate) fn take_resignations(&self) -> Vec<Resignation> {
+        std::mem::take(&mut self.0.state().resignations)
+    }
+
+    /// Returns the desired state once anything has been posted. Dropping the future loses nothing.
+    pub(crate) fn changed(&self) -> impl Future<Output = DesiredState> {
+        // Cooperative, so that a flood of posts cannot keep other tasks from running.
+        cooperative(poll_fn(|context| {
+            let mut state = self.0.state();
+            if std::mem::take(&mut state.has_news) {
+                return Poll::Ready(state.desired);
+            }
+            if !state.task.as_ref().is_some_and(|task| task.will_wake(context.waker())) {
+                state.task = Some(context.waker().clone());
+            }
+            Poll::Pending
+        }))
+    }
+}
+
+impl Drop for InboxReader {
+    fn drop(&mut self) {
+        let mut state = self.0.state();
+        state.is_closed = true;
+        // Dropped without the lock: each wakes or frees a task.
+        let abandoned = (state.task.take(), std::mem::take(&mut state.callers));
+        drop(state);
+        drop(abandoned);
+    }
+}
