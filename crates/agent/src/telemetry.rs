@@ -81,7 +81,8 @@ where
     let is_terminal = io::stderr().is_terminal();
     let lines = tracing_subscriber::fmt::layer().with_writer(writer);
     let lines = if is_json(log.format, is_terminal) {
-        lines.json().flatten_event(true).with_current_span(false).with_span_list(false).boxed()
+        // Only the lines of the debug log have a span.
+        lines.json().flatten_event(true).with_current_span(true).with_span_list(false).boxed()
     } else {
         lines.with_ansi(is_coloured(is_terminal)).with_target(false).boxed()
     };

@@ -60,6 +60,10 @@ impl LockRequest {
     /// A single try waits for as long as the voters respond: its result must not depend on the load.
     async fn permit(&self, caller: &Caller, wait: Option<Duration>) -> Result<Permit, Error> {
         let (name, begun) = (&self.settings.candidate_info.election, clock::now().at);
+        tracing::dispatcher::with_default(&self.lock_log.dispatch, || {
+            tracing::debug!(election = %name, queued = self.node.admission().load().queued,
+                "waiting for admission: too many candidates of this process have open requests");
+        });
         let given_up = async {
             if !self.lock_log.is_one_try {
                 return tokio::time::sleep(wait.unwrap_or(Duration::MAX)).await;
