@@ -1,7 +1,9 @@
 -- What a voter stores for a key prefix, whoever wrote it. Unlike rules.lua it judges nothing but the server's role. The
 -- records in the memory are not read here: there may be many, and HSCAN lists them page by page.
--- KEYS: the memory; then, for each election, its record of format 1 and its lease key.
+-- KEYS: the memory; then, for each election, its old key (format_1.lua) and its lease key.
 -- ARGV[1]: '1' if the caller may not list everything: then each write to the server counts as a change.
+-- Returns what it has read; or nil and the script's response.
+local format_1 = include('format_1')
 local MEMORY = KEYS[1]
 -- The caller's mode, as in prelude.lua.
 local TRUST = 'none'
@@ -11,16 +13,16 @@ if TRUST == 'none' then
   -- 6.2 takes one section a call.
   local replication = redis.pcall('INFO', 'replication')
   if type(replication) == 'table' then
-    return {err = 'ERR INFO in a script: ' .. replication.err}
+    return nil, {err = 'ERR INFO in a script: ' .. replication.err}
   elseif string.match(replication, '\nrole:(%a+)') ~= 'master' then
-    return {'replica'}
+    return nil, {'replica'}
   end
   run = string.match(redis.call('INFO', 'server'), '\nrun_id:(%w+)') .. ' ' .. string.match(replication, '\nmaster_replid:(%w+)')
 else
   -- A write that changes nothing. A replica refuses it.
   local persisted = redis.pcall('PERSIST', MEMORY)
   if type(persisted) == 'table' and string.find(persisted.err, 'READONLY', 1, true) then
-    return {'replica'}
+    return nil, {'replica'}
   end
 end
 
@@ -51,7 +53,7 @@ local memory_stamp = stamp_of(memory)
 -- The layout of the keys, as in prelude.lua. It is no part of the format that the caller sees.
 local format, is_sharded = string.gsub(memory[1], '%-sharded$', '')
 if is_sharded > 0 and KEYS[3] and not string.find(KEYS[3], '}:(', 1, true) then
-  return {err = 'CROSSSLOT the memory has the keys of a sharded server'}
+  return nil, {err = 'CROSSSLOT the memory has the keys of a sharded server'}
 end
 memory[1] = format
 local stamp = redis.sha1hex((run or '') .. memory_stamp .. (ARGV[1] == '1' and writes() or ''))
@@ -61,10 +63,9 @@ if not run then
   run = life .. ' ' .. life
 end
 
--- A record of format 1 with its stamp, and whose the lease key is.
+-- The fields of an old key with their stamp, and whose the lease key is.
 local function election(index)
-  local record = redis.call('HMGET', KEYS[index], 'format', 'electorate', 'voter', 'holder', 'released', 'term', 'ttl', 'who',
-    'run', 'standing', 'instance', 'version')
+  local record = format_1.fields(KEYS[index])
   local record_stamp = stamp_of(record)
   local lease = redis.pcall('GET', KEYS[index + 1])
   if type(lease) == 'table' and not string.find(lease.err, 'WRONGTYPE', 1, true) then
@@ -73,3 +74,5 @@ local function election(index)
   local is_ours = type(lease) == 'string' and string.find(lease, '^quorate2?:')
   return record, record_stamp, not lease and 'free' or is_ours and 'ours' or 'foreign'
 end
+
+return {memory = memory, memory_stamp = memory_stamp, stamp = stamp, run = run, election = election}

@@ -1,7 +1,10 @@
-
 -- Removes the records of crashed holders, and released or pinned records that could not be removed at the time.
+local voter, numbers, fields, records, marking = ...
+local memory = voter.memory
+local clearing = {}
+
 -- The fields scanned by a `join` that adds time, and by a grant; and the most fields with which `:told` is still lowered.
-local FIELDS_PER_COUNT, FIELDS_PER_GRANT, MOST_FIELDS = 1000, 256, 20000
+clearing.FIELDS_PER_COUNT, clearing.FIELDS_PER_GRANT, clearing.MOST_FIELDS = 1000, 256, 20000
 -- Fields that one script may go through: Lua can pass no more than some 8000 values to a command.
 local fields_left = 1500
 
@@ -21,21 +24,21 @@ end
 --   `W`   `:waited` became W after the version existed, so all time added since then counts.
 local function is_abandoned(other, record, marks, sent)
   local waited, wait = tonumber(memory[':waited']), 2 * (record.ttl * 101 + 200)
-  if (unchanged_for(marks, sent) or 0) * 100 >= wait then
+  if (marking.unchanged_for(marks, sent) or 0) * 100 >= wait then
     return true
   end
-  if TRUST == 'all' and renewed_at(marks) and (time_us() - renewed_at(marks)) / 10 >= wait then
+  if voter.TRUST == 'all' and marking.renewed_at(marks) and (voter.time_us() - marking.renewed_at(marks)) / 10 >= wait then
     return true
   end
   local is_before, noted = string.match(marks.note, '^(%??)(%d+)$')
   if not noted then
-    marks.note = '?' .. whole(waited)
+    marks.note = '?' .. numbers.whole(waited)
   elseif is_before == '' then
     return (waited - noted) * 100 >= wait
   elseif tonumber(noted) < waited then
-    marks.note = whole(waited)
+    marks.note = numbers.whole(waited)
   end
-  put_marks(other, marks)
+  marking.put_marks(other, marks)
   return false
 end
 
@@ -43,12 +46,12 @@ local function clear_up_one(election, sent)
   local other = {election = election}
   if not memory['=' .. election] then
     -- A program of commit 8712a15 has removed the record, and knows no marks.
-    return memory['~' .. election] and remove('~' .. election, '')
+    return memory['~' .. election] and fields.remove('~' .. election, '')
   end
-  local record = stored(other)
-  local marks = marks_of(other, record.version)
+  local record = records.stored(other)
+  local marks = marking.marks_of(other, record.version)
   -- Skip records written within their ttl: a live holder needs no note, and a pin must last until its grant.
-  local written_ago = time_us() - (renewed_at(marks) or 0)
+  local written_ago = voter.time_us() - (marking.renewed_at(marks) or 0)
   if written_ago >= 0 and written_ago < record.ttl * 1000 then
     return
   end
@@ -56,22 +59,22 @@ local function clear_up_one(election, sent)
     if not is_abandoned(other, record, marks, sent) then
       return
     end
-    take_from_holder(other, record)
+    records.take_from_holder(other, record)
   end
   other.group = group_of(election)
-  fetch(other.group)
-  remove_released(other)
+  fields.fetch(other.group)
+  records.remove_released(other)
 end
 
 -- Scans the next page of the memory, and the records that this script has written.
-local function clear_up(request, count)
-  fetch(':cursor')
-  local page = fields_left > 0 and redis.pcall('HSCAN', MEMORY, memory[':cursor'] or '0', 'MATCH', '[=~]*', 'COUNT', count)
+function clearing.clear_up(request, count)
+  fields.fetch(':cursor')
+  local page = fields_left > 0 and redis.pcall('HSCAN', voter.MEMORY, memory[':cursor'] or '0', 'MATCH', '[=~]*', 'COUNT', count)
   -- The user may lack this right: then nothing is cleared up.
   if not page or page.err then
     return
   end
-  put(':cursor', page[1])
+  fields.put(':cursor', page[1])
   local is_listed, elections = {}, {}
   local function list(field)
     local election = string.match(field, '^[=~](.*)$')
@@ -86,28 +89,28 @@ local function clear_up(request, count)
       memory[field] = page[2][index + 1]
     end
   end
-  for field in pairs(changed) do
+  for field in pairs(voter.changed) do
     list(field)
   end
   fields_left = fields_left - #elections
   table.sort(elections)
   for _, election in ipairs(elections) do
-    fetch('=' .. election, '~' .. election)
+    fields.fetch('=' .. election, '~' .. election)
     -- A damaged record of another election must stop neither this request nor the clearing of others.
     pcall(clear_up_one, election, request.sent)
   end
 end
 
 -- Lowers `:told` from the value that a reset assumes to the longest ttl of the holders, once no leader can rely on it.
-local function forget_assumed_ttl()
-  if tonumber(memory[':told']) ~= LONGEST_TTL or not is_older_than(LONGEST_TTL) then
+function clearing.forget_assumed_ttl()
+  if tonumber(memory[':told']) ~= numbers.LONGEST_TTL or not voter.is_older_than(numbers.LONGEST_TTL) then
     return
   end
-  local page = redis.pcall('HSCAN', MEMORY, '0', 'MATCH', '=*', 'COUNT', MOST_FIELDS)
+  local page = redis.pcall('HSCAN', voter.MEMORY, '0', 'MATCH', '=*', 'COUNT', clearing.MOST_FIELDS)
   if page[1] ~= '0' then
     return
   end
-  local longest = SHORTEST_TTL
+  local longest = numbers.SHORTEST_TTL
   local function note(text)
     longest = math.max(longest, tonumber(string.match(text or '', '^%d+ 0 %d+ (%d+) ') or '0'))
   end
@@ -117,5 +120,7 @@ local function forget_assumed_ttl()
   for field, text in pairs(memory) do
     note(string.sub(field, 1, 1) == '=' and text)
   end
-  put(':told', whole(math.min(longest, LONGEST_TTL)))
+  fields.put(':told', numbers.whole(math.min(longest, numbers.LONGEST_TTL)))
 end
+
+return clearing

@@ -1,3 +1,23 @@
+-- The script by which a voter handles the requests of one process: docs/protocol.md, section 3. It runs on every renewal of
+-- every election, so each call to Redis that it avoids counts (docs/benchmarks.md).
+-- `include(name, …)` runs another file with these arguments, and returns what that file returns (redis/scripts.rs).
+-- KEYS: the memory; then, for each request, the old key (format_1.lua) and the lease key.
+-- ARGV: the value of `:voters`, this voter's name, its epoch, and the caller's lists of voters, as `a,b,c` or `a,b,c>d,e,f`;
+-- then, for each request, its kind, the election, the field of its group,
+-- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
+-- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
+local voter, refusal = include('prelude')
+if not voter then
+  return refusal
+end
+local MEMORY, memory, changed, removed, groups = voter.MEMORY, voter.memory, voter.changed, voter.removed, voter.groups
+local places = voter.places
+
+-- The fast path needs a memory that is valid, and bound to this caller.
+local is_ours = not voter.is_lost and memory[':format'] == voter.STORED_FORMAT and memory[':voters'] == voter.OUR_VOTERS
+  and memory[':voter'] == voter.OUR_VOTER and (not voter.PRIMARY or memory[':primary'])
+local fast_path = include('fast_path', voter)
+
 -- Handles the requests in order. An error in one request does not stop the others.
 local answer
 local answers = {}
@@ -8,7 +28,7 @@ for number = 1, #places do
     is_answered, response = pcall(answer_fast, number)
   end
   if not (is_answered and response) then
-    answer = answer or rules()
+    answer = answer or include('rules', voter)
     is_answered, response = pcall(answer, number)
   end
   answers[number] = is_answered and response or 'error\t' .. (type(response) == 'table' and response.err or tostring(response))

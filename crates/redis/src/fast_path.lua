@@ -1,11 +1,11 @@
 -- Nearly all requests have nothing unusual about the record or the lease key. These are answered without the
 -- rules, which give the same responses and take twice as long. A function that returns nil has changed nothing.
 -- A record of format 1 is looked for only if the memory has no holder: the two never count at the same time.
-local is_ours = not is_lost and memory[':format'] == STORED_FORMAT and memory[':voters'] == OUR_VOTERS
-  and memory[':voter'] == OUR_VOTER
-is_ours = is_ours and (not PRIMARY or memory[':primary'])
+local voter = ...
+local memory, changed, removed, groups, places = voter.memory, voter.changed, voter.removed, voter.groups, voter.places
+local time_us, is_older_than, shown_memory, OLD = voter.time_us, voter.is_older_than, voter.shown_memory, voter.OLD
 -- Whether a held record without its lease key is released, which the rules do.
-local needs_key = TRUST == 'all'
+local needs_key = voter.TRUST == 'all'
 
 -- Whether the request leaves no mark on the memory: it is old, or the caller has not seen it, or its host has one.
 local function needs_no_mark(at)
@@ -180,4 +180,4 @@ local function refuse_to_count(number)
   end
 end
 
-local fast_path = {confirm = renew, observe = poll, grant = take_or_release, release = take_or_release, join = refuse_to_count}
+return {confirm = renew, observe = poll, grant = take_or_release, release = take_or_release, join = refuse_to_count}

@@ -231,18 +231,7 @@ impl Denial {
 mod tests {
     use std::collections::BTreeSet;
 
-    const SCRIPT: &str = concat!(
-        include_str!("prelude.lua"),
-        include_str!("rules.lua"),
-        include_str!("marks.lua"),
-        include_str!("clearing.lua"),
-        include_str!("sharding.lua"),
-        include_str!("renaming.lua"),
-        include_str!("format_1.lua"),
-        include_str!("operations.lua"),
-        include_str!("fast_path.lua"),
-        include_str!("dispatch.lua")
-    );
+    use crate::operations_script;
 
     /// The commands that a script names after one of the texts in `before`.
     fn commands(script: &'static str, before: &[&str]) -> BTreeSet<&'static str> {
@@ -255,7 +244,7 @@ mod tests {
 
     #[test]
     fn every_command_of_the_operations_is_tried_and_no_other() {
-        let called = commands(SCRIPT, &["redis.call('", "redis.pcall('"]);
+        let called = commands(operations_script(), &["redis.call('", "redis.pcall('"]);
         let tried = commands(include_str!("probe.lua"), &["'ours', '", "'beside', '"]);
         assert_eq!(called, tried);
     }

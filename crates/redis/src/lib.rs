@@ -63,6 +63,7 @@ pub use self::notes::{
     LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,
 };
 pub use self::queue::{QueuePlace, QueueVisit, Ticket};
+pub use self::redis::operations_script;
 pub use self::reply::{Details, Reply};
 pub use self::scope::{DEFAULT_KEY_PREFIX, Scope};
 pub use self::secret::{MASK, Secret};

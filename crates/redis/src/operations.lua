@@ -1,5 +1,8 @@
+-- The operations, by the kind of request. Each gets the request, the record, the class of the lease key, and its own arguments.
+local voter, numbers, fields, binding, records, marking, clearing = ...
+local memory = voter.memory
+local operations = {}
 
--- The operations.
 -- How much of an unused server's uptime does not count, in ms.
 local UPTIME_MARGIN = 2000
 
@@ -8,24 +11,24 @@ local function renew(request, record, key, ballot, ttl)
   local is_new_holder = record.holder ~= ballot
   record.version, record.released, record.ttl, record.holder = record.version + 1, false, ttl, ballot
   -- If the server restarts with its data, the new memory keeps this ttl as a hint.
-  raise(':told', ttl)
-  raise(':highest', record.term)
-  store(request, record)
-  mark_holder(request, record.version, is_new_holder)
+  fields.raise(':told', ttl)
+  fields.raise(':highest', record.term)
+  records.store(request, record)
+  marking.mark_holder(request, record.version, is_new_holder)
   if key ~= 'foreign' then
-    redis.call('SET', request.lease_key, lease_value(record), 'PX', whole(ttl))
+    redis.call('SET', request.lease_key, records.lease_value(record), 'PX', numbers.whole(ttl))
   end
 end
 
 -- Only a pin is released and has a holder's mark.
 local function is_pinned(request, record)
-  return record.released and marks_of(request, record.version).holder ~= '-'
+  return record.released and marking.marks_of(request, record.version).holder ~= '-'
 end
 
 -- Pins are removed by clearing.lua only: an attempt needs them at a quorum at once, and may fail before it has all of them.
 local function remove_unless_pinned(request)
-  if not is_pinned(request, (stored(request))) then
-    remove_released(request)
+  if not is_pinned(request, (records.stored(request))) then
+    records.remove_released(request)
   end
 end
 
@@ -45,60 +48,60 @@ local function has_lost_nothing()
   local scripts = tonumber(string.match(redis.call('INFO', 'memory'), '\nnumber_of_cached_scripts:(%d+)') or '0')
   return calls('info') > 0 and (calls('script') <= scripts or calls('del') + calls('unlink') == 0)
     and string.find(redis.call('INFO', 'stats'), '\nevicted_keys:0\r', 1, true)
-    and string.find(REPLICATION, '\nsecond_repl_offset:-1\r', 1, true)
+    and string.find(voter.REPLICATION, '\nsecond_repl_offset:-1\r', 1, true)
 end
 
 -- How many ms the server had been running at least when the memory began.
 local function uptime_before_memory()
   local uptime = string.match(redis.call('INFO', 'server'), '\nuptime_in_seconds:(%d+)') or 0
-  local since_begun = math.max(time_us() - string.match(memory[':instance'], '^%x+ (%d+) '), 0)
+  local since_begun = math.max(voter.time_us() - string.match(memory[':instance'], '^%x+ (%d+) '), 0)
   return math.max(uptime * 1000 - UPTIME_MARGIN - math.floor(since_begun / 1000), 0)
 end
-
-local operations = {}
 
 -- The options: `m` asks for what marks prove, `u` whether the server is unused, and a number leaves a mark.
 -- What follows a blank is for renaming.lua.
 function operations.observe(request, record, key, proposal, options)
   -- What is left of the key's ttl in ms (-1: it has none). The holder's may have more than its ttl if the clock stepped back.
   local left = key == 'free' and -2 or redis.call('PTTL', request.lease_key)
-  local limit = record.ttl > 0 and record.ttl or LONGEST_TTL
+  local limit = record.ttl > 0 and record.ttl or numbers.LONGEST_TTL
   if key == 'holder' and (left < 0 or left > limit) then
-    redis.call('PEXPIRE', request.lease_key, whole(limit))
+    redis.call('PEXPIRE', request.lease_key, numbers.whole(limit))
     left = limit
   end
   local eviction_policy, server_use, unchanged, renewed = '', ''
   if proposal == '' then
     -- Only for read-only polls such as `status`: the call is expensive.
-    eviction_policy = TRUST == 'none' and string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
+    eviction_policy = voter.TRUST == 'none' and string.match(redis.call('INFO', 'memory'), '\nmaxmemory_policy:([^\r]*)') or ''
   else
     local asks_marks, asks_if_unused, watched = string.match(options, '^(m?)(u?)(%S*)')
-    local was_old = is_older_than(LONGEST_TTL)
+    local was_old = voter.is_older_than(numbers.LONGEST_TTL)
     if (memory[':idle'] or '') ~= '' then
-      remove(':idle', '')
+      fields.remove(':idle', '')
     end
-    mark_memory(request, asks_marks ~= '')
+    marking.mark_memory(request, asks_marks ~= '')
     -- Here, too, because short locks send no `join` that adds time.
     if not was_old then
-      forget_assumed_ttl()
+      clearing.forget_assumed_ttl()
     end
     if not record.released and asks_marks .. watched ~= '' then
-      local marks = marks_of(request, record.version)
+      local marks = marking.marks_of(request, record.version)
       -- A trusted server that goes back to older data would bring back a mark on a live holder's record.
-      if watched ~= '' and (TRUST == 'none' or key ~= 'holder') then
-        mark_record(request, marks, watched)
+      if watched ~= '' and (voter.TRUST == 'none' or key ~= 'holder') then
+        marking.mark_record(request, marks, watched)
       end
-      unchanged, renewed = unchanged_for(marks, request.sent), renewed_at(marks)
+      unchanged, renewed = marking.unchanged_for(marks, request.sent), marking.renewed_at(marks)
     end
     if asks_if_unused ~= '' and request.seen_instance == memory[':instance'] then
       -- The memory's slot may have come from a shard that was used.
-      server_use = TRUST == 'none' and not IS_SHARDED and has_lost_nothing() and whole(uptime_before_memory()) or 'used'
+      server_use = voter.TRUST == 'none' and not voter.IS_SHARDED and has_lost_nothing()
+        and numbers.whole(uptime_before_memory()) or 'used'
     end
   end
-  return table.concat({'observed', shown_memory(request.is_lost and record.memory or memory),
-    record.is_kept and 'memory' or 'nowhere', record.holder, whole(record.version), record.released and '1' or '0',
-    whole(record.term), (record.ttl > 0 or record.is_kept and not record.has_format_1) and whole(record.ttl) or '', key,
-    whole(left), unchanged and whole(unchanged) or '', renewed or '', server_use,
+  local shows_ttl = record.ttl > 0 or record.is_kept and not record.may_lack_ttl
+  return table.concat({'observed', voter.shown_memory(request.is_lost and record.memory or memory),
+    record.is_kept and 'memory' or 'nowhere', record.holder, numbers.whole(record.version), record.released and '1' or '0',
+    numbers.whole(record.term), shows_ttl and numbers.whole(record.ttl) or '', key,
+    numbers.whole(left), unchanged and numbers.whole(unchanged) or '', renewed or '', server_use,
     eviction_policy, record.who}, '\t')
 end
 
@@ -114,10 +117,10 @@ local function is_as_seen(record, reason, version)
 end
 
 function operations.grant(request, record, key, ballot, ttl, reason, term, instance, version, stood_still, who)
-  ttl, term, version = checked_ttl(ttl), number_of(term, 'the term'), number_of(version, 'the version')
-  mark_memory(request, false)
+  ttl, term, version = numbers.parse_ttl(ttl), numbers.parse(term, 'the term'), numbers.parse(version, 'the version')
+  marking.mark_memory(request, false)
   local is_adopt, is_instance_seen = reason == 'adopt', instance == memory[':instance']
-  if not record.is_kept and not is_older_than(ttl) and not (is_adopt and is_instance_seen) then
+  if not record.is_kept and not voter.is_older_than(ttl) and not (is_adopt and is_instance_seen) then
     return 'refused\tjoining'
   end
   if record.holder == ballot then
@@ -126,13 +129,13 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
     end
     record.term = math.max(record.term, is_adopt and term or 0)
   elseif not is_instance_seen or not is_as_seen(record, reason, version) then
-    if not record.is_kept and is_instance_seen and is_older_than(ttl) then
+    if not record.is_kept and is_instance_seen and voter.is_older_than(ttl) then
       -- Pins the name: other names of its group cannot change the version of its own record.
       record.holder, record.ttl = '', ttl
-      store(request, record)
-      raise(':highest', record.term)
+      records.store(request, record)
+      fields.raise(':highest', record.term)
       -- The mark's time keeps the pin from being cleared up before the next grant.
-      mark_holder(request, record.version, true)
+      marking.mark_holder(request, record.version, true)
     end
     return 'refused\tchanged'
   elseif key == 'foreign' then
@@ -141,37 +144,38 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
     return 'refused\theld'
   else
     -- An adopted voter leaves out its floor, so that new voters show the leader's term. The next grant exceeds it all the same.
-    record.term = is_adopt and math.max(term, record.is_kept and record.term or rest_of(request).term)
-      or math.max(math.min(term, math.floor(time_us() / 1000) + MOST_AHEAD), record.term + 1, (memory[':floor'] or -1) + 1)
-    if record.term >= NUMBER_LIMIT then
+    record.term = is_adopt and math.max(term, record.is_kept and record.term or records.rest_of(request).term)
+      or math.max(math.min(term, math.floor(voter.time_us() / 1000) + numbers.MOST_AHEAD), record.term + 1,
+        (memory[':floor'] or -1) + 1)
+    if record.term >= numbers.LIMIT then
       error('quorate: the next term is no whole number below 2^53', 0)
     end
-    bind_voter_list()
+    binding.bind_voter_list()
   end
   record.who = who
   local is_over_pin = request.sent ~= '' and is_pinned(request, record)
   renew(request, record, key, ballot, ttl)
   if is_over_pin then
-    local marks = marks_of(request, record.version)
+    local marks = marking.marks_of(request, record.version)
     marks.note = 'pin'
-    put_marks(request, marks)
+    marking.put_marks(request, marks)
   end
   -- One ballot in 32 also clears up.
   if not record.is_kept and string.find(ballot, '[13579bdf]f$') then
-    clear_up(request, FIELDS_PER_GRANT)
+    clearing.clear_up(request, clearing.FIELDS_PER_GRANT)
   end
-  return 'granted\t' .. whole(record.term) .. '\t' .. whole(record.version)
+  return 'granted\t' .. numbers.whole(record.term) .. '\t' .. numbers.whole(record.version)
 end
 
 -- Raises the term, verifies the holder and renews in one step. An acknowledgement always means that the lease was renewed.
 function operations.confirm(request, record, key, ballot, term, ttl)
-  term, ttl = number_of(term, 'the term'), checked_ttl(ttl)
+  term, ttl = numbers.parse(term, 'the term'), numbers.parse_ttl(ttl)
   if record.holder ~= ballot or record.released then
     return 'lost'
   end
   record.term = math.max(record.term, term)
   renew(request, record, key, ballot, ttl)
-  return 'confirmed\t' .. whole(record.term)
+  return 'confirmed\t' .. numbers.whole(record.term)
 end
 
 function operations.release(request, record, key, ballot, channel)
@@ -181,21 +185,21 @@ function operations.release(request, record, key, ballot, channel)
   end
   if is_held then
     -- A grant over a pin that was never confirmed leaves a pin.
-    local is_pin = marks_of(request, record.version).note == 'pin'
+    local is_pin = marking.marks_of(request, record.version).note == 'pin'
     record.released, record.version = true, record.version + 1
     if is_pin then
       record.holder, record.who = '', ''
     end
-    store(request, record)
+    records.store(request, record)
     if is_pin then
-      mark_holder(request, record.version, true)
+      marking.mark_holder(request, record.version, true)
     end
-    raise(':highest', record.term)
+    fields.raise(':highest', record.term)
   end
   remove_unless_pinned(request)
   if is_held then
     -- Without the right to the channel the lease is released all the same.
-    redis.pcall('PUBLISH', channel, ballot .. ' ' .. whole(stored(request).version))
+    redis.pcall('PUBLISH', channel, ballot .. ' ' .. numbers.whole(records.stored(request).version))
   end
   return 'released'
 end
@@ -204,34 +208,34 @@ end
 local function give_floor(floor, ttl, unused_for)
   local is_first = not memory[':floor']
   if is_first then
-    put(':floor', whole(floor))
-    raise(':highest', floor)
+    fields.put(':floor', numbers.whole(floor))
+    fields.raise(':highest', floor)
   end
-  raise(':told', ttl)
-  put(':lost', memory[':told'])
-  if unused_for > 0 and not memory[':unused'] and tonumber(memory[':waited']) < OLD then
-    put(':unused', whole(unused_for))
+  fields.raise(':told', ttl)
+  fields.put(':lost', memory[':told'])
+  if unused_for > 0 and not memory[':unused'] and tonumber(memory[':waited']) < voter.OLD then
+    fields.put(':unused', numbers.whole(unused_for))
   end
   return is_first
 end
 
 function operations.join(request, _, _, instance, floor, add, waited, ttl, unused_for, address)
-  floor, add = floor ~= '' and number_of(floor, 'the floor'), number_of(add, 'the time')
-  ttl = checked_ttl(ttl)
+  floor, add = floor ~= '' and numbers.parse(floor, 'the floor'), numbers.parse(add, 'the time')
+  ttl = numbers.parse_ttl(ttl)
   if instance ~= memory[':instance'] then
     return 'refused\tchanged'
   end
-  local is_done = floor and give_floor(floor, ttl, number_of(unused_for, 'the uptime'))
+  local is_done = floor and give_floor(floor, ttl, numbers.parse(unused_for, 'the uptime'))
   if add > 0 and waited == memory[':waited'] then
-    put(':waited', whole(tonumber(waited) + add))
+    fields.put(':waited', numbers.whole(tonumber(waited) + add))
     is_done = true
-    clear_up(request, FIELDS_PER_COUNT)
+    clearing.clear_up(request, clearing.FIELDS_PER_COUNT)
   end
   if is_done then
-    forget_assumed_ttl()
-    bind_voter_list()
+    clearing.forget_assumed_ttl()
+    binding.bind_voter_list()
     if address ~= '' then
-      put(':address', address)
+      fields.put(':address', address)
     end
   end
   remove_unless_pinned(request)
@@ -239,79 +243,14 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, unuse
 end
 
 function operations.raise(_, _, _, instance, floor)
-  floor = number_of(floor, 'the floor')
+  floor = numbers.parse(floor, 'the floor')
   if instance ~= memory[':instance'] or not memory[':floor'] then
     return 'refused\tchanged'
   end
-  raise(':floor', floor)
-  raise(':highest', floor)
-  bind_voter_list()
+  fields.raise(':floor', floor)
+  fields.raise(':highest', floor)
+  binding.bind_voter_list()
   return 'joined'
 end
 
-local function answer(number)
-  local at = places[number]
-  local kind = ARGV[at]
-  local request = {election = ARGV[at + 1], group = ARGV[at + 2], old_key = KEYS[2 * number],
-    lease_key = KEYS[2 * number + 1], seen_instance = ARGV[at + 3], sent = ARGV[at + 5], is_lost = is_lost}
-  fetch('~' .. request.election, request.group, ':floor')
-  if kind == 'observe' and ARGV[at + 6] ~= '' and (memory[':voter'] or OUR_VOTER) ~= OUR_VOTER
-    and takes_name(ARGV[at + 6], ARGV[at + 7]) then
-    request.is_lost = false
-  end
-  local old, differs = nil, mismatch(request, format_of_memory(), FORMAT, memory[':voters'], memory[':voter'])
-  if not differs then
-    old, differs = read_format_1(request)
-  end
-  if differs then
-    return differs
-  end
-  if request.seen_instance ~= '' then
-    request.seen_version = number_of(ARGV[at + 4], 'the version')
-  end
-  -- A read-only poll may have shown the version of a record of format 1.
-  if request.seen_instance == memory[':instance']
-    and math.max(stored(request).version, old and old.counts and old.version or 0) < request.seen_version then
-    -- The version has gone back: an earlier state was restored.
-    request.is_lost = true
-  end
-  local is_read_only = kind == 'observe' and ARGV[at + 6] == ''
-  if memory[':voters'] and memory[':voters'] ~= OUR_VOTERS and not is_read_only then
-    -- It is earlier than the caller's: the voter moves on.
-    put(':voters', OUR_VOTERS)
-  end
-  local record = is_read_only and old and old.counts and old
-  if request.is_lost and not record then
-    if kind ~= 'observe' or is_read_only then
-      return 'amnesia'
-    end
-    begin_memory(ARGV[at + 6])
-    request.is_lost = false
-  end
-  if not is_read_only and string.sub(OUR_VOTERS, 1, 2) ~= '1 ' then
-    -- A change marks a voter without a list, too: with `all` it has a floor, and could grant to the former list.
-    bind_voter_list()
-  end
-  if not is_read_only then
-    store_layout()
-  end
-  if PRIMARY and not memory[':primary'] and not is_read_only then
-    -- The memory is new, or a client has begun it that names no server.
-    put(':primary', PRIMARY)
-  end
-  if old and not is_read_only then
-    convert(request, old)
-  end
-  record = record or effective_record(request)
-  local key = classify_lease_key(request, record)
-  if TRUST == 'all' and not record.released and key ~= 'holder' and not may_have_ordinary_key(record) then
-    -- The lease key has expired.
-    take_from_holder(request, record)
-    remove_released(request)
-    record = effective_record(request)
-  end
-  return operations[kind](request, record, key, unpack(ARGV, at + 6, at + 5 + ARGUMENTS[kind]))
-end
-
-return answer
-end
+return operations

@@ -1,14 +1,5 @@
--- The script by which a voter handles the requests of one process: docs/protocol.md, section 3. It runs on every renewal of
--- every election, so each call to Redis that it avoids counts (docs/benchmarks.md). It is concatenated from:
---   prelude.lua    reads the memory, and defines what the other parts share
---   rules.lua, marks.lua, clearing.lua, sharding.lua, renaming.lua, format_1.lua, operations.lua    the complete rules
---   fast_path.lua  answers the usual requests without the rules
---   dispatch.lua   handles the requests in order, then writes the changes
--- KEYS: the memory; then, for each request, the record of format 1 and the lease key.
--- ARGV: the value of `:voters`, this voter's name, its epoch, and the caller's lists of voters, as `a,b,c` or `a,b,c>d,e,f`;
--- then, for each request, its kind, the election, the field of its group,
--- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
--- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
+-- Checks the server's role, finds the requests among the arguments, and reads the fields of the memory that they need.
+-- Returns `voter`, the state that all modules of dispatch.lua share; or nil and the response to all requests.
 local MEMORY, OUR_VOTERS, OUR_VOTER, EPOCH, OUR_LISTS = KEYS[1], ARGV[1], ARGV[2], ARGV[3], ARGV[4]
 -- The mode (docs/protocol.md, section 10). A client with another one sends the script with its own word in this line.
 local TRUST = 'none'
@@ -24,9 +15,9 @@ local REPLICATION, HISTORY
 if TRUST == 'none' then
   REPLICATION = redis.pcall('INFO', 'replication')
   if type(REPLICATION) == 'table' then
-    return {err = 'ERR INFO in a script: ' .. REPLICATION.err}
+    return nil, {err = 'ERR INFO in a script: ' .. REPLICATION.err}
   elseif not string.find(REPLICATION, '\nrole:master\r', 1, true) then
-    return 'replica'
+    return nil, 'replica'
   end
   -- The replication id changes at every start of a primary and at every promotion, so this one call to INFO is enough.
   local _, before_history = string.find(REPLICATION, '\nmaster_replid:', 1, true)
@@ -35,7 +26,7 @@ else
   -- A write that changes nothing. A replica refuses it.
   local persisted = redis.pcall('PERSIST', MEMORY)
   if type(persisted) == 'table' and string.find(persisted.err, 'READONLY', 1, true) then
-    return 'replica'
+    return nil, 'replica'
   end
   -- Each mode has its own, so that it takes a memory that another one has just begun for lost.
   HISTORY = string.rep(string.sub(TRUST, 1, 1), 40)
@@ -70,7 +61,7 @@ for index = 9, #wanted do
   memory[wanted[index]] = read[index]
 end
 if read[1] ~= STORED_FORMAT and not IS_SHARDED and string.find(read[1] or '', '%-sharded$') then
-  return {err = 'CROSSSLOT the memory has the keys of a sharded server'}
+  return nil, {err = 'CROSSSLOT the memory has the keys of a sharded server'}
 end
 -- O of the longest ttl. Once so much time has been counted, the other fields about the memory's age decide nothing.
 local OLD = 606002
@@ -78,8 +69,6 @@ if not only_renews and (tonumber(read[7]) or 0) < OLD then
   memory[':age'], memory[':marks'], memory[':unused'], memory[':lost'] =
     unpack(redis.call('HMGET', MEMORY, ':age', ':marks', ':unused', ':lost'))
 end
--- The fields that dispatch.lua writes and deletes at the end. `groups` has the group of each record that is to be removed.
-local changed, removed, groups = {}, {}, {}
 
 -- The memory is from before a restart or a promotion of the server, or does not exist.
 local is_lost = string.sub(memory[':run'] or '', -40) ~= HISTORY or not memory[':instance'] or not memory[':waited']
@@ -121,3 +110,15 @@ local function shown_memory(shown)
     .. (shown[':told'] or '0') .. '\t' .. (shown[':lost'] or shown[':told'] or '0') .. '\t' .. (shown[':removals'] or '0')
     .. '\t' .. time_us() .. '\t' .. shown[':run'] .. '\t' .. (shown[':voters'] or '')
 end
+
+return {
+  MEMORY = MEMORY, OUR_VOTERS = OUR_VOTERS, OUR_VOTER = OUR_VOTER, OUR_LISTS = OUR_LISTS, EPOCH = EPOCH, PRIMARY = PRIMARY,
+  TRUST = TRUST, FORMAT = FORMAT, STORED_FORMAT = STORED_FORMAT, IS_SHARDED = IS_SHARDED,
+  REPLICATION = REPLICATION, HISTORY = HISTORY, ARGUMENTS = ARGUMENTS, OLD = OLD,
+  -- Where each request begins in ARGV.
+  places = places,
+  memory = memory, is_lost = is_lost,
+  -- The fields that dispatch.lua writes and deletes at the end. `groups` has the group of each record that is to be removed.
+  changed = {}, removed = {}, groups = {},
+  time_us = time_us, is_older_than = is_older_than, shown_memory = shown_memory,
+}

@@ -24,6 +24,7 @@ use redis::{
 };
 use tokio::task::AbortHandle;
 
+pub use self::scripts::operations_script;
 use self::scripts::{NOTES, OPERATIONS, QUEUE, ScriptText, ScriptTexts};
 pub(super) use self::scripts::{PROBE, REMOVE, SURVEY, Script};
 use self::sharding::KeyLayout;

@@ -1,20 +1,26 @@
 -- remove. ARGV[2]: the step. Closing the memory takes it from all candidates at once, however many records it has, and can be
 -- undone. To candidates, a closed memory looks like one from before a restart of the server.
+local stored, refusal = include('admin')
+if not stored then
+  return refusal
+end
+
+local MEMORY = KEYS[1]
 local step, closed = ARGV[2], 'closed ' .. ARGV[3]
 if step == 'close' then
   -- ARGV[4]: the stamp of the survey.
-  if ARGV[4] ~= stamp then
+  if ARGV[4] ~= stored.stamp then
     return {'changed'}
   end
-  if memory_stamp ~= '' then
+  if stored.memory_stamp ~= '' then
     redis.call('HSET', MEMORY, ':run', closed)
   end
-  return {'closed', memory[9]}
+  return {'closed', stored.memory[9]}
 elseif step == 'elections' then
   -- ARGV[4] and on: the stamp of each record in the survey. Another client's lease key stays.
   local answer = 'removed'
   for index = 2, #KEYS, 2 do
-    local _, record_stamp, key = election(index)
+    local _, record_stamp, key = stored.election(index)
     if record_stamp ~= ARGV[3 + index / 2] then
       answer = 'changed'
     else
@@ -25,9 +31,9 @@ elseif step == 'elections' then
     end
   end
   return {answer}
-elseif memory[9] ~= closed then
+elseif stored.memory[9] ~= closed then
   -- A candidate has begun a new memory; or there was none.
-  return {memory_stamp == '' and 'removed' or 'changed'}
+  return {stored.memory_stamp == '' and 'removed' or 'changed'}
 elseif step == 'open' then
   redis.call('HSET', MEMORY, ':run', ARGV[4])
   return {'changed'}

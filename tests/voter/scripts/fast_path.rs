@@ -5,19 +5,10 @@ use quorate_testkit::on_every_server;
 
 /// The script as the program sends it, but for rules that refuse everything.
 fn without_rules() -> String {
-    let part = |name: &str| {
-        let path = format!("{}/crates/redis/src/{name}.lua", env!("CARGO_MANIFEST_DIR"));
-        std::fs::read_to_string(path).unwrap()
-    };
-    let beginning = "local function rules()\n";
-    let rules = part("rules");
-    assert!(rules.contains(beginning));
-    let rules = rules.replace(beginning, &format!("{beginning}do error('the rules were asked', 0) end\n"));
-    let others =
-        ["marks", "clearing", "sharding", "renaming", "format_1", "operations", "fast_path", "dispatch"]
-            .map(part)
-            .concat();
-    [part("prelude"), rules, others].concat()
+    let script = quorate_redis::operations_script();
+    let rules = "include('rules', voter)";
+    assert!(script.contains(rules));
+    script.replace(rules, "error('the rules were asked', 0)")
 }
 
 on_every_server! {

@@ -14,34 +14,47 @@ pub(crate) struct Script {
     pub(super) plain: ScriptTexts,
 }
 
+/// The text of a main file, after the function `include(file, ...)` by which it runs the other files. Redis has no
+/// `require`. Each file is a Lua chunk, which gets its inputs as `...` and returns its outputs. A file that a call does
+/// not include costs that call nothing.
+macro_rules! source {
+    ($main:literal) => { include_str!(concat!("../", $main, ".lua")) };
+    ($main:literal, includes $($file:literal),+) => {
+        concat!(
+            "local function include(file, ...)\n",
+            $("if file == '", $file, "' then\n", source!($file), "end\n",)+
+            "error('quorate: no file ' .. file)\nend\n",
+            source!($main)
+        )
+    };
+}
+
 /// A script from these files. Without the flag, a server of version 7 with full memory would not run it; 6.2 has no
 /// flags.
 macro_rules! script {
-    ($($file:literal),+) => {
+    ($($files:tt)+) => {
         LazyLock::new(|| Script {
-            with_flags: ScriptTexts::new(concat!("#!lua flags=allow-oom\n", $(include_str!(concat!("../", $file))),+)),
-            plain: ScriptTexts::new(concat!($(include_str!(concat!("../", $file))),+)),
+            with_flags: ScriptTexts::new(concat!("#!lua flags=allow-oom\n", source!($($files)+))),
+            plain: ScriptTexts::new(source!($($files)+)),
         })
     };
 }
 
 pub(super) static OPERATIONS: LazyLock<Script> = script!(
-    "prelude.lua",
-    "rules.lua",
-    "marks.lua",
-    "clearing.lua",
-    "sharding.lua",
-    "renaming.lua",
-    "format_1.lua",
-    "operations.lua",
-    "fast_path.lua",
-    "dispatch.lua"
+    "dispatch", includes "prelude", "fast_path",
+    "rules", "numbers", "fields", "binding", "records", "marks", "clearing", "sharding", "renaming", "format_1", "operations"
 );
-pub(crate) static SURVEY: LazyLock<Script> = script!("admin.lua", "survey.lua");
-pub(crate) static REMOVE: LazyLock<Script> = script!("admin.lua", "remove.lua");
-pub(crate) static PROBE: LazyLock<Script> = script!("probe.lua");
-pub(super) static NOTES: LazyLock<Script> = script!("notes.lua");
-pub(super) static QUEUE: LazyLock<Script> = script!("queue.lua");
+pub(crate) static SURVEY: LazyLock<Script> = script!("survey", includes "admin", "format_1");
+pub(crate) static REMOVE: LazyLock<Script> = script!("remove", includes "admin", "format_1");
+pub(crate) static PROBE: LazyLock<Script> = script!("probe");
+pub(super) static NOTES: LazyLock<Script> = script!("notes");
+pub(super) static QUEUE: LazyLock<Script> = script!("queue");
+
+/// The script that handles requests, without flags and for the default `trustServers`. For tests that read or change it.
+#[must_use]
+pub fn operations_script() -> &'static str {
+    OPERATIONS.plain.source
+}
 
 /// The text of a script, and the hash by which it is called.
 pub(super) struct ScriptText {

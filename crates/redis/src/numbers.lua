@@ -1,0 +1,31 @@
+-- The limits of numbers, and their conversion from and to text.
+local numbers = {}
+
+numbers.SHORTEST_TTL, numbers.LONGEST_TTL = 1000, 600000
+numbers.LIMIT = 9007199254740992
+-- How far a suggested term may be ahead of the server's clock, in ms.
+numbers.MOST_AHEAD = 500
+
+-- Lua would write 1.7e+15.
+function numbers.whole(number)
+  return string.format('%.0f', number)
+end
+
+-- A number from the caller: an integer below 2^53 without leading zeros. Anything else is an error that changes nothing.
+function numbers.parse(text, what)
+  local number = (text == '0' or string.find(text, '^[1-9]%d*$')) and tonumber(text)
+  if not number or number >= numbers.LIMIT then
+    error('quorate: ' .. what .. ' is no whole number below 2^53', 0)
+  end
+  return number
+end
+
+function numbers.parse_ttl(text)
+  local ttl = numbers.parse(text, 'the ttl')
+  if ttl < numbers.SHORTEST_TTL or ttl > numbers.LONGEST_TTL then
+    error('quorate: the ttl is not between 1 s and 10 min', 0)
+  end
+  return ttl
+end
+
+return numbers
