@@ -283,6 +283,7 @@ lint: ## formatting, clippy, both feature sets, documentation, scripts, and what
 	RUSTDOCFLAGS='-D warnings' cargo doc $(EVERYTHING) --no-deps --quiet
 	cargo clippy --locked --lib --no-default-features -- -D warnings
 	shellcheck scripts/*.sh scripts/cluster/*.sh bench/*.sh proof/spin/*.sh charts/quorate/files/*.sh deploy/debian/* .ci/run
+	luacheck --quiet crates/redis/src
 	.tools/actionlint/bin/actionlint
 	scripts/check-tree.sh
 

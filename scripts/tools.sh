@@ -18,7 +18,7 @@
 #   newer       Redis 7.2, 7.4 and 8.8 and Valkey 9.1, if there is a micromamba (what the tests of servers need)
 #   neighbours  other people's Redis locks, for Python                          (what the tests need)
 #   resources   PostgreSQL, openssl and curl                                    (what the tests need)
-#   lint        shellcheck and actionlint
+#   lint        shellcheck, luacheck and actionlint
 #   etcd        etcd and etcdctl                                                (what the comparison needs)
 #   recording   Python packages that draw a terminal                            (what recording the demo needs)
 #   picture     a Python package that draws                                     (what a picture of the dashboard needs)
@@ -104,7 +104,7 @@ die_without_apt() {
     local package names=()
     local -A fedora=([libc6-dev]='glibc-devel glibc-static' [redis-server]=valkey-compat-redis [redis-tools]=valkey-compat-redis
         [iproute2]=iproute [shellcheck]=ShellCheck [golang-go]=golang [etcd-server]=etcd [etcd-client]=etcd
-        [postgresql]=postgresql-server [postgresql-client]=postgresql [docker.io]=moby-engine)
+        [postgresql]=postgresql-server [postgresql-client]=postgresql [docker.io]=moby-engine [lua-check]=luacheck)
     have dnf || die "missing: $* (by Debian's names). Install them with your package manager, then run make again"
     for package in "$@"; do names+=("${fedora[$package]:-$package}"); done
     die "missing: $* (by Debian's names). Run 'sudo dnf install ${names[*]}', then run make again"
@@ -307,6 +307,7 @@ resources() {
 lint() {
     local version=1.7.12 program=$tools/actionlint/bin/actionlint
     have shellcheck || debian shellcheck
+    have luacheck || debian lua-check
     from_path actionlint "$program" && return
     case $("$program" --version 2>/dev/null) in *"$version"*) return ;; esac
     if have micromamba; then

@@ -1,0 +1,6 @@
+-- The scripts in crates/redis/src run in Redis: Lua 5.1 with these globals. `include` is defined by redis/scripts.rs.
+std = 'lua51'
+read_globals = {'redis', 'KEYS', 'ARGV', 'bit', 'cjson', 'include'}
+-- Redis does not provide these.
+not_globals = {'io', 'os', 'package', 'require', 'module', 'dofile', 'loadfile', 'print', 'debug', 'getfenv', 'setfenv'}
+max_line_length = 135
