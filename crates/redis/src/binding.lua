@@ -61,10 +61,10 @@ function binding.begin_memory(proposal)
   if voter.TRUST == 'all' then
     -- Old at once. The floor is the largest term that a grant could have been given.
     local latest_term = math.floor(voter.time_us() / 1000) + numbers.MOST_AHEAD
-    local floor = numbers.whole(math.max(tonumber(memory[':highest']) or 0, latest_term))
+    local floor = voter.whole(math.max(tonumber(memory[':highest']) or 0, latest_term))
     fields.put(':floor', floor)
     fields.put(':highest', floor)
-    fields.put(':waited', numbers.whole(voter.OLD))
+    fields.put(':waited', voter.whole(voter.OLD))
   end
 end
 

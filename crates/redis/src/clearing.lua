@@ -7,6 +7,7 @@ local clearing = {}
 clearing.FIELDS_PER_COUNT, clearing.FIELDS_PER_GRANT, clearing.MOST_FIELDS = 1000, 256, 20000
 -- Fields that one script may go through: Lua can pass no more than some 8000 values to a command.
 local fields_left = 1500
+local RECORD_SIGN, MARKS_SIGN = string.byte('=~', 1, 2)
 
 -- The same hash as `group_of` in Rust: FNV-1a, folded.
 local function group_of(election)
@@ -32,14 +33,23 @@ local function is_abandoned(other, record, marks, sent)
   end
   local is_before, noted = string.match(marks.note, '^(%??)(%d+)$')
   if not noted then
-    marks.note = '?' .. numbers.whole(waited)
+    marks.note = '?' .. voter.whole(waited)
   elseif is_before == '' then
     return (waited - noted) * 100 >= wait
   elseif tonumber(noted) < waited then
-    marks.note = numbers.whole(waited)
+    marks.note = voter.whole(waited)
   end
   marking.put_marks(other, marks)
   return false
+end
+
+-- Whether the record was written within its ttl: a live holder needs no note, and a pin must last until its grant. That is true
+-- of nearly all records, so this reads only three numbers.
+local function is_recent(text, marks)
+  local version, ttl = string.match(text, '^(%d+) [01] %d+ (%d+) ')
+  local marked_version, written_at = string.match(marks, '^(%d+) %x+,%d+,%d+,(%d+),')
+  local written_ago = version and version == marked_version and voter.time_us() - written_at
+  return written_ago and written_ago >= 0 and written_ago < ttl * 1000
 end
 
 local function clear_up_one(election, sent)
@@ -50,11 +60,6 @@ local function clear_up_one(election, sent)
   end
   local record = records.stored(other)
   local marks = marking.marks_of(other, record.version)
-  -- Skip records written within their ttl: a live holder needs no note, and a pin must last until its grant.
-  local written_ago = voter.time_us() - (marking.renewed_at(marks) or 0)
-  if written_ago >= 0 and written_ago < record.ttl * 1000 then
-    return
-  end
   if not record.released then
     if not is_abandoned(other, record, marks, sent) then
       return
@@ -75,11 +80,12 @@ function clearing.clear_up(request, count)
     return
   end
   fields.put(':cursor', page[1])
-  local is_listed, elections = {}, {}
+  local is_listed, listed, elections = {}, 0, {}
   local function list(field)
-    local election = string.match(field, '^[=~](.*)$')
-    if election and not is_listed[election] and #elections < fields_left then
-      is_listed[election], elections[#elections + 1] = true, election
+    local sign = string.byte(field)
+    local election = (sign == RECORD_SIGN or sign == MARKS_SIGN) and string.sub(field, 2)
+    if election and not is_listed[election] and listed < fields_left then
+      is_listed[election], listed = true, listed + 1
     end
   end
   for index = 1, #page[2], 2 do
@@ -92,10 +98,18 @@ function clearing.clear_up(request, count)
   for field in pairs(voter.changed) do
     list(field)
   end
-  fields_left = fields_left - #elections
+  fields_left = fields_left - listed
+  for election in pairs(is_listed) do
+    local field, marks_field = '=' .. election, '~' .. election
+    if memory[field] == nil or memory[marks_field] == nil then
+      fields.fetch(field, marks_field)
+    end
+    if not is_recent(memory[field] or '', memory[marks_field] or '') then
+      elections[#elections + 1] = election
+    end
+  end
   table.sort(elections)
   for _, election in ipairs(elections) do
-    fields.fetch('=' .. election, '~' .. election)
     -- A damaged record of another election must stop neither this request nor the clearing of others.
     pcall(clear_up_one, election, request.sent)
   end
@@ -120,7 +134,7 @@ function clearing.forget_assumed_ttl()
   for field, text in pairs(memory) do
     note(string.sub(field, 1, 1) == '=' and text)
   end
-  fields.put(':told', numbers.whole(math.min(longest, numbers.LONGEST_TTL)))
+  fields.put(':told', voter.whole(math.min(longest, numbers.LONGEST_TTL)))
 end
 
 return clearing

@@ -11,49 +11,65 @@ if not voter then
   return refusal
 end
 local MEMORY, memory, changed, removed, groups = voter.MEMORY, voter.memory, voter.changed, voter.removed, voter.groups
-local places = voter.places
+local places, record_fields, marks_fields, ARGUMENTS = voter.places, voter.record_fields, voter.marks_fields, voter.ARGUMENTS
 
--- The fast path needs a memory that is valid, and bound to this caller.
+-- Nearly all requests have nothing unusual about the record or the lease key. The fast path answers these as the rules would, in
+-- a fraction of the time. It has a file for each kind of request, which returns the handler. In all of them:
+--   A handler that returns nil or fails has changed nothing, and the rules answer instead.
+--   So `text + 0` may fail. It takes half the time of `tonumber`.
+--   The old key is looked for only if the memory has no holder: the two never count at the same time.
+--   A handler may keep fields of the memory that no other handler changes. It is made anew after the rules have answered.
 local is_ours = not voter.is_lost and memory[':format'] == voter.STORED_FORMAT and memory[':voters'] == voter.OUR_VOTERS
   and memory[':voter'] == voter.OUR_VOTER and (not voter.PRIMARY or memory[':primary'])
-local fast_path = include('fast_path', voter)
+local handlers = {}
+
+local function answer_fast(number)
+  local at = places[number]
+  local kind = ARGV[at]
+  local handler = handlers[kind]
+  if not handler then
+    if not is_ours or kind == 'raise' then
+      return
+    end
+    handler = include('fast_path/' .. kind, voter)
+    handlers[kind] = handler
+  end
+  return handler(KEYS[2 * number], KEYS[2 * number + 1], record_fields[number], marks_fields[number],
+    unpack(ARGV, at + 2, at + 5 + ARGUMENTS[kind]))
+end
 
 -- Handles the requests in order. An error in one request does not stop the others.
-local answer
+local answer_by_rules
 local answers = {}
 for number = 1, #places do
-  local is_answered, response
-  local answer_fast = is_ours and fast_path[ARGV[places[number]]]
-  if answer_fast then
-    is_answered, response = pcall(answer_fast, number)
-  end
+  local is_answered, response = pcall(answer_fast, number)
   if not (is_answered and response) then
-    answer = answer or include('rules', voter)
-    is_answered, response = pcall(answer, number)
+    answer_by_rules, handlers = answer_by_rules or include('rules', voter), {}
+    is_answered, response = pcall(answer_by_rules, number)
   end
   answers[number] = is_answered and response or 'error\t' .. (type(response) == 'table' and response.err or tostring(response))
 end
 
-local fields = {}
+local fields, count = {}, 0
 for field, value in pairs(changed) do
-  fields[#fields + 1] = field
-  fields[#fields + 1] = value
+  fields[count + 1], fields[count + 2], count = field, value, count + 2
 end
-if #fields > 0 then
+if count > 0 then
   redis.call('HSET', MEMORY, unpack(fields))
   -- If somebody has given the memory a ttl, the voter would lose its data.
   redis.call('PERSIST', MEMORY)
 end
-fields = {}
+count = 0
 for field in pairs(removed) do
-  fields[#fields + 1] = field
+  count = count + 1
+  fields[count] = field
 end
-if #fields > 0 and type(redis.pcall('HDEL', MEMORY, unpack(fields))) == 'table' then
+if count > 0 and type(redis.pcall('HDEL', MEMORY, unpack(fields, 1, count))) == 'table' then
   -- The user may lack this right, which programs of format 1 did not need: the released record stays.
   for field, text in pairs(removed) do
     if groups[field] then
       -- A later request of this script may have shown the group's version for it, and a lower one would look like a rollback.
-      text = string.match(memory[groups[field]], '^%d+') .. string.match(text, ' .*')
+      text = string.match(memory[groups[field]], '^%d+') .. ' 1' .. string.match(text, '^%d+ %d(.*)')
     end
     redis.call('HSET', MEMORY, field, text)
   end

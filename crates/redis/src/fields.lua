@@ -1,5 +1,5 @@
 -- Reads and changes fields of the memory. dispatch.lua writes the changes at the end of the script.
-local voter, numbers = ...
+local voter = ...
 local memory, changed, removed = voter.memory, voter.changed, voter.removed
 local fields = {}
 
@@ -28,7 +28,7 @@ end
 
 function fields.raise(field, number)
   if number > (tonumber(memory[field]) or 0) then
-    fields.put(field, numbers.whole(number))
+    fields.put(field, voter.whole(number))
   end
 end
 

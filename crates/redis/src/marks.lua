@@ -41,7 +41,7 @@ local function with_mark(marks, sent, passed, is_waiting)
       return marks
     end
   end
-  return marks .. ' ' .. sent .. ',' .. voter.time_us() .. ',' .. numbers.whole(passed)
+  return marks .. ' ' .. sent .. ',' .. voter.time_us() .. ',' .. voter.whole(passed)
 end
 
 -- Leaves a mark on a memory that is too young for some ttl. With `asks_marks` also raises its age by that mark.
@@ -72,7 +72,7 @@ function marking.marks_of(request, version)
 end
 
 function marking.put_marks(request, marks)
-  local text = numbers.whole(marks.version) .. ' ' .. marks.holder .. ' ' .. marks.note .. marks.observers
+  local text = voter.whole(marks.version) .. ' ' .. marks.holder .. ' ' .. marks.note .. marks.observers
   if text ~= memory['~' .. request.election] then
     fields.put('~' .. request.election, text)
   end

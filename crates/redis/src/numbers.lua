@@ -1,15 +1,10 @@
--- The limits of numbers, and their conversion from and to text.
+-- The limits of numbers, and the checks of those that a caller sends.
 local numbers = {}
 
 numbers.SHORTEST_TTL, numbers.LONGEST_TTL = 1000, 600000
 numbers.LIMIT = 9007199254740992
 -- How far a suggested term may be ahead of the server's clock, in ms.
 numbers.MOST_AHEAD = 500
-
--- Lua would write 1.7e+15.
-function numbers.whole(number)
-  return string.format('%.0f', number)
-end
 
 -- A number from the caller: an integer below 2^53 without leading zeros. Anything else is an error that changes nothing.
 function numbers.parse(text, what)

@@ -16,7 +16,7 @@ local function renew(request, record, key, ballot, ttl)
   records.store(request, record)
   marking.mark_holder(request, record.version, is_new_holder)
   if key ~= 'foreign' then
-    redis.call('SET', request.lease_key, records.lease_value(record), 'PX', numbers.whole(ttl))
+    redis.call('SET', request.lease_key, records.lease_value(record), 'PX', voter.whole(ttl))
   end
 end
 
@@ -65,7 +65,7 @@ function operations.observe(request, record, key, proposal, options)
   local left = key == 'free' and -2 or redis.call('PTTL', request.lease_key)
   local limit = record.ttl > 0 and record.ttl or numbers.LONGEST_TTL
   if key == 'holder' and (left < 0 or left > limit) then
-    redis.call('PEXPIRE', request.lease_key, numbers.whole(limit))
+    redis.call('PEXPIRE', request.lease_key, voter.whole(limit))
     left = limit
   end
   local eviction_policy, server_use, unchanged, renewed = '', ''
@@ -94,14 +94,14 @@ function operations.observe(request, record, key, proposal, options)
     if asks_if_unused ~= '' and request.seen_instance == memory[':instance'] then
       -- The memory's slot may have come from a shard that was used.
       server_use = voter.TRUST == 'none' and not voter.IS_SHARDED and has_lost_nothing()
-        and numbers.whole(uptime_before_memory()) or 'used'
+        and voter.whole(uptime_before_memory()) or 'used'
     end
   end
   local shows_ttl = record.ttl > 0 or record.is_kept and not record.may_lack_ttl
   return table.concat({'observed', voter.shown_memory(request.is_lost and record.memory or memory),
-    record.is_kept and 'memory' or 'nowhere', record.holder, numbers.whole(record.version), record.released and '1' or '0',
-    numbers.whole(record.term), shows_ttl and numbers.whole(record.ttl) or '', key,
-    numbers.whole(left), unchanged and numbers.whole(unchanged) or '', renewed or '', server_use,
+    record.is_kept and 'memory' or 'nowhere', record.holder, voter.whole(record.version), record.released and '1' or '0',
+    voter.whole(record.term), shows_ttl and voter.whole(record.ttl) or '', key,
+    voter.whole(left), unchanged and voter.whole(unchanged) or '', renewed or '', server_use,
     eviction_policy, record.who}, '\t')
 end
 
@@ -164,7 +164,7 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
   if not record.is_kept and string.find(ballot, '[13579bdf]f$') then
     clearing.clear_up(request, clearing.FIELDS_PER_GRANT)
   end
-  return 'granted\t' .. numbers.whole(record.term) .. '\t' .. numbers.whole(record.version)
+  return 'granted\t' .. voter.whole(record.term) .. '\t' .. voter.whole(record.version)
 end
 
 -- Raises the term, verifies the holder and renews in one step. An acknowledgement always means that the lease was renewed.
@@ -175,7 +175,7 @@ function operations.confirm(request, record, key, ballot, term, ttl)
   end
   record.term = math.max(record.term, term)
   renew(request, record, key, ballot, ttl)
-  return 'confirmed\t' .. numbers.whole(record.term)
+  return 'confirmed\t' .. voter.whole(record.term)
 end
 
 function operations.release(request, record, key, ballot, channel)
@@ -199,7 +199,7 @@ function operations.release(request, record, key, ballot, channel)
   remove_unless_pinned(request)
   if is_held then
     -- Without the right to the channel the lease is released all the same.
-    redis.pcall('PUBLISH', channel, ballot .. ' ' .. numbers.whole(records.stored(request).version))
+    redis.pcall('PUBLISH', channel, ballot .. ' ' .. voter.whole(records.stored(request).version))
   end
   return 'released'
 end
@@ -208,13 +208,13 @@ end
 local function give_floor(floor, ttl, unused_for)
   local is_first = not memory[':floor']
   if is_first then
-    fields.put(':floor', numbers.whole(floor))
+    fields.put(':floor', voter.whole(floor))
     fields.raise(':highest', floor)
   end
   fields.raise(':told', ttl)
   fields.put(':lost', memory[':told'])
   if unused_for > 0 and not memory[':unused'] and tonumber(memory[':waited']) < voter.OLD then
-    fields.put(':unused', numbers.whole(unused_for))
+    fields.put(':unused', voter.whole(unused_for))
   end
   return is_first
 end
@@ -227,7 +227,7 @@ function operations.join(request, _, _, instance, floor, add, waited, ttl, unuse
   end
   local is_done = floor and give_floor(floor, ttl, numbers.parse(unused_for, 'the uptime'))
   if add > 0 and waited == memory[':waited'] then
-    fields.put(':waited', numbers.whole(tonumber(waited) + add))
+    fields.put(':waited', voter.whole(tonumber(waited) + add))
     is_done = true
     clearing.clear_up(request, clearing.FIELDS_PER_COUNT)
   end

@@ -32,25 +32,27 @@ else
   HISTORY = string.rep(string.sub(TRUST, 1, 1), 40)
 end
 
-local places, wanted = {}, {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
-local next_place, only_renews = 5, true
-while ARGV[next_place] do
-  local kind, election = ARGV[next_place], ARGV[next_place + 1]
-  places[#places + 1] = next_place
-  wanted[#wanted + 1] = '=' .. election
+local wanted = {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
+local places, record_fields, marks_fields = {}, {}, {}
+local number, count, at, only_renews = 0, #wanted, 5, true
+while ARGV[at] do
+  local kind, election = ARGV[at], ARGV[at + 1]
+  local record_field, marks_field = '=' .. election, kind ~= 'observe' and '~' .. election
+  number, count = number + 1, count + 1
+  places[number], record_fields[number], marks_fields[number], wanted[count] = at, record_field, marks_field, record_field
   -- Only what the fast path needs: the rules fetch the other fields.
-  if kind ~= 'observe' then
-    wanted[#wanted + 1] = '~' .. election
+  if kind == 'confirm' or kind == 'release' then
+    count = count + 1
+    wanted[count] = marks_field
   end
   if kind ~= 'confirm' then
-    wanted[#wanted + 1], only_renews = ARGV[next_place + 2], false
+    count, only_renews = count + 1, false
+    wanted[count] = ARGV[at + 2]
   end
-  next_place = next_place + 6 + ARGUMENTS[kind]
+  at = at + 6 + ARGUMENTS[kind]
 end
 if not only_renews then
-  wanted[#wanted + 1] = ':floor'
-  wanted[#wanted + 1] = ':removals'
-  wanted[#wanted + 1] = ':idle'
+  wanted[count + 1], wanted[count + 2], wanted[count + 3] = ':floor', ':removals', ':idle'
 end
 
 -- The current fields of the memory. A field is false if absent, and nil if not read yet.
@@ -103,6 +105,17 @@ local function is_older_than(ttl)
     or age * 100 >= math.min(math.max(ttl, tonumber(memory[':lost'] or memory[':told']) or 0), 2 * ttl) * 101 + 200)
 end
 
+-- Whether a request leaves no mark on the memory: it is old, or the caller has not seen it, or its host has one.
+local function needs_no_mark(seen_instance, sent)
+  return memory[':marks'] == nil or seen_instance ~= memory[':instance'] or sent == ''
+    or string.find(memory[':marks'] or '', string.sub(sent, 1, 17), 1, true) or (tonumber(memory[':age']) or 0) >= OLD
+end
+
+-- A whole number as a text. Lua would write 1.7e+15. `%d` is faster, but has only 32 bits on some servers.
+local function whole(value)
+  return string.format(value < 2147483648 and '%d' or '%.0f', value)
+end
+
 -- The first fields of an observation.
 local function shown_memory(shown)
   return shown[':instance'] .. (shown[':floor'] and '\t1\t' or '\t0\t') .. (shown[':highest'] or '0') .. '\t'
@@ -115,10 +128,12 @@ return {
   MEMORY = MEMORY, OUR_VOTERS = OUR_VOTERS, OUR_VOTER = OUR_VOTER, OUR_LISTS = OUR_LISTS, EPOCH = EPOCH, PRIMARY = PRIMARY,
   TRUST = TRUST, FORMAT = FORMAT, STORED_FORMAT = STORED_FORMAT, IS_SHARDED = IS_SHARDED,
   REPLICATION = REPLICATION, HISTORY = HISTORY, ARGUMENTS = ARGUMENTS, OLD = OLD,
-  -- Where each request begins in ARGV.
-  places = places,
+  -- Whether a held record without its lease key is released, which the rules do.
+  NEEDS_KEY = TRUST == 'all',
+  -- By the number of a request: where it begins in ARGV, and the fields of its election.
+  places = places, record_fields = record_fields, marks_fields = marks_fields,
   memory = memory, is_lost = is_lost,
   -- The fields that dispatch.lua writes and deletes at the end. `groups` has the group of each record that is to be removed.
   changed = {}, removed = {}, groups = {},
-  time_us = time_us, is_older_than = is_older_than, shown_memory = shown_memory,
+  time_us = time_us, is_older_than = is_older_than, needs_no_mark = needs_no_mark, whole = whole, shown_memory = shown_memory,
 }

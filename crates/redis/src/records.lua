@@ -1,5 +1,5 @@
 -- Reads and writes the records of elections, the summaries of their groups, and lease keys.
-local voter, numbers, fields = ...
+local voter, fields = ...
 local memory = voter.memory
 local records = {}
 
@@ -61,7 +61,7 @@ function records.remove_released(request)
   end
   local rest = records.rest_of(request)
   local removals = math.max(record.version, (tonumber(memory[':removals']) or 0) + 1)
-  fields.put(':removals', numbers.whole(removals))
+  fields.put(':removals', voter.whole(removals))
   fields.put(request.group, records.text_of({version = removals, released = true,
     term = math.max(rest.term, record.term), ttl = math.max(rest.ttl, record.ttl), holder = record.holder, who = ''}))
   record.version = removals

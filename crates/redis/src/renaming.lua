@@ -18,7 +18,7 @@ local function activity()
     versions = versions + tonumber(string.match(text, '^%d+') or '0')
     longest = math.max(longest, tonumber(string.match(text, '^%d+ 0 %d+ (%d+) ') or '0'))
   end
-  return numbers.whole(versions) .. ',' .. (memory[':removals'] or '0') .. ',' .. (memory[':waited'] or '0'),
+  return voter.whole(versions) .. ',' .. (memory[':removals'] or '0') .. ',' .. (memory[':waited'] or '0'),
     math.min(longest, numbers.LONGEST_TTL)
 end
 
@@ -32,7 +32,7 @@ local function has_been_idle(ttl)
     if present == stamp then
       return true
     end
-    fields.put(':idle', voter.time_us() .. ' ' .. (present or '-') .. ' ' .. numbers.whole(longest or 0))
+    fields.put(':idle', voter.time_us() .. ' ' .. (present or '-') .. ' ' .. voter.whole(longest or 0))
   end
   return false
 end

@@ -4,9 +4,9 @@ local voter = ...
 local memory = voter.memory
 
 local numbers = include('numbers')
-local fields = include('fields', voter, numbers)
+local fields = include('fields', voter)
 local binding = include('binding', voter, numbers, fields)
-local records = include('records', voter, numbers, fields)
+local records = include('records', voter, fields)
 local marking = include('marks', voter, numbers, fields)
 local clearing = include('clearing', voter, numbers, fields, records, marking)
 local sharding = include('sharding', voter, fields)

@@ -41,7 +41,8 @@ macro_rules! script {
 }
 
 pub(super) static OPERATIONS: LazyLock<Script> = script!(
-    "dispatch", includes "prelude", "fast_path",
+    "dispatch", includes "prelude",
+    "fast_path/observe", "fast_path/confirm", "fast_path/grant", "fast_path/release", "fast_path/join",
     "rules", "numbers", "fields", "binding", "records", "marks", "clearing", "sharding", "renaming", "format_1", "operations"
 );
 pub(crate) static SURVEY: LazyLock<Script> = script!("survey", includes "admin", "format_1");
