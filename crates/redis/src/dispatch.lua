@@ -5,6 +5,7 @@
 -- ARGV: the value of `:voters`, this voter's name, its epoch, and the caller's lists of voters, as `a,b,c` or `a,b,c>d,e,f`;
 -- then, for each request, its kind, the election, the field of its group,
 -- instance and version of the high-water mark, the caller's clocks ('' = none), and the kind's own arguments.
+-- `=` as the instance of a mark or a grant stands for the instance of the last high-water mark before it.
 -- Returns a string for one request, an array of strings for several. The fields of a string are separated by tabs.
 local voter, refusal = include('prelude')
 if not voter then

@@ -35,8 +35,18 @@ end
 local wanted = {':format', ':voters', ':voter', ':run', ':instance', ':highest', ':waited', ':told'}
 local places, record_fields, marks_fields = {}, {}, {}
 local number, count, at, only_renews = 0, #wanted, 5, true
+-- Each `=` is replaced in place, so that no other file has to know it.
+-- luacheck: globals ARGV
+local instance
 while ARGV[at] do
   local kind, election = ARGV[at], ARGV[at + 1]
+  if ARGV[at + 3] == '=' then
+    ARGV[at + 3] = instance
+  end
+  instance = ARGV[at + 3]
+  if kind == 'grant' and ARGV[at + 10] == '=' then
+    ARGV[at + 10] = instance
+  end
   local record_field, marks_field = '=' .. election, kind ~= 'observe' and '~' .. election
   number, count = number + 1, count + 1
   places[number], record_fields[number], marks_fields[number], wanted[count] = at, record_field, marks_field, record_field

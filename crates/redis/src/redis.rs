@@ -183,10 +183,11 @@ impl VoterConnection {
         }
         let lists = first.keys.lists.text();
         command.arg(list.text(lists)).arg(&*first.voter).arg(&*self.naming.argument(self.trust)).arg(lists);
+        let mut arguments = wire::Arguments::new(|text: &str| {
+            command.arg(text);
+        });
         for ScopedRequest { scope, request, who, .. } in asked {
-            wire::arguments(scope, request, who.as_deref().unwrap_or_default(), |text| {
-                command.arg(text);
-            });
+            arguments.add(scope, request, who.as_deref().unwrap_or_default());
         }
         command
     }

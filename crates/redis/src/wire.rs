@@ -6,90 +6,101 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    GrantTerm, LONGEST_TTL, LeaseKey, ListVersion, Memory, NameClaim, Observation, Operation, RecordLocation,
-    RecordVersion, Refusal, SHORTEST_TTL, ServerUse, ShownList, TERM_LIMIT, TRUST_REMEDY, VoterRequest,
-    VoterResponse, trust_of_format,
+    GrantTerm, Instance, LONGEST_TTL, LeaseKey, ListVersion, Memory, NameClaim, Observation, Operation,
+    RecordLocation, RecordVersion, Refusal, SHORTEST_TTL, ServerUse, ShownList, TERM_LIMIT, TRUST_REMEDY,
+    VoterRequest, VoterResponse, trust_of_format,
 };
 
 use super::error::{VoterError, VoterErrorKind};
 use super::{Details, Scope};
 
-/// Passes the arguments of one request to `push`, in order.
-pub(super) fn arguments(scope: &Scope, request: &VoterRequest, who: &str, push: impl FnMut(&str)) {
-    let mut args = Arguments { push, scratch: String::with_capacity(160) };
-    args.text(name(request.operation));
-    args.text(&scope.keys.election);
-    args.text(&scope.keys.group);
-    args.optional(request.high_water.map(|mark| mark.instance));
-    args.optional(request.high_water.map(|mark| mark.version));
-    args.optional(request.sent);
-    match request.operation {
-        Operation::Observe { proposal, options } => {
-            match proposal {
-                Some(bits) => args.show(format_args!("{bits:032x}")),
-                None => args.text(""),
-            }
-            let letter = |is_set, letter| if is_set { letter } else { "" };
-            let (marks, unused) = (letter(options.asks_marks, "m"), letter(options.asks_if_unused, "u"));
-            let unchanged = options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
-            let claim = options.claim.map(|claim| claim_text(claim, scope)).unwrap_or_default();
-            args.show(format_args!("{marks}{unused}{unchanged}{claim}"));
-        }
-        Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
-            args.show(ballot);
-            args.ms(ttl);
-            let (mode, term) = match term {
-                GrantTerm::Proposed(term) if seen.released => ("released", term),
-                GrantTerm::Proposed(term) => ("watched", term),
-                GrantTerm::Free(term) => ("free", term),
-                GrantTerm::Adopt(term) => ("adopt", term),
-            };
-            args.text(mode);
-            args.show(term);
-            args.show(seen.instance);
-            args.show(seen.version);
-            args.flag(key_stood_still);
-            args.text(who);
-        }
-        Operation::Confirm { ballot, term, ttl } => {
-            args.show(ballot);
-            args.show(term);
-            args.ms(ttl);
-        }
-        Operation::Release { ballot } => {
-            args.show(ballot);
-            args.text(&scope.keys.notification);
-        }
-        Operation::Join { instance, floor, add, waited, ttl, unused_for } => {
-            args.show(instance);
-            args.optional(floor);
-            args.ms(add);
-            args.ms(waited);
-            args.ms(ttl);
-            args.ms(unused_for);
-            args.text(scope.lists().address_of(&scope.voter).unwrap_or_default());
-        }
-        Operation::Raise { instance, floor } => {
-            args.show(instance);
-            args.show(floor);
-        }
-    }
-}
-
-fn claim_text(claim: NameClaim, scope: &Scope) -> String {
-    let lists = scope.lists();
-    let entry = |name: &Arc<str>| Some(format!("{name}={}", lists.address_of(name)?));
-    let addresses: Vec<_> = lists.names().iter().filter_map(entry).collect();
-    format!(" {} \t{}\t", claim.ttl.as_millis(), addresses.join("\t"))
-}
-
-/// Collects arguments without an allocation for each.
-struct Arguments<F> {
+/// Writes the arguments of the requests of one command, without an allocation for each.
+pub(super) struct Arguments<F> {
     push: F,
     scratch: String,
+    /// The instance of the last high-water mark.
+    last_instance: Option<Instance>,
 }
 
 impl<F: FnMut(&str)> Arguments<F> {
+    /// `push` gets the arguments in order.
+    pub(super) fn new(push: F) -> Self {
+        Self { push, scratch: String::with_capacity(160), last_instance: None }
+    }
+
+    /// Adds the arguments of one request.
+    pub(super) fn add(&mut self, scope: &Scope, request: &VoterRequest, who: &str) {
+        self.text(name(request.operation));
+        self.text(&scope.keys.election);
+        self.text(&scope.keys.group);
+        let seen_instance = request.high_water.map(|mark| mark.instance);
+        self.instance(seen_instance);
+        self.last_instance = seen_instance;
+        self.optional(request.high_water.map(|mark| mark.version));
+        self.optional(request.sent);
+        match request.operation {
+            Operation::Observe { proposal, options } => {
+                match proposal {
+                    Some(bits) => self.show(format_args!("{bits:032x}")),
+                    None => self.text(""),
+                }
+                let letter = |is_set, letter| if is_set { letter } else { "" };
+                let (marks, unused) = (letter(options.asks_marks, "m"), letter(options.asks_if_unused, "u"));
+                let unchanged =
+                    options.unchanged.map(|time| time.as_millis().to_string()).unwrap_or_default();
+                let claim = options.claim.map(|claim| claim_text(claim, scope)).unwrap_or_default();
+                self.show(format_args!("{marks}{unused}{unchanged}{claim}"));
+            }
+            Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
+                self.show(ballot);
+                self.ms(ttl);
+                let (mode, term) = match term {
+                    GrantTerm::Proposed(term) if seen.released => ("released", term),
+                    GrantTerm::Proposed(term) => ("watched", term),
+                    GrantTerm::Free(term) => ("free", term),
+                    GrantTerm::Adopt(term) => ("adopt", term),
+                };
+                self.text(mode);
+                self.show(term);
+                self.instance(Some(seen.instance));
+                self.show(seen.version);
+                self.flag(key_stood_still);
+                self.text(who);
+            }
+            Operation::Confirm { ballot, term, ttl } => {
+                self.show(ballot);
+                self.show(term);
+                self.ms(ttl);
+            }
+            Operation::Release { ballot } => {
+                self.show(ballot);
+                self.text(&scope.keys.notification);
+            }
+            Operation::Join { instance, floor, add, waited, ttl, unused_for } => {
+                self.show(instance);
+                self.optional(floor);
+                self.ms(add);
+                self.ms(waited);
+                self.ms(ttl);
+                self.ms(unused_for);
+                self.text(scope.lists().address_of(&scope.voter).unwrap_or_default());
+            }
+            Operation::Raise { instance, floor } => {
+                self.show(instance);
+                self.show(floor);
+            }
+        }
+    }
+
+    /// Instances would be a third of a command's bytes, and are nearly always the same.
+    fn instance(&mut self, instance: Option<Instance>) {
+        if instance.is_some() && instance == self.last_instance {
+            self.text("=");
+        } else {
+            self.optional(instance);
+        }
+    }
+
     fn text(&mut self, text: &str) {
         (self.push)(text);
     }
@@ -115,6 +126,13 @@ impl<F: FnMut(&str)> Arguments<F> {
     fn ms(&mut self, duration: Duration) {
         self.show(duration.as_millis());
     }
+}
+
+fn claim_text(claim: NameClaim, scope: &Scope) -> String {
+    let lists = scope.lists();
+    let entry = |name: &Arc<str>| Some(format!("{name}={}", lists.address_of(name)?));
+    let addresses: Vec<_> = lists.names().iter().filter_map(entry).collect();
+    format!(" {} \t{}\t", claim.ttl.as_millis(), addresses.join("\t"))
 }
 
 /// A response, its details for people, and the error that explains a *replica* or *mismatch*.
