@@ -12,10 +12,11 @@ use std::time::Duration;
 
 use super::error::{VoterError, VoterErrorKind};
 use super::redis::{SURVEY, Script, VoterConnection};
-use super::{Scope, Voter};
+use super::{Scope, Voter, format_1};
 
 pub use self::listeners::Listeners;
 pub use self::removal::Removal;
+pub(crate) use self::survey::Owner;
 use self::survey::surveyed;
 pub use self::survey::{Stamp, Survey, SurveyedKey, SurveyedRecord};
 
@@ -23,27 +24,8 @@ pub use self::survey::{Stamp, Survey, SurveyedKey, SurveyedRecord};
 const ELECTIONS_AT_ONCE: usize = 100;
 
 impl Voter {
-    /// The elections that have a record of format 1 at this voter.
-    ///
-    /// # Errors
-    ///
-    /// Why it does not say; usually [`VoterErrorKind::NoPerm`], because nothing else needs the right to `SCAN`.
-    pub async fn elections_of_format_1(
-        &self,
-        scope: &Scope,
-        timeout: Duration,
-    ) -> Result<BTreeSet<String>, VoterError> {
-        // In a pattern of Redis, braces are ordinary characters.
-        let (before, after) = (format!("{}{{", scope.prefix()), "}:record");
-        let pattern = format!("{before}*{after}");
-        let keys =
-            self.pages(timeout, async |connection, cursor| connection.keys(&pattern, cursor).await).await?;
-        let names = keys.iter().filter_map(|key| key.strip_prefix(&before)?.strip_suffix(after));
-        Ok(names.map(str::to_owned).collect())
-    }
-
-    /// What this voter stores for the scope's key prefix, also for other configurations; changes nothing. `old` are the
-    /// elections with a record of format 1, if they are known. `timeout` is for one page.
+    /// What this voter stores for the scope's key prefix, also for other configurations; changes nothing. `old` is the
+    /// result of [`Self::elections_of_format_1`], if it is known. `timeout` is for one page.
     ///
     /// # Errors
     ///
@@ -57,9 +39,7 @@ impl Voter {
         let fields = self.records_in_memory(scope, timeout).await?;
         let is_complete = old.is_some() && fields.is_some();
         let fields = fields.unwrap_or_default();
-        // As long as a record of format 1 counts, the memory has a record of that election without a holder.
-        let noted = fields.iter().filter(|(_, text)| text.split(' ').nth(4) == Some("-"));
-        let noted = noted.filter_map(|(field, _)| field.strip_prefix('='));
+        let noted = format_1::noted_in_memory(&fields);
         let elections: BTreeSet<&str> =
             noted.chain(old.into_iter().flatten().map(String::as_str)).chain([scope.election()]).collect();
         let elections: Vec<&str> = elections.into_iter().collect();
@@ -116,7 +96,7 @@ impl Voter {
     }
 
     /// All pages of a server's response; `timeout` is the limit for each.
-    async fn pages(
+    pub(crate) async fn pages(
         &self,
         timeout: Duration,
         page: impl AsyncFn(&VoterConnection, &str) -> Result<(String, Vec<String>), VoterError>,
@@ -141,7 +121,9 @@ impl Voter {
         arguments: &[&str],
         timeout: Duration,
     ) -> Result<Vec<String>, VoterError> {
-        let of_each = elections.iter().flat_map(|name| [scope.key(name, "record"), scope.key(name, "lease")]);
+        let of_each = elections
+            .iter()
+            .flat_map(|name| [scope.key(name, format_1::KEY_SUFFIX), scope.key(name, "lease")]);
         let keys: Vec<String> = [scope.memory_key().to_owned()].into_iter().chain(of_each).collect();
         let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
         self.with_connection(timeout, async |connection| {

@@ -47,7 +47,7 @@ pub struct Inspection {
     pub listeners: Option<u64>,
 }
 
-/// Rights that programs of format 1 did not need.
+/// Rights that the first release did not need.
 const TIDYING: [&str; 2] = ["+hdel", "+hscan"];
 /// The right to notify others of a release. The scripts go on without it.
 const NOTIFYING: &str = "+publish";

@@ -7,6 +7,7 @@
 mod admin;
 mod batches;
 mod error;
+mod format_1;
 mod group;
 mod inspection;
 mod kind;

@@ -67,7 +67,7 @@ impl Scope {
             lists: Arc::clone(lists),
             memory: memory.clone(),
             group: group.clone(),
-            record: key("record"),
+            record: key(crate::format_1::KEY_SUFFIX),
             lease: key("lease"),
             notification: key("hint"),
         };

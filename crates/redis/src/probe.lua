@@ -1,6 +1,6 @@
 -- Tries every command of the operations so that nothing is written: by reading, by arguments that are refused after the rights
 -- were checked, or on a key and a channel next to ours that do not exist.
--- KEYS: the memory, record of format 1, lease key. ARGV: the channel of the release notification. Answers three fields for
+-- KEYS: the memory, old key, lease key. ARGV: the channel of the release notification. Answers three fields for
 -- each command that was refused: the command, 'ours' or 'beside', the error.
 local MEMORY, RECORD, LEASE, BESIDE = KEYS[1], KEYS[2], KEYS[3], KEYS[3] .. ':check'
 -- The caller's mode, as in prelude.lua.

@@ -35,7 +35,7 @@ return function(number)
   if request.seen_instance ~= '' then
     request.seen_version = numbers.parse(ARGV[at + 4], 'the version')
   end
-  -- A read-only poll may have shown the version of a record of format 1.
+  -- A read-only poll may have shown the version of an old record.
   if request.seen_instance == memory[':instance']
     and math.max(records.stored(request).version, old and old.counts and old.version or 0) < request.seen_version then
     -- The version has gone back: an earlier state was restored.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use quorate_proto::group_of;
 
-use super::{VoterLists, naming};
+use super::{VoterLists, format_1, naming};
 
 /// The key prefix unless one is configured.
 pub const DEFAULT_KEY_PREFIX: &str = "quorate";
@@ -54,7 +54,7 @@ impl Scope {
             lists,
             memory: format!("{key_prefix}:memory"),
             group: format!(":rest:{:03x}", group_of(election)),
-            record: key("record"),
+            record: key(format_1::KEY_SUFFIX),
             lease: key("lease"),
             notification: key("hint"),
         };
@@ -98,7 +98,7 @@ impl Scope {
         &self.keys.memory
     }
 
-    /// The key of the election's record in format 1.
+    /// The key of the election's old record.
     #[must_use]
     pub fn record_key(&self) -> &str {
         &self.keys.record

@@ -21,7 +21,7 @@ pub enum Removal {
 }
 
 impl Voter {
-    /// Removes the memory, the records of format 1 and Quorate's lease keys, unless they changed after the survey; then
+    /// Removes the memory, old records and Quorate's lease keys, unless they changed after the survey; then
     /// history and pauses. Lease keys of other clients stay.
     ///
     /// # Errors
@@ -58,7 +58,7 @@ impl Voter {
         self.with_connection(timeout, async |connection| connection.delete(&keys).await).await
     }
 
-    /// Removes records of format 1 and lease keys.
+    /// Removes old records and lease keys.
     async fn remove_elections(
         &self,
         scope: &Scope,

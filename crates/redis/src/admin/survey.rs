@@ -1,10 +1,11 @@
 //! What a voter stores for a key prefix, as its survey script reports it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_proto::{ServerLife, Term};
 
+use crate::format_1::OldRecords;
 use crate::wire::stored_ttl;
 
 /// What a voter stores for a key prefix.
@@ -14,7 +15,7 @@ pub struct Survey {
     pub run: ServerLife,
     /// The server's `TIME`, in microseconds since 1970.
     pub time_us: u64,
-    /// The owners of the data: of the memory, and of records of format 1 with the names of their elections.
+    /// The owners of the data: of the memory, and of old records with the names of their elections.
     pub owners: BTreeMap<Owner, Vec<String>>,
     /// Whether the memory has a floor.
     pub has_floor: bool,
@@ -27,10 +28,7 @@ pub struct Survey {
     /// Whether the user may list all elections (`HSCAN`, `SCAN`). If not, only the scope's election is known, and any
     /// write to the server counts as a change.
     pub is_complete: bool,
-    /// Records of format 1.
-    old: BTreeMap<String, SurveyedRecord>,
-    /// The elections in [`Self::old`] that have a holder: not released, and the lease key exists.
-    held: BTreeSet<String>,
+    pub(crate) old: OldRecords,
     pub(super) stamp: Stamp,
 }
 
@@ -54,7 +52,7 @@ pub struct Stamp {
     pub(super) counts_writes: bool,
     /// The memory's records, by field.
     pub(super) fields: BTreeMap<String, String>,
-    /// The stamps of records of format 1; empty if there is none.
+    /// The stamps of old records, by election; empty if there is none.
     pub(super) old: BTreeMap<String, String>,
 }
 
@@ -100,24 +98,10 @@ impl Survey {
     /// All records, by election.
     pub fn records(&self) -> impl Iterator<Item = (&str, SurveyedRecord)> {
         let in_memory = self.stamp.fields.iter().filter_map(|(field, text)| {
-            let election = field.strip_prefix('=').filter(|election| !self.old.contains_key(*election))?;
+            let election = field.strip_prefix('=').filter(|election| !self.old.contains(election))?;
             Some((election, SurveyedRecord::of_field(text)))
         });
-        in_memory.chain(self.old.iter().map(|(election, record)| (election.as_str(), record.clone())))
-    }
-
-    /// Whether this election has a holder in a record of format 1.
-    #[must_use]
-    pub fn is_held_in_format_1(&self, election: &str) -> bool {
-        self.held.contains(election)
-    }
-
-    /// Whether that holder is a program of format 1. One of format 2 that keeps such a record also gives the memory a
-    /// floor, and a field for the election.
-    #[must_use]
-    pub fn is_held_by_format_1(&self, election: &str) -> bool {
-        let lacks_field = self.is_complete && !self.stamp.fields.contains_key(&format!("={election}"));
-        self.is_held_in_format_1(election) && (!self.has_floor || lacks_field)
+        in_memory.chain(self.old.iter())
     }
 
     /// An election whose record differs from that of an earlier survey.
@@ -130,25 +114,27 @@ impl Survey {
         })
     }
 
+    /// Whether the survey has found a record of this election in the memory.
+    pub(crate) fn has_field_for(&self, election: &str) -> bool {
+        self.stamp.fields.contains_key(&format!("={election}"))
+    }
+
     /// Adds what the script reports about one election.
     pub(super) fn add(&mut self, election: &str, fields: &[String], is_own: bool) {
-        let [stamp, key, format, voters, voter, holder, released, term, ttl, who] = fields else { return };
+        let [stamp, key, old_record @ ..] = fields else { return };
+        let key = match key.as_str() {
+            "free" => SurveyedKey::Free,
+            "ours" => SurveyedKey::Ours,
+            _ => SurveyedKey::Foreign,
+        };
         if is_own {
-            self.key = match key.as_str() {
-                "free" => SurveyedKey::Free,
-                "ours" => SurveyedKey::Ours,
-                _ => SurveyedKey::Foreign,
-            };
+            self.key = key;
         }
         self.stamp.old.insert(election.to_owned(), stamp.clone());
-        if !stamp.is_empty() {
-            let owner = Owner { format: format.clone(), voters: voters.clone(), voter: voter.clone() };
+        if !stamp.is_empty()
+            && let Some(owner) = self.old.add(election, old_record, key)
+        {
             self.owners.entry(owner).or_default().push(election.to_owned());
-            let record = SurveyedRecord::new(holder, released, term, ttl, who);
-            if key == "ours" && !record.is_released {
-                self.held.insert(election.to_owned());
-            }
-            self.old.insert(election.to_owned(), record);
         }
     }
 }
@@ -163,7 +149,7 @@ impl SurveyedRecord {
         Self::new(holder, released, term, ttl, next())
     }
 
-    fn new(holder: &str, released: &str, term: &str, ttl: &str, who: &str) -> Self {
+    pub(crate) fn new(holder: &str, released: &str, term: &str, ttl: &str, who: &str) -> Self {
         Self {
             holder: holder.to_owned(),
             is_released: released == "1",
@@ -190,8 +176,7 @@ pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
         longest_ttl: stored_ttl(told),
         key: SurveyedKey::Free,
         is_complete,
-        old: BTreeMap::new(),
-        held: BTreeSet::new(),
+        old: OldRecords::default(),
         stamp: Stamp { memory: stamp.clone(), counts_writes: !is_complete, ..Stamp::default() },
     })
 }

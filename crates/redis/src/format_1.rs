@@ -1,0 +1,85 @@
+//! Records of format 1, which the program of commit 1723ee8 writes: a hash for each election (protocol.md §7). The other
+//! modules call them *old records*. This module finds them for operators; `format_1.lua` reads and converts them.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::admin::Owner;
+use super::{Scope, Survey, SurveyedKey, SurveyedRecord, Voter, VoterError};
+
+/// The last part of an old record's key.
+pub(super) const KEY_SUFFIX: &str = "record";
+
+/// The old records that a survey has found.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct OldRecords {
+    by_election: BTreeMap<String, SurveyedRecord>,
+    /// The elections among them that have a holder: not released, and the lease key exists.
+    held: BTreeSet<String>,
+}
+
+impl OldRecords {
+    /// Adds a record from its fields in the order of `format_1.lua`, and returns its owner.
+    pub(super) fn add(&mut self, election: &str, fields: &[String], key: SurveyedKey) -> Option<Owner> {
+        let [format, voters, voter, holder, released, term, ttl, who] = fields else { return None };
+        let record = SurveyedRecord::new(holder, released, term, ttl, who);
+        if key == SurveyedKey::Ours && !record.is_released {
+            self.held.insert(election.to_owned());
+        }
+        self.by_election.insert(election.to_owned(), record);
+        Some(Owner { format: format.clone(), voters: voters.clone(), voter: voter.clone() })
+    }
+
+    pub(super) fn contains(&self, election: &str) -> bool {
+        self.by_election.contains_key(election)
+    }
+
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, SurveyedRecord)> {
+        self.by_election.iter().map(|(election, record)| (election.as_str(), record.clone()))
+    }
+}
+
+/// The elections that may have an old record, by the fields of the memory. As long as an old record counts, the memory
+/// has a record of that election without a holder.
+pub(super) fn noted_in_memory(fields: &BTreeMap<String, String>) -> impl Iterator<Item = &str> {
+    let without_holder = fields.iter().filter(|(_, text)| text.split(' ').nth(4) == Some("-"));
+    without_holder.filter_map(|(field, _)| field.strip_prefix('='))
+}
+
+impl Voter {
+    /// The elections that have a record of format 1 at this voter.
+    ///
+    /// # Errors
+    ///
+    /// Why it does not say; usually [`NoPerm`](crate::VoterErrorKind::NoPerm), because nothing else needs the right to `SCAN`.
+    pub async fn elections_of_format_1(
+        &self,
+        scope: &Scope,
+        timeout: Duration,
+    ) -> Result<BTreeSet<String>, VoterError> {
+        // In a pattern of Redis, braces are ordinary characters.
+        let before = format!("{}{{", scope.prefix());
+        let after = format!("}}:{KEY_SUFFIX}");
+        let pattern = format!("{before}*{after}");
+        let keys =
+            self.pages(timeout, async |connection, cursor| connection.keys(&pattern, cursor).await).await?;
+        let names = keys.iter().filter_map(|key| key.strip_prefix(&before)?.strip_suffix(&after));
+        Ok(names.map(str::to_owned).collect())
+    }
+}
+
+impl Survey {
+    /// Whether this election has a holder in a record of format 1.
+    #[must_use]
+    pub fn is_held_in_format_1(&self, election: &str) -> bool {
+        self.old.held.contains(election)
+    }
+
+    /// Whether that holder is a program of format 1. One of format 2 that keeps such a record also gives the memory a
+    /// floor, and a field for the election.
+    #[must_use]
+    pub fn is_held_by_format_1(&self, election: &str) -> bool {
+        let lacks_field = self.is_complete && !self.has_field_for(election);
+        self.is_held_in_format_1(election) && (!self.has_floor || lacks_field)
+    }
+}
