@@ -27,11 +27,11 @@ return function(_, lease_key, field, marks_field, _, seen_instance, seen_version
     return
   end
   local lease, lease_value = call('GET', lease_key), 'quorate2' .. sub(ballot, 8)
-  if lease == lease_value then
-    call('PEXPIRE', lease_key, ttl)
-  elseif lease or voter.NEEDS_KEY then
+  if (lease or voter.NEEDS_KEY) and lease ~= lease_value then
     return
-  else
+  end
+  -- PEXPIRE is faster than SET.
+  if not lease or call('PEXPIRE', lease_key, ttl) == 0 then
     call('SET', lease_key, lease_value, 'PX', ttl)
   end
 
