@@ -13,7 +13,7 @@ return function(old_key, lease_key, field, _, group, seen_instance, seen_version
   if text then
     version, holder = string.match(text, '^(%d+) 0 %d+ %d+ quorate(:%x+) ')
   else
-    version = string.match(memory[group] or '0 ', '^(%d+) ')
+    version = not memory[group] and '0' or string.match(memory[group], '^(%d+) 1 %d+ %d+ %S')
   end
   local is_explained = not lease and not (voter.NEEDS_KEY and text) or holder and lease == 'quorate2' .. holder
   local is_rolled_back = seen_instance == instance and version and version + 0 < seen_version + 0
