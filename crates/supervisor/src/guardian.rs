@@ -95,6 +95,11 @@ pub fn guard(stops: StopSignals<'_>, input: Input) -> io::Result<ProcessExit> {
     let forward = |received| stops.forward(received, elector);
     let ended = relay.until_ended_or(elector, Some(&mut deadline), forward);
     relay.end_all();
+    tracing::debug!(
+        code = ended.code,
+        signal = ended.signal.map(Signal::as_str),
+        "the elector has ended, and none of its descendants is left"
+    );
     Ok(ended)
 }
 

@@ -138,6 +138,13 @@ impl Slots {
             state.is_wanted[slot] = false;
             self.all[slot].control.stop_campaigning();
         }
+        drop(state);
+        tracing::debug!(
+            election = self.all[won].handle.candidate_info().election,
+            slot = won,
+            is_chosen,
+            "won a slot: only a chosen one runs the command, and others are released"
+        );
         is_chosen
     }
 

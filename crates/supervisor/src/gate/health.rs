@@ -128,11 +128,18 @@ impl Check {
             let is_early = clock::now().at.observer_elapsed(begun) < self.start_period;
             is_starting = is_starting && is_early && response.is_err();
             let Err(why) = response else {
+                tracing::debug!(election, failed_before = failed, "health check passed");
                 failed = 0;
                 continue;
             };
             failed += u32::from(!is_starting);
             tracing::info!(election, probe = %self.probe, why, failed, of = self.failures, "health check failed");
+            if is_starting {
+                tracing::debug!(
+                    election,
+                    "the failed health check does not count: the work is in its start period"
+                );
+            }
             if failed >= self.failures {
                 return format!("{}: {why}", self.probe);
             }

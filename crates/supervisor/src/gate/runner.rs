@@ -173,7 +173,8 @@ impl Runner {
                         return Some(term);
                     }
                     // `Close` follows at once.
-                    GateCommand::Open(_) => {}
+                    GateCommand::Open(term) => tracing::debug!(election = self.leadership.election(), term,
+                        "not starting the work: the process is ending"),
                     GateCommand::Close(_, done) => drop(done.send(())),
                 },
                 () = self.children.changed() => drop(self.children.reap()),
@@ -217,6 +218,11 @@ impl Runner {
     /// Ends the leadership, once, if killed processes do not exit. Otherwise they would keep the lease without limit.
     fn resign_if_stuck(&mut self, work: &mut ProcessTree, now: Moment) {
         if work.becomes_stuck(now) {
+            tracing::debug!(
+                election = self.leadership.election(),
+                term = work.term,
+                "handing over: killed processes have not exited"
+            );
             self.hand_over(Duration::ZERO, false);
         }
     }
@@ -227,7 +233,14 @@ impl Runner {
     }
 
     fn end(&mut self, outcome: ExecOutcome) {
-        self.outcome.get_or_insert(outcome);
+        if self.outcome.is_none() {
+            self.outcome = Some(outcome);
+            tracing::debug!(
+                election = self.leadership.election(),
+                ?outcome,
+                "the command is not started again"
+            );
+        }
         // A command that runs on every candidate still has to be stopped.
         if self.plan.roles.is_none() {
             self.send_outcome();

@@ -15,7 +15,7 @@ use std::time::Duration;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use quorate_host::clock;
-use quorate_proto::{Moment, Term};
+use quorate_proto::{Moment, Term, whole_ms};
 use quorate_work::WorkEnd;
 use tokio::sync::{mpsc, oneshot};
 
@@ -136,6 +136,12 @@ impl ElectionCommand {
         self.commands
             .guardians
             .send_modify(|all| drop(all.insert(pid, self.leadership.election().to_owned())));
+        tracing::debug!(
+            election = self.leadership.election(),
+            term,
+            pid = pid.as_raw(),
+            "started a child process for the command"
+        );
         let mut renewals = self.leadership.deadline_changes();
         if let Some(term) = term {
             self.open(&mut child, term);
@@ -276,6 +282,8 @@ impl ElectionCommand {
         // Without roles, the end of its term ends a child.
         let is_expected = child.is_asked_to_end || !self.has_roles() && child.closing.is_some();
         child.has_left_unasked = !is_expected;
+        tracing::debug!(election = self.leadership.election(), is_expected, outcome = ?child.outcome,
+            "the child process for the command has ended");
         let plan = &self.commands.plan.command;
         if child.outcome.is_none() {
             let term = child.lease.map(|(term, _)| term);
@@ -305,6 +313,12 @@ impl ElectionCommand {
         let pause = self.backoffs.exit.after(lasted);
         self.next_start = clock::now().at.plus(pause);
         self.election.report(Report::HandOver { pause, has_failed, backoffs: self.backoffs });
+        tracing::debug!(
+            election = self.leadership.election(),
+            pause_ms = whole_ms(pause),
+            has_failed,
+            "backing off: no child process is started before the pause is over"
+        );
         if self.has_roles() {
             // Until the next child has run its first demotion.
             self.election.report(Report::Preparing(true));

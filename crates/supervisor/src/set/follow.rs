@@ -190,6 +190,11 @@ impl Follower {
             None => {
                 self.stop(EndReason::Lost);
                 self.shutdown.cancel();
+                tracing::debug!(
+                    election = self.leadership.election(),
+                    term = self.term,
+                    "ending: the parent process has closed the connection"
+                );
             }
         }
     }

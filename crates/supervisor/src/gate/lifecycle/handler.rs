@@ -21,6 +21,17 @@ pub(super) enum Verdict {
     Unknown(String),
 }
 
+impl Verdict {
+    /// For the log.
+    pub(super) fn word(&self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Failed(_) => "failed",
+            Self::Unknown(_) => "unknown",
+        }
+    }
+}
+
 /// Runs probes and hooks for the work of one term.
 pub(in crate::gate) struct Handlers {
     pub(in crate::gate) election: String,

@@ -156,7 +156,9 @@ impl<'a> Prober<'a> {
     /// Logs a failure unless it repeats the one before.
     async fn attempt(&mut self) {
         let (election, probe) = (&self.handlers.election, self.kind);
-        match self.handlers.probe(self.probe).await {
+        let verdict = self.handlers.probe(self.probe).await;
+        let word = verdict.word();
+        match verdict {
             Verdict::Passed => (self.passed, self.failed) = (self.passed.saturating_add(1), 0),
             Verdict::Failed(why) => {
                 if self.failed == 0 || why != self.why {
@@ -175,6 +177,15 @@ impl<'a> Prober<'a> {
                 }
             }
         }
+        tracing::debug!(
+            election,
+            probe,
+            verdict = word,
+            passed = self.passed,
+            failed = self.failed,
+            failure_threshold = self.probe.failure_threshold,
+            "probed the work"
+        );
     }
 
     fn has_failed(&self) -> bool {

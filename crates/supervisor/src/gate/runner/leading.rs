@@ -10,7 +10,7 @@ use quorate_work::WorkState;
 
 use super::lease::Lease;
 use super::stopping::Limit;
-use super::work::{ProcessTree, SWEEP_PAUSE};
+use super::work::{KillReason, ProcessTree, SWEEP_PAUSE};
 use super::{GateCommand, OnExit, Report, Runner};
 use crate::gate::lifecycle::Failure;
 use crate::guardian::{Task, container_stop_signal};
@@ -89,7 +89,7 @@ impl Runner {
         self.has_started = true;
         let state = if self.plan.lifecycle.has_readiness() { WorkState::Starting } else { WorkState::Ready };
         self.report(Report::Work(term, state));
-        let work = ProcessTree::new(child, Some(term), now);
+        let work = ProcessTree::new(child, election, Some(term), now);
         Some(Leading {
             lease,
             work,
@@ -128,7 +128,9 @@ impl Runner {
         leading.work.ask_leftovers(self.plan.task.stop_signal);
         let claim = &leading.lease.claim;
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
-            leading.work.kill(now.at, leading.lease.patience());
+            let reason =
+                if claim.is_past_hard(now.at) { KillReason::HardDeadline } else { KillReason::StopTimeout };
+            leading.work.kill(reason, now.at, leading.lease.patience());
         }
         let is_kept = self.plan.on_exit == OnExit::Hold
             || now.at.is_before(leading.work.begun.plus(self.plan.hold_at_least));
@@ -154,6 +156,14 @@ impl Runner {
             self.send_stop_signal(leading);
         }
         leading.limit_by(limit);
+        let kill_at = leading.limit.unwrap_or(limit).instant(&leading.lease.claim);
+        tracing::debug!(
+            election = self.leadership.election(),
+            term = leading.lease.term,
+            reason = end_word(reason),
+            kill_in_ms = whole_ms(kill_at.observer_elapsed(clock::now().at)),
+            "the work has to stop"
+        );
     }
 
     /// Ends the `preStop` hook if it still runs.

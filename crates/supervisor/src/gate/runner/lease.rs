@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::{EndReason, Moment, Now, Term};
+use quorate_proto::{EndReason, Moment, Now, Term, whole_ms};
 use quorate_work::{Claim, StopDecision};
 use tokio::sync::oneshot;
 
@@ -31,6 +31,20 @@ impl Lease {
 impl Runner {
     /// The lease of this term, if work may still start under it.
     pub(super) fn lease(&self, term: Term, now: Now) -> Option<Lease> {
+        let election = self.leadership.election();
+        let Some(claim) = self.usable_claim(term, now) else {
+            tracing::debug!(
+                election,
+                term,
+                "not starting the work: the term has ended, or its soft deadline has passed"
+            );
+            return None;
+        };
+        log_deadlines(election, &claim, now.at, "elected");
+        Some(Lease { term, claim, closing: Vec::new() })
+    }
+
+    fn usable_claim(&self, term: Term, now: Now) -> Option<Claim> {
         let is_current = |claim: &Claim| claim.term == term && claim.leads_before_soft(now.at);
         // A late renewal would leave a leader whose work never starts.
         if self.leadership.claim()?.term == term
@@ -38,16 +52,19 @@ impl Runner {
         {
             self.report(Report::RanOut(term));
         }
-        let claim = self.leadership.claim().filter(is_current)?;
-        Some(Lease { term, claim, closing: Vec::new() })
+        self.leadership.claim().filter(is_current)
     }
 
     pub(super) fn apply_renewals(&mut self, lease: &mut Lease, now: Moment) {
+        let before = lease.claim.until;
         if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == lease.term) {
             lease.claim = claim;
         }
         if let Err(error) = self.fence.raise(&lease.claim, now) {
             tracing::error!(%error, "cannot set the timer that kills the command in time");
+        }
+        if lease.claim.until != before {
+            log_deadlines(self.leadership.election(), &lease.claim, now, "renewed");
         }
     }
 
@@ -87,4 +104,16 @@ impl Runner {
             )),
         }
     }
+}
+
+fn log_deadlines(election: &str, claim: &Claim, now: Moment, reason: &'static str) {
+    let left_ms = |deadline: Moment| whole_ms(deadline.observer_elapsed(now));
+    tracing::debug!(
+        election,
+        term = claim.term,
+        reason,
+        stop_in_ms = left_ms(claim.soft),
+        kill_in_ms = left_ms(claim.hard),
+        "deadlines of the work, unless the lease is renewed"
+    );
 }

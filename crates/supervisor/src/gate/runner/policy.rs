@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use quorate_host::clock;
-use quorate_proto::EndReason;
+use quorate_proto::{EndReason, whole_ms};
 use quorate_work::Watchdog;
 use serde::{Deserialize, Serialize};
 
@@ -93,5 +93,11 @@ impl Runner {
             self.failed_until = clock::now().at.plus(pause);
         }
         self.report(Report::HandOver { pause, has_failed, backoffs: self.plan.backoffs });
+        tracing::debug!(
+            election = self.leadership.election(),
+            pause_ms = whole_ms(pause),
+            has_failed,
+            "backing off: the work is not started again here before the pause is over"
+        );
     }
 }

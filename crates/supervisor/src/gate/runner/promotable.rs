@@ -9,7 +9,7 @@ use quorate_work::WorkState;
 
 use super::cleanup::{Cleanup, NO_TERM};
 use super::roles::{PromotedTerm, Roles};
-use super::work::{ProcessTree, SWEEP_PAUSE};
+use super::work::{KillReason, ProcessTree, SWEEP_PAUSE};
 use super::{GateCommand, Report, Runner, stops_standby};
 use crate::gate::health::Check;
 use crate::guardian::Task;
@@ -186,7 +186,13 @@ impl Runner {
         }
         let limits = [node.limit, node.acting.as_ref().and_then(PromotedTerm::limit)];
         if limits.into_iter().flatten().any(|limit| !now.at.is_before(limit)) {
-            work.kill(now.at, node.acting.as_ref().map_or(PATIENCE, |acting| acting.lease.patience()));
+            let reason =
+                node.acting.as_ref().map_or(KillReason::StopTimeout, |acting| acting.kill_reason(now.at));
+            work.kill(
+                reason,
+                now.at,
+                node.acting.as_ref().map_or(PATIENCE, |acting| acting.lease.patience()),
+            );
         }
         if node.acting.is_some() {
             self.resign_if_stuck(work, now.at);
@@ -199,7 +205,7 @@ impl Runner {
         match self.children.starter().start(self.command(None)) {
             Ok(child) => {
                 tracing::info!(%election, pid = child.pid.as_raw(), "command started");
-                node.work = Some(ProcessTree::new(child, None, now));
+                node.work = Some(ProcessTree::new(child, &election, None, now));
                 node.unhealthy = self.unhealthy(self.plan.health.clone(), None);
             }
             Err(error) => {

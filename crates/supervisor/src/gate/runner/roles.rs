@@ -19,6 +19,7 @@ use serde::{Deserialize, Serialize};
 
 use super::lease::Lease;
 use super::stopping::Limit;
+use super::work::KillReason;
 use super::{ExecOutcome, OnLost, Report, Runner, set_environment};
 use crate::gate::children::Child;
 use crate::guardian::{Isolation, Task, work_command};
@@ -217,6 +218,16 @@ impl PromotedTerm {
     pub(super) fn limit(&self) -> Option<Moment> {
         let (_, limit) = self.end?;
         Some(if self.is_refused { Moment::default() } else { limit.instant(&self.lease.claim) })
+    }
+
+    pub(super) fn kill_reason(&self, now: Moment) -> KillReason {
+        if self.lease.claim.is_past_hard(now) {
+            KillReason::HardDeadline
+        } else if self.is_refused {
+            KillReason::NotDemoted
+        } else {
+            KillReason::StopTimeout
+        }
     }
 
     /// When to check the deadlines again, at the latest.

@@ -16,8 +16,31 @@ use crate::processes::{self, ProcessExit};
 /// Between two searches for killed descendants that are alive. One that is forked during a search is found by the next.
 pub(super) const SWEEP_PAUSE: Duration = Duration::from_millis(5);
 
+/// Why work is killed, for the log.
+#[derive(Clone, Copy)]
+pub(super) enum KillReason {
+    /// `hard` has passed: the lease is about to end.
+    HardDeadline,
+    /// It has not stopped within its grace period or the drain timeout.
+    StopTimeout,
+    /// Its demotion has failed, or has not ended in time.
+    NotDemoted,
+}
+
+impl KillReason {
+    fn word(self) -> &'static str {
+        match self {
+            Self::HardDeadline => "hard_deadline",
+            Self::StopTimeout => "stop_timeout",
+            Self::NotDemoted => "not_demoted",
+        }
+    }
+}
+
 #[expect(clippy::struct_excessive_bools, reason = "each marks an independent step that is taken once")]
 pub(super) struct ProcessTree {
+    /// For logs.
+    election: String,
     /// For logs; `None`: the command runs on every candidate.
     pub(super) term: Option<Term>,
     pid: Pid,
@@ -40,8 +63,9 @@ pub(super) struct ProcessTree {
 }
 
 impl ProcessTree {
-    pub(super) fn new(Child { pid, ended }: Child, term: Option<Term>, now: Moment) -> Self {
+    pub(super) fn new(Child { pid, ended }: Child, election: &str, term: Option<Term>, now: Moment) -> Self {
         Self {
+            election: election.to_owned(),
             term,
             pid,
             begun: now,
@@ -81,6 +105,12 @@ impl ProcessTree {
         self.log_refused(usize::from(is_refused));
         // A stopped process does not handle signals.
         let _ = self.signal(Signal::SIGCONT);
+        tracing::debug!(
+            election = self.election,
+            term = self.term,
+            signal = stop_signal.as_str(),
+            "sent the stop signal to the command"
+        );
     }
 
     pub(super) fn forward(&mut self, signal: Signal, now: Moment) {
@@ -89,6 +119,12 @@ impl ProcessTree {
         }
         // The command may be ending.
         let _ = self.signal(signal);
+        tracing::debug!(
+            election = self.election,
+            term = self.term,
+            signal = signal.as_str(),
+            "forwarded a signal to the command"
+        );
     }
 
     /// What is left of the drain timeout, if a forwarded signal may have asked the command to stop and it ended in
@@ -113,11 +149,18 @@ impl ProcessTree {
         if self.end.is_none() || std::mem::replace(&mut self.asked_leftovers, true) {
             return;
         }
-        for signal in [self.died_of_forwarded().unwrap_or(stop_signal), Signal::SIGCONT] {
+        let stop_signal = self.died_of_forwarded().unwrap_or(stop_signal);
+        for signal in [stop_signal, Signal::SIGCONT] {
             // If /proc cannot be read, no process is asked here. They are killed later.
             let asked = processes::signal_descendants(signal).unwrap_or_default();
             self.log_refused(asked.refused);
         }
+        tracing::debug!(
+            election = self.election,
+            term = self.term,
+            signal = stop_signal.as_str(),
+            "the command has exited: sent the stop signal to the processes that it left behind"
+        );
     }
 
     /// Logs it once: killing these processes will be refused, too.
@@ -134,7 +177,7 @@ impl ProcessTree {
 
     /// Kills the process group, and all descendants that left it. Logs processes that outlive that for longer than
     /// `patience`: they are in an uninterruptible wait, or belong to another user.
-    pub(super) fn kill(&mut self, now: Moment, patience: Duration) {
+    pub(super) fn kill(&mut self, reason: KillReason, now: Moment, patience: Duration) {
         if self.end.is_none() {
             // Not reaped yet, so no other process has this number.
             let _ = killpg(self.pid, Signal::SIGKILL);
@@ -142,6 +185,15 @@ impl ProcessTree {
         // If /proc cannot be read, only the group is killed.
         let killed = processes::signal_descendants(Signal::SIGKILL).unwrap_or_default();
         self.log_refused(killed.refused);
+        if self.killed.is_none() {
+            tracing::debug!(
+                election = self.election,
+                term = self.term,
+                reason = reason.word(),
+                processes = killed.found,
+                "killed the command and its descendants"
+            );
+        }
         let since = *self.killed.get_or_insert(now);
         if !self.has_logged_survivors && now.observer_elapsed(since) > patience {
             self.has_logged_survivors = true;
