@@ -2,8 +2,7 @@
 //! and Kubernetes objects.
 //!
 //! [`campaign()`] puts these parts together, for `quorate run` ([`sidecar`]) and `quorate exec` ([`exec`]) alike.
-//! [`serve_leases`] does
-//! that for `quorate agent`.
+//! [`serve_leases`] does that for `quorate agent`.
 
 pub mod agent_discovery;
 mod campaign;
