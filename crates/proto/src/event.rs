@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use super::planted::Mutation;
+use super::planted::{Bug, Mutation};
 use super::policy::LeasePolicy;
 use super::record::{Observation, Term, VoterRequest, VoterResponse};
 use super::released::ReleasedRecord;
 use super::time::Moment;
-use super::timing::Timing;
+use super::timing::{Timing, leader_validity, observer_wait};
 use super::trust::TrustServers;
 use super::voter_list::VoterList;
 
@@ -60,6 +60,18 @@ pub struct CandidateSettings {
     pub trust_servers: TrustServers,
     /// Which rule a test leaves out.
     pub planted: Mutation,
+}
+
+impl CandidateSettings {
+    /// D of this candidate's ttl.
+    pub(crate) fn validity(&self) -> Duration {
+        if self.planted.has(Bug::NoRateMargin) { self.timing.ttl } else { leader_validity(self.timing.ttl) }
+    }
+
+    /// O of `ttl`.
+    pub(crate) fn wait_for(&self, ttl: Duration) -> Duration {
+        if self.planted.has(Bug::NoRateMargin) { ttl } else { observer_wait(ttl) }
+    }
 }
 
 /// An input of a candidate.

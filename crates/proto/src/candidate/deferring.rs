@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use super::{Candidate, State};
 use crate::decision::WaitReason;
 use crate::time::Moment;
 
@@ -15,9 +14,9 @@ pub(super) struct Deferral {
     by: Duration,
     free_since: Option<Moment>,
     /// Others are ahead in a queue.
-    pub(super) awaits_turn: bool,
+    awaits_turn: bool,
     /// It has waited for its turn, and has not attempted since.
-    pub(super) has_turn: bool,
+    has_turn: bool,
 }
 
 impl Deferral {
@@ -28,71 +27,47 @@ impl Deferral {
         }
     }
 
+    pub(super) fn queue(&mut self) {
+        self.awaits_turn = true;
+    }
+
+    pub(super) fn awaits_turn(&self) -> bool {
+        self.awaits_turn
+    }
+
+    pub(super) fn begin_turn(&mut self, has_waited: bool) {
+        self.awaits_turn = false;
+        self.has_turn = has_waited;
+    }
+
+    /// Whether the attempt that begins now is the first since its turn has come.
+    pub(super) fn take_turn(&mut self) -> bool {
+        std::mem::take(&mut self.has_turn)
+    }
+
+    /// Whether the election was seen free, and no leader since.
+    pub(super) fn has_begun(&self) -> bool {
+        self.free_since.is_some()
+    }
+
     /// Somebody leads. The next delay begins when the election is free again.
     pub(super) fn note_led(&mut self) {
         self.free_since = None;
     }
 
-    /// Whether the delay is over, for an election that is free at `now`.
-    fn is_over(&mut self, now: Moment) -> bool {
+    /// The election is free at `now`. Returns why the candidate still leaves it to others, if it does.
+    pub(super) fn note_free(&mut self, now: Moment) -> Option<WaitReason> {
         let since = *self.free_since.get_or_insert(now);
-        !self.awaits_turn && (self.by.is_zero() || now.observer_elapsed(since) >= self.by)
-    }
-
-    pub(super) fn reason(&self) -> WaitReason {
         match self.by {
-            _ if self.awaits_turn => WaitReason::Queued,
-            Duration::MAX => WaitReason::Paused,
-            by => WaitReason::Deferring { by },
+            _ if self.awaits_turn => Some(WaitReason::Queued),
+            by if now.observer_elapsed(since) >= by => None,
+            Duration::MAX => Some(WaitReason::Paused),
+            by => Some(WaitReason::Deferring { by }),
         }
     }
 
     /// When the delay is over; `None` if it is endless or has not begun.
     pub(super) fn ends(&self) -> Option<Moment> {
         self.free_since.filter(|_| self.by < Duration::MAX).map(|since| since.plus(self.by))
-    }
-}
-
-impl Candidate {
-    pub(super) fn on_queued(&mut self, now: Moment) {
-        self.deferral.awaits_turn = true;
-        if self.expects_free {
-            self.poll_before_asking(now);
-        }
-    }
-
-    pub(super) fn on_turn(&mut self, now: Moment, has_waited: bool) {
-        self.deferral.awaits_turn = false;
-        self.deferral.has_turn = has_waited;
-        if has_waited {
-            self.poll_before_asking(now);
-        }
-    }
-
-    /// A grant that compares an old version would be refused, and the pause after that would keep the whole queue waiting.
-    ///
-    /// A notification of the last round trip is kept: the holder's release may overtake the turn that its election has
-    /// caused. The release before that one is at least three round trips old.
-    fn poll_before_asking(&mut self, now: Moment) {
-        if matches!(self.state, State::Standby) {
-            let recent = now.minus(self.round_trip());
-            for tracked in &mut self.voters {
-                tracked.forget_release_notified_before(recent);
-                tracked.outdated = Some(now);
-                tracked.poll_by(now);
-            }
-        }
-    }
-
-    /// Whether this candidate may ask now that a quorum of voters could grant.
-    pub(super) fn may_ask(&mut self, now: Moment) -> bool {
-        self.deferral.is_over(now)
-    }
-
-    /// Called when no quorum of voters could grant. A failed attempt of another candidate does not restart the delay.
-    pub(super) fn note_whether_led(&mut self, now: Moment) {
-        if self.deferral.free_since.is_some() && self.observed_leader(now).is_some() {
-            self.deferral.note_led();
-        }
     }
 }

@@ -1,207 +1,244 @@
 //! Rules 6, 8 and 9 and the trip-wires: renew, notice the loss, end on time.
+//!
+//! A leader sends its own requests, and returns why it has to end. It releases nothing: the engine does that.
 
+mod late_grants;
 mod own_lease;
 mod readmit;
+mod renewals;
+mod verifications;
 
+use self::late_grants::PostponedGrants;
 pub(super) use self::own_lease::OwnLease;
-use super::clock_check::diverged;
-use super::requests::{PendingRequest, RequestKind};
-use super::{Candidate, State};
+use self::readmit::Readmission;
+use self::renewals::Renewals;
+use self::verifications::Verifications;
+use super::attempt::Attempt;
+use super::clock_check::{self, VoterClock};
+use super::context::Context;
+use super::polling::poll;
+use super::requests::PendingRequest;
+use super::state::Role;
+use super::voters::Voters;
+use super::wake::Wake;
 use crate::event::{Action, EndReason, VoterIndex};
 use crate::planted::Bug;
-use crate::record::{Ballot, Observation, Standing, VoterResponse};
+use crate::record::{Ballot, Term, VoterResponse};
 use crate::time::{Moment, Now};
 
-/// If a fresh quorum of confirms is impossible for this part of the ttl, a voter that lost its data is adopted with the
-/// outside floor.
-const FLOOR_ADOPTION_OF_TTL: u32 = 3;
+/// A leadership from its election to its end.
+#[derive(Debug)]
+pub(super) struct Leader {
+    lease: OwnLease,
+    renewals: Renewals,
+    readmission: Readmission,
+    verifications: Verifications,
+    postponed: Option<Box<PostponedGrants>>,
+    /// The work was asked to stop.
+    is_stopping: bool,
+    /// The clocks at the last renewal.
+    clocks: Option<Now>,
+}
 
-impl Candidate {
-    /// Called before each event is handled: ends a leadership whose validity is over or whose clocks have diverged.
-    pub(super) fn end_if_over(&mut self, now: Now) {
-        let State::Leading(leadership) = &self.state else { return };
-        if !now.at.is_before(leadership.until()) {
-            self.end_leadership(EndReason::Lapsed);
-        } else if leadership.clocks.is_some_and(|before| diverged(before, now)) {
-            self.end_leadership(EndReason::ClockDiverged);
-        }
-    }
-
-    /// Ends the leadership. Its ballot is not renewed any more, and is released when the work has stopped.
-    pub(super) fn end_leadership(&mut self, reason: EndReason) {
-        self.end_verifications();
-        let State::Leading(leadership) = &self.state else { return };
-        self.actions.push_back(Action::Ended { term: leadership.term, reason });
-        self.state = State::Stopping(leadership.ballot);
-    }
-
-    pub(super) fn lead(&mut self, now: Now) {
-        if self.voters_clocks_ran_ahead() {
-            self.end_leadership(EndReason::ClockStood);
-            return;
-        }
-        let State::Leading(leadership) = &mut self.state else { return };
-        leadership.clocks.get_or_insert(now);
-        if self.list.for_leases().blocks(leadership.losses()) {
-            self.end_leadership(EndReason::Lost);
-            return;
-        }
-        self.answer_verifications(now.at);
-        self.send_postponed_grants(now.at);
-        self.heal(now);
-        self.renew_if_due(now.at);
-    }
-
-    /// Rule 6: renews every L/5; about every L/20 while a voter waits to be adopted, and at once when it begins to.
-    fn renew_if_due(&mut self, now: Moment) {
-        let State::Leading(leadership) = &mut self.state else { return };
-        if !leadership.next_renewal.is_at_or_before(now) {
-            return;
-        }
-        let timing = &self.settings.timing;
-        leadership.next_renewal = if std::mem::take(&mut leadership.is_hurried) {
-            // All elections of the process may have been brought forward to this instant: spread the next renewals.
-            timing.first_renewal(now, leadership.ballot)
+impl Leader {
+    /// Reports the election, and asks the voters that the attempt did not need.
+    pub(super) fn elected(cx: &mut Context<'_>, attempt: &Attempt, term: Term, verified: Moment) -> Self {
+        let mut lease = OwnLease::new(cx, attempt, term, verified);
+        // A clock comparison begins anew with each leadership.
+        cx.voters.iter_mut().for_each(|tracked| tracked.clock = VoterClock::default());
+        let took = cx.now().leader_elapsed(attempt.begun());
+        cx.report(Action::Elected { term, until: lease.until(), took });
+        let rest = late_grants::rest(cx, attempt, verified);
+        let postponed = if attempt.plan().expects_free {
+            Some(Box::new(PostponedGrants::new(cx, rest)))
         } else {
-            timing.tick(now, timing.renew_interval)
+            late_grants::send(cx, &mut lease, rest);
+            None
         };
-        leadership.last_renewal = now;
-        self.renew(now);
-    }
-
-    fn renew(&mut self, now: Moment) {
-        for voter in 0..self.voters.len() {
-            let State::Leading(leadership) = &self.state else { return };
-            let (ballot, term) = (leadership.ballot, leadership.term);
-            let may_hold = leadership.counts(voter) || self.shows_holder(voter, ballot);
-            if may_hold && !self.is_asking(voter, now, |asked| matches!(asked, RequestKind::Confirm(_))) {
-                self.confirm(now, voter, ballot, term);
-            }
+        Self {
+            renewals: Renewals::new(cx, lease.ballot()),
+            lease,
+            readmission: Readmission::default(),
+            verifications: Verifications::default(),
+            postponed,
+            is_stopping: false,
+            clocks: None,
         }
     }
 
-    /// Brings the next renewal forward, to one polling interval after the last one at the earliest.
-    fn renew_soon(&mut self, now: Moment) {
-        let interval = self.settings.timing.observe_interval;
-        let State::Leading(leadership) = &mut self.state else { return };
-        let soon = leadership.last_renewal.plus(interval).latest(now);
-        if soon.is_before(leadership.next_renewal) {
-            leadership.next_renewal = soon;
-            leadership.is_hurried = true;
+    pub(super) fn lease(&self) -> &OwnLease {
+        &self.lease
+    }
+
+    pub(super) fn next_renewal(&self) -> Moment {
+        self.renewals.next()
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        self.is_stopping
+    }
+
+    /// Whether the voter counts for the lease, and its last renewal has not failed.
+    pub(super) fn holds_firmly(&self, voter: VoterIndex) -> bool {
+        self.lease.counts(voter) && !self.renewals.is_unconfirmed(voter)
+    }
+
+    /// Checked before each event: the validity must not be over, and the clocks must not have diverged.
+    pub(super) fn check_time(&self, now: Now) -> Result<(), EndReason> {
+        if !now.at.is_before(self.lease.until()) {
+            Err(EndReason::Lapsed)
+        } else if self.clocks.is_some_and(|before| clock_check::diverged(before, now)) {
+            Err(EndReason::ClockDiverged)
+        } else {
+            Ok(())
         }
     }
 
-    fn shows_holder(&self, voter: VoterIndex, ballot: Ballot) -> bool {
-        self.voters[voter].record.as_ref().is_some_and(|watch| shows_holder(&watch.observation, ballot))
+    /// Called after each event: does what is due, or returns why the leadership has to end.
+    pub(super) fn advance(&mut self, cx: &mut Context<'_>) -> Result<(), EndReason> {
+        if clock_check::voters_ran_ahead(cx.voters) {
+            return Err(EndReason::ClockStood);
+        }
+        self.clocks.get_or_insert(cx.clocks);
+        if cx.voters.list().for_leases().blocks(self.lease.losses()) {
+            return Err(EndReason::Lost);
+        }
+        self.verifications.answer(cx, &self.lease);
+        if let Some(grants) = self.postponed.take_if(|grants| grants.due().is_at_or_before(cx.now())) {
+            grants.send(cx, &mut self.lease);
+        }
+        self.readmission.advance(cx, &mut self.lease, &mut self.renewals);
+        self.renewals.renew_if_due(cx, &self.lease);
+        Ok(())
     }
 
-    pub(super) fn on_confirm_response(
+    /// Asks the work to stop, once. The leader goes on renewing.
+    pub(super) fn resign(&mut self, cx: &mut Context<'_>) {
+        if !std::mem::replace(&mut self.is_stopping, true) {
+            cx.report(Action::StopWork { reason: EndReason::Resigned });
+        }
+    }
+
+    /// Reports the end.
+    pub(super) fn end(&mut self, cx: &mut Context<'_>, reason: EndReason) {
+        self.verifications.fail_all(cx);
+        cx.report(Action::Ended { term: self.lease.term(), reason });
+    }
+
+    pub(super) fn verify(&mut self, cx: &mut Context<'_>, request: u64) {
+        self.verifications.begin(cx, &self.lease, request);
+    }
+
+    /// Goes on under a later version of the lists, with a renewal.
+    pub(super) fn follow(&mut self, cx: &Context<'_>) {
+        self.lease.follow(cx.voters.list());
+        self.renewals.hurry_to(cx.now());
+    }
+
+    /// Repeats a confirm that the voter has not carried out.
+    pub(super) fn repeat_confirm(&self, cx: &mut Context<'_>, voter: VoterIndex, ballot: Ballot) {
+        if self.lease.ballot() == ballot {
+            self.lease.confirm(cx, voter);
+        }
+    }
+
+    pub(super) fn on_grant_response(
         &mut self,
-        now: Now,
-        pending: &PendingRequest,
+        request: &PendingRequest,
         ballot: Ballot,
         received: Moment,
         response: &VoterResponse,
     ) {
-        let State::Leading(leadership) = &mut self.state else {
-            if matches!(&self.state, State::Electing(_)) {
-                self.on_round_response(now.at, pending, ballot, response);
-            }
-            return;
-        };
-        if leadership.ballot != ballot && !self.settings.planted.has(Bug::StaleReplyAccepted) {
+        if self.lease.ballot() == ballot && matches!(response, VoterResponse::Granted { .. }) {
+            self.lease.taken(request.voter, request.sent, received);
+        }
+    }
+
+    pub(super) fn on_confirm_response(
+        &mut self,
+        cx: &mut Context<'_>,
+        request: &PendingRequest,
+        ballot: Ballot,
+        received: Moment,
+        response: &VoterResponse,
+    ) {
+        if self.lease.ballot() != ballot && !cx.planted().has(Bug::StaleReplyAccepted) {
             return;
         }
         match response {
             VoterResponse::Confirmed { .. } => {
-                let counted =
-                    if self.settings.planted.has(Bug::ValidityFromReply) { received } else { pending.sent };
-                leadership.confirmed(pending.voter, counted, received);
-                self.extend(now);
+                let counted = if cx.planted().has(Bug::ValidityFromReply) { received } else { request.sent };
+                self.renewals.note_confirmed(request.voter);
+                self.lease.confirmed(request.voter, counted, received);
+                self.extend(cx);
             }
             VoterResponse::Lost | VoterResponse::Amnesia => {
-                leadership.lost(pending.voter, pending.sent);
-                self.poll(now.at, pending.voter);
+                self.on_voter_lost(request);
+                poll(cx, Role::Leading, request.voter);
             }
-            _ if leadership.asked_again.contains(pending.voter) => {
-                leadership.asked_again.remove(pending.voter);
-            }
-            _ => leadership.unconfirmed.insert(pending.voter),
+            _ => self.renewals.note_failure(request.voter),
         }
     }
 
     pub(super) fn on_adopt_response(
         &mut self,
-        now: Now,
-        pending: &PendingRequest,
+        cx: &mut Context<'_>,
+        request: &PendingRequest,
         ballot: Ballot,
         received: Moment,
         response: &VoterResponse,
     ) {
-        let State::Leading(leadership) = &mut self.state else { return };
-        if leadership.ballot != ballot {
-            return;
-        }
-        if matches!(response, VoterResponse::Granted { .. }) {
-            leadership.taken(pending.voter, pending.sent, received);
-            self.extend(now);
-        } else if *response != VoterResponse::Silent {
-            self.poll(now.at, pending.voter);
-        }
-    }
-
-    fn extend(&mut self, now: Now) {
-        let validity = self.validity();
-        let State::Leading(leadership) = &mut self.state else { return };
-        if leadership.extend(validity) {
-            leadership.clocks = Some(now);
-            let until = leadership.until();
-            self.actions.push_back(Action::Extended { until });
+        match response {
+            _ if self.lease.ballot() != ballot => {}
+            VoterResponse::Granted { .. } => {
+                self.lease.taken(request.voter, request.sent, received);
+                self.extend(cx);
+            }
+            VoterResponse::Silent => {}
+            _ => poll(cx, Role::Leading, request.voter),
         }
     }
 
-    /// Returns `false` if the observation only shows that the leader still holds the voter and that their clocks agree.
-    pub(super) fn on_observed_while_leading(
-        &mut self,
-        now: Now,
-        voter: VoterIndex,
-        sent: Moment,
-        observation: &Observation,
-    ) -> bool {
-        let State::Leading(leadership) = &mut self.state else { return false };
-        // An observation that was requested before the voter was taken is outdated.
-        if leadership.ledger.entry(voter).is_some_and(|entry| !entry.taken.is_at_or_before(sent)) {
+    /// Called once the observation of this poll is stored. Returns `false` if it only shows that the leader still
+    /// holds the voter and that their clocks agree.
+    pub(super) fn on_observed(&mut self, cx: &mut Context<'_>, poll: &PendingRequest) -> bool {
+        let voter = poll.voter;
+        if self.lease.is_taken_after(voter, poll.sent) {
+            // The observation is outdated.
             return true;
         }
-        if shows_holder(observation, leadership.ballot) {
-            if leadership.verdicts[voter].is_some() {
-                leadership.judge(voter, sent, false);
-            }
-            if leadership.unconfirmed.contains(voter) {
-                leadership.unconfirmed.remove(voter);
-                leadership.asked_again.insert(voter);
-                let (ballot, term) = (leadership.ballot, leadership.term);
-                self.confirm(now.at, voter, ballot, term);
-            } else if leadership.counts(voter) {
-                return !self.voters[voter].agrees_on_time();
-            } else {
-                self.renew_soon(now.at);
-            }
+        if !cx.voters[voter].record().is_some_and(|watch| watch.is_held_by(self.lease.ballot())) {
+            self.on_voter_lost(poll);
+            return true;
+        }
+        self.lease.seen_held(voter, poll.sent);
+        if self.renewals.is_unconfirmed(voter) {
+            self.renewals.retry(cx, &self.lease, voter);
+        } else if self.lease.counts(voter) {
+            return !cx.voters[voter].clock.agrees();
         } else {
-            leadership.lost(voter, sent);
+            self.renewals.renew_soon(cx);
         }
         true
     }
 
-    /// The voter lost its data, or belongs to another electorate.
-    pub(super) fn on_forgotten_while_leading(&mut self, voter: VoterIndex, sent: Moment) {
-        if let State::Leading(leadership) = &mut self.state {
-            leadership.lost(voter, sent);
+    /// The response to this request shows that the ballot does not hold the voter.
+    pub(super) fn on_voter_lost(&mut self, request: &PendingRequest) {
+        self.lease.lost(request.voter, request.sent);
+    }
+
+    pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
+        wake.at(self.lease.until());
+        wake.at(self.renewals.next());
+        self.postponed.iter().for_each(|grants| wake.at(grants.due()));
+        self.verifications.wakes(voters.timing(), wake);
+        readmit::wakes(voters, wake);
+    }
+
+    fn extend(&mut self, cx: &mut Context<'_>) {
+        if self.lease.extend(cx.validity()) {
+            self.clocks = Some(cx.clocks);
+            cx.report(Action::Extended { until: self.lease.until() });
         }
     }
-}
-
-fn shows_holder(observation: &Observation, ballot: Ballot) -> bool {
-    let seen = &observation.seen;
-    observation.standing == Standing::Member && seen.holder == Some(ballot) && !seen.released
 }

@@ -3,8 +3,10 @@
 //! The voter marks its memory for any caller that has seen it. A record is marked only on request, because most are
 //! renewed a moment later.
 
-use super::voter_memory::{VoterTracker, WatchedRecord};
-use super::{Candidate, State};
+use super::context::Context;
+use super::state::Role;
+use super::voters::{VoterTracker, Voters, WatchedRecord};
+use super::{aging, inert, polling, renaming};
 use crate::event::VoterIndex;
 use crate::mark::PollOptions;
 use crate::time::Moment;
@@ -19,67 +21,60 @@ pub(super) enum LastMark {
     Sent(Moment),
 }
 
-impl VoterTracker {
-    /// The held record, if this host has no mark on it and the high-water mark names its version.
-    fn unmarked_record(&self) -> Option<&WatchedRecord> {
-        let watch = self.record.as_ref().filter(|watch| watch.is_held() && !watch.is_marked)?;
-        self.high_water.is_some_and(|seen| seen.version == watch.observation.seen.version).then_some(watch)
+/// The options of a poll that is sent now.
+pub(super) fn poll_options(voters: &mut Voters, role: Role, voter: VoterIndex, now: Moment) -> PollOptions {
+    let is_last = voters[voter].last_mark == LastMark::Due;
+    if is_last {
+        voters[voter].last_mark = LastMark::Sent(now);
+    }
+    let tracked = &voters[voter];
+    // With `data` the time that was watched before an error does not count.
+    let counts = tracked.polls.is_reachable() || voters.settings().trust_servers != TrustServers::Data;
+    let unchanged = unmarked_record(tracked).filter(|_| counts).and_then(|watch| {
+        let unchanged = now.observer_elapsed(watch.unchanged_since);
+        // Leaders renew more than twice in a ttl.
+        (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
+    });
+    // What it has watched itself, a candidate need not ask. A lock that expected a free name has watched nothing.
+    let reads_marks = voters.settings().policy.hands_on_waiting() && role.is_contending();
+    let may_learn = |watch: &WatchedRecord| {
+        !aging::is_free(voters, &watch.observation.memory) || reads_marks && !watch.is_held()
+    };
+    PollOptions {
+        asks_marks: tracked.record().is_none_or(may_learn),
+        asks_if_unused: aging::wonders_if_unused(voters, voter),
+        unchanged,
+        claim: renaming::name_claim(voters, voter),
     }
 }
 
-impl Candidate {
-    /// The options of a poll that is sent now.
-    pub(super) fn poll_options(&mut self, now: Moment, voter: VoterIndex) -> PollOptions {
-        let tracked = &mut self.voters[voter];
-        let is_last = tracked.last_mark == LastMark::Due;
-        if is_last {
-            tracked.last_mark = LastMark::Sent(now);
-        }
-        let tracked = &self.voters[voter];
-        // With `data` the time that was watched before an error does not count.
-        let counts = tracked.reachable || self.settings.trust_servers != TrustServers::Data;
-        let unchanged = tracked.unmarked_record().filter(|_| counts).and_then(|watch| {
-            let unchanged = now.observer_elapsed(watch.unchanged_since);
-            // Leaders renew more than twice in a ttl.
-            (is_last || Some(2 * unchanged) >= watch.observation.ttl).then_some(unchanged)
-        });
-        // What it has watched itself, a candidate need not ask. A lock that expected a free name has watched nothing.
-        let is_lock_waiting = self.settings.policy.hands_on_waiting()
-            && matches!(self.state, State::Standby | State::Electing(_));
-        let may_learn = |watch: &WatchedRecord| {
-            !self.is_free(&watch.observation.memory) || is_lock_waiting && !watch.is_held()
-        };
-        PollOptions {
-            asks_marks: tracked.record.as_ref().is_none_or(may_learn),
-            asks_if_unused: self.wonders_if_unused(voter),
-            unchanged,
-            claim: self.name_claim(voter),
+/// A standby gives up. If it is a lock, it polls the voters once more that would make the next one wait from the
+/// beginning.
+pub(super) fn leave_marks(cx: &mut Context<'_>) {
+    if !cx.voters.settings().policy.hands_on_waiting() || cx.is_inert() && inert::has_odd_voter(cx.voters) {
+        return;
+    }
+    for voter in cx.voters.indices() {
+        let tracked = &cx.voters[voter];
+        let is_young = tracked.observation().is_some_and(|shown| !aging::is_free(cx.voters, &shown.memory));
+        if tracked.polls.is_reachable() && (is_young || unmarked_record(tracked).is_some()) {
+            cx.voters[voter].last_mark = LastMark::Due;
+            polling::poll(cx, Role::Standby, voter);
         }
     }
+}
 
-    /// A lock gives up: polls the voters once more that would make the next one wait from the beginning.
-    pub(super) fn leave_marks(&mut self, now: Moment) {
-        if !self.settings.policy.hands_on_waiting() || self.mismatch.is_some() && self.has_odd_voter() {
-            return;
-        }
-        for voter in 0..self.voters.len() {
-            let tracked = &self.voters[voter];
-            let is_young =
-                tracked.record.as_ref().is_some_and(|watch| !self.is_free(&watch.observation.memory));
-            if tracked.reachable && (is_young || tracked.unmarked_record().is_some()) {
-                self.voters[voter].last_mark = LastMark::Due;
-                self.poll(now, voter);
-            }
-        }
+/// Whether the voter has yet to answer such a poll.
+pub(super) fn awaits_last_mark(tracked: &VoterTracker) -> bool {
+    match tracked.last_mark {
+        LastMark::None => false,
+        LastMark::Due => true,
+        LastMark::Sent(sent) => tracked.polls.is_in_flight(sent),
     }
+}
 
-    /// Whether a lock that gave up still waits for a voter to take its marks. Only `handle` changes this.
-    #[must_use]
-    pub fn is_leaving_marks(&self) -> bool {
-        self.voters.iter().any(|tracked| match tracked.last_mark {
-            LastMark::None => false,
-            LastMark::Due => true,
-            LastMark::Sent(sent) => tracked.in_flight.contains(&sent),
-        })
-    }
+/// The held record, if this host has no mark on it and the high-water mark names its version.
+fn unmarked_record(tracked: &VoterTracker) -> Option<&WatchedRecord> {
+    let watch = tracked.record().filter(|watch| watch.is_held() && !watch.is_marked)?;
+    tracked.high_water().is_some_and(|seen| seen.version == watch.observation.seen.version).then_some(watch)
 }

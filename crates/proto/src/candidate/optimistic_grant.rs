@@ -6,28 +6,13 @@
 
 use std::time::Duration;
 
-use super::voter_memory::Incarnation;
-use super::{Candidate, State};
+use super::aging;
+use super::voters::{Incarnation, Voters};
 use crate::event::VoterIndex;
 use crate::record::{
-    ClockReading, GrantTerm, HighWater, Memory, Observation, Operation, RecordVersion, ServerLife, Standing,
-    VoterResponse,
+    ClockReading, Memory, Observation, Operation, RecordVersion, ServerLife, Standing, VoterResponse,
 };
 use crate::time::Moment;
-use crate::voter_set::VoterSet;
-
-/// How long a lock holds a bare quorum. Shorter work costs the other voters nothing. The longer the wait, the more likely
-/// it is that another name of the group was released there, and that they refuse.
-const REST_AFTER: Duration = Duration::from_millis(20);
-
-/// Grants for the voters that an attempt did not need. They compare what was known when it won, so to a voter they are
-/// requests that the network has delayed. Unlike an adopt they need no confirms, which a bare quorum cannot give once
-/// one of its voters is dead.
-#[derive(Debug)]
-pub(super) struct PostponedGrants {
-    pub(super) due: Moment,
-    grants: Vec<(VoterIndex, (RecordVersion, bool))>,
-}
 
 /// What earlier candidates of this process have seen of a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,57 +71,38 @@ impl KnownVoter {
     }
 }
 
-impl Candidate {
-    /// Expects that nobody holds the name, and asks for grants without a poll. To be called before the first
-    /// [`Candidate::handle`]. If voters refuse, or fewer than a quorum can be free, it polls them.
-    pub fn expect_free(&mut self, now: Moment, known: &[Option<KnownVoter>]) {
-        let known = self.list.asked().iter().filter_map(|voter| Some((voter, known.get(voter)?.as_ref()?)));
-        for (voter, known) in known.clone() {
-            let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
-            self.voters[voter].incarnation =
-                Some(Incarnation { instance, since: now, waited, waited_since, server_use: None });
-            self.voters[voter].high_water = Some(HighWater { instance, version: 0 });
-            self.shares_waiting = true;
-        }
-        let free: Vec<_> = known.filter(|(_, known)| self.is_free(&known.memory)).collect();
-        if !self.list.for_leases().is_quorum(free.iter().map(|(voter, _)| *voter).collect()) {
-            return;
-        }
-        for (voter, known) in free {
-            let observation = known.without_record();
-            self.voters[voter].reachable = true;
-            self.voters[voter].note_round_trip(known.round_trip);
-            self.note_terms_and_ttl(&observation);
-            self.watch(voter, now, &observation);
-        }
-        // A lock may be over before the next poll. But a voter rejoins only if candidates see its memory, and one with
-        // another list of voters may have a holder.
-        self.voters.iter_mut().filter(|tracked| !tracked.reachable).for_each(|tracked| tracked.poll_by(now));
-        self.expects_free = true;
-        // The next instant at which all elections of the process poll. So a process that takes many short locks still
-        // notices and helps voters that lost their data.
-        let interval = self.settings.timing.observe_interval;
-        self.next_poll = self.settings.timing.tick(now, interval / 2);
+/// Goes on with the time that the process has waited for the voters' memories; `true` if it knows any.
+pub(super) fn inherit_memories(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
+    let mut knows_any = false;
+    for (voter, known) in asked(voters, known) {
+        let KnownVoter { memory: Memory { instance, waited, .. }, waited_since, .. } = *known;
+        voters[voter].inherit(Incarnation { instance, since: now, waited, waited_since, server_use: None });
+        knows_any = true;
     }
+    knows_any
+}
 
-    pub(super) fn postpone_grants(&mut self, now: Moment, voters: VoterSet) {
-        let grants = voters.iter().filter_map(|voter| Some((voter, self.grantable(voter, now)?))).collect();
-        if let State::Leading(lease) = &mut self.state {
-            lease.postponed = Some(Box::new(PostponedGrants { due: now.plus(REST_AFTER), grants }));
-        }
+/// Takes the name for free at the known voters that are old enough; `false`, and no change, unless they are a quorum.
+pub(super) fn assume_free(voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) -> bool {
+    let free: Vec<_> =
+        asked(voters, known).filter(|(_, known)| aging::is_free(voters, &known.memory)).collect();
+    if !voters.is_lease_quorum(free.iter().map(|(voter, _)| *voter).collect()) {
+        return false;
     }
+    for (voter, known) in free {
+        voters.assume(now, voter, &known.without_record(), known.round_trip);
+    }
+    // A lock may be over before the next poll. But a voter rejoins only if candidates see its memory, and one with
+    // another list of voters may have a holder.
+    let others = voters.iter_mut().filter(|tracked| !tracked.polls.is_reachable());
+    others.for_each(|tracked| tracked.polls.schedule(now));
+    true
+}
 
-    pub(super) fn send_postponed_grants(&mut self, now: Moment) {
-        let State::Leading(lease) = &mut self.state else { return };
-        let Some(postponed) = lease.postponed.take_if(|grants| grants.due.is_at_or_before(now)) else {
-            return;
-        };
-        let (ballot, term) = (lease.ballot(), lease.term());
-        for (voter, basis) in postponed.grants {
-            // It may have been adopted meanwhile.
-            if !self.may_hold.contains(voter) {
-                self.grant(now, voter, ballot, basis, GrantTerm::Free(term));
-            }
-        }
-    }
+/// The known voters that are not retired.
+fn asked<'a>(
+    voters: &Voters,
+    known: &'a [Option<KnownVoter>],
+) -> impl Iterator<Item = (VoterIndex, &'a KnownVoter)> + use<'a> {
+    voters.list().asked().iter().filter_map(|voter| Some((voter, known.get(voter)?.as_ref()?)))
 }

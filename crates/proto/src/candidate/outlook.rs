@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use super::requests::RequestKind;
-use super::voter_memory::{VoterTracker, WatchedRecord};
-use super::{Candidate, State};
+use super::release::Releaser;
+use super::requests::{Outbox, RequestKind};
+use super::voters::{VoterTracker, Voters, WatchedRecord};
+use super::{aging, floor, inert};
 use crate::event::VoterIndex;
 use crate::record::{LeaseKey, Standing};
 use crate::time::Moment;
@@ -27,71 +28,72 @@ pub struct Outlook {
 impl Outlook {
     const AT_ONCE: Self =
         Self { wait: Duration::ZERO, is_held: false, held_at: None, is_overdue: false, renewed_ago: None };
-}
 
-impl Candidate {
-    /// What this standby waits for. `None`: it does not wait, or the next responses may let it attempt, or fewer than a
-    /// quorum of voters respond.
-    #[must_use]
-    pub fn outlook(&self, now: Moment) -> Option<Outlook> {
-        let answering = self.voters_that(|tracked| tracked.reachable);
-        if !matches!(self.state, State::Standby) || !self.list.for_leases().is_quorum(answering) {
+    /// See [`super::Candidate::outlook`].
+    pub(super) fn of(voters: &Voters, outbox: &Outbox, releaser: &Releaser, now: Moment) -> Option<Self> {
+        if !voters.is_lease_quorum(voters.matching(|tracked| tracked.polls.is_reachable())) {
             return None;
         }
-        let mut all: Vec<_> =
-            (0..self.voters.len()).filter_map(|voter| Some((voter, self.outlook_at(now, voter)?))).collect();
+        let at_voter = |voter| {
+            let is_news_due = expects_news(voters, outbox, voter, now);
+            Some((voter, if is_news_due { Self::AT_ONCE } else { Self::at(voters, releaser, voter, now)? }))
+        };
+        let mut all: Vec<_> = voters.indices().filter_map(at_voter).collect();
         all.sort_unstable_by_key(|(_, outlook)| outlook.wait);
         let is_renewed = all.iter().any(|(_, outlook)| outlook.held_at.is_some() && !outlook.is_overdue);
-        let outlook = self.list.for_leases().at_quorum(all).filter(|outlook| !outlook.wait.is_zero())?;
-        Some(Outlook { is_overdue: outlook.is_overdue && !is_renewed, ..outlook })
+        let outlook = voters.list().for_leases().at_quorum(all).filter(|outlook| !outlook.wait.is_zero())?;
+        Some(Self { is_overdue: outlook.is_overdue && !is_renewed, ..outlook })
     }
 
     /// `None` if waiting does not help at this voter.
-    fn outlook_at(&self, now: Moment, voter: VoterIndex) -> Option<Outlook> {
-        let tracked = &self.voters[voter];
-        if tracked.is_unheard()
-            || tracked.reachable && !(tracked.is_up_to_date() && tracked.shows_last_join())
-            || tracked.reachable && self.is_asking(voter, now, |asked| asked == RequestKind::Join)
-        {
-            return Some(Outlook::AT_ONCE);
-        }
-        let watch = tracked.record.as_ref().filter(|_| tracked.reachable && tracked.same_server.is_none())?;
-        let (shown, since_poll) = (&watch.observation, now.observer_elapsed(tracked.answered.unwrap_or(now)));
+    fn at(voters: &Voters, releaser: &Releaser, voter: VoterIndex, now: Moment) -> Option<Self> {
+        let tracked = &voters[voter];
+        let watch = tracked.record().filter(|_| tracked.is_usable())?;
+        let shown = &watch.observation;
+        let since_poll = now.observer_elapsed(tracked.polls.answered().unwrap_or(now));
         if let LeaseKey::Foreign { left } = shown.key {
-            return Some(Outlook {
-                wait: left?.saturating_sub(since_poll),
-                is_held: true,
-                ..Outlook::AT_ONCE
-            });
+            return Some(Self { wait: left?.saturating_sub(since_poll), is_held: true, ..Self::AT_ONCE });
         }
-        if watch.is_held() && !shown.seen.holder.is_some_and(|holder| self.dead_ballots.contains(&holder)) {
+        if watch.is_held() && !shown.seen.holder.is_some_and(|holder| releaser.is_dead(holder)) {
             let renewed_ago = renewed_ago(watch).map(|ago| ago + since_poll);
             // As of the last poll: a voter that was not polled since may have been renewed.
             let is_overdue = renewed_ago.zip(shown.ttl).is_none_or(|(ago, ttl)| ago >= ttl / 2 + since_poll);
             let wait = watch.waited[0].leader_elapsed(now);
-            return Some(Outlook { wait, is_held: true, held_at: Some(voter), is_overdue, renewed_ago });
+            return Some(Self { wait, is_held: true, held_at: Some(voter), is_overdue, renewed_ago });
         }
         let wait = match shown.standing {
             Standing::Member => Duration::ZERO,
             Standing::Joining if shown.memory.has_floor => {
-                self.missing_age(&shown.memory).saturating_sub(since_poll)
+                aging::missing_age(voters, &shown.memory).saturating_sub(since_poll)
             }
-            Standing::Joining => self.time_to_floor(now, voter)?,
+            Standing::Joining => time_to_floor(voters, voter, now)?,
         };
-        Some(Outlook { wait, ..Outlook::AT_ONCE })
+        Some(Self { wait, ..Self::AT_ONCE })
     }
+}
 
-    /// Zero if a reseed or a double collect is under way. `None` if only a person can help.
-    fn time_to_floor(&self, now: Moment, voter: VoterIndex) -> Option<Duration> {
-        let may_show_floor =
-            |tracked: &VoterTracker| tracked.is_unheard() || tracked.reachable && !tracked.lacks_floor();
-        if self.list.is_quorum(self.voters_that(may_show_floor)) {
-            return Some(Duration::ZERO);
-        }
-        let wait = if self.is_reset_due() { Duration::ZERO } else { self.time_to_unreadable(now, voter) };
-        let may_be_first = self.voters.iter().any(VoterTracker::is_unheard);
-        (!self.has_odd_voter()).then_some(if may_be_first { Duration::ZERO } else { wait })
+/// Whether the voter's next response may show that it can grant.
+fn expects_news(voters: &Voters, outbox: &Outbox, voter: VoterIndex, now: Moment) -> bool {
+    let tracked = &voters[voter];
+    let is_known = tracked.polls.is_up_to_date()
+        && tracked.shows_last_join()
+        && !outbox
+            .is_waiting(voter, now.minus(voters.timing().voter_timeout), |asked| asked == RequestKind::Join);
+    tracked.polls.is_unheard() || tracked.polls.is_reachable() && !is_known
+}
+
+/// Zero if a reseed or a double collect is under way. `None` if only a person can help.
+fn time_to_floor(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<Duration> {
+    let may_show_floor = |tracked: &VoterTracker| {
+        tracked.polls.is_unheard() || tracked.polls.is_reachable() && !tracked.lacks_floor()
+    };
+    if voters.list().is_quorum(voters.matching(may_show_floor)) {
+        return Some(Duration::ZERO);
     }
+    let may_be_first = voters.iter().any(|tracked| tracked.polls.is_unheard());
+    let is_imminent = may_be_first || floor::is_reset_due(voters);
+    let wait = if is_imminent { Duration::ZERO } else { floor::time_to_unreadable(voters, voter, now) };
+    (!inert::has_odd_voter(voters)).then_some(wait)
 }
 
 /// By the holder's mark, else by what is left of its lease key.

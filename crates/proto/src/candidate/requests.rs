@@ -1,19 +1,15 @@
-//! All requests of a candidate, and which of them wait for a response.
+//! What goes out of a candidate: actions for its caller, and the requests among them that wait for a response.
 
 use std::collections::VecDeque;
-use std::time::Duration;
 
-use super::Candidate;
 use crate::event::{Action, RequestId, VoterIndex};
 use crate::list_version::ListVersion;
-use crate::mark::HostReading;
-use crate::record::{Ballot, GrantTerm, Instance, Operation, RecordVersion, Term, VoterRequest};
-use crate::time::{Moment, Now};
-use crate::timing::LONGEST_TTL;
+use crate::record::{Ballot, VoterRequest};
+use crate::time::Moment;
 
 /// The most requests from the oldest that waits for a response to the newest; beyond that the oldest is dropped. At the
 /// defaults a candidate sends each of at most 18 voters about 25 requests per ttl, and drops them after two.
-const MOST_PENDING: usize = 1024;
+const MAX_PENDING: usize = 1024;
 
 /// What was requested, as far as the response has to be matched with it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,16 +23,6 @@ pub(super) enum RequestKind {
     CountWaiting,
 }
 
-/// What a voter without a floor gets.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Seed {
-    pub(super) floor: Term,
-    /// The longest ttl that a leader may have.
-    pub(super) ttl: Duration,
-    /// Zero, except for a new voter (rule C4).
-    pub(super) age: Duration,
-}
-
 /// A request that waits for its response.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct PendingRequest {
@@ -47,37 +33,40 @@ pub(super) struct PendingRequest {
     pub(super) list: ListVersion,
 }
 
-/// All requests that wait. Ids grow by one each, so the first entry is the oldest; it always waits.
+/// Actions that the caller has not taken yet, and requests that wait.
 #[derive(Default)]
-pub(super) struct PendingRequests {
+pub(super) struct Outbox {
+    actions: VecDeque<Action>,
     last_id: u64,
+    /// Ids grow by one each, so the first entry is the oldest; it always waits.
     pending: VecDeque<Option<PendingRequest>>,
 }
 
-impl PendingRequests {
-    fn add(&mut self, pending: PendingRequest) -> RequestId {
+impl Outbox {
+    pub(super) fn push(&mut self, action: Action) {
+        self.actions.push_back(action);
+    }
+
+    pub(super) fn pop(&mut self) -> Option<Action> {
+        let next = self.actions.pop_front();
+        if next.is_none() {
+            // Free the memory: of thousands of candidates, few have actions at a time.
+            self.actions = VecDeque::new();
+        }
+        next
+    }
+
+    pub(super) fn send(&mut self, pending: PendingRequest, request: VoterRequest) {
         self.last_id += 1;
-        let id = RequestId(self.last_id);
-        if self.pending.len() >= MOST_PENDING {
+        if self.pending.len() >= MAX_PENDING {
             self.forget_oldest();
         }
         self.pending.push_back(Some(pending));
-        id
-    }
-
-    fn forget_oldest(&mut self) {
-        self.pending.pop_front();
-        while self.pending.front().is_some_and(Option::is_none) {
-            self.pending.pop_front();
-        }
-        if self.pending.is_empty() {
-            // Free the memory: of thousands of candidates, few wait at a time.
-            self.pending = VecDeque::new();
-        }
+        self.push(Action::Ask { id: RequestId(self.last_id), voter: pending.voter, request });
     }
 
     /// Removes the request with this id; `None` if it was never sent, or is answered or dropped.
-    pub(super) fn take(&mut self, id: RequestId) -> Option<PendingRequest> {
+    pub(super) fn take_pending(&mut self, id: RequestId) -> Option<PendingRequest> {
         let newer = usize::try_from(self.last_id.checked_sub(id.0)?).ok()?;
         let place = self.pending.len().checked_sub(newer + 1)?;
         let taken = self.pending[place].take();
@@ -104,81 +93,20 @@ impl PendingRequests {
             self.forget_oldest();
         }
     }
-}
 
-impl Candidate {
-    pub(super) fn observe(&mut self, now: Moment, voter: VoterIndex) {
-        let proposal = self.randomness.proposal();
-        let options = self.poll_options(now, voter);
-        // An inert candidate only looks, except to leave a mark on a holder whose ttl does not fit.
-        let watches_holder = options.unchanged.is_some() && !self.has_odd_voter();
-        let proposal = (self.mismatch.is_none() || watches_holder).then_some(proposal);
-        self.ask(now, voter, RequestKind::Observe, Operation::Observe { proposal, options });
+    /// Whether it keeps no more requests than it has to, and may.
+    pub(super) fn is_compact(&self) -> bool {
+        self.pending.len() <= MAX_PENDING && self.pending.front().is_none_or(Option::is_some)
     }
 
-    /// `seen` and `stood_still` are what [`Candidate::grantable`] returned. Only a leader adopts.
-    pub(super) fn grant(
-        &mut self,
-        now: Moment,
-        voter: VoterIndex,
-        ballot: Ballot,
-        (seen, stood_still): (RecordVersion, bool),
-        term: GrantTerm,
-    ) {
-        let ttl = self.settings.timing.ttl;
-        let is_adopted = matches!(term, GrantTerm::Adopt(_));
-        let kind = if is_adopted { RequestKind::Adopt(ballot) } else { RequestKind::Grant(ballot) };
-        let operation = Operation::Grant { ballot, ttl, seen, key_did_not_expire: stood_still, term };
-        self.may_hold.insert(voter);
-        self.ask(now, voter, kind, operation);
-    }
-
-    pub(super) fn confirm(&mut self, now: Moment, voter: VoterIndex, ballot: Ballot, term: Term) {
-        let ttl = self.settings.timing.ttl;
-        self.ask(now, voter, RequestKind::Confirm(ballot), Operation::Confirm { ballot, term, ttl });
-    }
-
-    pub(super) fn release(&mut self, now: Moment, voter: VoterIndex, ballot: Ballot) {
-        self.ask(now, voter, RequestKind::Release(ballot), Operation::Release { ballot });
-    }
-
-    /// Gives a voter's memory a floor.
-    pub(super) fn join(&mut self, now: Moment, voter: VoterIndex, instance: Instance, seed: Seed) {
-        let (floor, ttl) = (Some(seed.floor), seed.ttl.min(LONGEST_TTL));
-        // The age counts only as the first change of `:waited`, which proves no time to clearing up.
-        let (waited, add) = (Duration::ZERO, seed.age);
-        let unused_for = self.unused_for();
-        self.ask(
-            now,
-            voter,
-            RequestKind::Join,
-            Operation::Join { instance, floor, add, waited, ttl, unused_for },
-        );
-    }
-
-    /// Adds to the age of a voter's memory.
-    pub(super) fn add_waiting(
-        &mut self,
-        now: Moment,
-        voter: VoterIndex,
-        instance: Instance,
-        (waited, add): (Duration, Duration),
-    ) {
-        let ttl = self.settings.timing.ttl;
-        let operation =
-            Operation::Join { instance, floor: None, add, waited, ttl, unused_for: Duration::ZERO };
-        self.ask(now, voter, RequestKind::CountWaiting, operation);
-    }
-
-    fn ask(&mut self, now: Moment, voter: VoterIndex, asked: RequestKind, operation: Operation) {
-        if !self.list.asked().contains(voter) {
-            return;
+    fn forget_oldest(&mut self) {
+        self.pending.pop_front();
+        while self.pending.front().is_some_and(Option::is_none) {
+            self.pending.pop_front();
         }
-        let list = self.list.version();
-        let id = self.pending_requests.add(PendingRequest { voter, sent: now, kind: asked, list });
-        let sent = Some(HostReading::from(Now { at: now, clock: self.clock, ..Now::default() }));
-        let request =
-            VoterRequest { operation, high_water: self.voters[voter].high_water, sent, list: Some(list) };
-        self.actions.push_back(Action::Ask { id, voter, request });
+        if self.pending.is_empty() {
+            // Free the memory: of thousands of candidates, few wait at a time.
+            self.pending = VecDeque::new();
+        }
     }
 }

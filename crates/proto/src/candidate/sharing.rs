@@ -5,10 +5,9 @@
 
 use std::time::Duration;
 
-use super::clock_check::CLOCK_TRIP;
+use super::aging;
 use super::requests::PendingRequest;
-use super::voter_memory::VoterTracker;
-use super::{Candidate, State};
+use super::voters::{VoterTracker, Voters};
 use crate::event::VoterIndex;
 use crate::list_version::ListStage;
 use crate::record::{ClockReading, Instance, Standing};
@@ -44,40 +43,31 @@ impl SharedPolls {
     }
 }
 
-impl Candidate {
-    /// The memory that the voter must still have, if another election's reading can replace a poll of it. Only `handle`
-    /// changes this.
-    #[must_use]
-    pub fn shares_poll(&self, voter: VoterIndex) -> Option<Instance> {
-        let State::Leading(leadership) = &self.state else { return None };
-        let tracked = &self.voters[voter];
-        let memory = &tracked.record.as_ref()?.observation.memory;
-        let incarnation =
-            tracked.incarnation.filter(|incarnation| incarnation.waited >= self.wait_for_free(memory))?;
-        let is_ours = leadership.counts(voter) && !leadership.is_unconfirmed(voter);
-        let is_settled = tracked.reachable && tracked.same_server.is_none() && is_ours;
-        let all_vote = self.voters.iter().all(|tracked| !tracked.lacks_floor());
-        // Rule C4 needs polls of its own.
-        let is_joining = |tracked: &VoterTracker| {
-            tracked.record.as_ref().is_some_and(|watch| watch.observation.standing == Standing::Joining)
-        };
-        let may_reset = self.list.version().stage == ListStage::Former && self.voters.iter().any(is_joining);
-        (is_settled && all_vote && !may_reset).then_some(incarnation.instance)
-    }
+/// The memory of a voter that a leader holds, if no rule needs this election's own polls of it.
+pub(super) fn settled_memory(voters: &Voters, voter: VoterIndex) -> Option<Instance> {
+    let tracked = &voters[voter];
+    let required_age = aging::required_age(voters, &tracked.observation()?.memory);
+    let incarnation = tracked.incarnation().filter(|incarnation| incarnation.waited >= required_age)?;
+    // Rule C4 needs polls of its own.
+    let is_joining = |tracked: &VoterTracker| {
+        tracked.observation().is_some_and(|shown| shown.standing == Standing::Joining)
+    };
+    let may_reset = voters.list().version().stage == ListStage::Former && voters.iter().any(is_joining);
+    (tracked.is_usable() && !voters.any_lacks_floor() && !may_reset).then_some(incarnation.instance)
+}
 
-    /// `true` if the reading makes this leader distrust its clocks.
-    pub(super) fn on_shared_reading(
-        &mut self,
-        now: Moment,
-        pending: &PendingRequest,
-        reading: &ClockReading,
-    ) -> bool {
-        let tracked = &mut self.voters[pending.voter];
-        tracked.landed(now, pending.sent);
-        tracked.member_silence = None;
-        tracked.note_time(reading.time_us, reading.sent, reading.received);
-        tracked.time_excess.is_some_and(|excess| excess > CLOCK_TRIP)
-    }
+/// Ends a poll with another election's reading; `true` if that makes this leader distrust its clocks.
+pub(super) fn note_reading(
+    voters: &mut Voters,
+    now: Moment,
+    poll: &PendingRequest,
+    reading: &ClockReading,
+) -> bool {
+    let tracked = &mut voters[poll.voter];
+    tracked.polls.end(now, poll.sent);
+    tracked.polls.end_silence();
+    tracked.clock.note(reading.time_us, reading.sent, reading.received);
+    tracked.clock.ran_ahead()
 }
 
 #[cfg(test)]

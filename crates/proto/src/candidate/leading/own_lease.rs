@@ -1,98 +1,81 @@
-//! What a leader knows of its own leadership: its ledger, its end, and when to renew.
+//! What a leader knows of its own lease: which voters it holds, which it has lost, and when its validity ends.
 
 use std::time::Duration;
 
-use super::FLOOR_ADOPTION_OF_TTL;
-use crate::candidate::Wake;
-use crate::candidate::optimistic_grant::PostponedGrants;
-use crate::candidate::voter_memory::VoterTracker;
-use crate::event::{CandidateSettings, VoterIndex};
+use crate::candidate::attempt::Attempt;
+use crate::candidate::context::Context;
+use crate::candidate::eligibility::GrantBasis;
+use crate::event::VoterIndex;
 use crate::ledger::Ledger;
 use crate::planted::{Bug, Mutation};
-use crate::record::{Ballot, Standing, Term};
-use crate::time::{Moment, Now};
-use crate::timing::Timing;
+use crate::record::{Ballot, GrantTerm, Term};
+use crate::time::Moment;
 use crate::voter_list::VoterList;
 use crate::voter_set::VoterSet;
 
 /// Whether a voter's latest response denied this ballot, and when the request was sent.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Verdict {
-    lost: bool,
+struct Verdict {
+    is_lost: bool,
     sent: Moment,
 }
 
-/// A leadership from its election to its end.
+/// What one voter has responded. It is kept when the ledger removes the voter.
+#[derive(Clone, Copy, Debug, Default)]
+struct Responses {
+    /// `Some` if this ballot has held the voter.
+    verdict: Option<Verdict>,
+    /// When the latest acknowledged confirm was sent.
+    confirmed: Option<Moment>,
+}
+
+/// A lease from its election to its end.
 #[derive(Debug)]
 pub(in crate::candidate) struct OwnLease {
-    pub(super) ballot: Ballot,
-    pub(super) term: Term,
-    pub(super) ledger: Ledger,
+    ballot: Ballot,
+    term: Term,
+    ledger: Ledger,
     /// Only ever moves later.
     until: Moment,
-    /// `Some` for voters that this ballot has held.
-    pub(super) verdicts: Vec<Option<Verdict>>,
-    /// When the latest acknowledged confirm was sent, per voter; kept when the ledger removes the voter.
-    acknowledged: Vec<Option<Moment>>,
-    pub(super) next_renewal: Moment,
-    pub(super) last_renewal: Moment,
-    /// The next renewal was brought forward.
-    pub(super) is_hurried: bool,
-    /// Voters whose latest renewal failed. They are asked again, alone, as soon as an observation of them succeeds, …
-    pub(super) unconfirmed: VoterSet,
-    /// … once: a server may take reads and refuse writes.
-    pub(super) asked_again: VoterSet,
-    /// Voters for whose adoption confirms were sent at once. This happens once per voter, so that a client that keeps
-    /// writing to voters cannot cause endless confirms.
-    pub(super) hurried_for: VoterSet,
-    pub(in crate::candidate) postponed: Option<Box<PostponedGrants>>,
-    stopping: bool,
-    /// Requests for verification that wait, and since when.
-    pub(in crate::candidate) verifications: Vec<(u64, Moment)>,
-    /// The clocks at the last renewal.
-    pub(super) clocks: Option<Now>,
+    responses: Box<[Responses]>,
+    /// Voters that the ballot may hold, because a grant or an adopt was sent to them.
+    may_hold: VoterSet,
     planted: Mutation,
 }
 
 impl OwnLease {
-    pub(in crate::candidate) fn new(
-        ballot: Ballot,
-        term: Term,
-        settings: &CandidateSettings,
-        list: VoterList,
-        now: Moment,
-    ) -> Self {
-        let voters = list.all().len();
-        Self {
-            ballot,
+    /// The lease of an attempt that has won. It is valid until `verified` + D.
+    pub(super) fn new(cx: &Context<'_>, attempt: &Attempt, term: Term, verified: Moment) -> Self {
+        let mut lease = Self {
+            ballot: attempt.ballot(),
             term,
-            ledger: Ledger::new(list, settings.planted),
-            until: Moment::default(),
-            verdicts: vec![None; voters],
-            acknowledged: vec![None; voters],
-            next_renewal: settings.timing.first_renewal(now, ballot),
-            last_renewal: now,
-            is_hurried: false,
-            unconfirmed: VoterSet::EMPTY,
-            asked_again: VoterSet::EMPTY,
-            hurried_for: VoterSet::EMPTY,
-            postponed: None,
-            stopping: false,
-            verifications: Vec::new(),
-            clocks: None,
-            planted: settings.planted,
+            ledger: Ledger::new(cx.voters.list(), cx.planted()),
+            until: verified.plus(cx.validity()),
+            responses: cx.voters.indices().map(|_| Responses::default()).collect(),
+            may_hold: attempt.asked(),
+            planted: cx.planted(),
+        };
+        for grant in attempt.granted() {
+            if attempt.electors().contains(grant.voter) {
+                // Taken before the verifying confirm was sent, which it acknowledged.
+                lease.taken(grant.voter, verified, verified);
+                lease.responses[grant.voter].confirmed = Some(verified);
+            } else {
+                lease.taken(grant.voter, attempt.begun(), grant.received);
+            }
         }
+        lease
     }
 
-    pub(in crate::candidate) fn ballot(&self) -> Ballot {
+    pub fn ballot(&self) -> Ballot {
         self.ballot
     }
 
-    pub(in crate::candidate) fn term(&self) -> Term {
+    pub fn term(&self) -> Term {
         self.term
     }
 
-    pub(in crate::candidate) fn until(&self) -> Moment {
+    pub fn until(&self) -> Moment {
         if self.planted.has(Bug::LeadershipIsAFlag) {
             Moment::from_nanos(u64::MAX, u64::MAX)
         } else {
@@ -100,109 +83,107 @@ impl OwnLease {
         }
     }
 
-    pub(in crate::candidate) fn counts(&self, voter: VoterIndex) -> bool {
-        self.ledger.holds(voter)
-    }
-
-    pub(in crate::candidate) fn is_unconfirmed(&self, voter: VoterIndex) -> bool {
-        self.unconfirmed.contains(voter)
+    pub fn may_hold(&self) -> VoterSet {
+        self.may_hold
     }
 
     /// When the latest grant or confirm that a counting voter acknowledged was sent.
-    pub(in crate::candidate) fn acknowledged_at(&self, voter: VoterIndex) -> Option<Moment> {
+    pub fn acknowledged_at(&self, voter: VoterIndex) -> Option<Moment> {
         self.ledger.entry(voter).map(|entry| entry.sent)
     }
 
-    /// Goes on under a later version of the lists, with a renewal.
-    pub(in crate::candidate) fn follow(&mut self, list: VoterList, now: Moment) {
-        self.ledger.follow(list);
-        (self.next_renewal, self.is_hurried) = (now, true);
+    pub(super) fn counts(&self, voter: VoterIndex) -> bool {
+        self.ledger.holds(voter)
     }
 
-    /// `true` the first time.
-    pub(in crate::candidate) fn begin_stop(&mut self) -> bool {
-        !std::mem::replace(&mut self.stopping, true)
-    }
-
-    pub(in crate::candidate) fn is_stopping(&self) -> bool {
-        self.stopping
-    }
-
-    /// Notes a voter of W: taken before the verifying confirm was sent, which it acknowledged.
-    pub(in crate::candidate) fn verified(&mut self, voter: VoterIndex, sent: Moment) {
-        self.ledger.taken(voter, sent, sent);
-        self.acknowledged[voter] = Some(sent);
-        self.judge(voter, sent, false);
-    }
-
-    /// A voter acknowledged a grant or an adopt.
-    pub(in crate::candidate) fn taken(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
-        self.ledger.taken(voter, sent, received);
-        self.judge(voter, sent, false);
-    }
-
-    pub(in crate::candidate) fn begin_validity(&mut self, verified: Moment, validity: Duration) {
-        self.until = verified.plus(validity);
-    }
-
-    pub(super) fn confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
-        self.unconfirmed.remove(voter);
-        self.asked_again.remove(voter);
-        self.ledger.confirmed(voter, sent, received);
-        self.acknowledged[voter] = Some(self.acknowledged[voter].map_or(sent, |before| before.latest(sent)));
-        self.judge(voter, sent, false);
-    }
-
-    pub(super) fn lost(&mut self, voter: VoterIndex, sent: Moment) {
-        self.ledger.strike(voter, sent);
-        if self.verdicts[voter].is_some() {
-            self.judge(voter, sent, true);
-        }
-    }
-
-    pub(super) fn judge(&mut self, voter: VoterIndex, sent: Moment, lost: bool) {
-        let is_older = self.verdicts[voter].is_some_and(|verdict| sent.is_before(verdict.sent));
-        if !is_older {
-            self.verdicts[voter] = Some(Verdict { lost, sent });
-        }
+    /// Whether a request of `sent` may be older than the grant with which the voter counts.
+    pub(super) fn is_taken_after(&self, voter: VoterIndex, sent: Moment) -> bool {
+        self.ledger.entry(voter).is_some_and(|entry| !entry.taken.is_at_or_before(sent))
     }
 
     /// Rule 8: the voters that this ballot held and that deny it in their latest response.
     pub(super) fn losses(&self) -> VoterSet {
-        (0..self.verdicts.len())
-            .filter(|&voter| self.verdicts[voter].is_some_and(|verdict| verdict.lost))
-            .collect()
+        self.voters_with(|responses| responses.verdict.is_some_and(|verdict| verdict.is_lost))
     }
 
     /// The voters that acknowledged a confirm which was sent at such an instant.
-    pub(in crate::candidate) fn confirmed_if(&self, is_recent: impl Fn(Moment) -> bool) -> VoterSet {
-        (0..self.acknowledged.len())
-            .filter(|&voter| self.acknowledged[voter].is_some_and(&is_recent))
-            .collect()
+    pub(super) fn confirmed_if(&self, is_recent: impl Fn(Moment) -> bool) -> VoterSet {
+        self.voters_with(|responses| responses.confirmed.is_some_and(&is_recent))
+    }
+
+    pub(super) fn grant(
+        &mut self,
+        cx: &mut Context<'_>,
+        voter: VoterIndex,
+        basis: GrantBasis,
+        term: GrantTerm,
+    ) {
+        self.may_hold.insert(voter);
+        cx.grant(voter, self.ballot, basis, term);
+    }
+
+    /// Sends an adopt, and removes the voter from the ledger: it is unknown since when the ballot holds it.
+    pub(super) fn adopt(&mut self, cx: &mut Context<'_>, voter: VoterIndex, basis: GrantBasis, term: Term) {
+        let now = cx.now();
+        self.ledger.strike(voter, now);
+        cx.voters[voter].note_adopt_sent(now);
+        self.grant(cx, voter, basis, GrantTerm::Adopt(term));
+    }
+
+    pub(super) fn confirm(&self, cx: &mut Context<'_>, voter: VoterIndex) {
+        cx.confirm(voter, self.ballot, self.term);
+    }
+
+    /// Counts by a later version of the lists.
+    pub(super) fn follow(&mut self, list: VoterList) {
+        self.ledger.follow(list);
+    }
+
+    /// A voter acknowledged a grant or an adopt.
+    pub(super) fn taken(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
+        self.ledger.taken(voter, sent, received);
+        self.note_verdict(voter, Verdict { is_lost: false, sent });
+    }
+
+    pub(super) fn confirmed(&mut self, voter: VoterIndex, sent: Moment, received: Moment) {
+        self.ledger.confirmed(voter, sent, received);
+        let confirmed = &mut self.responses[voter].confirmed;
+        *confirmed = Some(confirmed.map_or(sent, |before| before.latest(sent)));
+        self.note_verdict(voter, Verdict { is_lost: false, sent });
+    }
+
+    /// A poll has shown the ballot as the voter's holder.
+    pub(super) fn seen_held(&mut self, voter: VoterIndex, sent: Moment) {
+        if self.responses[voter].verdict.is_some() {
+            self.note_verdict(voter, Verdict { is_lost: false, sent });
+        }
+    }
+
+    pub(super) fn lost(&mut self, voter: VoterIndex, sent: Moment) {
+        self.ledger.strike(voter, sent);
+        if self.responses[voter].verdict.is_some() {
+            self.note_verdict(voter, Verdict { is_lost: true, sent });
+        }
     }
 
     /// Moves the end of validity later if the ledger allows; `true` if it did.
     pub(super) fn extend(&mut self, validity: Duration) -> bool {
         let Some(until) = self.ledger.renewed_at().map(|b| b.plus(validity)) else { return false };
-        let later = self.until.is_before(until);
-        if later {
+        let is_later = self.until.is_before(until);
+        if is_later {
             self.until = until;
         }
-        later
+        is_later
     }
 
-    pub(in crate::candidate) fn next_renewal(&self) -> Moment {
-        self.next_renewal
+    fn note_verdict(&mut self, voter: VoterIndex, verdict: Verdict) {
+        let latest = &mut self.responses[voter].verdict;
+        if !latest.is_some_and(|latest| verdict.sent.is_before(latest.sent)) {
+            *latest = Some(verdict);
+        }
     }
 
-    pub(in crate::candidate) fn wakes(&self, tracked: &[VoterTracker], timing: Timing, wake: &mut Wake) {
-        wake.at(self.until());
-        wake.at(self.next_renewal);
-        self.postponed.iter().for_each(|grants| wake.at(grants.due));
-        self.verifications.iter().for_each(|(_, asked)| wake.at(asked.plus(timing.voter_timeout)));
-        let joining = tracked.iter().filter_map(|tracked| tracked.record.as_ref());
-        joining
-            .filter(|watch| watch.observation.standing == Standing::Joining)
-            .for_each(|watch| wake.at(watch.since.plus(timing.ttl / FLOOR_ADOPTION_OF_TTL)));
+    fn voters_with(&self, is_wanted: impl Fn(&Responses) -> bool) -> VoterSet {
+        (0..self.responses.len()).filter(|&voter| is_wanted(&self.responses[voter])).collect()
     }
 }

@@ -2,105 +2,111 @@
 
 use std::time::Duration;
 
-use super::{FLOOR_ADOPTION_OF_TTL, shows_holder};
+use super::own_lease::OwnLease;
+use super::renewals::{Renewals, is_confirming};
+use crate::candidate::context::Context;
+use crate::candidate::eligibility::{GrantBasis, eligible};
 use crate::candidate::requests::RequestKind;
-use crate::candidate::{Candidate, State};
+use crate::candidate::voters::{VoterTracker, Voters};
+use crate::candidate::wake::Wake;
+use crate::candidate::{floor, following, inert};
 use crate::event::VoterIndex;
 use crate::planted::Bug;
-use crate::record::{Ballot, GrantTerm, RecordVersion, Standing, Term};
-use crate::time::{Moment, Now};
+use crate::record::{Standing, Term};
+use crate::time::Moment;
+use crate::voter_set::VoterSet;
 
-impl Candidate {
-    pub(super) fn heal(&mut self, now: Now) {
-        if self.mismatch.is_some() {
+/// If a fresh quorum of confirms is impossible for this part of the ttl, a voter that lost its data is adopted with the
+/// outside floor.
+const FLOOR_ADOPTION_OF_TTL: u32 = 3;
+
+/// What a leader does for a voter that it lacks.
+enum Remedy {
+    Adopt(GrantBasis, Term),
+    /// First confirm a quorum, after the instant at which the voter's record was seen.
+    ConfirmAfter(Moment),
+}
+
+/// The re-admissions of one leadership.
+#[derive(Debug, Default)]
+pub(super) struct Readmission {
+    /// Voters for whose adoption confirms were sent at once. This happens once per voter, so that a client that keeps
+    /// writing to voters cannot cause endless confirms.
+    hurried_for: VoterSet,
+}
+
+impl Readmission {
+    pub(super) fn advance(&mut self, cx: &mut Context<'_>, lease: &mut OwnLease, renewals: &mut Renewals) {
+        if cx.is_inert() {
             return;
         }
-        for voter in 0..self.voters.len() {
-            let State::Leading(leadership) = &self.state else { return };
-            let tracked = &self.voters[voter];
-            let is_known = tracked.reachable && tracked.answered.is_some();
-            let Some(watch) = tracked.record.as_ref().filter(|_| is_known) else { continue };
-            let (ballot, term) = (leadership.ballot, leadership.term);
-            let is_ours = leadership.counts(voter) || shows_holder(&watch.observation, ballot);
-            if is_ours
-                || tracked.same_server.is_some()
-                || self.is_asking(voter, now.at, |asked| {
-                    matches!(asked, RequestKind::Adopt(_) | RequestKind::Grant(_))
-                })
-            {
-                continue;
-            }
-            let fresh =
-                self.list.for_leases().is_quorum(leadership.confirmed_if(|sent| watch.since.is_before(sent)))
-                    || self.settings.planted.has(Bug::AdoptWithoutConfirms);
-            let waited = now.at.leader_elapsed(watch.since);
-            let impossible = waited >= self.settings.timing.ttl / FLOOR_ADOPTION_OF_TTL
-                && !self.has_odd_voter()
-                && self.may_begin_epoch(watch.since);
-            match (watch.observation.standing, fresh) {
-                (_, true) if self.has_just_sent_adopt(voter, now.at) => {}
-                (Standing::Member, true) => {
-                    if let Some(basis) = self.eligible(voter, now.at) {
-                        self.take_over(now.at, voter, ballot, basis, term);
-                    }
+        for voter in cx.voters.indices() {
+            match remedy(cx, lease, voter) {
+                Some(Remedy::Adopt(basis, term)) => lease.adopt(cx, voter, basis, term),
+                // Else confirms are under way. Each response leads here again.
+                Some(Remedy::ConfirmAfter(seen)) if can_confirm_quorum(cx, lease) => {
+                    self.confirm_soon(cx, renewals, voter, seen);
                 }
-                (Standing::Joining, true) => self.adopt_joining(now.at, voter, ballot, term),
-                (Standing::Joining, false) if impossible && !self.has_just_sent_adopt(voter, now.at) => {
-                    let floor = self.outside_floor(now).max(term);
-                    self.adopt_joining(now.at, voter, ballot, floor);
-                }
-                (Standing::Member, false) if self.eligible(voter, now.at).is_none() => {}
-                (_, false) => {
-                    let changed_at = watch.since;
-                    self.prove_soon(now.at, voter, changed_at);
-                }
+                Some(Remedy::ConfirmAfter(_)) | None => {}
             }
         }
     }
 
     /// Sends the confirms without which a voter cannot be adopted. At once the first time: a leader that holds a bare
     /// quorum may be about to lose one of these voters, and could then never adopt another.
-    fn prove_soon(&mut self, now: Moment, voter: VoterIndex, changed_at: Moment) {
-        let is_idle = |&other: &VoterIndex| {
-            !self.is_asking(other, now, |asked| matches!(asked, RequestKind::Confirm(_)))
-        };
-        let State::Leading(leadership) = &self.state else { return };
-        let ready = (0..self.voters.len()).filter(|&other| leadership.counts(other)).filter(is_idle);
-        if !self.list.for_leases().is_quorum(ready.collect()) {
-            // Confirms are under way. Each response leads here again.
-            return;
-        }
-        let State::Leading(leadership) = &mut self.state else { return };
-        if leadership.hurried_for.contains(voter) {
-            self.renew_soon(now);
+    fn confirm_soon(&mut self, cx: &Context<'_>, renewals: &mut Renewals, voter: VoterIndex, seen: Moment) {
+        if self.hurried_for.contains(voter) {
+            renewals.renew_soon(cx);
         } else {
-            leadership.hurried_for.insert(voter);
+            self.hurried_for.insert(voter);
             // Confirms prove something only if they are sent after the change was seen.
-            let after = changed_at.plus(Duration::from_nanos(1)).latest(now);
-            leadership.next_renewal = leadership.next_renewal.earliest(after);
+            renewals.renew_by(seen.plus(Duration::from_nanos(1)).latest(cx.now()));
         }
     }
+}
 
-    fn adopt_joining(&mut self, now: Moment, voter: VoterIndex, ballot: Ballot, term: Term) {
-        let Some(seen) = self.voters[voter].record.as_ref().map(|watch| watch.observation.seen) else {
-            return;
-        };
-        self.take_over(now, voter, ballot, (seen, false), term);
+pub(super) fn wakes(voters: &Voters, wake: &mut Wake) {
+    let records = voters.iter().filter_map(VoterTracker::record);
+    for watch in records.filter(|watch| watch.observation.standing == Standing::Joining) {
+        wake.at(watch.since.plus(voters.timing().ttl / FLOOR_ADOPTION_OF_TTL));
     }
+}
 
-    /// Sends an adopt, and removes the voter from the ledger: it is unknown since when the ballot holds it.
-    fn take_over(
-        &mut self,
-        now: Moment,
-        voter: VoterIndex,
-        ballot: Ballot,
-        basis: (RecordVersion, bool),
-        term: Term,
-    ) {
-        if let State::Leading(leadership) = &mut self.state {
-            leadership.ledger.strike(voter, now);
-        }
-        self.voters[voter].adopt_sent = Some(now);
-        self.grant(now, voter, ballot, basis, GrantTerm::Adopt(term));
+/// `None` if the leader has the voter, is about to get it, or can do nothing for it now.
+fn remedy(cx: &Context<'_>, lease: &OwnLease, voter: VoterIndex) -> Option<Remedy> {
+    let now = cx.now();
+    let tracked = &cx.voters[voter];
+    let watch = tracked.record().filter(|_| tracked.is_usable() && tracked.polls.answered().is_some())?;
+    if lease.counts(voter)
+        || watch.is_held_by(lease.ballot())
+        || cx.is_asking(voter, |asked| matches!(asked, RequestKind::Adopt(_) | RequestKind::Grant(_)))
+    {
+        return None;
     }
+    let is_confirmed = cx.voters.is_lease_quorum(lease.confirmed_if(|sent| watch.since.is_before(sent)))
+        || cx.planted().has(Bug::AdoptWithoutConfirms);
+    let may_adopt =
+        tracked.adopt_sent().is_none_or(|sent| sent.plus(cx.timing().observe_interval).is_at_or_before(now));
+    let basis = match watch.observation.standing {
+        Standing::Member => eligible(cx.voters, voter, now)?,
+        Standing::Joining => GrantBasis::of(watch.observation.seen),
+    };
+    if is_confirmed {
+        return may_adopt.then_some(Remedy::Adopt(basis, lease.term()));
+    }
+    let takes_outside_floor = watch.observation.standing == Standing::Joining
+        && now.leader_elapsed(watch.since) >= cx.timing().ttl / FLOOR_ADOPTION_OF_TTL
+        && !inert::has_odd_voter(cx.voters)
+        && following::may_begin_epoch(cx.voters, watch.since);
+    Some(if takes_outside_floor && may_adopt {
+        Remedy::Adopt(basis, floor::outside_floor(cx.voters, cx.wall_ms()).max(lease.term()))
+    } else {
+        Remedy::ConfirmAfter(watch.since)
+    })
+}
+
+/// Whether the leader holds a quorum of voters to which no confirm is under way.
+fn can_confirm_quorum(cx: &Context<'_>, lease: &OwnLease) -> bool {
+    let ready = cx.voters.indices().filter(|&voter| lease.counts(voter) && !is_confirming(cx, voter));
+    cx.voters.is_lease_quorum(ready.collect())
 }

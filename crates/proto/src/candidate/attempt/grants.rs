@@ -1,0 +1,204 @@
+//! Rule 3 with few requests: which voters an attempt asks for a grant, in which order, and how long it waits for them.
+
+use super::Plan;
+use crate::candidate::eligibility::grantable_voters;
+use crate::candidate::voters::Voters;
+use crate::decision::AttemptFailure;
+use crate::event::VoterIndex;
+use crate::record::Term;
+use crate::time::Moment;
+use crate::voter_list::VoterList;
+use crate::voter_set::VoterSet;
+
+/// For this many round trips an attempt asks only as many voters as make a quorum: fewer voters have to refuse other
+/// candidates, and servers that share a machine work only on what is needed. After that it asks the rest, too, so that
+/// it does not wait for the slowest voter.
+const HEDGE_ROUND_TRIPS: u32 = 2;
+/// The same after a release notification, when all standbys ask the first voter alone, and it responds to all of them.
+const CONTEST_ROUND_TRIPS: u32 = 8;
+/// After a refusal an attempt waits no longer than this many round trips for silent voters: otherwise two candidates
+/// with one voter each would wait together for a third voter that may be dead.
+const RIVALRY_ROUND_TRIPS: u32 = 16;
+/// If candidates split the vote, one of them waits this many round trips: long enough to get the voters that the others
+/// release, although each measures round trips of its own.
+const OUTLASTING_ROUND_TRIPS: u32 = 32;
+
+/// A voter that granted.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::candidate) struct Grant {
+    pub voter: VoterIndex,
+    pub term: Term,
+    pub received: Moment,
+}
+
+/// The grants that one attempt has asked for, and their responses.
+#[derive(Debug)]
+pub(super) struct Grants {
+    plan: Plan,
+    /// Voters that were asked for a grant.
+    asked: VoterSet,
+    /// Voters that refused or did not respond.
+    not_granted: VoterSet,
+    /// Voters that refused and have not been asked again: they do not hold the ballot, and need no release.
+    denied: VoterSet,
+    /// A voter has refused: another candidate may hold it.
+    has_rivals: bool,
+    /// In the order of their arrival; the first that make a quorum are W.
+    granted: Vec<Grant>,
+}
+
+impl Grants {
+    pub(super) fn new(plan: Plan, voters: usize) -> Self {
+        Self {
+            plan,
+            asked: VoterSet::EMPTY,
+            not_granted: VoterSet::EMPTY,
+            denied: VoterSet::EMPTY,
+            has_rivals: false,
+            granted: Vec::with_capacity(voters),
+        }
+    }
+
+    pub(super) fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
+    pub(super) fn asked(&self) -> VoterSet {
+        self.asked
+    }
+
+    pub(super) fn granted(&self) -> &[Grant] {
+        &self.granted
+    }
+
+    pub(super) fn granted_voters(&self) -> VoterSet {
+        self.granted.iter().map(|grant| grant.voter).collect()
+    }
+
+    /// Voters that may hold the ballot.
+    pub(super) fn not_denied(&self) -> VoterSet {
+        self.asked.without(self.denied)
+    }
+
+    /// Voters that have not responded.
+    pub(super) fn unanswered(&self) -> VoterSet {
+        self.open().without(self.granted_voters())
+    }
+
+    /// Whether only voters that were asked have responded.
+    pub(super) fn is_consistent(&self) -> bool {
+        self.granted_voters().with(self.not_granted).without(self.asked).is_empty()
+            && self.denied.without(self.not_granted).is_empty()
+    }
+
+    pub(super) fn note_asked(&mut self, voter: VoterIndex) {
+        self.asked.insert(voter);
+        self.not_granted.remove(voter);
+        self.denied.remove(voter);
+    }
+
+    /// `true` if the other voters are asked only now.
+    pub(super) fn note_granted(&mut self, grant: Grant) -> bool {
+        self.granted.push(grant);
+        self.asks_first_voter_alone() && self.granted.len() == 1
+    }
+
+    /// The voter has not granted, but a late duplicate of the request may still succeed.
+    pub(super) fn note_failed(&mut self, voter: VoterIndex) {
+        self.not_granted.insert(voter);
+    }
+
+    /// The voter has refused for good.
+    pub(super) fn note_denied(&mut self, voter: VoterIndex) {
+        self.note_failed(voter);
+        self.denied.insert(voter);
+        self.has_rivals = true;
+    }
+
+    /// When to ask all voters: early enough for responses within the phase, even if the measured round trip is too long.
+    pub(super) fn hedge_at(&self, voters: &Voters, begun: Moment) -> Moment {
+        let round_trips = if self.is_contested() { CONTEST_ROUND_TRIPS } else { HEDGE_ROUND_TRIPS };
+        let delay = voters.round_trip() * round_trips;
+        begun.plus(delay.min(voters.timing().voter_timeout / 2))
+    }
+
+    /// Until when to wait for silent voters after a refusal; `None`: until the phase ends.
+    pub(super) fn waits_until(&self, voters: &Voters, begun: Moment) -> Option<Moment> {
+        let goes_on = self.is_contested() && !self.is_beaten();
+        let round_trips = if goes_on { OUTLASTING_ROUND_TRIPS } else { RIVALRY_ROUND_TRIPS };
+        self.has_rivals.then(|| begun.plus(voters.round_trip() * round_trips))
+    }
+
+    /// Which voters to ask now, in a phase that began at `begun`. Fails if too few voters are left.
+    ///
+    /// As many as make a quorum; once they have responded, as many as are missing; all of them if the phase takes long.
+    /// After a release notification the first voter alone, and the others once that has granted and they are known to
+    /// be released; a waiter in its turn does not wait for that grant.
+    pub(super) fn next_to_ask(
+        &self,
+        voters: &Voters,
+        begun: Moment,
+        now: Moment,
+    ) -> Result<VoterSet, AttemptFailure> {
+        let list = voters.list().for_leases();
+        // A voter that refused is asked again once it is known to be free.
+        let tried = self.not_denied().with(self.plan.spared);
+        let fresh = grantable_voters(voters, now).among(list.deciding()).without(tried);
+        let has_waited = self.waits_until(voters, begun).is_some_and(|end| end.is_at_or_before(now));
+        let hoped_for = if has_waited { self.granted_voters() } else { self.open().with(self.awaited()) };
+        if !list.is_quorum(hoped_for.with(fresh)) || self.has_lost_the_contest() {
+            return Err(AttemptFailure::NoQuorum { granted: self.granted_voters(), refused: self.denied });
+        }
+        let is_released = |&voter: &VoterIndex| {
+            self.plan.release.is_none_or(|release| release.has_reached(voters, voter, now))
+        };
+        let fresh = fresh.iter().filter(is_released).collect();
+        let is_late = self.hedge_at(voters, begun).is_at_or_before(now);
+        Ok(if is_late { fresh } else { self.wanted(list, voters.quick_ones_first(fresh)) })
+    }
+
+    /// Which of the `fresh` voters to ask while responses are quick.
+    fn wanted(&self, list: VoterList, fresh: impl Iterator<Item = VoterIndex>) -> VoterSet {
+        let open = self.open();
+        if self.asks_first_voter_alone() && self.granted.is_empty() {
+            fresh.take(usize::from(open.is_empty())).collect()
+        } else if !self.is_contested() && open.len() > self.granted.len() {
+            // Wait for responses under way: the candidate that was first at one voter mostly was at the others, too.
+            VoterSet::EMPTY
+        } else {
+            list.needed(open, fresh)
+        }
+    }
+
+    fn is_contested(&self) -> bool {
+        self.plan.release.is_some()
+    }
+
+    fn asks_first_voter_alone(&self) -> bool {
+        self.is_contested() && !self.plan.is_in_turn
+    }
+
+    /// A voter that comes before all that granted has refused. If the vote is split, this is true for all candidates
+    /// but one, which waits for the voters that the others release.
+    fn is_beaten(&self) -> bool {
+        let first_granted = self.granted_voters().iter().next();
+        let first_denied = self.denied.iter().next();
+        first_denied.is_some_and(|denied| first_granted.is_none_or(|granted| denied < granted))
+    }
+
+    fn has_lost_the_contest(&self) -> bool {
+        self.is_contested() && self.is_beaten() && self.open().is_empty()
+    }
+
+    /// Voters that are being released, also by other candidates that are beaten.
+    fn awaited(&self) -> VoterSet {
+        let silent = self.not_granted.without(self.denied);
+        let release = self.plan.release.filter(|_| !self.is_beaten());
+        release.map_or(VoterSet::EMPTY, |release| release.voters().without(silent))
+    }
+
+    /// Voters that have granted or may still respond.
+    fn open(&self) -> VoterSet {
+        self.asked.without(self.not_granted)
+    }
+}

@@ -1,0 +1,204 @@
+//! Rule 3's first half: whether a standby attempts now, and if not, why.
+
+use std::time::Duration;
+
+use super::attempt::{Attempt, Plan};
+use super::backoff::Backoff;
+use super::context::Context;
+use super::deferring::Deferral;
+use super::notifications::OngoingRelease;
+use super::state::Role;
+use super::voters::{VoterTracker, Voters};
+use super::wake::Wake;
+use super::{eligibility, floor, holders};
+use crate::decision::{AttemptFailure, Decision, WaitReason};
+use crate::event::Cooldown;
+use crate::time::Moment;
+use crate::voter_set::VoterSet;
+
+/// What a candidate keeps from one attempt to the next, and what its caller has asked of it.
+#[derive(Debug, Default)]
+pub(super) struct Campaign {
+    is_withdrawn: bool,
+    /// How long not to campaign once the present attempt or leadership has ended.
+    cooldown: Duration,
+    /// Not campaigning before this.
+    resumes_at: Moment,
+    /// `resumes_at` ends a backoff, not a cooldown. Only for the log.
+    is_backing_off: bool,
+    backoff: Backoff,
+    deferral: Deferral,
+    /// Voters that stayed silent in the last attempt.
+    recently_silent: VoterSet,
+    /// The voters have not been polled yet: the election is only expected to be free.
+    expects_free: bool,
+}
+
+impl Campaign {
+    pub(super) fn is_withdrawn(&self) -> bool {
+        self.is_withdrawn
+    }
+
+    pub(super) fn awaits_turn(&self) -> bool {
+        self.deferral.awaits_turn()
+    }
+
+    /// Whether a backoff or a cooldown lasts.
+    pub(super) fn is_suspended(&self, now: Moment) -> bool {
+        !self.resumes_at.is_at_or_before(now)
+    }
+
+    /// How to attempt, if the standby is to attempt now.
+    pub(super) fn plan_attempt(&mut self, cx: &mut Context<'_>, is_halted: bool) -> Option<Plan> {
+        let now = cx.now();
+        if let Some(reason) = self.obstacle(cx, is_halted) {
+            cx.trace(|_| Decision::Wait(reason));
+            return None;
+        }
+        let Some((eligible, release)) = self.free_quorum(cx.voters, now) else {
+            // A failed attempt of another candidate does not restart the deferral.
+            if self.deferral.has_begun() && holders::observed_leader(cx.voters, now).is_some() {
+                self.deferral.note_led();
+            }
+            cx.trace(|voters| Decision::Wait(why_not_free(voters, now)));
+            return None;
+        };
+        if let Some(reason) = self.deferral.note_free(now) {
+            cx.trace(|_| Decision::Wait(reason));
+            return None;
+        }
+        Some(Plan {
+            spared: std::mem::take(&mut self.recently_silent).without(eligible),
+            release,
+            is_in_turn: self.deferral.take_turn() && release.is_some(),
+            expects_free: std::mem::take(&mut self.expects_free),
+        })
+    }
+
+    /// What forbids an attempt even if the election is free.
+    fn obstacle(&self, cx: &Context<'_>, is_halted: bool) -> Option<WaitReason> {
+        if self.is_withdrawn {
+            Some(WaitReason::Withdrawn)
+        } else if is_halted {
+            Some(WaitReason::Halted)
+        } else if let Some(mismatch) = cx.inertness.mismatch() {
+            Some(WaitReason::Inert(mismatch))
+        } else if floor::is_reset_due(cx.voters) {
+            Some(WaitReason::ResetDue)
+        } else if self.is_suspended(cx.now()) {
+            Some(if self.is_backing_off { WaitReason::Backoff } else { WaitReason::Cooldown })
+        } else {
+            None
+        }
+    }
+
+    /// A quorum of eligible voters, if possible without the recently silent ones. Else a release that frees a quorum.
+    fn free_quorum(&self, voters: &Voters, now: Moment) -> Option<(VoterSet, Option<OngoingRelease>)> {
+        let eligible = eligibility::eligible_voters(voters, now);
+        let responsive = eligible.without(self.recently_silent);
+        match [responsive, eligible].into_iter().find(|&quorum| voters.is_lease_quorum(quorum)) {
+            Some(quorum) => Some((quorum, None)),
+            None => Some((VoterSet::EMPTY, Some(OngoingRelease::find(voters, self.recently_silent, now)?))),
+        }
+    }
+
+    pub(super) fn on_elected(&mut self) {
+        self.backoff.reset();
+        self.deferral.note_led();
+    }
+
+    /// Backs off for a partly random time, and polls all voters after it.
+    pub(super) fn on_attempt_failed(
+        &mut self,
+        cx: &mut Context<'_>,
+        attempt: &Attempt,
+        reason: AttemptFailure,
+    ) {
+        let now = cx.now();
+        self.recently_silent = attempt.silent_voters(cx);
+        let backoff = if attempt.is_retried_at_once() { Duration::ZERO } else { self.backoff.next_pause(cx) };
+        cx.trace(|_| Decision::AttemptFailed { reason, backoff });
+        let end = now.plus(backoff);
+        self.is_backing_off |= self.suspend_until(end);
+        for tracked in cx.voters.iter_mut() {
+            tracked.forget_notified_release();
+            tracked.polls.reschedule(end);
+            tracked.polls.outdate(now);
+        }
+    }
+
+    /// Notes a cooldown for [`Campaign::begin_cooldown`]. Of several the longest counts.
+    pub(super) fn resign(&mut self, cooldown: Cooldown) {
+        match cooldown {
+            Cooldown::For(duration) => self.cooldown = self.cooldown.max(duration),
+            Cooldown::ForGood => self.is_withdrawn = true,
+        }
+    }
+
+    pub(super) fn resume(&mut self) {
+        self.is_withdrawn = false;
+    }
+
+    /// Called once the candidate holds no voter any more.
+    pub(super) fn begin_cooldown(&mut self, now: Moment) {
+        let end = now.plus(std::mem::take(&mut self.cooldown));
+        self.is_backing_off &= !self.suspend_until(end);
+    }
+
+    /// `true` if this is later than the end so far.
+    fn suspend_until(&mut self, end: Moment) -> bool {
+        let is_later = !end.is_at_or_before(self.resumes_at);
+        self.resumes_at = self.resumes_at.latest(end);
+        is_later
+    }
+
+    pub(super) fn expect_free(&mut self) {
+        self.expects_free = true;
+    }
+
+    pub(super) fn defer(&mut self, by: Duration) {
+        self.deferral.set(by);
+    }
+
+    pub(super) fn on_queued(&mut self, cx: &mut Context<'_>, role: Role) {
+        self.deferral.queue();
+        if self.expects_free && role == Role::Standby {
+            poll_before_asking(cx);
+        }
+    }
+
+    pub(super) fn on_turn(&mut self, cx: &mut Context<'_>, role: Role, has_waited: bool) {
+        self.deferral.begin_turn(has_waited);
+        if has_waited && role == Role::Standby {
+            poll_before_asking(cx);
+        }
+    }
+
+    pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
+        wake.at(self.resumes_at);
+        self.deferral.ends().into_iter().for_each(|end| wake.at(end));
+        let held = voters.iter().filter_map(VoterTracker::record).filter(|watch| watch.is_held());
+        held.for_each(|watch| wake.at(watch.waited[0]));
+    }
+}
+
+fn why_not_free(voters: &Voters, now: Moment) -> WaitReason {
+    match holders::observed_leader(voters, now) {
+        Some((ballot, term, _)) => WaitReason::Held { ballot, term },
+        None => WaitReason::TooFewEligible(eligibility::census(voters, now)),
+    }
+}
+
+/// A grant that compares an old version would be refused, and the pause after that would keep the whole queue waiting.
+///
+/// A notification of the last round trip is kept: the holder's release may overtake the turn that its election has
+/// caused. The release before that one is at least three round trips old.
+fn poll_before_asking(cx: &mut Context<'_>) {
+    let now = cx.now();
+    let recent = now.minus(cx.voters.round_trip());
+    for tracked in cx.voters.iter_mut() {
+        tracked.forget_release_notified_before(recent);
+        tracked.polls.outdate(now);
+        tracked.polls.schedule(now);
+    }
+}

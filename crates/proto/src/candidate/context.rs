@@ -1,0 +1,115 @@
+//! What a rule may use during one step: the time, what is known of the voters, random bits, and the way out.
+
+use std::time::Duration;
+
+use super::eligibility::{GrantBasis, grantable};
+use super::inert::Inertness;
+use super::requests::{Outbox, PendingRequest, RequestKind};
+use super::voters::Voters;
+use crate::decision::Decision;
+use crate::event::{Action, Randomness, VoterIndex};
+use crate::mark::HostReading;
+use crate::planted::Mutation;
+use crate::record::{Ballot, GrantTerm, Operation, Term, VoterRequest};
+use crate::time::{Moment, Now, nanos};
+use crate::timing::Timing;
+
+/// The parts of a candidate that all rules share, lent for one call of `handle`.
+pub(super) struct Context<'a> {
+    /// The clocks, read once for the whole step.
+    pub(super) clocks: Now,
+    pub(super) voters: &'a mut Voters,
+    pub(super) inertness: &'a mut Inertness,
+    pub(super) outbox: &'a mut Outbox,
+    pub(super) randomness: &'a mut dyn Randomness,
+    pub(super) tracer: Option<&'a mut dyn FnMut(Decision)>,
+}
+
+impl Context<'_> {
+    pub(super) fn now(&self) -> Moment {
+        self.clocks.at
+    }
+
+    /// The wall clock's milliseconds since 1970.
+    pub(super) fn wall_ms(&self) -> Term {
+        self.clocks.wall_us / 1000
+    }
+
+    pub(super) fn timing(&self) -> &Timing {
+        self.voters.timing()
+    }
+
+    pub(super) fn planted(&self) -> Mutation {
+        self.voters.planted()
+    }
+
+    /// D of this candidate's ttl.
+    pub(super) fn validity(&self) -> Duration {
+        self.voters.settings().validity()
+    }
+
+    pub(super) fn is_inert(&self) -> bool {
+        self.inertness.mismatch().is_some()
+    }
+
+    /// A random duration below `limit`.
+    pub(super) fn random_below(&mut self, limit: Duration) -> Duration {
+        Duration::from_nanos(self.randomness.bits() % nanos(limit).max(1))
+    }
+
+    /// Reports a decision, which is only worked out if somebody wants it.
+    pub(super) fn trace(&mut self, decision: impl FnOnce(&Voters) -> Decision) {
+        if let Some(tracer) = &mut self.tracer {
+            tracer(decision(self.voters));
+        }
+    }
+
+    pub(super) fn report(&mut self, action: Action) {
+        self.outbox.push(action);
+    }
+
+    /// Whether a request of this kind to this voter is under way and has not timed out.
+    pub(super) fn is_asking(&self, voter: VoterIndex, kind: fn(RequestKind) -> bool) -> bool {
+        self.outbox.is_waiting(voter, self.now().minus(self.timing().voter_timeout), kind)
+    }
+
+    /// What a grant that is sent now relies on, if the voter can grant. A notified release serves for one grant.
+    pub(super) fn take_grant_basis(&mut self, voter: VoterIndex) -> Option<GrantBasis> {
+        let basis = grantable(self.voters, voter, self.now())?;
+        self.voters[voter].forget_notified_release();
+        Some(basis)
+    }
+
+    /// Only a leader adopts.
+    pub(super) fn grant(&mut self, voter: VoterIndex, ballot: Ballot, basis: GrantBasis, term: GrantTerm) {
+        let GrantBasis { seen, key_did_not_expire } = basis;
+        let ttl = self.timing().ttl;
+        let is_adopt = matches!(term, GrantTerm::Adopt(_));
+        let kind = if is_adopt { RequestKind::Adopt(ballot) } else { RequestKind::Grant(ballot) };
+        self.ask(voter, kind, Operation::Grant { ballot, ttl, seen, key_did_not_expire, term });
+    }
+
+    pub(super) fn confirm(&mut self, voter: VoterIndex, ballot: Ballot, term: Term) {
+        let ttl = self.timing().ttl;
+        self.ask(voter, RequestKind::Confirm(ballot), Operation::Confirm { ballot, term, ttl });
+    }
+
+    pub(super) fn release(&mut self, voter: VoterIndex, ballot: Ballot) {
+        self.ask(voter, RequestKind::Release(ballot), Operation::Release { ballot });
+    }
+
+    /// Sends a request, unless the voter is retired.
+    pub(super) fn ask(&mut self, voter: VoterIndex, kind: RequestKind, operation: Operation) {
+        if !self.voters.list().asked().contains(voter) {
+            return;
+        }
+        let list = self.voters.list().version();
+        let request = VoterRequest {
+            operation,
+            high_water: self.voters[voter].high_water(),
+            sent: Some(HostReading::from(self.clocks)),
+            list: Some(list),
+        };
+        self.outbox.send(PendingRequest { voter, sent: self.now(), kind, list }, request);
+    }
+}

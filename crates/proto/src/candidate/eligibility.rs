@@ -1,0 +1,84 @@
+//! Rule 2: which voters could grant now, and what a grant has to compare there.
+
+use super::aging;
+use super::voters::Voters;
+use crate::decision::VoterCensus;
+use crate::event::VoterIndex;
+use crate::planted::Bug;
+use crate::record::{LeaseKey, RecordLocation, RecordVersion, Standing};
+use crate::time::Moment;
+use crate::voter_set::VoterSet;
+
+/// What a grant relies on.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct GrantBasis {
+    /// What must not have changed.
+    pub(super) seen: RecordVersion,
+    /// The record stayed unchanged for 2·O, but the lease key is still there.
+    pub(super) key_did_not_expire: bool,
+}
+
+impl GrantBasis {
+    /// For a voter without a lease key.
+    pub(super) fn of(seen: RecordVersion) -> Self {
+        Self { seen, key_did_not_expire: false }
+    }
+}
+
+/// `Some` if polls show that the voter is eligible.
+pub(super) fn eligible(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
+    let tracked = &voters[voter];
+    let watch = tracked.record().filter(|_| tracked.is_usable() && tracked.polls.is_up_to_date())?;
+    let shown = &watch.observation;
+    let is_blank = shown.location == RecordLocation::Nowhere;
+    if shown.standing != Standing::Member || is_blank && !aging::is_free(voters, &shown.memory) {
+        return None;
+    }
+    let may_be_taken = match shown.key {
+        LeaseKey::Free => shown.seen.released || watch.has_stayed_unchanged(now),
+        LeaseKey::Holders { .. } => watch.has_stayed_unchanged_twice_as_long(now),
+        LeaseKey::Foreign { .. } => voters.planted().has(Bug::ForeignOverwritten) && shown.seen.released,
+    };
+    let key_did_not_expire = matches!(shown.key, LeaseKey::Holders { .. });
+    may_be_taken.then_some(GrantBasis { seen: shown.seen, key_did_not_expire })
+}
+
+pub(super) fn eligible_voters(voters: &Voters, now: Moment) -> VoterSet {
+    voters.indices().filter(|&voter| eligible(voters, voter, now).is_some()).collect()
+}
+
+/// `Some` if a notification reports the release of the voter, or the voter is eligible. The voter compares the basis
+/// with its record, so a false or late notification costs a failed attempt and nothing else.
+pub(super) fn grantable(voters: &Voters, voter: VoterIndex, now: Moment) -> Option<GrantBasis> {
+    let tracked = &voters[voter];
+    // The notified version is later than the observed one.
+    let notified = tracked.notified_release().filter(|_| tracked.may_grant_after_release());
+    notified.map(|release| GrantBasis::of(release.seen)).or_else(|| eligible(voters, voter, now))
+}
+
+pub(super) fn grantable_voters(voters: &Voters, now: Moment) -> VoterSet {
+    voters.indices().filter(|&voter| grantable(voters, voter, now).is_some()).collect()
+}
+
+/// What keeps each voter from being eligible. Only for the log.
+pub(super) fn census(voters: &Voters, now: Moment) -> VoterCensus {
+    let mut census = VoterCensus::default();
+    for voter in voters.list().asked().iter() {
+        let tracked = &voters[voter];
+        let set = match tracked.record().filter(|_| tracked.polls.is_reachable()) {
+            _ if eligible(voters, voter, now).is_some() => &mut census.eligible,
+            None if tracked.polls.is_unheard() => &mut census.awaited,
+            None => &mut census.unreachable,
+            Some(_) if !tracked.polls.is_up_to_date() => &mut census.awaited,
+            Some(_) if tracked.same_server().is_some() => &mut census.duplicate,
+            Some(watch) => match watch.observation.key {
+                LeaseKey::Foreign { .. } => &mut census.foreign,
+                LeaseKey::Holders { .. } => &mut census.held,
+                LeaseKey::Free if watch.is_held() => &mut census.held,
+                LeaseKey::Free => &mut census.joining,
+            },
+        };
+        set.insert(voter);
+    }
+    census
+}

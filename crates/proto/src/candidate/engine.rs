@@ -1,0 +1,379 @@
+//! The state machine of a candidate: which rule gets an event, and every change of state.
+//!
+//! ```text
+//! Standby ──► Electing ──► Leading ──► Stopping
+//!    ▲           │ failed     │ resigned  │ work stopped
+//!    └───────────┴────────────┴───────────┘
+//! ```
+
+use std::time::Duration;
+
+use super::attempt::{Attempt, Progress};
+use super::campaign::Campaign;
+use super::context::Context;
+use super::leading::Leader;
+use super::optimistic_grant::{self, KnownVoter};
+use super::polling::{self, Poller};
+use super::rejoin::{self, Rejoin};
+use super::release::Releaser;
+use super::requests::{PendingRequest, RequestKind};
+use super::state::{Role, State};
+use super::voters::Voters;
+use super::wake::Wake;
+use super::{aging, marking, sharing};
+use crate::decision::AttemptFailure;
+use crate::event::{Action, Cooldown, EndReason, Event, RequestId, VoterIndex};
+use crate::list_version::ListVersion;
+use crate::planted::{Bug, Mutation};
+use crate::record::{Ballot, Observation, Term, VoterResponse};
+use crate::released::ReleasedRecord;
+use crate::time::Moment;
+use crate::voter_set::VoterSet;
+
+/// The state, and the rules that outlast it.
+#[derive(Debug, Default)]
+pub(super) struct Engine {
+    state: State,
+    poller: Poller,
+    campaign: Campaign,
+    releaser: Releaser,
+    rejoin: Rejoin,
+}
+
+impl Engine {
+    pub(super) fn state(&self) -> &State {
+        &self.state
+    }
+
+    pub(super) fn campaign(&self) -> &Campaign {
+        &self.campaign
+    }
+
+    pub(super) fn releaser(&self) -> &Releaser {
+        &self.releaser
+    }
+
+    pub(super) fn is_halted(&self) -> bool {
+        self.rejoin.is_halted()
+    }
+
+    /// See [`super::Candidate::expect_free`].
+    pub(super) fn expect_free(&mut self, voters: &mut Voters, now: Moment, known: &[Option<KnownVoter>]) {
+        if optimistic_grant::inherit_memories(voters, now, known) {
+            self.releaser.share_waiting();
+        }
+        if optimistic_grant::assume_free(voters, now, known) {
+            self.campaign.expect_free();
+            self.poller.skip_first_round(voters, now);
+        }
+    }
+
+    /// See [`super::Candidate::promise`].
+    pub(super) fn promise(
+        &mut self,
+        planted: Mutation,
+        now: Moment,
+        term: Term,
+        at_most: Duration,
+        fence_margin: Duration,
+    ) -> Option<Duration> {
+        let leader = self.state.leader().filter(|leader| leader.lease().term() == term)?;
+        self.releaser.promise(leader, planted, now, at_most, fence_margin)
+    }
+
+    /// Hands an event to its rule. Returns `false` if it changes nothing for any other rule.
+    pub(super) fn on_event(&mut self, cx: &mut Context<'_>, event: &Event) -> bool {
+        if let Some(Err(reason)) = self.state.leader().map(|leader| leader.check_time(cx.clocks)) {
+            self.end_leadership(cx, reason);
+        }
+        match *event {
+            Event::Wake => return false,
+            Event::Response { id, received, ref response } => {
+                return self.on_response(cx, id, received, response);
+            }
+            Event::ReleaseNotification { voter, released } => {
+                self.on_release_notification(cx, voter, released);
+            }
+            Event::Resign { cooldown } => self.on_resign(cx, cooldown),
+            Event::Campaign => self.campaign.resume(),
+            Event::Defer { by } => self.campaign.defer(by),
+            Event::Queued => self.campaign.on_queued(cx, self.state.role()),
+            Event::Turn { has_waited } => self.campaign.on_turn(cx, self.state.role(), has_waited),
+            Event::WorkStopped => self.on_work_stopped(cx),
+            Event::Verify { request } => match self.state.leader_mut() {
+                Some(leader) => leader.verify(cx, request),
+                None => cx.report(Action::Verified { request, term: None }),
+            },
+        }
+        true
+    }
+
+    /// Applies every rule that is due after an event, and returns when the next one is.
+    pub(super) fn advance(&mut self, cx: &mut Context<'_>) -> Wake {
+        self.poller.poll_round(cx, self.state.role());
+        cx.inertness.update(cx.voters, cx.outbox, cx.clocks.at);
+        self.release_if_due(cx);
+        match &mut self.state {
+            State::Standby => {
+                self.poller.poll_after_the_wait(cx);
+                self.begin_attempt(cx);
+            }
+            State::Electing(attempt) => {
+                let progress = attempt.advance(cx);
+                self.on_progress(cx, progress);
+            }
+            State::Leading(leader) => {
+                if let Err(reason) = leader.advance(cx) {
+                    self.end_leadership(cx, reason);
+                }
+            }
+            State::Stopping { .. } => {}
+        }
+        if self.helps_to_rejoin(cx) {
+            self.rejoin.advance(cx);
+        }
+        // Last: the rules above may request a poll, or make one unnecessary.
+        polling::poll_scheduled(cx, self.state.role());
+        self.next_wake(cx)
+    }
+
+    fn next_wake(&self, cx: &Context<'_>) -> Wake {
+        let mut wake = Wake::after(cx.now());
+        self.poller.wakes(cx.voters, &mut wake);
+        match &self.state {
+            State::Standby => self.campaign.wakes(cx.voters, &mut wake),
+            State::Electing(attempt) => attempt.wakes(cx.voters, &mut wake),
+            State::Leading(leader) => leader.wakes(cx.voters, &mut wake),
+            State::Stopping { .. } => {}
+        }
+        self.releaser.wakes(&mut wake);
+        if self.helps_to_rejoin(cx) {
+            rejoin::wakes(cx.voters, &mut wake);
+        }
+        wake
+    }
+
+    fn helps_to_rejoin(&self, cx: &Context<'_>) -> bool {
+        !cx.is_inert() && !self.campaign.is_withdrawn()
+    }
+
+    fn on_response(
+        &mut self,
+        cx: &mut Context<'_>,
+        id: RequestId,
+        received: Moment,
+        response: &VoterResponse,
+    ) -> bool {
+        let Some(request) = &cx.outbox.take_pending(id) else { return false };
+        let response = if response.is_plausible() { response } else { &VoterResponse::Silent };
+        if let VoterResponse::Granted { term, .. } | VoterResponse::Confirmed { term } = response {
+            cx.voters.note_acknowledgement(request.voter, *term, received.leader_elapsed(request.sent));
+        }
+        match (request.kind, response) {
+            (_, VoterResponse::LaterList(version)) => self.on_later_list(cx, request, *version),
+            (RequestKind::Observe, _) => return self.on_poll_response(cx, request, received, response),
+            (RequestKind::Release(_), VoterResponse::Released) => return false,
+            (RequestKind::Grant(_) | RequestKind::Confirm(_) | RequestKind::Adopt(_), _) => {
+                let progress = self.state.on_ballot_response(cx, request, received, response);
+                self.on_progress(cx, progress);
+            }
+            (RequestKind::Join, VoterResponse::Joined | VoterResponse::Refused(_)) => {
+                cx.voters[request.voter].note_join_answered(received);
+                polling::poll(cx, self.state.role(), request.voter);
+            }
+            (RequestKind::CountWaiting, VoterResponse::Joined | VoterResponse::Refused(_))
+            | (RequestKind::Join | RequestKind::CountWaiting, VoterResponse::Amnesia) => {
+                polling::poll(cx, self.state.role(), request.voter);
+            }
+            (RequestKind::Join | RequestKind::CountWaiting | RequestKind::Release(_), _) => {}
+        }
+        true
+    }
+
+    fn on_poll_response(
+        &mut self,
+        cx: &mut Context<'_>,
+        poll: &PendingRequest,
+        received: Moment,
+        response: &VoterResponse,
+    ) -> bool {
+        let now = cx.now();
+        match response {
+            _ if poll.list != cx.voters.list().version() => cx.voters[poll.voter].polls.end(now, poll.sent),
+            VoterResponse::Observed(shown) => return self.on_observed(cx, poll, received, shown),
+            VoterResponse::Unchanged(reading) => return sharing::note_reading(cx.voters, now, poll, reading),
+            _ => {
+                if cx.voters.note_failed_poll(now, poll, response)
+                    && let Some(leader) = self.state.leader_mut()
+                {
+                    leader.on_voter_lost(poll);
+                }
+            }
+        }
+        true
+    }
+
+    fn on_observed(
+        &mut self,
+        cx: &mut Context<'_>,
+        poll: &PendingRequest,
+        received: Moment,
+        shown: &Observation,
+    ) -> bool {
+        let now = cx.now();
+        let shown = &cx.voters.with_standing(shown);
+        let is_news = !cx.voters[poll.voter].knows(shown);
+        let is_new_memory = cx.voters[poll.voter].is_new_memory(shown);
+        if !cx.voters.note_observation(now, poll, received, shown) {
+            return is_news;
+        }
+        if !shown.memory.has_floor && self.helps_to_rejoin(cx) {
+            rejoin::poll_for_floor(cx.voters, poll.voter, is_new_memory, now);
+        }
+        if !self.campaign.is_withdrawn() {
+            aging::poll_when_old_enough(cx.voters, poll.voter, received, shown);
+        }
+        self.releaser.on_observed(cx, poll.voter, &shown.seen);
+        let matters_to_leader = self.state.leader_mut().is_some_and(|leader| leader.on_observed(cx, poll));
+        is_news || matters_to_leader || cx.voters.any_lacks_floor()
+    }
+
+    /// Rule C2: a voter has done nothing, because it has a later version. That is no loss: a leader keeps its term.
+    fn on_later_list(&mut self, cx: &mut Context<'_>, request: &PendingRequest, version: ListVersion) {
+        let now = cx.now();
+        if version.number > cx.voters.list().version().number {
+            self.follow(cx, version);
+        }
+        match (request.kind, self.state.leader()) {
+            (RequestKind::Observe, _) => cx.voters[request.voter].polls.end(now, request.sent),
+            (RequestKind::Confirm(ballot), Some(leader)) => leader.repeat_confirm(cx, request.voter, ballot),
+            (RequestKind::Release(ballot), _) => cx.release(request.voter, ballot),
+            _ => {}
+        }
+    }
+
+    fn follow(&mut self, cx: &mut Context<'_>, version: ListVersion) {
+        let goes_back =
+            version.would_undo(cx.voters.list().version()) && !cx.planted().has(Bug::LeaderGoesBackToFormer);
+        cx.voters.follow(version);
+        match &mut self.state {
+            // Former voters may have confirmed after their mark, and the command does not wait for such a lease.
+            State::Leading(_) if goes_back => self.end_leadership(cx, EndReason::Lost),
+            State::Leading(leader) => leader.follow(cx),
+            // Its grants show the terms of another quorum.
+            State::Electing(_) if !cx.planted().has(Bug::AttemptOutlivesList) => {
+                self.fail_attempt(cx, AttemptFailure::ListChanged);
+            }
+            State::Standby | State::Electing(_) | State::Stopping { .. } => {}
+        }
+        cx.voters.poll_anew(cx.clocks.at);
+    }
+
+    fn on_release_notification(
+        &mut self,
+        cx: &mut Context<'_>,
+        voter: VoterIndex,
+        released: Option<ReleasedRecord>,
+    ) {
+        let now = cx.now();
+        if !cx.voters.indices().contains(&voter) {
+            return;
+        }
+        if self.campaign.awaits_turn() && self.state.role() == Role::Standby {
+            // No poll: the turn brings one.
+            return released.into_iter().for_each(|released| cx.voters[voter].note_release(now, released));
+        }
+        // A leader adopts only what it has observed itself. A candidate that backs off polls afterwards, because
+        // another one may have taken the lease by then.
+        let may_ask = self.state.role() != Role::Leading && !self.campaign.is_suspended(now);
+        self.poller.on_release_notification(cx, voter, released.filter(|_| may_ask));
+    }
+
+    fn on_resign(&mut self, cx: &mut Context<'_>, cooldown: Cooldown) {
+        let gives_up = cooldown == Cooldown::ForGood
+            && !self.campaign.is_withdrawn()
+            && self.state.role().is_contending();
+        self.campaign.resign(cooldown);
+        match &mut self.state {
+            State::Standby => self.campaign.begin_cooldown(cx.now()),
+            State::Electing(_) => self.fail_attempt(cx, AttemptFailure::Resigned),
+            State::Leading(leader) => {
+                leader.resign(cx);
+                if cx.planted().has(Bug::ReleaseBeforeStop) {
+                    self.on_work_stopped(cx);
+                }
+            }
+            State::Stopping { .. } => {}
+        }
+        if gives_up {
+            marking::leave_marks(cx);
+        }
+    }
+
+    fn on_work_stopped(&mut self, cx: &mut Context<'_>) {
+        if self.state.is_stopping_work() {
+            self.releaser.on_work_stopped();
+            self.release_if_due(cx);
+        }
+    }
+
+    /// Standby → Electing, if the campaign finds that it is time.
+    fn begin_attempt(&mut self, cx: &mut Context<'_>) {
+        let Some(plan) = self.campaign.plan_attempt(cx, self.rejoin.is_halted()) else { return };
+        let fresh = Ballot(cx.randomness.bits_128());
+        let reused = self.releaser.last_dead().filter(|_| cx.planted().has(Bug::BallotReused));
+        let mut attempt = Box::new(Attempt::new(cx, reused.unwrap_or(fresh), plan));
+        let progress = attempt.ask_for_grants(cx);
+        self.state = State::Electing(attempt);
+        self.on_progress(cx, progress);
+    }
+
+    fn on_progress(&mut self, cx: &mut Context<'_>, progress: Progress) {
+        match progress {
+            Progress::Pending => {}
+            Progress::Won { term, verified } => self.become_leader(cx, term, verified),
+            Progress::Failed(reason) => self.fail_attempt(cx, reason),
+        }
+    }
+
+    /// Electing → Leading.
+    fn become_leader(&mut self, cx: &mut Context<'_>, term: Term, verified: Moment) {
+        let Some(attempt) = self.state.take_attempt() else { return };
+        self.campaign.on_elected();
+        self.rejoin.on_elected();
+        self.poller.on_elected(cx);
+        self.state = State::Leading(Box::new(Leader::elected(cx, &attempt, term, verified)));
+    }
+
+    /// Electing → Standby.
+    fn fail_attempt(&mut self, cx: &mut Context<'_>, reason: AttemptFailure) {
+        let Some(attempt) = self.state.take_attempt() else { return };
+        cx.report(Action::AttemptFailed);
+        self.become_standby(cx, attempt.ballot(), attempt.may_hold());
+        self.campaign.on_attempt_failed(cx, &attempt, reason);
+    }
+
+    /// Leading → Stopping. The ballot is not renewed any more, and is released when the work has stopped.
+    fn end_leadership(&mut self, cx: &mut Context<'_>, reason: EndReason) {
+        let Some(leader) = self.state.leader_mut() else { return };
+        leader.end(cx, reason);
+        self.state = State::Stopping { ballot: leader.lease().ballot(), may_hold: leader.lease().may_hold() };
+    }
+
+    /// Leading or Stopping → Standby, once the work has stopped and no promise lasts. Until then a leader renews.
+    fn release_if_due(&mut self, cx: &mut Context<'_>) {
+        if self.releaser.is_due(cx, self.state.role()) {
+            self.end_leadership(cx, EndReason::Resigned);
+            if let State::Stopping { ballot, may_hold } = self.state {
+                self.become_standby(cx, ballot, may_hold);
+            }
+        }
+    }
+
+    /// The only way back to standby for a candidate that may hold voters.
+    fn become_standby(&mut self, cx: &mut Context<'_>, ballot: Ballot, may_hold: VoterSet) {
+        self.state = State::Standby;
+        self.releaser.release(cx, ballot, may_hold, self.campaign.is_withdrawn());
+        self.campaign.begin_cooldown(cx.now());
+    }
+}

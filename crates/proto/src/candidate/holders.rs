@@ -1,0 +1,34 @@
+//! Who holds the voters, as far as polls show it.
+
+use super::voters::{VoterTracker, Voters};
+use crate::event::VoterIndex;
+use crate::record::{Ballot, Term};
+use crate::time::Moment;
+
+/// A voter's holder and term, unless the record is released or has stayed unchanged for O.
+pub(super) fn live_holder(tracked: &VoterTracker, now: Moment) -> Option<(Ballot, Term)> {
+    let watch = tracked.record().filter(|watch| watch.is_held() && !watch.has_stayed_unchanged(now))?;
+    Some((watch.observation.seen.holder?, watch.observation.term))
+}
+
+/// See [`super::Candidate::observed_leader`].
+pub(super) fn observed_leader(voters: &Voters, now: Moment) -> Option<(Ballot, Term, VoterIndex)> {
+    let live = |voter: VoterIndex| live_holder(&voters[voter], now);
+    voters.indices().find_map(|voter| {
+        let (ballot, _) = live(voter)?;
+        let term_at = |other| Some((other, live(other).filter(|(holder, _)| *holder == ballot)?.1));
+        let held = || voters.indices().filter_map(term_at);
+        let is_reached = |term: &Term| {
+            let reached = held().filter(|(_, theirs)| theirs >= term).map(|(other, _)| other);
+            voters.list().is_quorum(reached.collect())
+        };
+        Some((ballot, held().map(|(_, term)| term).filter(is_reached).max()?, voter))
+    })
+}
+
+/// See [`super::Candidate::last_renewal`].
+pub(super) fn last_renewal(voters: &Voters, holder: Ballot) -> Option<Moment> {
+    let records = voters.iter().filter_map(VoterTracker::record);
+    let held = records.filter(|watch| watch.is_held_by(holder));
+    held.map(|watch| watch.unchanged_since).reduce(Moment::latest)
+}

@@ -1,0 +1,109 @@
+//! Rule 6: when a leader renews, and whom it asks again after a failure.
+
+use super::own_lease::OwnLease;
+use crate::candidate::context::Context;
+use crate::candidate::requests::RequestKind;
+use crate::event::VoterIndex;
+use crate::record::Ballot;
+use crate::time::Moment;
+use crate::voter_set::VoterSet;
+
+/// The schedule of renewals.
+#[derive(Debug)]
+pub(super) struct Renewals {
+    next: Moment,
+    last: Moment,
+    /// The next renewal was brought forward.
+    is_hurried: bool,
+    /// Voters whose latest renewal failed. They are asked again, alone, as soon as an observation of them succeeds, …
+    unconfirmed: VoterSet,
+    /// … once: a server may take reads and refuse writes.
+    retried: VoterSet,
+}
+
+impl Renewals {
+    pub(super) fn new(cx: &Context<'_>, ballot: Ballot) -> Self {
+        Self {
+            next: cx.timing().first_renewal(cx.now(), ballot),
+            last: cx.now(),
+            is_hurried: false,
+            unconfirmed: VoterSet::EMPTY,
+            retried: VoterSet::EMPTY,
+        }
+    }
+
+    pub(super) fn next(&self) -> Moment {
+        self.next
+    }
+
+    pub(super) fn is_unconfirmed(&self, voter: VoterIndex) -> bool {
+        self.unconfirmed.contains(voter)
+    }
+
+    /// Renews every L/5; about every L/20 while a voter waits to be adopted, and at once when it begins to.
+    pub(super) fn renew_if_due(&mut self, cx: &mut Context<'_>, lease: &OwnLease) {
+        let now = cx.now();
+        if !self.next.is_at_or_before(now) {
+            return;
+        }
+        self.next = if std::mem::take(&mut self.is_hurried) {
+            // All elections of the process may have been brought forward to this instant: spread the next renewals.
+            cx.timing().first_renewal(now, lease.ballot())
+        } else {
+            cx.timing().tick(now, cx.timing().renew_interval)
+        };
+        self.last = now;
+        for voter in cx.voters.indices() {
+            let shows_ballot =
+                cx.voters[voter].record().is_some_and(|watch| watch.is_held_by(lease.ballot()));
+            if (lease.counts(voter) || shows_ballot) && !is_confirming(cx, voter) {
+                lease.confirm(cx, voter);
+            }
+        }
+    }
+
+    /// Brings the next renewal forward, to one polling interval after the last one at the earliest.
+    pub(super) fn renew_soon(&mut self, cx: &Context<'_>) {
+        let soon = self.last.plus(cx.timing().observe_interval).latest(cx.now());
+        if soon.is_before(self.next) {
+            self.hurry_to(soon);
+        }
+    }
+
+    /// Moves the next renewal to an instant that other elections of the process may share.
+    pub(super) fn hurry_to(&mut self, due: Moment) {
+        self.next = due;
+        self.is_hurried = true;
+    }
+
+    /// Renews at `due` at the latest.
+    pub(super) fn renew_by(&mut self, due: Moment) {
+        self.next = self.next.earliest(due);
+    }
+
+    pub(super) fn note_confirmed(&mut self, voter: VoterIndex) {
+        self.unconfirmed.remove(voter);
+        self.retried.remove(voter);
+    }
+
+    /// A confirm ended with neither a yes nor a no.
+    pub(super) fn note_failure(&mut self, voter: VoterIndex) {
+        if self.retried.contains(voter) {
+            self.retried.remove(voter);
+        } else {
+            self.unconfirmed.insert(voter);
+        }
+    }
+
+    /// Repeats the voter's failed renewal.
+    pub(super) fn retry(&mut self, cx: &mut Context<'_>, lease: &OwnLease, voter: VoterIndex) {
+        self.unconfirmed.remove(voter);
+        self.retried.insert(voter);
+        lease.confirm(cx, voter);
+    }
+}
+
+/// Whether a confirm to the voter is under way.
+pub(super) fn is_confirming(cx: &Context<'_>, voter: VoterIndex) -> bool {
+    cx.is_asking(voter, |asked| matches!(asked, RequestKind::Confirm(_)))
+}

@@ -1,0 +1,46 @@
+//! Rule 12: asks the voters whether this candidate still leads.
+
+use super::own_lease::OwnLease;
+use crate::candidate::context::Context;
+use crate::candidate::wake::Wake;
+use crate::event::Action;
+use crate::time::Moment;
+use crate::timing::Timing;
+
+/// The most requests for verification that may wait; further ones are answered "unknown" at once.
+const MAX_WAITING: usize = 16;
+
+/// Requests for verification that wait, and since when.
+#[derive(Debug, Default)]
+pub(super) struct Verifications(Vec<(u64, Moment)>);
+
+impl Verifications {
+    pub(super) fn begin(&mut self, cx: &mut Context<'_>, lease: &OwnLease, request: u64) {
+        if self.0.len() >= MAX_WAITING {
+            return cx.report(Action::Verified { request, term: None });
+        }
+        self.0.push((request, cx.now()));
+        cx.voters.indices().filter(|&voter| lease.counts(voter)).for_each(|voter| lease.confirm(cx, voter));
+    }
+
+    /// Answers those that have timed out, or have q confirms that were sent after the request.
+    pub(super) fn answer(&mut self, cx: &mut Context<'_>, lease: &OwnLease) {
+        for (request, asked) in std::mem::take(&mut self.0) {
+            if cx.voters.is_lease_quorum(lease.confirmed_if(|sent| asked.is_at_or_before(sent))) {
+                cx.report(Action::Verified { request, term: Some(lease.term()) });
+            } else if asked.plus(cx.timing().voter_timeout).is_at_or_before(cx.now()) {
+                cx.report(Action::Verified { request, term: None });
+            } else {
+                self.0.push((request, asked));
+            }
+        }
+    }
+
+    pub(super) fn fail_all(&mut self, cx: &mut Context<'_>) {
+        self.0.drain(..).for_each(|(request, _)| cx.report(Action::Verified { request, term: None }));
+    }
+
+    pub(super) fn wakes(&self, timing: &Timing, wake: &mut Wake) {
+        self.0.iter().for_each(|(_, asked)| wake.at(asked.plus(timing.voter_timeout)));
+    }
+}

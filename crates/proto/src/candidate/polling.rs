@@ -1,0 +1,139 @@
+//! Rule 1: when the voters are polled, in regular rounds and in between.
+
+use super::context::Context;
+use super::requests::RequestKind;
+use super::state::Role;
+use super::voters::Voters;
+use super::wake::Wake;
+use super::{inert, marking};
+use crate::event::VoterIndex;
+use crate::record::{LeaseKey, Operation};
+use crate::released::ReleasedRecord;
+use crate::time::Moment;
+
+/// After a notification or the end of a wait, each standby polls after a random part of this many round trips, so that
+/// several of them seldom split the vote.
+const SPREAD_ROUND_TRIPS: u32 = 1;
+/// A notified release puts the poll off by this many round trips: a grant mostly makes it unnecessary.
+const NOTIFIED_ROUND_TRIPS: u32 = 4;
+
+/// The instants at which several voters are polled together.
+#[derive(Debug, Default)]
+pub(super) struct Poller {
+    next_round: Moment,
+    /// The random instant at which to poll all voters that may have become free together, because of release
+    /// notifications or because a wait has ended.
+    spread_to: Moment,
+}
+
+impl Poller {
+    /// Observes every voter about every L/20.
+    pub(super) fn poll_round(&mut self, cx: &mut Context<'_>, role: Role) {
+        let now = cx.now();
+        if !self.next_round.is_at_or_before(now) {
+            return;
+        }
+        let timing = *cx.timing();
+        cx.outbox.forget_before(now.minus(2 * timing.ttl));
+        for voter in cx.voters.indices() {
+            cx.voters[voter].begin_round(now.minus(timing.voter_timeout));
+            if cx.voters[voter].polls.is_idle() {
+                poll(cx, role, voter);
+            }
+        }
+        cx.voters.forget_silent_twins(now);
+        let interval = if role == Role::Leading { timing.observe_interval } else { timing.standby_interval };
+        self.next_round = timing.tick(now, interval);
+    }
+
+    /// A leader observes more often than a standby of many elections.
+    pub(super) fn on_elected(&mut self, cx: &Context<'_>) {
+        self.next_round = self.next_round.earliest(cx.timing().tick(cx.now(), cx.timing().observe_interval));
+    }
+
+    /// Puts the first round off to the next instant at which all elections of the process poll. So a process that
+    /// takes many short locks still notices and helps voters that lost their data.
+    pub(super) fn skip_first_round(&mut self, voters: &Voters, now: Moment) {
+        self.next_round = voters.timing().tick(now, voters.timing().observe_interval / 2);
+    }
+
+    /// Polls a voter that has notified a release. `released` is what a grant may rely on before that poll.
+    pub(super) fn on_release_notification(
+        &mut self,
+        cx: &mut Context<'_>,
+        voter: VoterIndex,
+        released: Option<ReleasedRecord>,
+    ) {
+        let now = cx.now();
+        if !cx.voters[voter].polls.admit_notified() {
+            return;
+        }
+        if let Some(released) = released {
+            cx.voters[voter].note_release(now, released);
+        }
+        self.poll_soon(cx, voter);
+    }
+
+    /// Polls a voter again if its record stayed unchanged for O, but the last poll still showed its lease key.
+    pub(super) fn poll_after_the_wait(&mut self, cx: &mut Context<'_>) {
+        for voter in cx.voters.indices() {
+            let tracked = &cx.voters[voter];
+            let Some(watch) = tracked.record().filter(|watch| watch.is_held()) else { continue };
+            let was_polled_since =
+                tracked.polls.last_sent().is_some_and(|sent| !sent.is_before(watch.waited[0]));
+            let had_key = !matches!(watch.observation.key, LeaseKey::Free);
+            let is_scheduled = tracked.polls.due().is_some();
+            if watch.has_stayed_unchanged(cx.now()) && had_key && !was_polled_since && !is_scheduled {
+                self.poll_soon(cx, voter);
+            }
+        }
+    }
+
+    pub(super) fn wakes(&self, voters: &Voters, wake: &mut Wake) {
+        wake.at(self.next_round);
+        voters.iter().filter_map(|tracked| tracked.polls.due()).for_each(|due| wake.at(due));
+    }
+
+    /// Polls one voter after a random part of a round trip. Voters that become free together are polled together: it is
+    /// the candidates that must not ask at the same time.
+    fn poll_soon(&mut self, cx: &mut Context<'_>, voter: VoterIndex) {
+        let now = cx.now();
+        let round_trip = cx.voters.round_trip();
+        let spread = round_trip * SPREAD_ROUND_TRIPS;
+        if self.spread_to.plus(spread).is_at_or_before(now) {
+            self.spread_to = now.plus(cx.random_below(spread));
+        }
+        let mut due = self.spread_to.latest(now);
+        if cx.voters[voter].notified_release().is_some() {
+            // A grant may be sent before that, and makes the poll unnecessary.
+            due = due.plus(round_trip * NOTIFIED_ROUND_TRIPS);
+        }
+        cx.voters[voter].polls.schedule(due);
+    }
+}
+
+/// Sends the polls that were scheduled for now.
+pub(super) fn poll_scheduled(cx: &mut Context<'_>, role: Role) {
+    for voter in cx.voters.indices() {
+        if cx.voters[voter].polls.due().is_some_and(|due| due.is_at_or_before(cx.now())) {
+            poll(cx, role, voter);
+        }
+    }
+}
+
+/// Observes one voter now, or as soon as one of the polls under way has ended.
+pub(super) fn poll(cx: &mut Context<'_>, role: Role, voter: VoterIndex) {
+    let now = cx.now();
+    // While this process runs, polls are at most one interval and one timeout apart; doubled, as a busy machine is late.
+    let max_gap = 2 * (cx.timing().standby_interval + cx.timing().voter_timeout);
+    cx.voters[voter].polls.unschedule();
+    if !cx.voters.list().asked().contains(voter) || !cx.voters[voter].polls.begin(now, max_gap) {
+        return;
+    }
+    let proposal = cx.randomness.proposal();
+    let options = marking::poll_options(cx.voters, role, voter, now);
+    // An inert candidate only reads, except to leave a mark on a holder whose ttl does not fit.
+    let watches_holder = options.unchanged.is_some() && !inert::has_odd_voter(cx.voters);
+    let proposal = (!cx.is_inert() || watches_holder).then_some(proposal);
+    cx.ask(voter, RequestKind::Observe, Operation::Observe { proposal, options });
+}

@@ -1,0 +1,332 @@
+//! What a candidate knows of its voters, as its settings interpret it. Responses go in; the rules read it.
+//!
+//! It sends nothing, and does not know whether the candidate leads.
+
+mod polls;
+mod tracker;
+mod watched;
+
+use std::ops::{Index, IndexMut, Range};
+use std::time::Duration;
+
+pub(super) use self::tracker::VoterTracker;
+pub(super) use self::watched::{Incarnation, WatchedRecord};
+use super::aging;
+use super::requests::PendingRequest;
+use crate::event::{CandidateSettings, VoterIndex};
+use crate::list_version::ListVersion;
+use crate::planted::{Bug, Mutation};
+use crate::record::{LeaseKey, Memory, Observation, RecordLocation, Standing, Term, VoterResponse};
+use crate::time::Moment;
+use crate::timing::Timing;
+use crate::trust::TrustServers;
+use crate::voter_list::VoterList;
+use crate::voter_set::VoterSet;
+
+/// The round trip that is assumed until one has been measured.
+const ASSUMED_ROUND_TRIP: Duration = Duration::from_millis(1);
+/// A key lasts up to this much longer than a server says, because it counts whole milliseconds.
+const KEY_ROUNDING: Duration = Duration::from_millis(2);
+/// A voter whose round trip is this many times that of the q-th quickest is asked last.
+const SLOW_TIMES: u32 = 4;
+
+/// All voters of a candidate, by index.
+pub(super) struct Voters {
+    settings: CandidateSettings,
+    /// At the version that requests carry.
+    list: VoterList,
+    trackers: Box<[VoterTracker]>,
+    /// The largest term read anywhere since this process started.
+    largest_term: Term,
+    /// The largest of those that concern this election's name.
+    largest_term_of_name: Term,
+    /// A term was read with which somebody may have led.
+    knows_a_term: bool,
+    /// The longest ttl seen since this process started, this candidate's own included.
+    longest_ttl: Duration,
+}
+
+impl Voters {
+    pub(super) fn new(settings: CandidateSettings) -> Self {
+        let mut voters = Self {
+            settings,
+            list: settings.voters.planted(settings.planted),
+            trackers: (0..settings.voters.all().len()).map(|_| VoterTracker::default()).collect(),
+            largest_term: 0,
+            largest_term_of_name: 0,
+            knows_a_term: false,
+            longest_ttl: settings.timing.ttl,
+        };
+        voters.forget_retired();
+        voters
+    }
+
+    pub(super) fn settings(&self) -> &CandidateSettings {
+        &self.settings
+    }
+
+    pub(super) fn timing(&self) -> &Timing {
+        &self.settings.timing
+    }
+
+    pub(super) fn planted(&self) -> Mutation {
+        self.settings.planted
+    }
+
+    pub(super) fn list(&self) -> VoterList {
+        self.list
+    }
+
+    /// Whether the grants or confirms of these voters make a lease.
+    pub(super) fn is_lease_quorum(&self, voters: VoterSet) -> bool {
+        self.list.for_leases().is_quorum(voters)
+    }
+
+    pub(super) fn indices(&self) -> Range<VoterIndex> {
+        0..self.trackers.len()
+    }
+
+    pub(super) fn iter(&self) -> std::slice::Iter<'_, VoterTracker> {
+        self.trackers.iter()
+    }
+
+    pub(super) fn iter_mut(&mut self) -> std::slice::IterMut<'_, VoterTracker> {
+        self.trackers.iter_mut()
+    }
+
+    pub(super) fn matching(&self, is_wanted: impl Fn(&VoterTracker) -> bool) -> VoterSet {
+        self.indices().filter(|&voter| is_wanted(&self[voter])).collect()
+    }
+
+    pub(super) fn any_lacks_floor(&self) -> bool {
+        self.iter().any(VoterTracker::lacks_floor)
+    }
+
+    pub(super) fn largest_term(&self) -> Term {
+        self.largest_term
+    }
+
+    pub(super) fn largest_term_of_name(&self) -> Term {
+        self.largest_term_of_name
+    }
+
+    pub(super) fn knows_a_term(&self) -> bool {
+        self.knows_a_term
+    }
+
+    /// The longest of this candidate's ttl and all ttls read since this process started: T without the voters' `:told`.
+    pub(super) fn longest_ttl(&self) -> Duration {
+        if !self.planted().has(Bug::LongestTtlWithoutMemory) {
+            return self.longest_ttl;
+        }
+        self.iter().filter_map(|tracked| tracked.observation()?.ttl).fold(self.timing().ttl, Duration::max)
+    }
+
+    /// The q-th quickest voter's round trip.
+    pub(super) fn round_trip(&self) -> Duration {
+        let of_voter = |voter: VoterIndex| Some((voter, self[voter].polls.usual_round_trip()?));
+        let mut known: Vec<_> = self.indices().filter_map(of_voter).collect();
+        known.sort_unstable_by_key(|&(_, round_trip)| round_trip);
+        self.list.for_leases().at_quorum(known).unwrap_or(ASSUMED_ROUND_TRIP)
+    }
+
+    /// The voters in the order of the configuration, slow ones last. Among candidates with the same order, the one that
+    /// is first at the first voter is mostly first at the next ones, too, so that votes are seldom split.
+    pub(super) fn quick_ones_first(&self, voters: VoterSet) -> impl Iterator<Item = VoterIndex> + use<> {
+        let limit = self.round_trip() * SLOW_TIMES;
+        let slow =
+            |&voter: &VoterIndex| self[voter].polls.usual_round_trip().is_some_and(|took| took > limit);
+        let slow: VoterSet = voters.iter().filter(slow).collect();
+        voters.without(slow).iter().chain(slow.iter())
+    }
+
+    /// The observation, with a `standing` that says whether the voter may vote for this candidate.
+    pub(super) fn with_standing(&self, shown: &Observation) -> Observation {
+        let may_vote = shown.location != RecordLocation::Nowhere || aging::is_free(self, &shown.memory);
+        let standing = if may_vote { Standing::Member } else { Standing::Joining };
+        Observation { standing, ..*shown }
+    }
+
+    /// Ends a poll with its observation; `false` if that is ignored, because a later poll has been answered.
+    pub(super) fn note_observation(
+        &mut self,
+        now: Moment,
+        poll: &PendingRequest,
+        received: Moment,
+        shown: &Observation,
+    ) -> bool {
+        let tracked = &mut self.trackers[poll.voter];
+        tracked.polls.end(now, poll.sent);
+        if tracked.polls.is_answered_after(poll.sent) && !self.settings.planted.has(Bug::OldPollAccepted) {
+            return false;
+        }
+        tracked.note_observation(now, poll.sent, received, shown, &self.settings);
+        self.note_terms_and_ttl(shown);
+        self.watch(poll.voter, received, shown);
+        true
+    }
+
+    /// Takes an observation for granted that other elections of the process predict.
+    pub(super) fn assume(
+        &mut self,
+        now: Moment,
+        voter: VoterIndex,
+        shown: &Observation,
+        round_trip: Duration,
+    ) {
+        self[voter].polls.note_reachable(round_trip);
+        self.note_terms_and_ttl(shown);
+        self.watch(voter, now, shown);
+    }
+
+    /// Ends a poll without an observation; `true` if it proves that the voter has no record of this candidate's.
+    pub(super) fn note_failed_poll(
+        &mut self,
+        now: Moment,
+        poll: &PendingRequest,
+        response: &VoterResponse,
+    ) -> bool {
+        let tracked = &mut self[poll.voter];
+        tracked.polls.end(now, poll.sent);
+        if tracked.polls.is_answered_after(poll.sent) {
+            return false;
+        }
+        tracked.note_failure();
+        let has_no_record = matches!(response, VoterResponse::Amnesia | VoterResponse::Mismatch { .. });
+        if has_no_record {
+            tracked.note_unusable_data(now, poll.sent, response);
+            self.find_same_servers();
+        }
+        has_no_record
+    }
+
+    /// A voter has granted or confirmed with this term.
+    pub(super) fn note_acknowledgement(&mut self, voter: VoterIndex, term: Term, round_trip: Duration) {
+        self.note_term(term);
+        if !self.any_lacks_floor() {
+            self[voter].polls.skip_measuring(round_trip);
+        }
+    }
+
+    /// Goes on to a later version of the lists. [`Voters::poll_anew`] has to follow.
+    pub(super) fn follow(&mut self, version: ListVersion) {
+        self.list = self.list.at(version);
+    }
+
+    /// Attempts, floors and adoptions rest on polls of one version of the lists.
+    pub(super) fn poll_anew(&mut self, now: Moment) {
+        self.forget_retired();
+        self.list.asked().iter().for_each(|voter| self[voter].polls.start_over(now));
+    }
+
+    /// Drops what a voter has shown of another's server, once it has been silent for so long that no lease rests on it. Its
+    /// address may have led there by mistake, and the other voter must not count as none for as long as this one is dead.
+    pub(super) fn forget_silent_twins(&mut self, now: Moment) {
+        let wait = self.settings.wait_for(self.timing().ttl);
+        let gone = self.matching(|tracked| {
+            // Without an answered poll the record is what the process knew.
+            let heard = tracked.polls.answered().or(tracked.record().map(|watch| watch.since));
+            let is_long_ago = heard.is_some_and(|heard| now.observer_elapsed(heard) >= wait);
+            tracked.same_server().is_some() && !tracked.polls.is_reachable() && is_long_ago
+        });
+        if !gone.is_empty() && !self.planted().has(Bug::SilentTwinKept) {
+            gone.iter().for_each(|voter| self[voter].forget_record());
+            self.find_same_servers();
+        }
+    }
+
+    /// Voters that are not asked any more count as silent.
+    fn forget_retired(&mut self) {
+        for voter in self.list.all().without(self.list.asked()).iter() {
+            self[voter] = VoterTracker::default();
+            self[voter].note_failure();
+        }
+        self.find_same_servers();
+    }
+
+    /// Finds voters that show the same server process: together they count as none.
+    fn find_same_servers(&mut self) {
+        let process = |tracked: &VoterTracker| tracked.observation().map(|shown| shown.run.process);
+        for voter in self.indices() {
+            let own = process(&self[voter]);
+            let is_twin = |&other: &VoterIndex| other != voter && process(&self[other]) == own;
+            let twin = own.and_then(|_| self.indices().find(is_twin));
+            self[voter].set_same_server(twin);
+        }
+    }
+
+    /// Notes a term that a voter has for this election.
+    fn note_term(&mut self, term: Term) {
+        self.largest_term_of_name = self.largest_term_of_name.max(term);
+        self.largest_term = self.largest_term.max(term);
+    }
+
+    fn note_terms_and_ttl(&mut self, shown: &Observation) {
+        let Memory { has_floor, highest, age, unused_for, .. } = shown.memory;
+        self.note_term(shown.term);
+        self.largest_term = self.largest_term.max(highest);
+        // The floor of a young memory may belong to a first epoch that another candidate is just beginning.
+        let is_new = has_floor && age + unused_for < self.settings.wait_for(self.timing().ttl);
+        self.knows_a_term |= highest > 0 && !is_new;
+        let is_hint = shown.location == RecordLocation::Nowhere;
+        if let Some(ttl) = shown.ttl
+            && !(is_hint && self.planted().has(Bug::LongestTtlWithoutHints))
+        {
+            // A live holder with a longer ttl than this makes the candidate inert.
+            self.longest_ttl = self.longest_ttl.max(ttl.min(2 * self.timing().ttl));
+        }
+    }
+
+    /// Stores the observation, and since when the version has stayed unchanged.
+    fn watch(&mut self, voter: VoterIndex, received: Moment, shown: &Observation) {
+        let same_version = |watch: &&WatchedRecord| {
+            watch.observation.seen == shown.seen && watch.observation.standing == shown.standing
+        };
+        let before = self[voter].record();
+        let unchanged = before.filter(same_version);
+        let since = unchanged.map_or(received, |watch| watch.since);
+        let by_mark = received.minus(shown.unchanged.unwrap_or_default());
+        let unchanged_since = unchanged.map_or(by_mark, |watch| watch.unchanged_since.earliest(by_mark));
+        let is_marked = shown.unchanged.is_some() || unchanged.is_some_and(|watch| watch.is_marked);
+        let wait = self.settings.wait_for(self.ttl_of(shown));
+        let expires = self.trusted_expiry(received, shown);
+        let waited = [expires.unwrap_or(unchanged_since.plus(wait)), unchanged_since.plus(2 * wait)];
+        let renewed_us = shown.renewed_us.or(unchanged.and_then(|watch| watch.observation.renewed_us));
+        let is_same_server = before.is_some_and(|watch| watch.observation.run == shown.run);
+        let observation = Observation { renewed_us, ..*shown };
+        self[voter].set_record(&WatchedRecord { observation, since, unchanged_since, is_marked, waited });
+        if !is_same_server {
+            self.find_same_servers();
+        }
+    }
+
+    /// When the holder's lease key expires, if the voter then releases the record (protocol.md §10).
+    fn trusted_expiry(&self, received: Moment, shown: &Observation) -> Option<Moment> {
+        let LeaseKey::Holders { left } = shown.key else { return None };
+        // No sooner than a tenth of the interval: the key does not expire if the server's clock is stopped.
+        let soonest = self.timing().observe_interval / 10;
+        let left = left.min(self.ttl_of(shown)).max(soonest) + KEY_ROUNDING;
+        (self.settings.trust_servers == TrustServers::All).then(|| received.plus(left))
+    }
+
+    fn ttl_of(&self, shown: &Observation) -> Duration {
+        if self.planted().has(Bug::OwnTtlObserved) {
+            return self.timing().ttl;
+        }
+        shown.ttl.unwrap_or(self.longest_ttl)
+    }
+}
+
+impl Index<VoterIndex> for Voters {
+    type Output = VoterTracker;
+
+    fn index(&self, voter: VoterIndex) -> &VoterTracker {
+        &self.trackers[voter]
+    }
+}
+
+impl IndexMut<VoterIndex> for Voters {
+    fn index_mut(&mut self, voter: VoterIndex) -> &mut VoterTracker {
+        &mut self.trackers[voter]
+    }
+}

@@ -1,0 +1,240 @@
+//! The polls of one voter: which are under way, when the next is due, and how the last ones ended.
+
+use std::time::Duration;
+
+use crate::time::Moment;
+
+/// The most polls of one voter under way: the regular one, and one for a notification that came in the meantime.
+const MAX_IN_FLIGHT: usize = 2;
+/// The most polls of one voter that notifications may cause between two regular ones, so that a client that publishes
+/// them cannot cause endless polls. A race for a released lease takes a handful.
+const MAX_NOTIFIED_POLLS: u8 = 16;
+/// How many round trips are kept. The quickest counts as the usual one, because others may have met a busy moment.
+const ROUND_TRIPS_KEPT: usize = 4;
+
+/// Consecutive polls without a response from the voter that shows a floor.
+#[derive(Clone, Copy, Debug)]
+struct MemberSilence {
+    /// When the first of them was sent.
+    first: Moment,
+    /// When the last of them was sent.
+    last: Moment,
+}
+
+/// How the last poll ended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Contact {
+    /// None has ended yet.
+    #[default]
+    Unheard,
+    Reachable,
+    /// Without an observation.
+    Failed,
+}
+
+/// The polls of one voter.
+#[derive(Debug, Default)]
+pub(in crate::candidate) struct Polls {
+    /// When the polls under way were sent.
+    in_flight: Vec<Moment>,
+    /// When the last poll was sent, answered or not.
+    last_sent: Option<Moment>,
+    /// When the last *answered* poll was sent.
+    answered: Option<Moment>,
+    contact: Contact,
+    member_silence: Option<MemberSilence>,
+    /// When an attempt failed, or this voter refused a grant; older observations are outdated.
+    outdated: Option<Moment>,
+    /// When to poll outside the regular rounds.
+    due: Option<Moment>,
+    /// The poll at `due` is for the round trip alone.
+    is_only_to_measure: bool,
+    /// A poll was wanted while too many were under way.
+    is_queued: bool,
+    /// How many polls notifications have caused since the last round.
+    notified: u8,
+    /// Of the last polls that were answered, the newest first.
+    round_trips: Option<[Duration; ROUND_TRIPS_KEPT]>,
+}
+
+impl Polls {
+    /// Whether the last poll that ended was answered.
+    pub fn is_reachable(&self) -> bool {
+        self.contact == Contact::Reachable
+    }
+
+    /// Whether no poll has ended yet.
+    pub fn is_unheard(&self) -> bool {
+        self.contact == Contact::Unheard
+    }
+
+    pub fn last_sent(&self) -> Option<Moment> {
+        self.last_sent
+    }
+
+    /// When the last answered poll was sent.
+    pub fn answered(&self) -> Option<Moment> {
+        self.answered
+    }
+
+    /// Whether the last answered poll was certainly sent after `instant`.
+    pub fn is_answered_after(&self, instant: Moment) -> bool {
+        self.answered.is_some_and(|sent| instant.is_before(sent))
+    }
+
+    /// Whether the last answered poll may have been sent at or after `instant`.
+    pub fn is_answered_since(&self, instant: Moment) -> bool {
+        self.answered.is_some_and(|sent| !sent.is_before(instant))
+    }
+
+    /// Whether the last observation was requested after this candidate's last failed attempt, or this voter's last
+    /// refusal. An older one shows the record from before another candidate took the voter.
+    pub fn is_up_to_date(&self) -> bool {
+        self.outdated.is_none_or(|outdated| self.is_answered_since(outdated))
+    }
+
+    /// Since when no poll has shown a floor.
+    pub fn silent_since(&self) -> Option<Moment> {
+        self.member_silence.map(|silence| silence.first)
+    }
+
+    pub fn due(&self) -> Option<Moment> {
+        self.due
+    }
+
+    pub fn is_idle(&self) -> bool {
+        self.in_flight.is_empty()
+    }
+
+    pub fn is_in_flight(&self, sent: Moment) -> bool {
+        self.in_flight.contains(&sent)
+    }
+
+    pub fn is_within_limit(&self) -> bool {
+        self.in_flight.len() <= MAX_IN_FLIGHT
+    }
+
+    pub(super) fn is_queued(&self) -> bool {
+        self.is_queued
+    }
+
+    pub fn last_round_trip(&self) -> Option<Duration> {
+        self.round_trips.map(|round_trips| round_trips[0])
+    }
+
+    /// The quickest of the last round trips.
+    pub fn usual_round_trip(&self) -> Option<Duration> {
+        self.round_trips.and_then(|round_trips| round_trips.into_iter().min())
+    }
+
+    /// Asks for a poll at `due` at the latest.
+    pub fn schedule(&mut self, due: Moment) {
+        self.reschedule(self.due.map_or(due, |earlier| earlier.earliest(due)));
+    }
+
+    /// Asks for a poll at `due`, instead of the one that was scheduled.
+    pub fn reschedule(&mut self, due: Moment) {
+        self.due = Some(due);
+        self.is_only_to_measure = false;
+    }
+
+    pub fn unschedule(&mut self) {
+        self.due = None;
+    }
+
+    /// What polls before `now` have shown may no longer be true.
+    pub fn outdate(&mut self, now: Moment) {
+        self.outdated = Some(now);
+    }
+
+    /// Counts no earlier poll as answered, and asks for a new one.
+    pub(super) fn start_over(&mut self, now: Moment) {
+        self.answered = None;
+        self.outdate(now);
+        self.schedule(now);
+    }
+
+    /// Counts a poll that a notification causes; `false` if there were too many.
+    pub fn admit_notified(&mut self) -> bool {
+        let is_admitted = self.notified < MAX_NOTIFIED_POLLS;
+        self.notified += u8::from(is_admitted);
+        is_admitted
+    }
+
+    /// Begins a poll, or queues it until one of those under way has ended; `true` if it is to be sent now.
+    ///
+    /// Polls further apart than `max_gap` do not belong to one silence: this process was suspended, not the voter.
+    pub fn begin(&mut self, now: Moment, max_gap: Duration) -> bool {
+        if self.in_flight.len() >= MAX_IN_FLIGHT {
+            self.is_queued = true;
+            return false;
+        }
+        let goes_on = |silence: &MemberSilence| now.observer_elapsed(silence.last) <= max_gap;
+        let first = self.member_silence.filter(goes_on).map_or(now, |silence| silence.first);
+        self.member_silence = Some(MemberSilence { first, last: now });
+        self.last_sent = Some(now);
+        self.in_flight.push(now);
+        true
+    }
+
+    /// Ends the poll that was sent at `sent`, whatever it has shown.
+    pub fn end(&mut self, now: Moment, sent: Moment) {
+        self.in_flight.retain(|&other| other != sent);
+        if self.in_flight.is_empty() {
+            self.in_flight = Vec::new();
+        }
+        if std::mem::take(&mut self.is_queued) {
+            self.reschedule(now);
+        }
+    }
+
+    /// Gives up the polls that were sent by `overdue`; `true` if no later one was answered, so that the voter has failed.
+    pub(super) fn begin_round(&mut self, overdue: Moment) -> bool {
+        self.notified = 0;
+        let mut has_failed = false;
+        while let Some(sent) = self.in_flight.first().copied().filter(|sent| sent.is_at_or_before(overdue)) {
+            self.in_flight.remove(0);
+            has_failed |= !self.is_answered_after(sent);
+        }
+        has_failed
+    }
+
+    /// The voter responded to the poll of `sent`, with or without an observation.
+    pub(super) fn note_answer(&mut self, sent: Moment) {
+        self.answered = Some(sent);
+    }
+
+    pub(super) fn note_failure(&mut self) {
+        self.contact = Contact::Failed;
+    }
+
+    pub(super) fn note_reachable(&mut self, round_trip: Duration) {
+        self.contact = Contact::Reachable;
+        self.note_round_trip(round_trip);
+    }
+
+    /// The voter has shown a floor.
+    pub fn end_silence(&mut self) {
+        self.member_silence = None;
+    }
+
+    /// Asks for a poll that measures the round trip.
+    pub(super) fn schedule_measuring(&mut self, due: Moment) {
+        let is_wanted_anyway = self.due.is_some();
+        self.schedule(due);
+        self.is_only_to_measure = !is_wanted_anyway;
+    }
+
+    /// A grant or a confirm was answered, which shows the round trip as well as a poll that would do nothing else.
+    pub(super) fn skip_measuring(&mut self, round_trip: Duration) {
+        if std::mem::take(&mut self.is_only_to_measure) && self.due.take().is_some() {
+            self.note_round_trip(round_trip);
+        }
+    }
+
+    fn note_round_trip(&mut self, took: Duration) {
+        let round_trips = self.round_trips.get_or_insert([took; ROUND_TRIPS_KEPT]);
+        round_trips.rotate_right(1);
+        round_trips[0] = took;
+    }
+}

@@ -1,0 +1,270 @@
+//! What is known of one voter.
+
+use std::time::Duration;
+
+use super::polls::Polls;
+use super::watched::{Incarnation, WatchedRecord};
+use crate::candidate::clock_check::VoterClock;
+use crate::candidate::inert::OddVoter;
+use crate::candidate::marking::LastMark;
+use crate::candidate::notifications::NotifiedRelease;
+use crate::event::{CandidateSettings, VoterIndex};
+use crate::record::{
+    HighWater, LeaseKey, Observation, RecordLocation, RecordVersion, Standing, VoterResponse,
+};
+use crate::released::ReleasedRecord;
+use crate::time::Moment;
+use crate::trust::TrustServers;
+
+/// Everything known of one voter.
+#[derive(Debug, Default)]
+pub(in crate::candidate) struct VoterTracker {
+    pub polls: Polls,
+    pub clock: VoterClock,
+    pub last_mark: LastMark,
+    record: Option<WatchedRecord>,
+    incarnation: Option<Incarnation>,
+    high_water: Option<HighWater>,
+    notified_release: Option<Box<NotifiedRelease>>,
+    /// Set while it shows another list of voters or another format.
+    odd: Option<OddVoter>,
+    /// It shows the name of another voter of the list.
+    is_misnamed: bool,
+    /// Another voter that shows the same server process: together they count as none.
+    same_server: Option<VoterIndex>,
+    /// When the last join was answered; older observations do not show its effect.
+    join_answered: Option<Moment>,
+    /// When this candidate last added to the memory's age; older observations do not show that.
+    counted: Option<Moment>,
+    /// When an adopt was last sent.
+    adopt_sent: Option<Moment>,
+}
+
+impl VoterTracker {
+    pub fn record(&self) -> Option<&WatchedRecord> {
+        self.record.as_ref()
+    }
+
+    /// The last observation, however old.
+    pub fn observation(&self) -> Option<&Observation> {
+        self.record().map(|watch| &watch.observation)
+    }
+
+    pub fn incarnation(&self) -> Option<Incarnation> {
+        self.incarnation
+    }
+
+    pub fn high_water(&self) -> Option<HighWater> {
+        self.high_water
+    }
+
+    pub fn notified_release(&self) -> Option<NotifiedRelease> {
+        self.notified_release.as_deref().copied()
+    }
+
+    pub fn odd(&self) -> Option<OddVoter> {
+        self.odd
+    }
+
+    pub fn is_misnamed(&self) -> bool {
+        self.is_misnamed
+    }
+
+    pub fn same_server(&self) -> Option<VoterIndex> {
+        self.same_server
+    }
+
+    pub fn counted(&self) -> Option<Moment> {
+        self.counted
+    }
+
+    pub fn adopt_sent(&self) -> Option<Moment> {
+        self.adopt_sent
+    }
+
+    /// Whether it responds, and is a server of its own.
+    pub fn is_usable(&self) -> bool {
+        self.polls.is_reachable() && self.same_server.is_none()
+    }
+
+    /// Its memory has no floor yet.
+    pub fn lacks_floor(&self) -> bool {
+        self.observation().is_some_and(|shown| !shown.memory.has_floor)
+    }
+
+    /// It has shown a memory with a floor.
+    pub fn has_floor(&self) -> bool {
+        self.observation().is_some_and(|shown| shown.memory.has_floor)
+    }
+
+    /// The voter has a record of the election.
+    pub fn shows_a_record(&self) -> bool {
+        self.observation().is_some_and(|shown| shown.location != RecordLocation::Nowhere)
+    }
+
+    /// The last observation is recent enough to show the effect of the last join.
+    pub fn shows_last_join(&self) -> bool {
+        self.join_answered.is_none_or(|join| self.polls.is_answered_after(join))
+    }
+
+    /// Whether the voter could grant as soon as its holder releases it.
+    pub fn may_grant_after_release(&self) -> bool {
+        let may_grant = |shown: &Observation| {
+            shown.standing == Standing::Member && !matches!(shown.key, LeaseKey::Foreign { .. })
+        };
+        self.is_usable() && self.observation().is_some_and(may_grant)
+    }
+
+    /// Since when everything is known that a grant would rely on.
+    pub fn known_since(&self) -> Option<Moment> {
+        let notified = self.notified_release().map(|release| release.received);
+        notified.into_iter().chain(self.record().map(|watch| watch.since)).reduce(Moment::latest)
+    }
+
+    /// Whether an observation changes nothing for a candidate that does not lead: a voter that may vote shows the same
+    /// as before, or a new version that is still held.
+    pub fn knows(&self, shown: &Observation) -> bool {
+        let has_settled = self.polls.is_reachable()
+            && !self.lacks_floor()
+            && !self.polls.is_queued()
+            && self.notified_release.is_none();
+        let shows_nothing_new = |known: &Observation| {
+            let is_member = known.standing == Standing::Member && shown.standing == Standing::Member;
+            let is_unchanged = known.seen == shown.seen
+                && std::mem::discriminant(&known.key) == std::mem::discriminant(&shown.key);
+            let is_still_held = !known.seen.released && !shown.seen.released && known.seen != shown.seen;
+            is_member && known.run == shown.run && (is_unchanged || is_still_held)
+        };
+        has_settled && self.polls.is_up_to_date() && self.observation().is_some_and(shows_nothing_new)
+    }
+
+    /// Whether an observation is the first of its memory.
+    pub fn is_new_memory(&self, shown: &Observation) -> bool {
+        self.incarnation.is_none_or(|incarnation| incarnation.instance != shown.memory.instance)
+    }
+
+    /// Begins a round of polls: those that were sent by `overdue` have failed.
+    pub fn begin_round(&mut self, overdue: Moment) {
+        if self.polls.begin_round(overdue) {
+            self.note_failure();
+        }
+    }
+
+    /// Notes all of an observation but its record, which [`super::Voters`] stores.
+    pub(super) fn note_observation(
+        &mut self,
+        now: Moment,
+        sent: Moment,
+        received: Moment,
+        shown: &Observation,
+        settings: &CandidateSettings,
+    ) {
+        self.polls.note_answer(sent);
+        if !self.polls.is_reachable()
+            && settings.trust_servers == TrustServers::Data
+            && let Some(watch) = &mut self.record
+        {
+            // Since the last response, the server may have lost renewals and gone back to the same version.
+            watch.unchanged_since = received;
+            watch.is_marked = false;
+        }
+        self.odd = None;
+        self.is_misnamed = false;
+        if self.polls.last_round_trip().is_none() {
+            // The first poll included connecting. Another one measures the round trip, once an election would be over:
+            // a leader needs it only if a voter lacks a floor, which it gets when others have been polled again.
+            self.polls.schedule_measuring(now.plus(settings.timing.observe_interval / 10));
+        }
+        self.polls.note_reachable(received.leader_elapsed(sent));
+        self.incarnation = Some(Incarnation::seen(self.incarnation, shown, received));
+        if shown.memory.has_floor {
+            self.polls.end_silence();
+        }
+        self.clock.note(shown.time_us, sent, received);
+        let RecordVersion { instance, version, .. } = shown.seen;
+        let before = self.high_water.filter(|water| water.instance == instance);
+        let version = before.map_or(version, |water| water.version.max(version));
+        self.high_water = Some(HighWater { instance, version });
+        self.notified_release.take_if(|release| release.is_outdated_by(sent, &shown.seen));
+    }
+
+    /// Called for every poll that ended without an observation.
+    pub(super) fn note_failure(&mut self) {
+        self.polls.note_failure();
+        self.clock.forget_comparison();
+    }
+
+    /// The poll of `sent` has shown that the voter lost its data, or has that of other voters or of another name.
+    pub(super) fn note_unusable_data(&mut self, now: Moment, sent: Moment, response: &VoterResponse) {
+        self.record = None;
+        self.odd = OddVoter::of(response, now);
+        self.polls.note_answer(sent);
+        let is_misnamed = matches!(response, VoterResponse::Mismatch { electorate_differs: false, .. });
+        if is_misnamed && !self.is_misnamed {
+            // The first claim of its name goes out at once: a lock may not live until the next regular poll.
+            self.polls.schedule(now);
+        }
+        self.is_misnamed = is_misnamed;
+    }
+
+    pub(super) fn set_record(&mut self, record: &WatchedRecord) {
+        self.record = Some(*record);
+    }
+
+    pub(super) fn forget_record(&mut self) {
+        self.record = None;
+    }
+
+    pub(super) fn set_same_server(&mut self, other: Option<VoterIndex>) {
+        self.same_server = other;
+    }
+
+    /// Begins with a memory that other elections of the process have seen.
+    pub fn inherit(&mut self, incarnation: Incarnation) {
+        self.incarnation = Some(incarnation);
+        self.high_water = Some(HighWater { instance: incarnation.instance, version: 0 });
+    }
+
+    /// Forgets that the voter is odd, if it last showed that at least `age` ago.
+    pub fn expire_odd(&mut self, now: Moment, age: Duration) {
+        self.odd.take_if(|odd| odd.age(now) >= age);
+    }
+
+    pub fn note_join_answered(&mut self, received: Moment) {
+        self.join_answered = Some(received);
+    }
+
+    pub fn note_count_sent(&mut self, now: Moment) {
+        self.counted = Some(now);
+    }
+
+    pub fn note_adopt_sent(&mut self, now: Moment) {
+        self.adopt_sent = Some(now);
+    }
+
+    /// Notes a release notification, if it is news and the voter could then grant.
+    pub fn note_release(&mut self, now: Moment, ReleasedRecord { holder, version }: ReleasedRecord) {
+        let Some(known) = self.observation().map(|shown| shown.seen) else { return };
+        if self.may_grant_after_release() && version > known.version {
+            let seen = RecordVersion { holder: Some(holder), version, released: true, ..known };
+            self.notified_release = Some(Box::new(NotifiedRelease { seen, received: now }));
+        }
+    }
+
+    /// A voter with a notified release needs no poll.
+    pub fn skip_poll_if_notified(&mut self) {
+        if self.notified_release.is_some() {
+            self.polls.unschedule();
+        }
+    }
+
+    pub fn forget_release_notified_before(&mut self, limit: Moment) {
+        self.notified_release.take_if(|release| release.received.is_before(limit));
+    }
+
+    /// Drops the notified release, and the poll that would have checked it.
+    pub fn forget_notified_release(&mut self) {
+        self.skip_poll_if_notified();
+        self.notified_release = None;
+    }
+}

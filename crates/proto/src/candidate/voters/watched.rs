@@ -1,0 +1,69 @@
+//! What a candidate has watched at a voter, and since when: a version of the record, and an incarnation of the memory.
+
+use std::time::Duration;
+
+use crate::record::{Ballot, Instance, Memory, Observation, ServerUse, Standing};
+use crate::time::Moment;
+
+/// One version of a voter's record, being watched.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::candidate) struct WatchedRecord {
+    pub observation: Observation,
+    /// When the first reply that showed this version was received.
+    pub since: Moment,
+    /// Since when this version has stayed unchanged; earlier than `since` if a mark of this host proves that.
+    pub unchanged_since: Moment,
+    /// The voter has a mark of this host for this version.
+    pub is_marked: bool,
+    /// When it will have stayed unchanged for O of the ttl in the record, and for 2·O. If the servers' clocks are trusted,
+    /// the first is when the lease key expires.
+    pub waited: [Moment; 2],
+}
+
+impl WatchedRecord {
+    pub fn has_stayed_unchanged(&self, now: Moment) -> bool {
+        self.waited[0].is_at_or_before(now)
+    }
+
+    pub fn has_stayed_unchanged_twice_as_long(&self, now: Moment) -> bool {
+        self.waited[1].is_at_or_before(now)
+    }
+
+    pub fn is_held(&self) -> bool {
+        self.observation.standing == Standing::Member && !self.observation.seen.released
+    }
+
+    pub fn is_held_by(&self, ballot: Ballot) -> bool {
+        self.is_held() && self.observation.seen.holder == Some(ballot)
+    }
+}
+
+/// One incarnation of a voter's memory: it lasts until the voter loses its data.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::candidate) struct Incarnation {
+    pub instance: Instance,
+    /// When the first reply of it was received.
+    pub since: Moment,
+    /// The time that candidates have counted for the memory, as the voter shows it.
+    pub waited: Duration,
+    /// When `waited` was first received with this value.
+    pub waited_since: Moment,
+    /// Whether the server had granted nothing before this memory began; `None`: not asked yet.
+    pub server_use: Option<ServerUse>,
+}
+
+impl Incarnation {
+    /// The incarnation as it is known after an observation.
+    pub(super) fn seen(before: Option<Self>, observation: &Observation, received: Moment) -> Self {
+        let Memory { instance, waited, .. } = observation.memory;
+        let new = Self { instance, since: received, waited, waited_since: received, server_use: None };
+        let incarnation = match before.filter(|incarnation| incarnation.instance == instance) {
+            Some(incarnation) if incarnation.waited < waited => {
+                Self { waited, waited_since: received, ..incarnation }
+            }
+            Some(incarnation) => incarnation,
+            None => new,
+        };
+        Self { server_use: incarnation.server_use.or(observation.server_use), ..incarnation }
+    }
+}
