@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use quorate_model::{Server, VoterModel};
 use quorate_proto::{
-    Action, Candidate, CandidateSettings, ClockId, Cooldown, Event, KnownVoter, LeasePolicy, Moment,
-    Mutation, Now, Operation, RequestId, ResetPolicy, ServerLife, Timing, VoterResponse,
+    Action, Candidate, CandidateSettings, ClockId, Cooldown, Decision, Event, KnownVoter, LeasePolicy,
+    Moment, Mutation, Now, Operation, RequestId, ResetPolicy, ServerLife, Timing, VoterResponse,
 };
 
 pub use super::messages::{Link, ONE_WAY};
@@ -23,6 +23,8 @@ pub struct Participant {
     /// Which election it takes part in.
     pub election: &'static str,
     pub told: Vec<Action>,
+    /// Without repetitions in a row.
+    pub decisions: Vec<Decision>,
     /// Participants with the same id run on one host.
     pub clock: ClockId,
     /// Its list of voters, if that is not the laboratory's.
@@ -90,6 +92,7 @@ impl Lab {
                 candidate: None,
                 election: ELECTION,
                 told: Vec::new(),
+                decisions: Vec::new(),
                 clock: ClockId(host),
                 electorate: None,
                 addresses: Vec::new(),
@@ -183,7 +186,11 @@ impl Lab {
             let reading = self.reading(participant);
             let host = &mut self.participants[participant];
             let Some(candidate) = host.candidate.as_mut() else { return };
-            candidate.handle(reading, event);
+            candidate.handle_traced(reading, event, &mut |decision| {
+                if host.decisions.last() != Some(&decision) {
+                    host.decisions.push(decision);
+                }
+            });
             let mut asked = Vec::new();
             while let Some(action) = candidate.poll_action() {
                 if matches!(action, Action::StopWork { .. } | Action::Ended { .. }) && host.work_stops_at_once

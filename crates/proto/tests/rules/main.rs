@@ -27,6 +27,7 @@ mod before_a_change;
 mod changing_voters;
 mod clocks;
 mod crossed_addresses;
+mod decisions;
 mod deferring;
 mod discovery;
 mod electing;
