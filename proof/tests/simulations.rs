@@ -8,7 +8,7 @@ use quorate_proof::invariants::Invariant;
 use quorate_proof::runner::for_each_seed;
 use quorate_proof::simulation::{Outcome, Scenario, Simulation, Trace, WitnessRules};
 use quorate_proof::simulations::{SIZES, Simulations};
-use quorate_proto::{Bug, Mutation, TrustServers};
+use quorate_proto::{Bug, CHECKS_INVARIANTS, Mutation, TrustServers};
 
 /// How long simulations go on; `make simulate` and `make simulate-long` take more.
 const LIMIT: Duration = Duration::from_mins(1);
@@ -43,6 +43,7 @@ fn outcome(voters: usize, seed: u64, trace: Trace) -> Outcome {
 
 #[test]
 fn no_promise_breaks_in_simulations_and_every_situation_is_met() {
+    const { assert!(CHECKS_INVARIANTS, "the profile must turn on the core's debug assertions") };
     let simulations = Simulations::run(0..100_000, LEAST, LIMIT, |simulations| {
         if simulations.failures.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });

@@ -10,6 +10,7 @@
 // The state machine.
 mod context;
 mod engine;
+mod invariants;
 mod requests;
 mod state;
 mod wake;
@@ -45,6 +46,7 @@ use std::time::Duration;
 use self::context::Context;
 use self::engine::Engine;
 use self::inert::Inertness;
+pub use self::invariants::CHECKS_INVARIANTS;
 use self::leading::Leader;
 pub use self::optimistic_grant::KnownVoter;
 pub use self::outlook::Outlook;
@@ -116,6 +118,7 @@ impl Candidate {
         if self.engine.on_event(cx, event) || self.wake.may_be_due(now.at) {
             self.wake = self.engine.advance(cx);
         }
+        invariants::check(&self.engine, cx);
     }
 
     /// The next action, until there is none. Only `handle` adds actions.

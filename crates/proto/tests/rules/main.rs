@@ -33,6 +33,7 @@ mod discovery;
 mod electing;
 mod ending;
 mod healing;
+mod invariants;
 mod lab;
 mod leading;
 mod leases;

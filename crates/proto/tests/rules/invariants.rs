@@ -1,0 +1,46 @@
+//! The checks that debug builds make after each step, and the size of an idle candidate.
+
+use std::time::Duration;
+
+use quorate_proto::{Bug, Candidate, CandidateSettings, Cooldown, Event, Mutation, Randomness};
+
+use super::lab::{Lab, TTL};
+
+/// Breaks the assumption that ballots differ.
+struct Constant;
+
+impl Randomness for Constant {
+    fn bits(&mut self) -> u64 {
+        4
+    }
+}
+
+/// A candidate leads, resigns, and attempts again with the same ballot.
+fn reuse_a_ballot(planted: Mutation) -> Lab {
+    let mut lab = Lab::new(1, 1, Mutation::none());
+    let settings = CandidateSettings { planted, ..lab.settings() };
+    lab.participants[0].candidate = Some(Candidate::new(settings, Box::new(Constant)));
+    lab.tell(0, Event::Wake);
+    lab.pass(2 * TTL);
+    lab.resign(0, Cooldown::For(Duration::ZERO));
+    lab.pass(TTL / 10);
+    lab
+}
+
+#[test]
+#[cfg(debug_assertions)]
+#[should_panic(expected = "a released ballot is used again")]
+fn a_broken_invariant_is_caught_in_the_step_that_breaks_it() {
+    reuse_a_ballot(Mutation::none());
+}
+
+#[test]
+fn with_a_planted_bug_no_invariant_is_checked() {
+    let lab = reuse_a_ballot(Mutation::bug(Bug::BallotReused));
+    assert!(lab.participants[0].told.contains(&quorate_proto::Action::AttemptFailed));
+}
+
+#[test]
+fn a_standby_has_no_room_for_the_state_of_a_leader() {
+    assert!(size_of::<Candidate>() <= 768, "{} bytes", size_of::<Candidate>());
+}
