@@ -8,6 +8,7 @@ pub mod balance;
 mod candidate;
 mod decision;
 mod event;
+mod format;
 mod identity;
 pub mod lease;
 mod ledger;
@@ -33,14 +34,15 @@ pub use event::{
     Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,
     ResetPolicy, VoterIndex, VoterView, end_word,
 };
+pub use format::{FORMAT, FORMAT_1, trust_of_format};
 pub use list_version::{ListStage, ListVersion, ShownList};
 pub use mark::{ClockId, HostReading, NameClaim, PollOptions};
 pub use planted::{Bug, Mutation};
 pub use policy::LeasePolicy;
 pub use record::{
-    Ballot, ClockReading, FORMAT, FORMAT_1, GROUPS, GrantTerm, HighWater, Instance, LeaseKey, Malformed,
-    Memory, Observation, Operation, RecordLocation, RecordVersion, Refusal, ServerLife, ServerUse, Standing,
-    TERM_LIMIT, Term, VoterRequest, VoterResponse, group_of,
+    Ballot, ClockReading, GROUPS, GrantTerm, HighWater, Instance, LeaseKey, Malformed, Memory, Observation,
+    Operation, RecordLocation, RecordVersion, Refusal, ServerLife, ServerUse, Standing, TERM_LIMIT, Term,
+    VoterRequest, VoterResponse, group_of,
 };
 pub use released::ReleasedRecord;
 pub use time::{Moment, Now, nanos, whole_ms};
@@ -48,7 +50,7 @@ pub use timing::{
     DEFAULT_TTL, LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
     leader_validity, observer_wait, required_ttl,
 };
-pub use trust::{TRUST_REMEDY, TrustServers, trust_of_format};
+pub use trust::{TRUST_REMEDY, TrustServers};
 pub use voter_change::{ChangeObstacle, ChangeSettings, ChangeStep, VoterChange};
 pub use voter_list::{VoterList, quorum_of};
 pub use voter_set::{MOST_VOTERS, VoterSet};

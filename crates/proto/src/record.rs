@@ -13,10 +13,6 @@ use super::timing::LONGEST_TTL;
 pub type Term = u64;
 /// Terms stay below 2^53, so that Lua, JSON and `JavaScript` carry them exactly.
 pub const TERM_LIMIT: Term = 1 << 53;
-/// The format of what a voter stores (docs/protocol.md, section 3).
-pub const FORMAT: u32 = 2;
-/// The format of the records that the released program of commit 1723ee8 writes.
-pub const FORMAT_1: u32 = 1;
 
 /// How many groups there are for removed records; the election's name decides which one.
 pub const GROUPS: u16 = 4096;

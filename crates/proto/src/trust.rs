@@ -1,4 +1,4 @@
-//! How far the voters' servers are trusted (protocol.md §10), and the format that each mode stores.
+//! How far the voters' servers are trusted (protocol.md §10).
 
 use std::fmt;
 
@@ -41,14 +41,3 @@ impl fmt::Display for TrustServers {
 /// The remedy when a voter stores data of another mode.
 pub const TRUST_REMEDY: &str = "give all clients of a key prefix the same trustServers. To change it, stop them all and \
                                 run `quorate reset`, or use another key prefix";
-
-/// The mode whose memory has this `:format`.
-#[must_use]
-pub fn trust_of_format(format: &str) -> Option<TrustServers> {
-    match format {
-        "2" => Some(TrustServers::None),
-        "2-data" => Some(TrustServers::Data),
-        "2-all" => Some(TrustServers::All),
-        _ => None,
-    }
-}

@@ -1,0 +1,20 @@
+//! The formats of what a voter stores (protocol.md §3). No rule of the core depends on them: the voter's script converts
+//! records of format 1 before a candidate sees them.
+
+use super::trust::TrustServers;
+
+/// The format of a voter's memory.
+pub const FORMAT: u32 = 2;
+/// The format of the records that the released program of commit 1723ee8 writes.
+pub const FORMAT_1: u32 = 1;
+
+/// The mode whose memory has this `:format`.
+#[must_use]
+pub fn trust_of_format(format: &str) -> Option<TrustServers> {
+    match format {
+        "2" => Some(TrustServers::None),
+        "2-data" => Some(TrustServers::Data),
+        "2-all" => Some(TrustServers::All),
+        _ => None,
+    }
+}
