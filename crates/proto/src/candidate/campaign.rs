@@ -7,6 +7,7 @@ use super::backoff::Backoff;
 use super::context::Context;
 use super::deferring::Deferral;
 use super::notifications::OngoingRelease;
+use super::release::Releaser;
 use super::state::Role;
 use super::voters::{VoterTracker, Voters};
 use super::wake::Wake;
@@ -49,7 +50,12 @@ impl Campaign {
     }
 
     /// How to attempt, if the standby is to attempt now.
-    pub(super) fn plan_attempt(&mut self, cx: &mut Context<'_>, is_halted: bool) -> Option<Plan> {
+    pub(super) fn plan_attempt(
+        &mut self,
+        cx: &mut Context<'_>,
+        releaser: &Releaser,
+        is_halted: bool,
+    ) -> Option<Plan> {
         let now = cx.now();
         if let Some(reason) = self.obstacle(cx, is_halted) {
             cx.trace(|_| Decision::Wait(reason));
@@ -60,7 +66,7 @@ impl Campaign {
             if self.deferral.has_begun() && holders::observed_leader(cx.voters, now).is_some() {
                 self.deferral.note_led();
             }
-            cx.trace(|voters| Decision::Wait(why_not_free(voters, now)));
+            cx.trace(|voters| Decision::Wait(why_not_free(voters, releaser, now)));
             return None;
         };
         if let Some(reason) = self.deferral.note_free(now) {
@@ -182,8 +188,9 @@ impl Campaign {
     }
 }
 
-fn why_not_free(voters: &Voters, now: Moment) -> WaitReason {
-    match holders::observed_leader(voters, now) {
+fn why_not_free(voters: &Voters, releaser: &Releaser, now: Moment) -> WaitReason {
+    // Polls from before a release still show this candidate's own ballot.
+    match holders::observed_leader(voters, now).filter(|&(ballot, ..)| !releaser.is_dead(ballot)) {
         Some((ballot, term, _)) => WaitReason::Held { ballot, term },
         None => WaitReason::TooFewEligible(eligibility::census(voters, now)),
     }

@@ -319,7 +319,9 @@ impl Engine {
 
     /// Standby → Electing, if the campaign finds that it is time.
     fn begin_attempt(&mut self, cx: &mut Context<'_>) {
-        let Some(plan) = self.campaign.plan_attempt(cx, self.rejoin.is_halted()) else { return };
+        let Some(plan) = self.campaign.plan_attempt(cx, &self.releaser, self.rejoin.is_halted()) else {
+            return;
+        };
         let fresh = Ballot(cx.randomness.bits_128());
         let reused = self.releaser.last_dead().filter(|_| cx.planted().has(Bug::BallotReused));
         let mut attempt = Box::new(Attempt::new(cx, reused.unwrap_or(fresh), plan));

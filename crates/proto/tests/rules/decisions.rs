@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{AttemptFailure, Cooldown, Decision, Event, Mutation, VoterSet, WaitReason};
+use quorate_proto::{Action, AttemptFailure, Cooldown, Decision, Event, Mutation, VoterSet, WaitReason};
 
 use super::lab::{Lab, Link, TTL};
 
@@ -80,17 +80,34 @@ fn a_standby_says_what_is_wrong_with_each_voter() {
     );
 }
 
-#[test]
-fn a_failed_attempt_names_the_silent_voters_and_is_followed_by_a_backoff() {
+/// Candidate 1 got the grants of a quorum, and has just given up waiting for its confirms.
+fn after_a_timeout() -> Lab {
     let mut lab = Lab::with_standby(3, Mutation::none());
     lab.cut(1, 0..3, Link::NoConfirm);
     lab.resign(0, Cooldown::ForGood);
-    lab.pass(TTL / 10);
-    let decisions = &lab.participants[1].decisions;
-    let mut rest =
-        decisions.iter().skip_while(|decision| !matches!(decision, Decision::AttemptFailed { .. }));
-    let Some(&Decision::AttemptFailed { reason, backoff }) = rest.next() else { panic!("{decisions:?}") };
+    lab.pass_until(TTL, |lab| lab.participants[1].told.contains(&Action::AttemptFailed));
+    lab
+}
+
+#[test]
+fn a_failed_attempt_names_the_silent_voters_and_is_followed_by_a_backoff() {
+    let mut lab = after_a_timeout();
+    let last = lab.participants[1].decisions.last();
+    let Some(&Decision::AttemptFailed { reason, backoff }) = last else { panic!("{last:?}") };
     assert_eq!(reason, AttemptFailure::TimedOut { silent: VoterSet::from_iter([0, 1]) });
     assert!(!backoff.is_zero());
-    assert_eq!(rest.next(), Some(&Decision::Wait(WaitReason::Backoff)));
+    lab.tell(1, Event::Campaign);
+    assert_eq!(last_wait(&lab, 1), WaitReason::Backoff);
+}
+
+#[test]
+fn a_candidate_does_not_name_its_own_released_ballot_as_the_holder() {
+    let mut lab = after_a_timeout();
+    lab.participants[1].decisions.clear();
+    lab.pass(TTL / 100);
+    let first = lab.participants[1].decisions[0];
+    assert_eq!(
+        first.to_string(),
+        "not attempting: too few eligible voters: eligible [], awaiting a poll [0, 1, 2]"
+    );
 }
