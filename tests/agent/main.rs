@@ -3,6 +3,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
 mod chaos;
+mod debug_log;
 mod example_client;
 mod fencing;
 mod forms;
