@@ -10,6 +10,7 @@ use quorate::{Lock, Voters};
 use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
 
+use crate::figure::OUR_THREE_SERVERS;
 use crate::judge_in;
 use crate::locking::{self, FEW_TASKS, Locker, MANY_TASKS};
 use crate::setting::round_trip_ms;
@@ -24,7 +25,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
         let voters = connect(urls).await?;
         let bare =
             locking::measure("one bare round each", "anything", Bare::new(urls).await?, FEW_TASKS).await?;
-        let ours = locking::measure("Quorate", "", Quorate(voters), FEW_TASKS).await?;
+        let ours = locking::measure("Quorate", "", Quorate::on_five(voters), FEW_TASKS).await?;
+        locking::measure(OUR_THREE_SERVERS, "", Quorate::on_three(urls).await?, &[64]).await?;
         if round_trip_ms() > 0 {
             return Ok(());
         }
@@ -38,7 +40,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
 /// Many more tasks than the servers can serve at once.
 pub fn measure_burst(urls: &[String]) -> Result<()> {
     locking::block_on(async {
-        locking::measure("Quorate", "", Quorate(connect(urls).await?), MANY_TASKS).await.map(drop)
+        locking::measure("Quorate", "", Quorate::on_five(connect(urls).await?), MANY_TASKS).await.map(drop)
     })
 }
 
@@ -49,13 +51,29 @@ pub async fn connect(urls: &[String]) -> Result<Voters> {
     Ok(voters)
 }
 
-struct Quorate(Voters);
+struct Quorate {
+    voters: Voters,
+    key_prefix: &'static str,
+}
+
+impl Quorate {
+    fn on_five(voters: Voters) -> Self {
+        Self { voters, key_prefix: "quorate" }
+    }
+
+    /// As many servers as etcd has members. Another list of voters needs another key prefix.
+    async fn on_three(urls: &[String]) -> Result<Self> {
+        let three = Self { voters: Voters::new(NAMES.into_iter().zip(urls).take(3))?, key_prefix: "three" };
+        three.take("first".to_owned()).await?.release().await;
+        Ok(three)
+    }
+}
 
 impl Locker for Quorate {
     type Lock = Lock;
 
     async fn take(&self, name: String) -> Result<Lock> {
-        Ok(self.0.lock(name).ttl(TTL).wait(START_LIMIT).take().await?)
+        Ok(self.voters.lock(name).key_prefix(self.key_prefix).ttl(TTL).wait(START_LIMIT).take().await?)
     }
 
     async fn release(&self, lock: Lock) -> Result<()> {

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 
 /// A run is cut into so many slices; the spread of their medians is the noise that is printed with each figure.
 const SLICES: usize = 5;
+/// The figure of locks on as many servers as etcd has members.
+pub const OUR_THREE_SERVERS: &str = "Quorate, three servers";
 /// The figures of handovers, which the table compares.
 pub const OUR_HAND_OVER: &str = "Quorate hand-over, 3 standbys";
 #[allow(dead_code, reason = "only one of the two programs measures etcd")]

@@ -1,6 +1,6 @@
 //! Targets that compare the figures of several parts. A ratio is left out if the run lacks one of its figures.
 
-use crate::figure::{ETCD_HAND_OVER, Figure, LockFigure, OUR_HAND_OVER, WaiterFigure};
+use crate::figure::{ETCD_HAND_OVER, Figure, LockFigure, OUR_HAND_OVER, OUR_THREE_SERVERS, WaiterFigure};
 
 /// The number of tasks at which rates are compared.
 const TASKS: usize = 64;
@@ -18,7 +18,10 @@ pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterF
         locks.iter().find(is_it).map(|one| one.per_second)
     };
     let ours = rate("Quorate", TASKS);
-    print_ratio("locks a second, 64 tasks, to etcd's", ours, rate("etcd", TASKS), &Target::AtLeast(2.5));
+    for (servers, ours) in [("three", rate(OUR_THREE_SERVERS, TASKS)), ("five", ours)] {
+        let what = format!("locks a second, 64 tasks, {servers} servers, to etcd's three");
+        print_ratio(&what, ours, rate("etcd", TASKS), &Target::AtLeast(2.5));
+    }
     print_ratio("locks a second, 64 tasks, to rslock's", ours, rate("rslock", TASKS), &Target::AtLeast(0.25));
     print_ratio("locks a second, 64,000 tasks, to 64", rate("Quorate", 64_000), ours, &Target::AtLeast(0.7));
 
