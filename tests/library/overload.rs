@@ -8,6 +8,7 @@ use futures_util::FutureExt;
 use futures_util::future::join_all;
 use quorate::{Election, Error, Leadership, Metrics, Voters};
 use quorate_testkit::candidate::Voters as Servers;
+use quorate_testkit::eventually;
 
 use crate::{LONG_TTL, block_on, connect};
 
@@ -181,5 +182,34 @@ fn many_elections_are_won_and_handed_over_at_once_with_few_failed_attempts() {
         assert_eq!(led.iter().filter(|leadership| leadership.may_work()).count(), ELECTIONS);
         // Three releases for each handover, and those of failed attempts.
         assert!(calls(&servers, "publish") <= ELECTIONS * 5, "{}", calls(&servers, "publish"));
+    });
+}
+
+#[test]
+fn standbys_take_turns_at_silent_voters_and_lead_when_those_return() {
+    const ELECTIONS: usize = 400;
+    let servers = Servers::experienced(3, TTL);
+    block_on(async {
+        let voters = connect(&servers);
+        let metrics = watched(&voters);
+        in_the_end(voters.lock("first").take()).await.unwrap().release().await;
+        servers.stop(0..2);
+        let refused = voters.lock("second").try_take().await;
+        assert!(matches!(refused, Err(Error::VotersMissing { .. })), "{refused:?}");
+
+        let campaign = |number| {
+            let mut election = Election::builder(format!("shard-{number}")).start(&voters).unwrap();
+            tokio::spawn(async move { election.campaign().await.map(|leadership| (election, leadership)) })
+        };
+        let campaigns: Vec<_> = (0..ELECTIONS).map(campaign).collect();
+        // So many times in a row that it is not the queue of their start.
+        let mut long_queues = 0;
+        eventually("most of them wait for their turn", || {
+            long_queues = if metric(&metrics, "queued") > ELECTIONS / 2 { long_queues + 1 } else { 0 };
+            long_queues > 100
+        })
+        .await;
+        servers.resume(0..2);
+        assert!(in_the_end(join_all(campaigns)).await.iter().all(|won| matches!(won, Ok(Ok(_)))));
     });
 }

@@ -132,14 +132,6 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
         self.open.iter().map(|(sent, _)| sent.voter).collect()
     }
 
-    /// Those of these voters that have responded to the last request of this process.
-    pub(super) fn not_silent(&self, voters: VoterSet) -> VoterSet {
-        voters
-            .iter()
-            .filter(|&index| self.voters.get(index).is_some_and(|voter| !voter.is_silent()))
-            .collect()
-    }
-
     /// How many requests of one operation have not ended.
     pub(super) fn open(&self, operation: OperationKind) -> usize {
         self.open.iter().filter(|(sent, _)| sent.operation == operation).count()

@@ -32,11 +32,6 @@ pub trait VoterPort: Send + Sync + 'static {
         Arc::default()
     }
 
-    /// Whether the last request of this process to the voter has failed.
-    fn is_silent(&self) -> bool {
-        false
-    }
-
     /// What other elections of this process know about the voter.
     fn known(&self) -> Option<KnownVoter> {
         None
@@ -107,10 +102,6 @@ impl VoterPort for ScopedVoter {
 
     fn log(&self) -> Arc<SharedLog> {
         self.voter.log()
-    }
-
-    fn is_silent(&self) -> bool {
-        self.voter.is_silent()
     }
 
     fn known(&self) -> Option<KnownVoter> {

@@ -16,8 +16,7 @@ use crate::in_flight::CompletedRequest;
 pub(crate) struct Admitted {
     admission: Option<Admission>,
     permit: Option<Permit>,
-    /// When a lock has started with this permit. It is kept even if the voters are known to be silent: else every request
-    /// that waits would become a candidate.
+    /// When a lock has started with this permit.
     started: Option<Moment>,
     held_back: Option<Box<HeldBack>>,
 }

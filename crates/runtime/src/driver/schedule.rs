@@ -155,15 +155,14 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     }
 
     /// Gives the permit back once a quorum has responded, so that a voter that hangs does not keep it.
+    ///
+    /// While no quorum responds, the permit is kept until the requests time out. The silence may be due to this process's
+    /// own load, and polls without a limit would keep that load up.
     fn return_permit(&mut self) {
         if !self.admitted.has_permit() || self.core.is_electing() || self.is_in_single_try() {
             return;
         }
-        let list = self.core.list().for_leases();
-        let asked = self.in_flight.asked();
-        // Standbys have to go on polling silent voters: that proves them unreadable for an epoch reset.
-        let skips_silent = self.admitted.started().is_none() && !self.leadership.is_leading();
-        if !list.blocks(asked) || skips_silent && !list.blocks(self.in_flight.not_silent(asked)) {
+        if !self.core.list().for_leases().blocks(self.in_flight.asked()) {
             self.admitted.return_permit();
         }
     }
