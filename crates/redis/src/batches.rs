@@ -80,7 +80,11 @@ struct Queue {
     late_polls: VecDeque<QueuedRequest>,
     /// When a command was last answered.
     answered: Option<Moment>,
-    /// That took long, so more commands at a time would only wait at the server, and renewals behind them.
+    /// When one last timed out.
+    timed_out: Option<Moment>,
+    /// When a request last found more waiting than fit into a command.
+    last_backlog: Option<Moment>,
+    /// The last answer took long, so more commands at a time would only wait at the server, and renewals behind them.
     is_slow: bool,
     /// How many commands with several requests are under way.
     shared: usize,
@@ -113,6 +117,9 @@ impl QueuedRequest {
 impl Queue {
     fn push(&mut self, mut request: QueuedRequest) {
         let has_backlog = self.waiting.len() >= MOST_TOGETHER || self.len() > self.waiting.len();
+        if has_backlog {
+            self.last_backlog = Some(clock::now().at);
+        }
         let queue = match request.asked.request.operation {
             _ if !has_backlog => &mut self.waiting,
             Operation::Observe { .. } => &mut self.late_polls,
@@ -135,6 +142,11 @@ impl Queue {
 
     fn len(&self) -> usize {
         self.waiting.len() + self.late.len() + self.late_polls.len()
+    }
+
+    /// What is left of `timeout` since a command was last answered.
+    fn rest_since_answer(&self, timeout: Duration) -> Option<Duration> {
+        timeout.checked_sub(clock::now().at.leader_elapsed(self.answered?))
     }
 
     /// Whether another command may be sent now.
@@ -253,10 +265,14 @@ impl VoterConnection {
         PendingReply::Waiting(reply)
     }
 
-    /// How long ago the server has answered a command with requests that had waited, in the lane of this timeout.
-    pub(super) fn queue_moved_ago(&self, timeout: Duration) -> Option<Duration> {
-        let answered = lock(self.batches.0.get(Lane::of(timeout))).answered?;
-        Some(clock::now().at.leader_elapsed(answered))
+    /// How much longer a request that `began` then has to wait at least, because of the queue.
+    ///
+    /// In a backlog it may not have been sent yet. Then only a command that times out shows that the server is silent.
+    pub(super) fn wait_in_queue(&self, began: Moment, timeout: Duration) -> Option<Duration> {
+        let queue = lock(self.batches.0.get(Lane::of(timeout)));
+        let is_since = |moment: Option<Moment>| moment.is_some_and(|moment| began.is_before(moment));
+        let is_undecided = is_since(queue.last_backlog) && !is_since(queue.timed_out);
+        queue.rest_since_answer(timeout).or(is_undecided.then_some(timeout / 2))
     }
 }
 
@@ -364,9 +380,12 @@ impl InFlightPermit {
     async fn responses(&self, asked: &[ScopedRequest], limit: Duration) -> Vec<ScriptReply> {
         let (connection, sent) = (&self.queue.connection, clock::now().at);
         // The server answers in order: while it answers earlier commands, this one has not had its turn.
-        let moved_ago = || connection.queue_moved_ago(limit);
-        let responses = timeout::within(sent, limit, pin!(connection.request(asked)), moved_ago).await;
+        let wait_in_queue = || self.queue.lock().rest_since_answer(limit);
+        let responses = timeout::within(sent, limit, pin!(connection.request(asked)), wait_in_queue).await;
         let received = clock::now().at;
+        if responses.is_err() {
+            self.queue.lock().timed_out = Some(received);
+        }
         match responses.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout))) {
             Ok(responses) => {
                 let round_trip = connection.liveness.round_trip();

@@ -87,14 +87,14 @@ impl Call<'_> {
         };
         let pending = connection.ask(self.scoped_request(who), timeout);
         let is_queued = matches!(pending, PendingReply::Waiting(_));
-        let queue_moved_ago = || is_queued.then(|| connection.queue_moved_ago(timeout))?;
+        let wait_in_queue = || is_queued.then(|| connection.wait_in_queue(began, timeout))?;
         let shared = voter.shared();
         // A release promises nothing.
         if shared.kind.members().is_none() || matches!(self.request.operation, Operation::Release { .. }) {
-            return timeout::within(began, timeout, pin!(pending), queue_moved_ago).await;
+            return timeout::within(began, timeout, pin!(pending), wait_in_queue).await;
         }
         let mut witnessed = Box::pin(try_join(pending, shared.witnessed(&connection, timeout)));
-        let outcome = timeout::within(began, timeout, witnessed.as_mut(), queue_moved_ago).await?;
+        let outcome = timeout::within(began, timeout, witnessed.as_mut(), wait_in_queue).await?;
         Ok(outcome.map(|(response, ())| response))
     }
 

@@ -20,16 +20,17 @@ const MIN_LATENESS: Duration = Duration::from_millis(3);
 pub(super) enum TimedOut {
     /// The voter has had its time.
     Voter,
-    /// The request still waits behind others, which the voter answers.
+    /// The request still waits in this process, or behind others that the voter answers.
     InQueue,
 }
 
-/// Waits for a request that `began` then. `queue_moved_ago` says when the voter last answered others, if this one has had to wait for them.
+/// Waits for a request that `began` then. While the request is not the voter's to answer yet, `wait_in_queue` says for
+/// how long at least.
 pub(super) async fn within<F: Future>(
     began: Moment,
     timeout: Duration,
     mut request: Pin<&mut F>,
-    queue_moved_ago: impl Fn() -> Option<Duration>,
+    wait_in_queue: impl Fn() -> Option<Duration>,
 ) -> Result<F::Output, TimedOut> {
     let margin = timeout / LATE_OF_TIMEOUT;
     let mut since = clock::now().at;
@@ -42,9 +43,9 @@ pub(super) async fn within<F: Future>(
         let is_late = now.leader_elapsed(since) > wait + margin.max(MIN_LATENESS);
         let is_too_long = now.leader_elapsed(began) >= timeout * MAX_WAIT;
         since = now;
-        let rest = match queue_moved_ago().filter(|&ago| ago < timeout) {
+        let rest = match wait_in_queue() {
             Some(_) if is_too_long => return Err(TimedOut::InQueue),
-            Some(ago) => timeout.saturating_sub(ago),
+            Some(rest) => rest,
             None if is_late && !is_too_long => margin,
             None => return Err(TimedOut::Voter),
         };

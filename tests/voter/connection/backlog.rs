@@ -1,5 +1,6 @@
 //! More requests than a voter answers within their timeout.
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use quorate_proto::{Ballot, GrantTerm};
 use quorate_testkit::forwarder::Forwarder;
@@ -38,4 +39,18 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
     assert!(matches!(granted.response, VoterResponse::Granted { .. }), "{granted:?}");
     assert_eq!(released.response, VoterResponse::Released);
     assert_eq!(rig.redis(&["EXISTS", rig.scope.of_election(&format!("n{last}")).lease_key()]), "0");
+}
+
+#[tokio::test]
+async fn a_backlog_that_this_process_sends_late_does_not_count_against_the_voter() {
+    let rig = Rig::joined(Version::Redis70).await;
+    let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
+    let voter = Voter::new(settings(&forwarder.url()));
+    assert!(answered(&look(&voter, PATIENT).await));
+    let mut polls: Vec<_> = (0..300).map(|_| Box::pin(look(&voter, TIMEOUT))).collect();
+    assert!(polls.iter_mut().all(|poll| poll.now_or_never().is_none()));
+
+    // The process is busy until less than a round trip is left of the timeout.
+    std::thread::sleep(TIMEOUT.saturating_sub(ONE_WAY));
+    assert!(join_all(polls).await.iter().all(answered));
 }
