@@ -2,7 +2,7 @@
 //!
 //! Polls of all elections of a process are due at the same instants. So a poll waits until every task that is ready has
 //! made its request, and all go together. So does any other request while a command is under way, because many elections
-//! may be asking; else it is sent at once. If [`REQUESTS_AT_ONCE`] commands are under way, requests wait until one of those
+//! may be asking; else it is sent at once. If four commands are under way, requests wait until one of those
 //! is answered or they fill a command. A request whose caller has given up is not sent. Requests keep their order, because a release should not
 //! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts or
 //! turns out to be sharded, or if the connection is replaced meanwhile. Then a candidate that is gone holds this voter
@@ -14,8 +14,8 @@
 //! If the user has no right to the keys of one election, the server refuses the whole command. Its requests are then
 //! sent again, one by one, before all that wait; except for grants whose release was requested meanwhile.
 
-use std::collections::hash_map::Entry;
-use std::collections::{HashMap, VecDeque};
+mod queue;
+
 use std::future::{Future, poll_fn};
 use std::pin::{Pin, pin};
 use std::slice;
@@ -25,24 +25,19 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use quorate_host::clock;
-use quorate_proto::{Ballot, Moment, Operation};
+use quorate_proto::{Moment, Operation};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 use tokio::task::unconstrained;
 
+use self::queue::{Queue, QueuedRequest, is_shared};
 use super::error::{VoterError, VoterErrorKind};
 use super::lanes::{Lane, PerLane};
 use super::redis::VoterConnection;
 use super::{ScopedRequest, lock, timeout};
 
-/// Commands of one lane under way at a time. One election has at most a poll, a renewal and an extra poll.
-const REQUESTS_AT_ONCE: usize = 4;
-/// The same if each is full, so that a distant voter gets enough to do.
-const FULL_REQUESTS_AT_ONCE: usize = 16;
 /// A command that takes this part of its timeout, besides a round trip, is slow.
 const SLOW_OF_TIMEOUT: u32 = 4;
-/// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
-const MOST_TOGETHER: usize = 100;
 
 /// Limits [`Queue::released`], which may never become empty: more than are released during the longest command.
 const MOST_RELEASED: usize = 1 << 16;
@@ -64,147 +59,6 @@ impl QueueHandle {
     fn lock(&self) -> MutexGuard<'_, Queue> {
         lock(self.connection.batches.0.get(self.lane))
     }
-}
-
-#[derive(Default)]
-struct Queue {
-    under_way: usize,
-    /// The connection does not have the last command yet. The next one waits for that, as tasks run in any order.
-    is_sending: bool,
-    waiting: VecDeque<QueuedRequest>,
-    /// Grants and joins that are sent after all of `waiting`, and what has to follow them.
-    late: VecDeque<QueuedRequest>,
-    /// How many requests of each ballot are among them.
-    late_ballots: HashMap<Ballot, usize>,
-    /// Polls that are sent last.
-    late_polls: VecDeque<QueuedRequest>,
-    /// When a command was last answered.
-    answered: Option<Moment>,
-    /// When one last timed out.
-    timed_out: Option<Moment>,
-    /// When a request last found more waiting than fit into a command.
-    last_backlog: Option<Moment>,
-    /// The last answer took long, so more commands at a time would only wait at the server, and renewals behind them.
-    is_slow: bool,
-    /// How many commands with several requests are under way.
-    shared: usize,
-    /// Ballots whose release was requested since the first of those commands was sent.
-    released: Vec<Ballot>,
-}
-
-struct QueuedRequest {
-    asked: ScopedRequest,
-    timeout: Duration,
-    reply_to: oneshot::Sender<ScriptReply>,
-    /// It was refused together with others, and is sent alone now.
-    goes_alone: bool,
-    /// Under which ballot it counts in [`Queue::late_ballots`].
-    late_ballot: Option<Ballot>,
-}
-
-impl QueuedRequest {
-    fn goes_with(&self, other: &Self) -> bool {
-        self.goes_alone == other.goes_alone
-            && self.asked.list == other.asked.list
-            && self.asked.scope.goes_with(&other.asked.scope)
-    }
-
-    fn is_grant_of(&self, ballots: &[Ballot]) -> bool {
-        matches!(self.asked.request.operation, Operation::Grant { ballot, .. } if ballots.contains(&ballot))
-    }
-}
-
-impl Queue {
-    fn push(&mut self, mut request: QueuedRequest) {
-        let has_backlog = self.waiting.len() >= MOST_TOGETHER || self.len() > self.waiting.len();
-        if has_backlog {
-            self.last_backlog = Some(clock::now().at);
-        }
-        let queue = match request.asked.request.operation {
-            _ if !has_backlog => &mut self.waiting,
-            Operation::Observe { .. } => &mut self.late_polls,
-            Operation::Confirm { ballot, .. } | Operation::Release { ballot }
-                if !self.late_ballots.contains_key(&ballot) =>
-            {
-                &mut self.waiting
-            }
-            Operation::Grant { ballot, .. }
-            | Operation::Confirm { ballot, .. }
-            | Operation::Release { ballot } => {
-                *self.late_ballots.entry(ballot).or_default() += 1;
-                request.late_ballot = Some(ballot);
-                &mut self.late
-            }
-            Operation::Join { .. } | Operation::Raise { .. } => &mut self.late,
-        };
-        queue.push_back(request);
-    }
-
-    fn len(&self) -> usize {
-        self.waiting.len() + self.late.len() + self.late_polls.len()
-    }
-
-    /// What is left of `timeout` since a command was last answered.
-    fn rest_since_answer(&self, timeout: Duration) -> Option<Duration> {
-        timeout.checked_sub(clock::now().at.leader_elapsed(self.answered?))
-    }
-
-    /// Whether another command may be sent now.
-    fn has_room(&self) -> bool {
-        let most = if self.len() >= MOST_TOGETHER && !self.is_slow {
-            FULL_REQUESTS_AT_ONCE
-        } else {
-            REQUESTS_AT_ONCE
-        };
-        self.under_way < most && !self.is_sending
-    }
-
-    /// The first request that waits and those that can go with it, in the order in which they came.
-    fn next(&mut self) -> Vec<QueuedRequest> {
-        let mut batch: Vec<QueuedRequest> = Vec::new();
-        for queue in [&mut self.waiting, &mut self.late, &mut self.late_polls] {
-            let mut others = Vec::new();
-            while batch.len() < MOST_TOGETHER
-                && let Some(waiting) = queue.pop_front()
-            {
-                let is_wanted = !waiting.reply_to.is_closed();
-                if is_wanted && batch.first().is_some_and(|first| !first.goes_with(&waiting)) {
-                    others.push(waiting);
-                    continue;
-                }
-                if let Some(Entry::Occupied(mut count)) =
-                    waiting.late_ballot.map(|ballot| self.late_ballots.entry(ballot))
-                {
-                    *count.get_mut() -= 1;
-                    if *count.get() == 0 {
-                        count.remove();
-                    }
-                }
-                batch.extend(is_wanted.then_some(waiting));
-            }
-            others.into_iter().rev().for_each(|waiting| queue.push_front(waiting));
-            if queue.is_empty() {
-                // It may have been large: thousands of elections renew at the same time.
-                queue.shrink_to(MOST_TOGETHER);
-            }
-        }
-        self.shared += usize::from(is_shared(&batch));
-        batch
-    }
-
-    /// Puts refused requests before all others, except for those that were refused earlier.
-    fn send_again(&mut self, refused: impl IntoIterator<Item = QueuedRequest>) {
-        let place = self.waiting.iter().take_while(|waiting| waiting.goes_alone).count();
-        refused
-            .into_iter()
-            .enumerate()
-            .for_each(|(offset, waiting)| self.waiting.insert(place + offset, waiting));
-    }
-}
-
-/// Whether a refusal of this command may be due to any one of several requests.
-fn is_shared(batch: &[QueuedRequest]) -> bool {
-    batch.len() > 1 && !batch[0].goes_alone
 }
 
 /// A request that was made. Small, because thousands wait at a time.
