@@ -66,3 +66,19 @@ on_every_server! {
         }
     }
 }
+
+on_every_server! {
+    async fn an_abbreviated_instance_still_reveals_a_rollback(version) {
+        let rig = Rig::joined(version).await;
+        let memory = |field: &str| rig.redis(&["HGET", "quorate:memory", field]);
+        let [instance, voters, voter] = [":instance", ":voters", ":voter"].map(memory);
+        let ballot = format!("quorate:{}", "1".repeat(32));
+        let mut words = vec!["EVAL", quorate_redis::operations_script(), "5", "quorate:memory"];
+        words.extend(["quorate:{x}:record", "quorate:{x}:lease", "quorate:{y}:record", "quorate:{y}:lease"]);
+        words.extend([voters.as_str(), voter.as_str(), "0", "a,b,c"]);
+        for (name, seen_instance, seen_version) in [("x", instance.as_str(), "0"), ("y", "=", "9")] {
+            words.extend(["confirm", name, ":rest:7", seen_instance, seen_version, "", ballot.as_str(), "1", "10000"]);
+        }
+        assert_eq!(rig.redis(&words), "lost\namnesia");
+    }
+}
