@@ -195,6 +195,13 @@ impl VoterError {
         Self { problem: Some(problem.into()), ..self }
     }
 
+    /// Whether the voter has responded, but refused the request.
+    #[must_use]
+    pub fn is_refusal(&self) -> bool {
+        use VoterErrorKind::{Dns, Loading, Refused, Timeout, Unreachable};
+        !matches!(self.kind, Timeout | Refused | Unreachable | Dns | Loading)
+    }
+
     /// Whether the cause is known more precisely than the kind says.
     pub(super) fn has_own_remedy(&self) -> bool {
         self.remedy.is_some()

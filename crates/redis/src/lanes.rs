@@ -8,11 +8,13 @@ use std::time::Duration;
 const LANES: usize = 18;
 
 /// The users whose timeouts are about the same.
-#[derive(Clone, Copy)]
-pub(super) struct Lane(usize);
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Lane(usize);
 
 impl Lane {
-    pub(super) fn of(timeout: Duration) -> Self {
+    /// The lane of this timeout.
+    #[must_use]
+    pub fn of(timeout: Duration) -> Self {
         Self((timeout.as_millis().max(1).ilog2() as usize).min(LANES - 1))
     }
 }

@@ -56,6 +56,7 @@ pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRe
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::group::{GroupSurvey, MemberAnswer};
 pub use self::inspection::{Inspection, ServerBehind};
+pub use self::lanes::Lane;
 pub use self::naming::{
     InvalidText, MOST_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
     is_dns_label, object_name, slot_name, without_slot,

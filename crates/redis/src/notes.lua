@@ -1,7 +1,7 @@
 -- Notes decide nothing about who may lead, so the server's clock may end them.
--- KEYS: each has the notes of one kind. ARGV: how many of the first kind are kept at most; a channel on which listeners are told
--- to look ('': nobody is); then, to write notes of the first kind, of each its name, its text ('' removes it) and for how many ms it
--- lasts. Answers the notes of each kind, the newest first: name, text and what is left in ms of each.
+-- KEYS: each has the notes of one kind. ARGV: how many of a kind are kept at most; a channel on which listeners are notified
+-- ('': nobody is); then for each key how many notes are written, and of each its name, its text ('' removes it) and for how many ms
+-- it lasts. Answers the notes of each kind, the newest first: name, text and what is left in ms of each.
 local MOST, CHANNEL = tonumber(ARGV[1]), ARGV[2]
 
 local time = redis.call('TIME')
@@ -43,15 +43,16 @@ local function store(key, notes)
   end
 end
 
-local kinds = {}
+local kinds, at = {}, 3
 for index, key in ipairs(KEYS) do
-  kinds[index] = read(key)
-end
-if #ARGV > 2 then
-  for index = 3, #ARGV, 3 do
-    kinds[1] = written(kinds[1], ARGV[index], ARGV[index + 1], tonumber(ARGV[index + 2]))
+  local notes, count = read(key), tonumber(ARGV[at])
+  for first = at + 1, at + 3 * count, 3 do
+    notes = written(notes, ARGV[first], ARGV[first + 1], tonumber(ARGV[first + 2]))
   end
-  store(KEYS[1], kinds[1])
+  if count > 0 then
+    store(key, notes)
+  end
+  kinds[index], at = notes, at + 1 + 3 * count
 end
 if CHANNEL ~= '' then
   -- Without the right to the channel they look later.

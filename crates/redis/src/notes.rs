@@ -56,6 +56,12 @@ impl Scope {
         })
     }
 
+    /// The same for the notes about another election of the key prefix.
+    #[must_use]
+    pub fn notes_of(&self, election: &str, kind: &str) -> NotesKey {
+        NotesKey(self.key(election, &format!("notes:{kind}")))
+    }
+
     /// A scope for all elections of the key prefix, like an election without a name. [Listeners](Voter::listen) of it
     /// are notified of notes.
     #[must_use]
@@ -75,9 +81,8 @@ impl Scope {
     }
 }
 
-/// Notes to write, how many are kept, how long they may be, and the channel to notify.
+/// How many notes are kept, how long they may be, and the channel to notify.
 struct Writing<'a> {
-    notes: &'a [Note],
     most: usize,
     longest: usize,
     channel: &'a str,
@@ -97,9 +102,24 @@ impl Voter {
         tell: Option<&Scope>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
-        let keys: Vec<&str> = kinds.iter().map(|key| key.0.as_str()).collect();
+        let written = std::iter::once(notes).chain(std::iter::repeat(&[][..]));
+        let writes: Vec<_> = kinds.iter().zip(written).collect();
+        self.exchange_notes(&writes, tell, timeout).await
+    }
+
+    /// As [`notes`](Self::notes), with notes to write for each key. The keys are handled in their order.
+    ///
+    /// # Errors
+    ///
+    /// The same.
+    pub async fn exchange_notes(
+        &self,
+        writes: &[(&NotesKey, &[Note])],
+        tell: Option<&Scope>,
+        timeout: Duration,
+    ) -> Result<Vec<Vec<Note>>, VoterError> {
         let channel = tell.map_or("", Scope::hint_channel);
-        self.write(&keys, Writing { notes, most: MOST_NOTES, longest: LONGEST_NOTE, channel }, timeout).await
+        self.write(writes, Writing { most: MOST_NOTES, longest: LONGEST_NOTE, channel }, timeout).await
     }
 
     /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
@@ -115,32 +135,30 @@ impl Voter {
         member: Option<&Note>,
         timeout: Duration,
     ) -> Result<Vec<Note>, VoterError> {
-        let key = format!("{}:members:{group}", scope.memory_key());
+        let key = NotesKey(format!("{}:members:{group}", scope.memory_key()));
         let notes = member.map_or(&[][..], std::slice::from_ref);
-        let writing = Writing { notes, most: MOST_MEMBERS, longest: LONGEST_MEMBER, channel: "" };
-        Ok(self.write(&[&key], writing, timeout).await?.pop().unwrap_or_default())
+        let writing = Writing { most: MOST_MEMBERS, longest: LONGEST_MEMBER, channel: "" };
+        Ok(self.write(&[(&key, notes)], writing, timeout).await?.pop().unwrap_or_default())
     }
 
     async fn write(
         &self,
-        keys: &[&str],
-        Writing { notes, most, longest, channel }: Writing<'_>,
+        writes: &[(&NotesKey, &[Note])],
+        Writing { most, longest, channel }: Writing<'_>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
         let is_unfit =
             |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > LONGEST_LAST;
-        if notes.iter().any(is_unfit) {
+        if writes.iter().any(|(_, notes)| notes.iter().any(is_unfit)) {
             let limits = format!("a note has at most {longest} bytes and lasts for at most a year");
             return Err(VoterError::with(VoterErrorKind::Other, limits));
         }
-        let mut arguments = vec![most.to_string(), channel.to_owned()];
-        arguments.extend(
-            notes
-                .iter()
-                .flat_map(|note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()]),
-        );
-        let kinds =
-            self.with_connection(timeout, async |connection| connection.note(keys, &arguments).await).await?;
+        let keys: Vec<_> = writes.iter().map(|(key, _)| key.0.as_str()).collect();
+        let writes: Vec<_> = writes.iter().map(|(_, notes)| arguments(notes)).collect();
+        let common = [most.to_string(), channel.to_owned()];
+        let kinds = self
+            .with_connection(timeout, async |connection| connection.note(&keys, &common, &writes).await)
+            .await?;
         let read = |note: &[String]| {
             let [name, text, left] = note else { return None };
             let left = Duration::from_millis(left.parse().ok()?);
@@ -149,4 +167,10 @@ impl Voter {
         let kinds = kinds.iter().map(|fields| fields.chunks(3).map(read).collect::<Option<_>>());
         kinds.collect::<Option<_>>().ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
     }
+}
+
+/// The script's arguments that write these notes to one key.
+fn arguments(notes: &[Note]) -> Vec<String> {
+    let fields = |note: &Note| [note.name.clone(), note.text.clone(), note.left.as_millis().to_string()];
+    std::iter::once(notes.len().to_string()).chain(notes.iter().flat_map(fields)).collect()
 }

@@ -29,32 +29,40 @@ impl VoterConnection {
     pub(crate) async fn note(
         &self,
         keys: &[&str],
-        arguments: &[String],
+        common: &[String; 2],
+        writes: &[Vec<String>],
     ) -> Result<Vec<Vec<String>>, VoterError> {
         let fields = |kind| match kind {
             Value::Array(values) => values.into_iter().map(super::text).collect(),
             _ => None,
         };
-        let kinds: Option<_> = self.run_notes(keys, arguments).await?.into_iter().map(fields).collect();
+        let kinds: Option<_> = self.run_notes(keys, common, writes).await?.into_iter().map(fields).collect();
         kinds.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))
     }
 
     /// Notes keep their keys on a sharded server, so each kind takes a command of its own there.
-    async fn run_notes(&self, keys: &[&str], arguments: &[String]) -> Result<Vec<Value>, VoterError> {
-        let call = async |keys: &[&str], arguments: &[String]| {
-            self.evaluate(&NOTES, &self.call_of(&NOTES, keys, arguments, KeyLayout::Ordinary)).await
+    async fn run_notes(
+        &self,
+        keys: &[&str],
+        common: &[String; 2],
+        writes: &[Vec<String>],
+    ) -> Result<Vec<Value>, VoterError> {
+        let call = async |keys: &[&str], common: &[String; 2], writes: &[Vec<String>]| {
+            let arguments: Vec<_> = common.iter().chain(writes.iter().flatten()).cloned().collect();
+            self.evaluate(&NOTES, &self.call_of(&NOTES, keys, &arguments, KeyLayout::Ordinary)).await
         };
         if self.layout() == KeyLayout::Ordinary {
-            let reply = call(keys, arguments).await?;
+            let reply = call(keys, common, writes).await?;
             if !self.finds_sharding(&reply) {
                 return self.values(reply);
             }
         }
-        // Only the first kind is written, and only its command notifies.
-        let only_read = ["0".to_owned(), String::new()];
+        // The first command notifies, and each one that writes: more than the number of notes.
+        let quiet = [common[0].clone(), String::new()];
         let mut calls = Vec::new();
-        for (index, key) in keys.chunks(1).enumerate() {
-            calls.push(call(key, if index == 0 { arguments } else { &only_read }));
+        for (index, (key, write)) in keys.chunks(1).zip(writes.chunks(1)).enumerate() {
+            let notifies = index == 0 || write[0].len() > 1;
+            calls.push(call(key, if notifies { common } else { &quiet }, write));
         }
         let kinds = try_join_all(calls).await?.into_iter().map(|reply| self.values(reply));
         Ok(kinds.collect::<Result<Vec<_>, _>>()?.concat())
