@@ -456,33 +456,6 @@ fn after_a_failure_of_all_commands_everywhere_each_member_has_its_share() {
 
 #[test]
 #[ignore = "takes long"]
-fn separate_elections_beyond_a_hundred_obey_a_pause_and_write_no_notes_of_their_own() {
-    let team = Team::new(Form { program: Program::Library, is_set: false }, LONG_TTL);
-    let runtime = Runtime::new().unwrap();
-    let voters = quorate::Voters::new(team.voters.urls()).unwrap();
-    let won = runtime.block_on(futures_util::future::join_all((0..120).map(async |number| {
-        let builder = Election::builder(format!("tenant-{number}")).ttl(team.ttl);
-        let mut election = builder.voter_timeout(Duration::from_secs(1)).start(&voters).unwrap();
-        (election.campaign().await.unwrap(), election)
-    })));
-    // Elections that end have only a moment to write their history, so these go on.
-    let (led, _elections): (Vec<_>, Vec<_>) = won.into_iter().unzip();
-    let lists = || team.voters.servers[0].command(&["KEYS", "*:notes:candidates"]).unwrap().lines().count();
-    eventually("a hundred are announced", || lists() == 100);
-    for leadership in led {
-        runtime.spawn(async move {
-            leadership.wait().await;
-            leadership.resign().await;
-        });
-    }
-    team.command(&["pause", "--all", "--for=1h"]).unwrap();
-    eventually("the last one is in the history, too", || {
-        team.command_about("tenant-119", &["history"]).unwrap().contains("pause by")
-    });
-}
-
-#[test]
-#[ignore = "takes long"]
 fn run_refuses_a_health_check_for_each_name_and_says_why() {
     let launch = Launch::new("one", quorate_testkit::candidate::NOWHERE, TTL).election("shard-{0..3}");
     let refused = launch.flag("--health-http", "http://worker.invalid/shards/{election}").refused(64);

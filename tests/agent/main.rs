@@ -2,6 +2,7 @@
 #![cfg(feature = "cli")]
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where a value is not what it must be")]
 
+mod campaigns;
 mod chaos;
 mod debug_log;
 mod example_client;

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use arc_swap::ArcSwapOption;
 use quorate_proto::{Moment, Now, Term, VoterList, whole_ms};
-use tokio::sync::{broadcast, mpsc, watch};
+use tokio::sync::{broadcast, watch};
 
 pub(super) use self::changes::LeaderChange;
 pub(super) use self::operator_state::OperatorState;
@@ -25,6 +25,7 @@ use super::candidate_info::CandidateInfo;
 use super::events::{ElectionEvent, Leader, rfc3339};
 use super::observed::Observations;
 use super::status::{InertReason, Phase, Role, Snapshot};
+use super::steering::EventPort;
 use super::waiting::Wait;
 use crate::Claim;
 
@@ -59,7 +60,7 @@ struct HandleState {
     /// Made for the first watcher: its queue is larger than all else that is kept for an election.
     events: OnceLock<broadcast::Sender<ElectionEvent>>,
     /// Gets every event, for the candidacy of this election.
-    steering: OnceLock<mpsc::UnboundedSender<(ElectionHandle, ElectionEvent)>>,
+    steering: OnceLock<EventPort>,
     /// Notified whenever `soft` or `hard` has moved; made for the first subscriber.
     moved: OnceLock<watch::Sender<()>>,
 }

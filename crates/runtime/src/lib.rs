@@ -54,7 +54,7 @@ pub use idle_polls::poll_voters;
 pub use metrics_sink::{
     AttemptResult, ENDS, ElectionReason, MetricEvent, MetricsSink, OperationKind, end_word, reset_word,
 };
-pub use node::{ElectionSet, JoinedElection, MOST_ANNOUNCED, Node};
+pub use node::{ElectionSet, JoinedElection, Node};
 pub use observed::VoterState;
 pub use port::{BoxFuture, NoWork, ScopedVoter, VoterPort, Work};
 pub use randomness::SystemRandomness;

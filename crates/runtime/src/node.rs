@@ -1,7 +1,7 @@
 //! A process at the voters of one key prefix: the one place where an election is put together.
 //!
 //! A [`Node`] takes locks, and has candidacies. A candidacy is for a set of elections, and a single election is a
-//! set of one. It has one task for all of them (`steering`): pauses, switchovers, priorities, balance and history. A
+//! set of one. One scheduler (`steering`) follows pauses, switchovers, priorities and balance for all candidacies. A
 //! lock has no candidacy, so it starts none of this.
 
 mod candidacy;
@@ -10,12 +10,11 @@ mod joined;
 mod releases;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use quorate_redis::{Scope, Voter, VoterLists};
-use tokio::runtime::{self, Handle};
 
-use self::candidacy::{Candidacy, WeakCandidacy};
+use self::candidacy::Candidacy;
 pub use self::election_set::ElectionSet;
 pub use self::joined::JoinedElection;
 pub(crate) use self::releases::ReleaseListener;
@@ -23,13 +22,9 @@ use super::admission::{Admission, Permit};
 use super::directory::{Directory, ElectionEntry, Mode};
 use super::metrics_sink::MetricsSink;
 use super::port::ScopedVoter;
-use super::steering::Preference;
+use super::steering::{Preference, Schedulers};
 use super::turns::Queues;
 use super::{ElectionError, ElectionSettings, ElectionTask, LockLog};
-
-/// How many separate elections of a process announce it as a candidate, each by a note of its own. Further ones share
-/// a candidacy that only reads, so that thousands cost the voters no more than these.
-pub const MOST_ANNOUNCED: usize = 100;
 
 /// Clones are the same node.
 #[derive(Clone)]
@@ -43,10 +38,7 @@ struct NodeState {
     key_prefix: String,
     queues: Arc<Queues>,
     admission: Admission,
-    /// Each candidacy that announces itself has a clone.
-    announced: Arc<()>,
-    /// The candidacy of the elections beyond [`MOST_ANNOUNCED`], and the runtime of its task.
-    unannounced: Mutex<Option<(runtime::Id, WeakCandidacy)>>,
+    schedulers: Schedulers,
 }
 
 impl Node {
@@ -55,19 +47,10 @@ impl Node {
     #[must_use]
     pub fn new(voters: &[Voter], lists: Arc<VoterLists>, key_prefix: &str, admission: Admission) -> Self {
         let voters: Arc<[Voter]> = voters.iter().map(|voter| voter.for_prefix(key_prefix)).collect();
-        let (announced, unannounced) = (Arc::default(), Mutex::default());
-        let (key_prefix, queues) = (key_prefix.to_owned(), Arc::new(Queues::new(voters.len())));
-        Self {
-            shared: Arc::new(NodeState {
-                voters,
-                lists,
-                key_prefix,
-                queues,
-                admission,
-                announced,
-                unannounced,
-            }),
-        }
+        let queues = Arc::new(Queues::new(voters.len()));
+        let key_prefix = key_prefix.to_owned();
+        let schedulers = Schedulers::default();
+        Self { shared: Arc::new(NodeState { voters, lists, key_prefix, queues, admission, schedulers }) }
     }
 
     /// Its voters by name, and which of them decide.
@@ -106,8 +89,7 @@ impl Node {
         preference: Preference,
         directory: Directory,
     ) -> Result<ElectionSet, ElectionError> {
-        let announced = Some(Arc::clone(&self.shared.announced));
-        let candidacy = Candidacy::start(self, &template, preference, directory, announced)?;
+        let candidacy = Candidacy::start(self, &template, preference, directory, &names)?;
         Ok(ElectionSet::new(candidacy, template, names))
     }
 
@@ -139,18 +121,8 @@ impl Node {
         metrics_sink: Arc<dyn MetricsSink>,
     ) -> Result<(JoinedElection, Arc<ElectionEntry>), ElectionError> {
         let directory = Directory::new(settings.candidate_info.clone(), Mode::One, metrics_sink);
-        // Others can only respect a priority that they know of.
-        let has_room = Arc::strong_count(&self.shared.announced) <= MOST_ANNOUNCED
-            || preference != Preference::default();
-        let candidacy = if has_room {
-            let announced = Some(Arc::clone(&self.shared.announced));
-            let candidacy = Candidacy::start(self, &settings, preference, directory.clone(), announced)?;
-            candidacy.set_names(BTreeSet::from([settings.candidate_info.election.clone()]));
-            candidacy
-        } else {
-            self.unannounced(&settings)?
-        };
-        Ok(candidacy.join(settings, &directory))
+        let names = BTreeSet::from([settings.candidate_info.election.clone()]);
+        Ok(Candidacy::start(self, &settings, preference, directory, &names)?.join(settings))
     }
 
     /// Takes part in the election for a lock. Locks ignore pauses: they are held for a moment, and a pause is no reason
@@ -169,24 +141,6 @@ impl Node {
         joined
     }
 
-    fn unannounced(&self, settings: &ElectionSettings) -> Result<Candidacy, ElectionError> {
-        let runtime = Handle::current().id();
-        let mut present = self.shared.unannounced.lock().unwrap_or_else(PoisonError::into_inner);
-        let here = present.as_ref().filter(|(of, _)| *of == runtime);
-        if let Some(candidacy) = here.and_then(|(_, candidacy)| candidacy.upgrade()) {
-            return Ok(candidacy);
-        }
-        if present.is_none() {
-            tracing::warn!(election = %settings.candidate_info.election, most = MOST_ANNOUNCED,
-                "too many separate elections: further ones ignore switchovers and the priorities of others, and stop \
-                 late in a pause, or never in a short one; take part in them as a set, or with more processes");
-        }
-        let directory = Directory::new(settings.candidate_info.clone(), Mode::One, Arc::new(()));
-        let candidacy = Candidacy::start(self, settings, Preference::default(), directory, None)?;
-        *present = Some((runtime, candidacy.downgrade()));
-        Ok(candidacy)
-    }
-
     /// Each voter, with the keys of this election.
     pub fn scoped(&self, election: &str) -> impl Iterator<Item = ScopedVoter> {
         let NodeState { voters, lists, key_prefix, .. } = &*self.shared;
@@ -200,6 +154,7 @@ mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use std::time::Duration;
 
+    use tokio::runtime;
     use tokio_util::sync::CancellationToken;
 
     use super::*;

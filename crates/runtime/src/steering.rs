@@ -1,18 +1,23 @@
-//! The task of a candidacy: pauses, switchovers, priorities, balance and rollouts for all its elections; the list of
-//! candidates, and the history of leaders.
+//! Pauses, switchovers, priorities, balance and rollouts; the list of candidates, and the history of leaders. One task
+//! (`scheduler`) does this for any number of candidacies (`candidacy`), each of which is a single election or a set.
 //!
 //! All of it is in notes at the voters (protocol.md §8). They decide when this candidate asks for a lease, and whether
 //! it hands over; the voters decide who gets the lease. So no note can make two leaders, and a candidate that cannot
 //! read the notes takes part as if there were none.
 
+mod candidacy;
+mod change_log;
 mod digest;
 mod history;
 mod history_query;
+mod known_requests;
 mod local_candidate;
 mod note_store;
 mod notice;
 mod operator_requests;
+mod pacing;
 mod placing;
+mod ports;
 mod rebalancer;
 mod recording;
 mod refusal;
@@ -21,8 +26,9 @@ mod retries;
 mod rollout;
 mod roster;
 mod rule;
+mod scheduler;
+mod switcher;
 mod switching;
-mod sync;
 mod work_note;
 mod work_steering;
 mod work_wait;
@@ -31,23 +37,21 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_proto::balance::MemberId;
-use tokio::sync::{mpsc, watch};
-use tokio_util::sync::{CancellationToken, DropGuard};
 
 pub use self::history::{Tenure, gap_text};
 pub use self::history_query::{read as read_history, read_settled as read_settled_history};
 pub use self::local_candidate::Preference;
 pub use self::note_store::NoteStore;
 pub use self::operator_requests::{OperatorRequests, Pause, Switchover, SwitchoverCause};
+pub(super) use self::ports::{EventPort, Schedulers, SteeringPort};
 pub use self::refusal::SwitchoverError;
 pub use self::rollout::{Revision, RevisionStanding, RevisionStatus, WorkPolicy};
 pub use self::roster::{CandidateStatus, Roster};
 pub use self::rule::HandoverReason;
+pub use self::switcher::{Switcher, switchover_channel};
 pub use self::switching::{
-    Succession, Switcher, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover,
-    gap_before, switchover_channel,
+    Succession, SwitchoverOutcome, SwitchoverPlan, SwitchoverRequest, begin as begin_switchover, gap_before,
 };
-use self::sync::Steering;
 pub use self::work_wait::{AwaitedWork, WorkOutcome, unready_leader};
 use super::control::CandidateControl;
 use super::directory::Directory;
@@ -79,7 +83,8 @@ pub(super) enum Change {
     /// The names of all, including those that have yet to join. Others are no longer steered.
     Names(BTreeSet<String>),
     Join(SeatId, ElectionHandle, CandidateControl),
-    Leave(SeatId),
+    Event(ElectionHandle, Box<ElectionEvent>),
+    Leave(SeatId, ElectionHandle),
     /// All are being handed over, and this process wants no share any more.
     Withdraw,
 }
@@ -88,42 +93,7 @@ pub(super) struct SteeringSettings {
     /// The number of this candidacy.
     pub(super) member: MemberId,
     pub(super) preference: Preference,
-    /// Whether it writes notes about itself.
-    pub(super) is_announced: bool,
     pub(super) directory: Directory,
-}
-
-/// The ways to the task. It ends when they are dropped.
-///
-/// Both queues are unbounded: an election adds two changes in its life, and an event when its leader changes, and the
-/// task takes them within a few voter timeouts.
-pub(super) struct SteeringPorts {
-    pub(super) changes: mpsc::UnboundedSender<Change>,
-    pub(super) events: mpsc::UnboundedSender<(ElectionHandle, ElectionEvent)>,
-    pub(super) switcher: Switcher,
-    _closing: DropGuard,
-}
-
-/// The task of a candidacy, and the ways to it.
-pub(super) fn steering(
-    note_store: NoteStore,
-    settings: SteeringSettings,
-) -> (SteeringPorts, impl Future<Output = ()> + Send + use<>) {
-    let (changes, change_queue) = mpsc::unbounded_channel();
-    let (events, event_queue) = mpsc::unbounded_channel();
-    let (recorder, history_queue) = mpsc::unbounded_channel();
-    let (present_store, note_stores) = watch::channel(note_store.clone());
-    let (switcher, switchovers) = switchover_channel();
-    let switcher = switcher.with_note_stores(note_stores.clone());
-    let closing = CancellationToken::new();
-    let ports = SteeringPorts { changes, events, switcher, _closing: closing.clone().drop_guard() };
-    let task = async move {
-        let steering =
-            Steering::new(present_store, settings, recorder).run(change_queue, event_queue, &closing);
-        let switching = closing.run_until_cancelled(switching::follow(note_stores, switchovers));
-        tokio::join!(steering, recording::keep(note_store, history_queue, &closing), switching);
-    };
-    (ports, task)
 }
 
 /// A value as the text of a note, after as many steps of `shorten` as it takes to fit.
@@ -149,7 +119,7 @@ fn all_have_read_after(ttl: Duration, note_store: &NoteStore) -> Duration {
     interval(ttl) + note_store.timeout() * DEAF_TIMEOUTS
 }
 
-/// How long a new candidate waits for the notes. The core ends this wait by itself, even if nothing here ever runs.
-pub(super) fn first_read_limit(note_store: &NoteStore) -> Duration {
+/// How long a new candidate waits for the notes, from its first request on.
+fn first_read_limit(note_store: &NoteStore) -> Duration {
     note_store.timeout() * FIRST_READ_TIMEOUTS
 }

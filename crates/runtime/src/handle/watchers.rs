@@ -1,11 +1,12 @@
 //! Tells watchers what changes: events, and the instants `soft` and `hard`.
 
 use quorate_proto::{Moment, Now, Term, whole_ms};
-use tokio::sync::{broadcast, mpsc, watch};
+use tokio::sync::{broadcast, watch};
 
 use super::ElectionHandle;
 use crate::events::{ElectionEvent, ElectionEventKind};
 use crate::observed::Observations;
+use crate::steering::EventPort;
 
 /// How many events a watcher may lag behind before it is dropped. A change of leader makes two or three, so this covers
 /// a quarter of a minute of the fastest changes that the election's pauses allow at the shortest ttl. Each watched
@@ -36,8 +37,8 @@ impl ElectionHandle {
         (current, receiver)
     }
 
-    /// Sends all events from now on to the task of a candidacy, which takes them at once.
-    pub(crate) fn report_events_to(&self, steering: mpsc::UnboundedSender<(Self, ElectionEvent)>) {
+    /// Sends all events from now on to the scheduler of its candidacy, which takes them at once.
+    pub(crate) fn report_events_to(&self, steering: EventPort) {
         self.shared.steering.get_or_init(|| steering);
     }
 
@@ -100,11 +101,11 @@ impl ElectionHandle {
         let validity_remaining_ms = whole_ms(self.remaining(now.at));
         let events =
             ElectionEvent { id: observations.event_id, kind, term, validity_remaining_ms, reason, leader };
-        // An error means that nobody listens any more.
         if let Some(steering) = steering {
-            let _ = steering.send((self.clone(), events.clone()));
+            steering.report(self.clone(), events.clone());
         }
         if let Some(watchers) = watchers {
+            // An error means that nobody listens any more.
             let _ = watchers.send(events);
         }
     }

@@ -29,10 +29,9 @@ pub struct ElectionSet {
 
 impl ElectionSet {
     pub(super) fn new(candidacy: Candidacy, template: ElectionSettings, names: BTreeSet<String>) -> Self {
-        let (started, waiting) = (BTreeMap::new(), VecDeque::new());
-        let mut set = Self { candidacy, template, started, waiting, batch: 0, next_batch: None };
-        set.set_names(names);
-        set
+        candidacy.directory().set_has_no_names(names.is_empty());
+        let waiting = names.into_iter().collect();
+        Self { candidacy, template, started: BTreeMap::new(), waiting, batch: 0, next_batch: None }
     }
 
     /// Replaces the names. Elections in both sets go on undisturbed.
@@ -43,7 +42,7 @@ impl ElectionSet {
         self.waiting = names.iter().filter(|name| !self.started.contains_key(*name)).cloned().collect();
         self.batch = 0;
         self.candidacy.directory().set_has_no_names(names.is_empty());
-        self.candidacy.set_names(names);
+        self.candidacy.change(Change::Names(names));
     }
 
     /// Waits for the next election to run, and returns it with the token that is cancelled when it has to end. Dropping
@@ -64,7 +63,7 @@ impl ElectionSet {
         settings.timing = settings.timing.of_many(elections);
         let removed = CancellationToken::new();
         self.started.insert(name, removed.clone());
-        (self.candidacy.join(settings, self.candidacy.directory()).0, removed)
+        (self.candidacy.join(settings).0, removed)
     }
 
     /// Gives up the share of this process, and ends all elections. The future returns when they have ended, and the

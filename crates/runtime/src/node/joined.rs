@@ -37,7 +37,6 @@ pub struct JoinedElection {
 pub(super) struct Membership {
     pub(super) candidacy: Candidacy,
     pub(super) seat: SeatId,
-    pub(super) directory: Directory,
     pub(super) entry: Arc<ElectionEntry>,
 }
 
@@ -60,7 +59,7 @@ impl JoinedElection {
 
     pub(super) fn with(self, membership: Membership) -> Self {
         Self {
-            metrics_sink: membership.directory.metrics_sink(),
+            metrics_sink: membership.candidacy.directory().metrics_sink(),
             membership: Some(Box::new(membership)),
             ..self
         }
@@ -69,17 +68,17 @@ impl JoinedElection {
     /// The directory that lists it; `None` for a lock.
     #[must_use]
     pub fn directory(&self) -> Option<&Directory> {
-        self.membership.as_ref().map(|membership| &membership.directory)
+        self.membership.as_ref().map(|membership| membership.candidacy.directory())
     }
 
-    /// Is cancelled when the election has ended, and its last notes are written; `None` unless it has a candidacy of
-    /// its own.
+    /// Is cancelled when the election has ended, and its last notes are written; `None` for a lock, and in a set.
     #[must_use]
     pub fn candidacy_ended(&self) -> Option<CancellationToken> {
-        self.membership.as_ref().filter(|membership| !membership.directory.is_set())?.candidacy.ended_token()
+        let candidacy = &self.membership.as_ref()?.candidacy;
+        (!candidacy.directory().is_set()).then(|| candidacy.ended_token())
     }
 
-    /// Runs the election as [`ElectionTask::run`] does. If the task of its candidacy breaks, it hands over and ends:
+    /// Runs the election as [`ElectionTask::run`] does. If the scheduler of its candidacy breaks, it hands over and ends:
     /// it would not notice a pause.
     ///
     /// Must be called within the tokio runtime that runs it.
@@ -131,7 +130,7 @@ async fn watched(
 
 impl Drop for Membership {
     fn drop(&mut self) {
-        self.directory.leave(&self.entry);
-        self.candidacy.change(Change::Leave(self.seat.clone()));
+        self.candidacy.directory().leave(&self.entry);
+        self.candidacy.change(Change::Leave(self.seat.clone(), self.entry.handle.clone()));
     }
 }

@@ -8,15 +8,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use futures_util::stream::{FuturesUnordered, Stream};
 use quorate_host::clock;
 use quorate_proto::VoterList;
 use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError, VoterLists};
 use ring::digest::{Context, SHA256};
 use tokio::sync::mpsc;
 
-pub(super) use self::reading::NotesRead;
-use self::reading::Reading;
+pub(super) use self::reading::{Announcement, NotesRead, Reading};
 use super::local_candidate;
 use super::operator_requests::OperatorRequests;
 use super::roster::{CandidateStatus, Roster};
@@ -59,15 +57,16 @@ impl Bucket {
     }
 }
 
-/// The notes of one election or of a set, at all voters.
+/// The notes of one election or of a set, at all voters. Clones share the voters.
 #[derive(Clone)]
 pub struct NoteStore {
-    /// With the keys of the election, if there is only one.
-    places: Vec<ScopedVoter>,
+    places: Arc<[ScopedVoter]>,
     /// The number of the set of names, in hexadecimal digits.
     set: String,
     /// Whether the candidates are listed under that number. Those of a set of one are listed under its election.
     is_several: bool,
+    /// The election of a set of one. `None`: that of the voters' scopes.
+    only: Option<String>,
     timeout: Duration,
 }
 
@@ -78,7 +77,11 @@ impl NoteStore {
     /// The notes of one election at these voters. `timeout` is the limit for each request.
     #[must_use]
     pub fn new(voters: Vec<ScopedVoter>, timeout: Duration) -> Self {
-        Self { places: voters, set: String::new(), is_several: false, timeout }
+        Self { places: voters.into(), set: String::new(), is_several: false, only: None, timeout }
+    }
+
+    pub(super) fn with_timeout(self, timeout: Duration) -> Self {
+        Self { timeout, ..self }
     }
 
     /// The notes of the candidates that name these elections.
@@ -93,9 +96,7 @@ impl NoteStore {
         let digits =
             all.finish().as_ref()[..8].iter().fold(0, |digits, &byte| (digits << 8) | u64::from(byte));
         (self.set, self.is_several) = (format!("{digits:016x}"), names.len() != 1);
-        if let Some(only) = names.first().filter(|_| !self.is_several) {
-            self.places.iter_mut().for_each(|place| place.scope = place.scope.of_election(only));
-        }
+        self.only = names.first().filter(|_| !self.is_several).cloned();
         self
     }
 
@@ -156,22 +157,25 @@ impl NoteStore {
 
     /// Ends the subscriptions.
     pub(super) fn stop_listening(&self, listener: &mpsc::Sender<Box<Notification>>) {
-        for place in &self.places {
+        for place in self.places.iter() {
             place.voter.stop_listening(&place.changes(), listener);
         }
     }
 
-    /// Writes `own` notes about this candidate, if any, and reads all about candidates and operator requests, by one
-    /// request to each voter. If it `calls`, all other candidates are notified to do the same.
-    pub(super) fn read_all(
-        &self,
-        own: &[Note],
-        calls: bool,
-    ) -> Reading<impl Stream<Item = (usize, Kinds)> + Unpin> {
-        let asked = self.asked().map(move |(number, place)| async move {
-            (number, self.exchange_at(place, &[NoteKind::Candidates, NoteKind::Requests], own, calls).await)
-        });
-        Reading::new(asked.collect::<FuturesUnordered<_>>(), self.lists())
+    /// Reads the candidates and the operator requests, by one request to each voter. If it `calls`, all candidates are
+    /// notified to write their notes and do the same.
+    pub(super) fn read_all(&self, calls: bool) -> Reading {
+        self.announce(self.announcement(None).into_iter().collect(), calls)
+    }
+
+    /// What writes this note to the list of candidates, and reads that list. `None` without voters.
+    pub(super) fn announcement(&self, note: Option<Note>) -> Option<Announcement> {
+        Some(Announcement { list: self.key(self.places.first()?, NoteKind::Candidates), note })
+    }
+
+    /// As [`Self::read_all`], for any lists of candidates of the key prefix.
+    pub(super) fn announce(&self, announcements: Vec<Announcement>, calls: bool) -> Reading {
+        Reading::start(self, announcements, calls)
     }
 
     /// Reads the operator requests alone, and writes nothing. Returns whether a quorum of voters could be read.
@@ -261,10 +265,6 @@ impl NoteStore {
         written.filter_map(|(name, written)| Some((name, written.err()?))).collect()
     }
 
-    pub(super) async fn write_candidates(&self, notes: &[Note]) {
-        self.exchange(&[NoteKind::Candidates], notes).await;
-    }
-
     /// Names this set in the list of sets, where commands look for the candidates of one of its elections.
     pub(super) async fn list_set(&self, lasts: Duration) {
         if self.is_several {
@@ -303,18 +303,22 @@ impl NoteStore {
         notes: &[Note],
         calls: bool,
     ) -> Kinds {
-        let of_prefix = |kind: &str| place.scope.notes(NotesAbout::Prefix, kind);
-        let key = |kind: &NoteKind| match kind {
-            NoteKind::Requests => of_prefix("wishes"),
-            NoteKind::Candidates if self.is_several => of_prefix(&format!("candidates:{}", self.set)),
-            NoteKind::Candidates => place.scope.notes(NotesAbout::Election, "candidates"),
-            NoteKind::Sets => of_prefix("sets"),
-            NoteKind::History(Bucket::Singles) => of_prefix("history"),
-            NoteKind::History(Bucket::Sets(number)) => of_prefix(&format!("history:{number}")),
-        };
-        let kinds: Vec<NotesKey> = kinds.iter().map(key).collect();
+        let kinds: Vec<NotesKey> = kinds.iter().map(|kind| self.key(place, *kind)).collect();
         let changes = calls.then(|| place.changes());
         place.voter.notes(&kinds, notes, changes.as_ref(), self.timeout).await
+    }
+
+    fn key(&self, place: &ScopedVoter, kind: NoteKind) -> NotesKey {
+        let of_prefix = |kind: &str| place.scope.notes(NotesAbout::Prefix, kind);
+        match (kind, &self.only) {
+            (NoteKind::Requests, _) => of_prefix("wishes"),
+            (NoteKind::Candidates, _) if self.is_several => of_prefix(&format!("candidates:{}", self.set)),
+            (NoteKind::Candidates, Some(only)) => place.scope.notes_of(only, "candidates"),
+            (NoteKind::Candidates, None) => place.scope.notes(NotesAbout::Election, "candidates"),
+            (NoteKind::Sets, _) => of_prefix("sets"),
+            (NoteKind::History(Bucket::Singles), _) => of_prefix("history"),
+            (NoteKind::History(Bucket::Sets(number)), _) => of_prefix(&format!("history:{number}")),
+        }
     }
 }
 

@@ -3,14 +3,17 @@
 //! Each request is a note at every voter, with a growing number; the newest counts. Another note withdraws it. A note
 //! lasts at least as long as the one that it replaces, or a voter that was away could bring that back.
 
+mod kinds;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use quorate_proto::{Moment, Now, Term, whole_ms};
+use quorate_proto::{Moment, Now, whole_ms};
 use quorate_redis::{MOST_NOTES, Note};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
+pub use self::kinds::{Pause, Switchover, SwitchoverCause};
 use crate::events::printable;
 
 /// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
@@ -20,78 +23,6 @@ const OUTLIVES_BY: Duration = Duration::from_mins(10);
 /// How long the note that ends a switchover lasts. All candidates have read it by then, and remember it. There may be
 /// one for each of many elections, so it must not stay for long.
 const END_OF_SWITCHOVER_LASTS: Duration = Duration::from_mins(1);
-
-/// A request that nobody leads for a while.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Pause {
-    /// Who requested it: a user and a host, as they call themselves.
-    pub by: String,
-    /// Why, if a reason was given.
-    pub reason: Option<String>,
-    /// Since when, by the clock of the host that requested it: RFC 3339.
-    pub since: String,
-    /// Until when, by the same clock.
-    pub until: String,
-}
-
-impl Pause {
-    /// A pause from now on.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn new(by: String, reason: Option<String>, wall_us: u64, lasts: Duration) -> Self {
-        use crate::events::rfc3339;
-        let lasts_us = u64::try_from(lasts.as_micros()).unwrap_or(u64::MAX);
-        Self { by, reason, since: rfc3339(wall_us), until: rfc3339(wall_us.saturating_add(lasts_us)) }
-    }
-
-    /// The pause as a sentence, for people.
-    #[must_use]
-    pub fn sentence(&self) -> String {
-        format!("paused {}", self.details())
-    }
-
-    /// By whom, why and until when, for people.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn details(&self) -> String {
-        let Self { by, reason, since: _, until } = self;
-        let reason = reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));
-        format!("by {by} until {until}{reason}")
-    }
-
-    /// When it ends, in seconds since 1970; 0 if that is not readable.
-    #[cfg(feature = "metrics")]
-    pub(crate) fn until_seconds(&self) -> f64 {
-        self.until.parse::<jiff::Timestamp>().map_or(0.0, |until| until.as_duration().as_secs_f64())
-    }
-}
-
-/// A request to hand a leadership over to a certain candidate.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Switchover {
-    /// The number of that candidate.
-    pub to: String,
-    /// Its name.
-    pub identity: String,
-    /// The leadership that is to end. Later ones are not affected.
-    pub term: Term,
-    /// Who requested it.
-    pub by: String,
-    /// Why a candidate requested it; `None` for an operator. Earlier versions take every request for an operator's.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub cause: Option<SwitchoverCause>,
-}
-
-/// Why a candidate requests a switchover.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum SwitchoverCause {
-    /// Its revision has to show that it works.
-    Trial,
-    /// It leads, and its work has not been ready for too long.
-    Unready,
-}
 
 /// What a note says.
 #[derive(Serialize, Deserialize)]
@@ -125,19 +56,25 @@ fn switchover_of(election: &str) -> String {
 }
 
 impl OperatorRequests {
-    /// Adds the notes of a voter.
-    pub(super) fn learn(&mut self, now: Moment, notes: &[Note]) {
+    /// Adds the notes of a voter. Returns the election of each one that is new; `None` for a pause of all.
+    pub(super) fn learn<'a>(&mut self, now: Moment, notes: &'a [Note]) -> Vec<Option<&'a str>> {
         self.0.retain(|_, known| now.observer_elapsed(known.ends) < REMEMBERED);
+        let mut elections = Vec::new();
         for Note { name, text, left } in notes {
+            let known = self.0.get(name);
+            if known.is_some_and(|known| known.text == *text) {
+                continue;
+            }
             let Ok(RequestDocument::<serde_json::Value> { number, .. }) = serde_json::from_str(text) else {
                 continue;
             };
-            let is_newer = |known: &Written| (number, text) > (known.number, &known.text);
-            if self.0.get(name).is_none_or(is_newer) {
+            if known.is_none_or(|known| (number, text) > (known.number, &known.text)) {
                 let written = Written { number, text: text.clone(), ends: now.plus(*left) };
                 self.0.insert(name.clone(), written);
+                elections.push(name.split_once(' ').map(|(_, election)| election));
             }
         }
+        elections
     }
 
     /// The notes that a voter with these notes lacks.
@@ -271,19 +208,6 @@ impl OperatorRequests {
         let outlives_ms = whole_ms(left.saturating_sub(lasts));
         let text = serde_json::to_string(&RequestDocument { number, wish, outlives_ms }).unwrap_or_default();
         Note { name, text, left }
-    }
-}
-
-impl Pause {
-    /// Makes the texts printable, because anybody may have written them.
-    fn printable(self) -> Self {
-        let Self { by, reason, since, until } = self;
-        Self {
-            by: printable(&by),
-            reason: reason.as_deref().map(printable),
-            since: printable(&since),
-            until: printable(&until),
-        }
     }
 }
 

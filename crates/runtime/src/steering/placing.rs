@@ -9,11 +9,13 @@ use quorate_proto::balance::Order;
 use quorate_proto::{Moment, Term};
 
 use super::SeatId;
+use super::change_log::{self, ChangeLog};
+use super::known_requests::{KnownRequests, NewRequests};
 use super::notice::Notice;
-use super::operator_requests::{OperatorRequests, Pause, Switchover, SwitchoverCause};
+use super::operator_requests::{Pause, Switchover, SwitchoverCause};
 use super::retries::Retries;
 use super::roster::{CandidateStatus, Roster};
-use super::rule::{HandoverReason, Placement, Rivals, View, place};
+use super::rule::{HandoverDelay, HandoverReason, Placement, Rivals, View, place};
 use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
 use crate::handle::ElectionHandle;
@@ -24,10 +26,14 @@ use crate::handle::ElectionHandle;
 pub(super) struct Knowledge<'a> {
     pub(super) now: Moment,
     pub(super) me: &'a CandidateStatus,
-    pub(super) requests: &'a OperatorRequests,
+    pub(super) requests: &'a KnownRequests,
     pub(super) roster: &'a Roster,
+    /// Whether the roster was read no earlier than the requests for these elections.
+    pub(super) is_roster_current: bool,
     /// Whether the absence of a pause is known.
     pub(super) is_informed: bool,
+    /// How long it leaves a free election to others at least.
+    pub(super) min_defer: Duration,
     /// Whether there are candidates that the roster lacks.
     pub(super) has_unlisted: bool,
     /// After this time all others have read of a pause.
@@ -56,7 +62,8 @@ pub(super) struct Outlook {
 /// The elections of a candidacy, by name.
 #[derive(Default)]
 pub(super) struct Seats {
-    all: BTreeMap<SeatId, Seat>,
+    /// Boxed, because a node of the map has room for eleven, and most candidacies have one.
+    all: BTreeMap<SeatId, Box<Seat>>,
     /// The candidates as they were when this leader first wanted to fail back, or when they joined later.
     asked_back: Option<Roster>,
 }
@@ -78,13 +85,8 @@ pub(super) struct Seat {
     /// Why that switchover was requested, if not by an operator.
     chosen_for: Option<SwitchoverCause>,
     failbacks: Retries,
-}
-
-/// What a decision has changed, for the log: one line for thousands of elections.
-#[derive(Default)]
-struct Changes<'a> {
-    pauses: Vec<(&'a str, Option<Pause>)>,
-    handovers: Vec<(&'a str, Term, HandoverReason, Option<String>)>,
+    /// The last placement, and what its handover waits for. Only a change is logged.
+    logged: Option<(Placement, Option<HandoverDelay>)>,
 }
 
 /// One decision about all elections.
@@ -97,7 +99,7 @@ struct Decision<'a> {
     is_back: Option<bool>,
     asked_back: &'a mut Option<Roster>,
     outlook: Outlook,
-    changes: Changes<'a>,
+    log: &'a mut ChangeLog,
 }
 
 impl Seats {
@@ -106,11 +108,11 @@ impl Seats {
     }
 
     pub(super) fn iter(&self) -> impl Iterator<Item = &Seat> {
-        self.all.values()
+        self.all.values().map(Box::as_ref)
     }
 
     pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Seat> {
-        self.all.values_mut()
+        self.all.values_mut().map(Box::as_mut)
     }
 
     pub(super) fn add(
@@ -132,22 +134,28 @@ impl Seats {
             chosen: None,
             chosen_for: None,
             failbacks,
+            logged: None,
         };
-        self.all.insert(id, seat);
+        self.all.insert(id, Box::new(seat));
     }
 
     pub(super) fn remove(&mut self, id: &SeatId) -> Option<Seat> {
-        self.all.remove(id)
+        self.all.remove(id).map(|seat| *seat)
     }
 
     pub(super) fn keep_only(&mut self, names: &BTreeSet<String>) {
         self.all.retain(|id, _| names.contains(&id.election));
     }
 
+    /// Whether one of these requests is about one of the elections.
+    pub(super) fn are_concerned_by(&self, new: &NewRequests) -> bool {
+        new.is_for_all() || self.all.keys().any(|id| new.names(&id.election))
+    }
+
     /// Tells each election when to ask for the lease, and whether to hand over.
-    pub(super) fn decide(&mut self, knowledge: &Knowledge<'_>) -> Outlook {
+    pub(super) fn decide(&mut self, knowledge: &Knowledge<'_>, log: &mut ChangeLog) -> Outlook {
         let Knowledge { now, me, requests, roster, is_informed, .. } = *knowledge;
-        let (pause_of_all, named) = (requests.pause_of_all(now), requests.named_elections(now));
+        let pause_of_all = requests.pause_of_all(now);
         let rivals = Rivals::new(me, roster.present(now));
         let may_change =
             !is_informed || pause_of_all.is_some() || rivals.has_preferred() || knowledge.keeps_trial;
@@ -158,21 +166,20 @@ impl Seats {
             is_back: None,
             asked_back: &mut self.asked_back,
             outlook: Outlook { may_change, ..Outlook::default() },
-            changes: Changes::default(),
+            log,
         };
         for (SeatId { election, .. }, seat) in &mut self.all {
-            // The pause of a name is one of all its slots.
-            let name = quorate_redis::without_slot(election);
-            if named.contains(name) || named.contains(election.as_str()) {
+            if requests.names(election) {
                 decision.outlook.may_change = true;
-                let (pause, switchover) = (requests.pause(name, now), requests.switchover(election, now));
+                // The pause of a name is one of all its slots.
+                let pause = requests.all().pause(quorate_redis::without_slot(election), now);
+                let switchover = requests.all().switchover(election, now);
                 decision.apply(election, seat, pause.as_ref(), switchover);
             } else {
-                decision.apply(election, seat, pause_of_all.as_ref(), None);
+                decision.apply(election, seat, pause_of_all, None);
             }
         }
-        let Decision { is_back, mut outlook, changes, .. } = decision;
-        changes.log();
+        let Decision { is_back, mut outlook, .. } = decision;
         self.asked_back.take_if(|_| is_back.is_none());
         outlook.awaits_others |= self.asked_back.is_some();
         outlook
@@ -183,7 +190,7 @@ impl Seats {
         &mut self,
         handle: &ElectionHandle,
         event: &ElectionEvent,
-        requests: &OperatorRequests,
+        requests: &KnownRequests,
     ) -> bool {
         let (now, election) = (clock::now().at, &handle.candidate_info().election);
         let of_name = |number| SeatId { election: election.clone(), number };
@@ -192,7 +199,7 @@ impl Seats {
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, term) => {
                 seat.failbacks.note_success(now, false);
-                requests.switchover(election, now).is_some_and(|wanted| Some(wanted.term) < term)
+                requests.all().switchover(election, now).is_some_and(|wanted| Some(wanted.term) < term)
             }
             (ElectionEventKind::LeaderChanged, term) => {
                 seat.failbacks.note_success(now, term.is_some());
@@ -205,15 +212,15 @@ impl Seats {
 
     /// The elections whose switchover this leader has to withdraw, or it would count again in the next election: it has
     /// led to this leadership, or the chosen candidate has dropped out.
-    pub(super) fn finished_switchovers(&self, requests: &OperatorRequests, is_informed: bool) -> Vec<String> {
+    pub(super) fn finished_switchovers(&self, known: &KnownRequests, is_informed: bool) -> Vec<String> {
         let now = clock::now().at;
+        let requests = known.all();
         let is_finished = |election: &str, seat: &Seat| {
             let (term, wanted) = (seat.handle.term(now)?, requests.switchover(election, now)?);
             let stays = seat.handed_over != Some(term) && seat.notice.is_none();
             Some(wanted.term < term || is_informed && stays && requests.pause(election, now).is_none())
         };
-        let named = requests.named_elections(now);
-        let seats = self.all.iter().filter(|(id, _)| named.contains(id.election.as_str()));
+        let seats = self.all.iter().filter(|(id, _)| known.names(&id.election));
         let finished = seats.filter(|(id, seat)| is_finished(&id.election, seat) == Some(true));
         finished.map(|(id, _)| id.election.clone()).collect()
     }
@@ -224,17 +231,23 @@ impl Seat {
     pub(super) fn is_chosen(&self, now: Moment) -> bool {
         self.chosen.is_some() && self.chosen == self.handle.term(now)
     }
+
+    fn log_placement(&mut self, placement: Placement, delay: Option<HandoverDelay>) {
+        if self.logged.replace((placement, delay)) != self.logged {
+            change_log::placement(&self.handle, placement, delay);
+        }
+    }
 }
 
-impl<'a> Decision<'a> {
+impl Decision<'_> {
     fn apply(
         &mut self,
-        election: &'a str,
+        election: &str,
         seat: &mut Seat,
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
-        let Knowledge { now, me, is_informed, holds_back, keeps_trial, .. } = *self.knowledge;
+        let Knowledge { now, me, is_informed, min_defer, holds_back, keeps_trial, .. } = *self.knowledge;
         if pause.is_none() && !is_informed {
             return;
         }
@@ -255,7 +268,7 @@ impl<'a> Decision<'a> {
         // A switchover is over with the leadership that it is to end.
         let switchover =
             switchover.filter(|wanted| handle.leader(now).is_none_or(|led| led.term <= wanted.term));
-        let Placement { defer, hand_over } = place(&View {
+        let placement = place(&View {
             ttl,
             is_paused: pause.is_some(),
             switchover: switchover.as_ref(),
@@ -266,18 +279,21 @@ impl<'a> Decision<'a> {
             may_fail_back: seat.failbacks.may_begin(now),
             holds_back,
         });
-        seat.control.defer(defer);
+        let Placement { defer, hand_over, .. } = placement;
+        seat.control.defer(defer.max(min_defer));
         seat.defers = !defer.is_zero() && defer != Duration::MAX;
         self.outlook.awaits_others |= seat.defers && handle.leader(now).is_none();
         let shown = pause.map(|(pause, _)| pause);
         if handle.set_pause(shown) {
-            self.changes.pauses.push((election, shown.cloned()));
+            self.log.pause(election, shown);
         }
         let Some((term, reason)) = leads.filter(|term| seat.handed_over != Some(*term)).zip(hand_over) else {
             seat.notice = None;
-            return;
+            return seat.log_placement(placement, None);
         };
-        if !self.is_due(seat, reason, pause.map(|(_, ends)| *ends)) {
+        let delay = self.delay(seat, reason, pause.map(|(_, ends)| *ends));
+        seat.log_placement(placement, delay);
+        if delay.is_some() {
             return;
         }
         let by = match reason {
@@ -291,15 +307,25 @@ impl<'a> Decision<'a> {
         seat.handed_over = Some(term);
         seat.handle.set_cause(term, reason, by.clone());
         seat.control.hand_over(term);
-        self.changes.handovers.push((election, term, reason, by));
+        self.log.handover(election, term, reason, by);
     }
 
-    /// Whether the handover may begin now.
-    fn is_due(&mut self, seat: &mut Seat, reason: HandoverReason, pause_ends: Option<Moment>) -> bool {
+    /// What the handover waits for; `None` if it may begin now.
+    fn delay(
+        &mut self,
+        seat: &mut Seat,
+        reason: HandoverReason,
+        pause_ends: Option<Moment>,
+    ) -> Option<HandoverDelay> {
         let knowledge = self.knowledge;
         if matches!(reason, HandoverReason::Failback | HandoverReason::Balance) {
             seat.notice = None;
-            return reason == HandoverReason::Balance || self.is_back();
+            return (reason == HandoverReason::Failback && !self.is_back())
+                .then_some(HandoverDelay::Failback);
+        }
+        // Compared with an older roster, a note from before the request would count as a sign that its writer knows of it.
+        if seat.notice.is_none() && !knowledge.is_roster_current {
+            return Some(HandoverDelay::Notice);
         }
         let notice = seat.notice.get_or_insert_with(|| {
             let has_others = knowledge.roster.present(knowledge.now).any(|one| one.id != knowledge.me.id);
@@ -309,10 +335,11 @@ impl<'a> Decision<'a> {
         let Some(took) = notice.took(reason, knowledge) else {
             // No note of an unlisted candidate would shorten the notice of a pause.
             self.outlook.gives_notice |= reason != HandoverReason::Pause || !knowledge.has_unlisted;
-            return false;
+            return Some(HandoverDelay::Notice);
         };
         // If less of the pause is left than the others needed to notice it, the work need not stop.
-        pause_ends.is_none_or(|ends| ends.observer_elapsed(knowledge.now) >= took)
+        let is_too_short = pause_ends.is_some_and(|ends| ends.observer_elapsed(knowledge.now) < took);
+        is_too_short.then_some(HandoverDelay::ShortPause)
     }
 
     /// Whether a candidate with a higher priority that wants the lease back has written a new note since this leader
@@ -324,39 +351,5 @@ impl<'a> Decision<'a> {
             let mut wanting = self.rivals.wanting_back();
             wanting.any(|one| before.heartbeat(one).is_some_and(|before| one.has_responded_since(before)))
         })
-    }
-}
-
-impl Changes<'_> {
-    fn log(&self) {
-        for same in self.pauses.chunk_by(|(_, one), (_, other)| one == other) {
-            let [(first, pause), ..] = same else { continue };
-            let (election, elections) =
-                ((same.len() == 1).then_some(first), (same.len() > 1).then_some(same.len()));
-            if let Some(Pause { by, reason, until, .. }) = pause {
-                tracing::warn!(
-                    election,
-                    elections,
-                    by,
-                    reason,
-                    until,
-                    "paused: nobody leads until then, or until `quorate resume`"
-                );
-            } else {
-                tracing::info!(election, elections, "the pause is over");
-            }
-        }
-        for same in self.handovers.chunk_by(|one, other| (one.2, &one.3) == (other.2, &other.3)) {
-            match same {
-                // The share logs these.
-                [] | [(_, _, HandoverReason::Balance, _), ..] => {}
-                [(election, term, cause, by)] => {
-                    tracing::info!(%election, term, cause = cause.word(), by, "handing over");
-                }
-                [(_, _, cause, by), ..] => {
-                    tracing::info!(elections = same.len(), cause = cause.word(), by, "handing over");
-                }
-            }
-        }
     }
 }

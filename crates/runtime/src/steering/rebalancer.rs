@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
 use quorate_proto::{Moment, whole_ms};
-use quorate_redis::Note;
+use quorate_redis::{Note, VoterError};
 
 use super::note_store::NoteStore;
 use super::placing::{Seat, Seats};
@@ -22,6 +22,13 @@ const INTERVAL_PER_MEMBER: Duration = Duration::from_millis(10);
 
 /// Work that another member has led for this part of the ttl counts as sound.
 const LASTING_PART_OF_TTL: u32 = 2;
+
+/// The members as each voter lists them.
+pub(super) struct MembersRead {
+    responses: Vec<Result<Vec<Note>, VoterError>>,
+    /// Whether this member has asked for a share.
+    wants_share: bool,
+}
 
 pub(super) struct Rebalancer {
     member: MemberId,
@@ -41,12 +48,12 @@ pub(super) struct Rebalancer {
 }
 
 impl Rebalancer {
-    pub(super) fn new(member: MemberId, weight: u16, ttl: Duration) -> Self {
+    pub(super) fn new(member: MemberId, weight: u16, ttl: Duration, elections: usize) -> Self {
         Self {
             member,
             weight,
             ttl,
-            elections: 0,
+            elections,
             members: Members::from([(member, weight)]),
             balancer: None,
             is_blind: false,
@@ -70,11 +77,18 @@ impl Rebalancer {
         INTERVAL_PER_MEMBER.saturating_mul(u32::try_from(self.members.len()).unwrap_or(u32::MAX))
     }
 
-    /// Announces this member, if it wants a share, and reads which others there are. If no voter responds, nothing
-    /// changes.
-    pub(super) async fn renew(&mut self, note_store: &NoteStore, wants_share: bool) {
-        let text = if wants_share { self.weight.to_string() } else { String::new() };
-        let responses = note_store.members(&self.note(text)).await;
+    /// Announces this member, if it wants a share, or else removes its note. Reads the members, for [`Self::learn`].
+    pub(super) fn renew(
+        &self,
+        note_store: NoteStore,
+        wants_share: bool,
+    ) -> impl Future<Output = MembersRead> + use<> {
+        let note = self.note(if wants_share { self.weight.to_string() } else { String::new() });
+        async move { MembersRead { responses: note_store.members(&note).await, wants_share } }
+    }
+
+    /// Takes the members from the voters that responded. If none did, nothing changes.
+    pub(super) fn learn(&mut self, set: &str, MembersRead { responses, wants_share }: MembersRead) {
         self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
         let was_blind = std::mem::replace(&mut self.is_blind, responses.iter().all(Result::is_err));
         if self.is_blind {
@@ -83,17 +97,21 @@ impl Rebalancer {
             }
             return;
         }
-        self.members = responses.iter().flatten().flatten().filter_map(member).collect();
+        let listed = responses.iter().flatten().flatten().filter_map(member).collect();
+        let before = std::mem::replace(&mut self.members, listed);
         if wants_share {
             self.members.insert(self.member, self.weight);
         } else {
             self.members.remove(&self.member);
         }
-    }
-
-    /// Removes this member's notes. If that fails, they expire.
-    pub(super) async fn leave(&self, note_store: &NoteStore) {
-        note_store.members(&self.note(String::new())).await;
+        if self.members != before {
+            tracing::debug!(
+                election = set,
+                processes = self.members.len(),
+                wants_share,
+                "the processes that share the set have changed"
+            );
+        }
     }
 
     /// An empty text removes the note.

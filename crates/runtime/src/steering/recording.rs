@@ -1,14 +1,14 @@
-//! Records the leaderships of a candidacy, and reads those of others.
+//! Records the leaderships of all elections of a scheduler, and reads those of others.
 
 use std::collections::BTreeMap;
+use std::iter::from_fn;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
-use quorate_proto::Moment;
+use quorate_proto::{Moment, Term};
 use quorate_redis::{MOST_NOTES, Note};
-use tokio::sync::mpsc;
-use tokio_util::sync::CancellationToken;
+use tokio::sync::{mpsc, oneshot};
 
 use super::LAST_NOTES;
 use super::history::{Tenure, concluded, election_of, gathered};
@@ -42,60 +42,70 @@ const MOST_OF_ONE: usize = 10;
 /// How many buckets are read or written at a time.
 pub(super) const BUCKETS_AT_ONCE: usize = 8;
 
-/// What the recorder learns about the elections of a candidacy.
+/// What the recorder learns about the elections of a scheduler.
 pub(super) enum Recorded {
-    Joined {
-        handle: ElectionHandle,
-        /// It is a single election.
-        is_alone: bool,
-    },
-    Event(ElectionHandle, Box<ElectionEvent>),
-    /// How many processes share the set.
+    Joined(Bucket, ElectionHandle),
+    Event(Bucket, ElectionHandle, Box<ElectionEvent>),
+    /// How many processes share a set.
     Members(usize),
-    /// An election of this name has ended.
-    Left(String),
+    Left(Bucket, ElectionHandle),
 }
 
-/// Records leaderships until the sender is dropped. From `closing` on it only collects what is left to write.
-pub(super) async fn keep(
+/// The way to the future that records leaderships.
+pub(super) struct Recorder {
+    /// Unbounded for the same reason as the commands of the scheduler.
+    queue: mpsc::UnboundedSender<Recorded>,
+    /// Each sender is dropped when its flush is done.
+    flushes: mpsc::UnboundedSender<oneshot::Sender<()>>,
+}
+
+impl Recorder {
+    /// The recorder, and the future that writes for it until it is dropped.
+    pub(super) fn new(note_store: NoteStore) -> (Self, impl Future<Output = ()> + use<>) {
+        let (queue, recorded) = mpsc::unbounded_channel();
+        let (flushes, requested) = mpsc::unbounded_channel();
+        (Self { queue, flushes }, keep(note_store, recorded, requested))
+    }
+
+    pub(super) fn record(&self, recorded: Recorded) {
+        // The future is a part of the scheduler's task, and ends with it.
+        let _ = self.queue.send(recorded);
+    }
+
+    /// Writes what has been recorded without delay. The future returns when that is done, or its limit has passed.
+    pub(super) fn flush(&self) -> impl Future<Output = ()> + use<> {
+        let (done, is_done) = oneshot::channel();
+        let _ = self.flushes.send(done);
+        async move {
+            let _ = is_done.await;
+        }
+    }
+}
+
+async fn keep(
     note_store: NoteStore,
     mut queue: mpsc::UnboundedReceiver<Recorded>,
-    closing: &CancellationToken,
+    mut flushes: mpsc::UnboundedReceiver<oneshot::Sender<()>>,
 ) {
     let mut buckets = Buckets::default();
     loop {
-        let left = buckets.next_write().map(|next| next.observer_elapsed(clock::now().at));
-        tokio::select! {
+        // A flush interrupts a write that waits for a silent voter: the process may be about to exit.
+        let flush = tokio::select! {
             biased;
-            recorded = queue.recv() => match recorded {
-                Some(recorded) => buckets.take_in(recorded),
-                None => break,
-            },
-            () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() && !closing.is_cancelled() => {
-                let now = clock::now().at;
-                let is_due = |bucket: &BucketRecorder| bucket.due.is_some_and(|due| due.is_at_or_before(now));
-                closing.run_until_cancelled(buckets.write(&note_store, BUCKETS_AT_ONCE, is_due)).await;
-            }
-        }
+            flush = flushes.recv() => flush,
+            () = buckets.step(&note_store, &mut queue) => continue,
+        };
+        let Some(flush) = flush else { return };
+        let waiting: Vec<_> = from_fn(|| flushes.try_recv().ok()).chain([flush]).collect();
+        buckets.take_queued(&mut queue);
+        buckets.flush(&note_store).await;
+        drop(waiting);
     }
-    let unwritten = buckets.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
-    if unwritten > MOST_NOTES {
-        // The successors are being elected, which keeps the voters busy.
-        let wait = ELECTION_TAKES.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
-        tokio::time::sleep(wait.min(READ_DELAY)).await;
-    }
-    // All at once: each waits for a silent voter.
-    let _ = tokio::time::timeout(
-        LAST_NOTES,
-        buckets.write(&note_store, usize::MAX, |bucket| !bucket.unwritten.is_empty()),
-    )
-    .await;
 }
 
 #[derive(Default)]
 struct Buckets {
     all: BTreeMap<Bucket, BucketRecorder>,
-    is_alone: bool,
     last_event: Moment,
 }
 
@@ -106,18 +116,47 @@ impl Buckets {
         Some(due.latest(self.last_event.plus(WRITE_DELAY).earliest(due.plus(READ_DELAY))))
     }
 
+    /// Takes in what is recorded next, or writes what becomes due before that.
+    async fn step(&mut self, note_store: &NoteStore, queue: &mut mpsc::UnboundedReceiver<Recorded>) {
+        let left = self.next_write().map(|next| next.observer_elapsed(clock::now().at));
+        tokio::select! {
+            biased;
+            Some(recorded) = queue.recv() => {
+                self.take_in(recorded);
+                self.take_queued(queue);
+            }
+            () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() => {
+                let now = clock::now().at;
+                let is_due = |bucket: &BucketRecorder| bucket.due.is_some_and(|due| due.is_at_or_before(now));
+                self.write(note_store, BUCKETS_AT_ONCE, is_due).await;
+            }
+            else => {}
+        }
+    }
+
+    async fn flush(&mut self, note_store: &NoteStore) {
+        let unwritten = self.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
+        if unwritten > MOST_NOTES {
+            // The successors are being elected, which keeps the voters busy.
+            let wait = ELECTION_TAKES.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
+            tokio::time::sleep(wait.min(READ_DELAY)).await;
+        }
+        // All at once: each waits for a silent voter.
+        let writing = self.write(note_store, usize::MAX, |bucket| !bucket.unwritten.is_empty());
+        let _ = tokio::time::timeout(LAST_NOTES, writing).await;
+        self.all.retain(|_, bucket| !bucket.elections.is_empty() || !bucket.unwritten.is_empty());
+    }
+
+    fn take_queued(&mut self, queue: &mut mpsc::UnboundedReceiver<Recorded>) {
+        from_fn(|| queue.try_recv().ok()).for_each(|recorded| self.take_in(recorded));
+    }
+
     fn take_in(&mut self, recorded: Recorded) {
         match recorded {
-            Recorded::Joined { handle, is_alone } => {
-                self.is_alone = is_alone;
-                let election = handle.candidate_info().election.clone();
-                let bucket = self.of(&election);
-                bucket.elections.entry(election).or_default().push(handle);
-                bucket.changed();
-            }
-            Recorded::Event(handle, event) => {
+            Recorded::Joined(bucket, handle) => self.all.entry(bucket).or_default().add(handle),
+            Recorded::Event(bucket, handle, event) => {
                 self.last_event = clock::now().at;
-                self.of(&handle.candidate_info().election).on_event(&handle, &event);
+                self.all.entry(bucket).or_default().on_event(&handle, &event);
             }
             Recorded::Members(members) => {
                 let slowness = u32::try_from(members / MEMBERS_PER_READ_DELAY).unwrap_or(u32::MAX);
@@ -125,20 +164,8 @@ impl Buckets {
                     .values_mut()
                     .for_each(|bucket| bucket.further_delay = READ_DELAY.saturating_mul(slowness));
             }
-            Recorded::Left(election) => {
-                let elections = &mut self.of(&election).elections;
-                let handles = elections.entry(election.clone()).or_default();
-                handles.retain(|handle| !handle.is_ending());
-                if handles.is_empty() {
-                    elections.remove(&election);
-                }
-            }
+            Recorded::Left(bucket, handle) => self.all.entry(bucket).or_default().remove(&handle),
         }
-    }
-
-    fn of(&mut self, election: &str) -> &mut BucketRecorder {
-        let bucket = if self.is_alone { Bucket::Singles } else { Bucket::of_set(election) };
-        self.all.entry(bucket).or_default()
     }
 
     async fn write(
@@ -153,13 +180,13 @@ impl Buckets {
     }
 }
 
-/// The elections of a candidacy whose history is in one bucket.
+/// The elections whose history is in one bucket.
 #[derive(Default)]
 struct BucketRecorder {
     /// By name. A process may have several candidates for one.
     elections: BTreeMap<String, Vec<ElectionHandle>>,
-    /// The present leaderships of this process, by election.
-    leads: BTreeMap<String, Tenure>,
+    /// The present leaderships of this process.
+    leads: BTreeMap<(String, Term), Tenure>,
     unwritten: Vec<Tenure>,
     /// The notes that voters have had about these elections, even if they have lost them.
     known: Vec<Note>,
@@ -171,6 +198,22 @@ struct BucketRecorder {
 }
 
 impl BucketRecorder {
+    fn add(&mut self, handle: ElectionHandle) {
+        self.elections.entry(handle.candidate_info().election.clone()).or_default().push(handle);
+        self.changed();
+    }
+
+    fn remove(&mut self, handle: &ElectionHandle) {
+        let election = &handle.candidate_info().election;
+        let Some(handles) = self.elections.get_mut(election) else { return };
+        handles.retain(|other| !other.is(handle));
+        if handles.is_empty() {
+            self.elections.remove(election);
+            // A task that was dropped has reported no end.
+            self.leads.retain(|(led, _), _| led != election);
+        }
+    }
+
     fn on_event(&mut self, handle: &ElectionHandle, event: &ElectionEvent) {
         let (wall_us, info) = (clock::now().wall_us, handle.candidate_info());
         match (event.kind, event.term) {
@@ -186,14 +229,11 @@ impl BucketRecorder {
                         .map(|gap| (gap.as_secs_f64() * 1e4).round() / 10.0),
                     ..Tenure::default()
                 };
-                self.leads.insert(info.election.clone(), tenure.clone());
+                self.leads.insert((info.election.clone(), term), tenure.clone());
                 self.queue(tenure);
             }
             (ElectionEventKind::Released | ElectionEventKind::Lost, Some(term)) => {
-                let led = self
-                    .leads
-                    .extract_if(info.election.clone()..=info.election.clone(), |_, led| led.term == term);
-                let Some((_, led)) = led.last() else { return };
+                let Some(led) = self.leads.remove(&(info.election.clone(), term)) else { return };
                 let end = handle.end_of(term).map(|end| (end.to_us, Some(end.why), end.by));
                 let (to_us, why, by) = end.unwrap_or((wall_us, event.reason, None));
                 self.queue(Tenure { to: Some(rfc3339(to_us)), ended: why.map(str::to_owned), by, ..led });

@@ -144,6 +144,11 @@ impl Rollout {
         self.trials.as_ref().is_some_and(Trials::watches_leaders)
     }
 
+    /// Why the last step has asked for no trial, for the debug log.
+    pub(super) fn trial_hindrance(&self) -> Option<&'static str> {
+        self.trials.as_ref()?.hindrance()
+    }
+
     pub(super) fn is_unproven(&self) -> bool {
         self.trials.as_ref().is_some_and(|trials| !trials.is_proven())
     }

@@ -1,11 +1,12 @@
 //! The candidates of an election, as each describes itself.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::balance::MemberId;
 use quorate_proto::{Moment, Term};
-use quorate_redis::Note;
+use quorate_redis::{MOST_NOTES, Note};
 use serde::{Deserialize, Serialize};
 
 use super::local_candidate::{HANDING_OVER, member};
@@ -117,9 +118,9 @@ impl CandidateStatus {
     }
 }
 
-/// The candidates whose notes were read last, and when these expire.
+/// The candidates whose notes were read last, and when these expire. Clones share the memory.
 #[derive(Clone, Debug, Default)]
-pub struct Roster(Vec<(CandidateStatus, Moment)>);
+pub struct Roster(Arc<[(CandidateStatus, Moment)]>);
 
 impl Roster {
     /// Takes the candidates from the voters that responded. If none did, the known ones stay until their notes expire.
@@ -138,9 +139,13 @@ impl Roster {
 
     /// Adds the candidates that were not known before.
     pub(super) fn add_newcomers(&mut self, now: &Self) {
-        let newcomers: Vec<_> =
-            now.0.iter().filter(|(one, _)| self.heartbeat(one).is_none()).cloned().collect();
-        self.0.extend(newcomers);
+        let newcomers = now.0.iter().filter(|(one, _)| self.heartbeat(one).is_none());
+        self.0 = self.0.iter().chain(newcomers).cloned().collect();
+    }
+
+    /// Whether there are so many candidates that voters may drop the notes of some.
+    pub(super) fn is_full(&self) -> bool {
+        self.0.len() >= MOST_NOTES
     }
 
     /// How many notes a candidate had written, if it is known.

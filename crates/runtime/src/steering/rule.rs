@@ -41,6 +41,40 @@ words! {
     }
 }
 
+words! {
+    /// What has decided a placement, for the debug log.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum PlacementReason {
+        /// A pause.
+        Paused = "the election is paused",
+        /// A switchover to this candidate.
+        ChosenHere = "a switchover has chosen this candidate",
+        /// A switchover to another one.
+        ChosenElsewhere = "a switchover has chosen another candidate",
+        /// The balance of a set.
+        OutsideShare = "the election is not in the share of this process",
+        /// Priorities.
+        LowerPriority = "a candidate with a higher priority is able to lead",
+        /// A rollout.
+        Unproven = "this revision is not proven, so a proven one goes first",
+        /// None of these.
+        Unhindered = "no other candidate goes first",
+    }
+}
+
+words! {
+    /// Why a handover has not begun, for the debug log.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum HandoverDelay {
+        /// The notice is not over.
+        Notice = "the other candidates may not know of the request yet",
+        /// The preferred candidate may have crashed.
+        Failback = "the preferred candidate has yet to write a new note",
+        /// The work need not stop.
+        ShortPause = "less of the pause is left than the others needed to notice it",
+    }
+}
+
 /// The other candidates that are able to lead, which is the same for all elections of a set.
 #[derive(Debug)]
 pub(super) struct Rivals<'a> {
@@ -78,6 +112,7 @@ pub(super) struct Placement {
     /// How long it leaves a free election to others before it asks for the lease; [`Duration::MAX`]: for ever.
     pub(super) defer: Duration,
     pub(super) hand_over: Option<HandoverReason>,
+    pub(super) reason: PlacementReason,
 }
 
 impl<'a> Rivals<'a> {
@@ -103,13 +138,14 @@ pub(super) fn place(view: &View<'_>) -> Placement {
     let View { ttl, is_paused, switchover, rivals, order, leads, is_chosen, may_fail_back, holds_back } =
         *view;
     if is_paused {
-        return Placement { defer: Duration::MAX, hand_over: leads.map(|_| HandoverReason::Pause) };
+        let hand_over = leads.map(|_| HandoverReason::Pause);
+        return Placement { defer: Duration::MAX, hand_over, reason: PlacementReason::Paused };
     }
     let for_proven = if holds_back { ttl / PROVEN_WAITS_OF_TTL } else { Duration::ZERO };
     let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer + for_proven };
     if let Some(Switchover { to, term, cause, .. }) = switchover {
         if *to == rivals.me.id {
-            return Placement { defer: Duration::ZERO, hand_over: None };
+            return Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
         }
         if rivals.able.iter().any(|other| other.id == *to) {
             let is_meant = leads.is_some_and(|led| led <= *term);
@@ -118,7 +154,8 @@ pub(super) fn place(view: &View<'_>) -> Placement {
                 Some(SwitchoverCause::Trial) => HandoverReason::Trial,
                 Some(SwitchoverCause::Unready) => HandoverReason::Unready,
             });
-            return Placement { defer: within_share(ttl / SWITCHOVER_WAITS_OF_TTL), hand_over };
+            let defer = within_share(ttl / SWITCHOVER_WAITS_OF_TTL);
+            return Placement { defer, hand_over, reason: PlacementReason::ChosenElsewhere };
         }
     }
     let hand_over = if leads.is_none() || is_chosen {
@@ -129,8 +166,14 @@ pub(super) fn place(view: &View<'_>) -> Placement {
         (order == Order::HandOver).then_some(HandoverReason::Balance)
     };
     let defer = ttl / PRIORITY_WAITS_OF_TTL * rivals.levels + for_proven;
-    // What is handed over for the balance must not be taken again.
-    Placement { defer: if order == Order::Campaign { defer } else { Duration::MAX }, hand_over }
+    let (defer, reason) = match order {
+        // What is handed over for the balance must not be taken again.
+        Order::Watch | Order::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
+        Order::Campaign if rivals.has_preferred() => (defer, PlacementReason::LowerPriority),
+        Order::Campaign if holds_back => (defer, PlacementReason::Unproven),
+        Order::Campaign => (defer, PlacementReason::Unhindered),
+    };
+    Placement { defer, hand_over, reason }
 }
 
 #[cfg(test)]
@@ -193,7 +236,11 @@ mod tests {
         };
         assert_eq!(
             surplus(false),
-            Placement { defer: Duration::MAX, hand_over: Some(HandoverReason::Balance) }
+            Placement {
+                defer: Duration::MAX,
+                hand_over: Some(HandoverReason::Balance),
+                reason: PlacementReason::OutsideShare
+            }
         );
         assert_eq!(surplus(true).hand_over, None);
     }
@@ -237,10 +284,11 @@ mod tests {
         let take = |me, others: &[&CandidateStatus], leads| {
             placed(me, others, |view| View { leads, ..view }, Some(&switchover))
         };
-        let now = Placement { defer: Duration::ZERO, hand_over: None };
+        let now = Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
         assert_eq!(take(&target, &[&leader, &other], None), now);
-        assert_eq!(take(&other, &[&leader, &target], None), Placement { defer: TTL / 2, hand_over: None });
-        let hands_over = Placement { defer: TTL / 2, hand_over: Some(HandoverReason::Switchover) };
+        let waits = Placement { defer: TTL / 2, hand_over: None, reason: PlacementReason::ChosenElsewhere };
+        assert_eq!(take(&other, &[&leader, &target], None), waits);
+        let hands_over = Placement { hand_over: Some(HandoverReason::Switchover), ..waits };
         assert_eq!(take(&leader, &[&other, &target], Some(7)), hands_over);
         assert_eq!(take(&leader, &[&other, &target], Some(8)).hand_over, None, "a later leadership");
         assert_eq!(take(&leader, &[&other], Some(7)).hand_over, None, "its target is gone");
@@ -251,7 +299,10 @@ mod tests {
         let (me, other) = (candidate("a", 100), candidate("b", 0));
         let others = [&other];
         let paused = |leads| placed(&me, &others, |view| View { is_paused: true, leads, ..view }, None);
-        assert_eq!(paused(None), Placement { defer: Duration::MAX, hand_over: None });
+        assert_eq!(
+            paused(None),
+            Placement { defer: Duration::MAX, hand_over: None, reason: PlacementReason::Paused }
+        );
         assert_eq!(paused(Some(7)).hand_over, Some(HandoverReason::Pause));
     }
 }

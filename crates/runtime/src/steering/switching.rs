@@ -4,8 +4,6 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Term;
-use tokio::sync::mpsc::error::TrySendError;
-use tokio::sync::{mpsc, oneshot, watch};
 
 use super::all_have_read_after;
 use super::history::{Tenure, gap_text};
@@ -15,14 +13,11 @@ use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
 use super::work_wait::WorkOutcome;
 use crate::events::Leader;
-use crate::handle::ElectionHandle;
 
 /// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
 pub(super) const LASTS: Duration = Duration::from_mins(70);
 const _: () =
     assert!(LASTS.as_secs() <= REMEMBERED.as_secs(), "or a voter that was away could bring one back");
-/// How many requests may wait; further ones are refused.
-const ORDERS_WAITING: usize = 4;
 /// Interval of checks for the response of a candidate.
 const LOOK_INTERVAL: Duration = Duration::from_millis(30);
 
@@ -113,75 +108,6 @@ impl Succession<'_> {
     }
 }
 
-/// A request for an election of this process, and where the response goes.
-type Queued = (ElectionHandle, SwitchoverRequest, oneshot::Sender<Result<SwitchoverPlan, SwitchoverError>>);
-
-/// Requests a switchover from a candidacy of this process.
-#[derive(Clone)]
-pub struct Switcher {
-    queue: mpsc::Sender<Queued>,
-    note_stores: Option<watch::Receiver<NoteStore>>,
-}
-
-/// The requests of a [`Switcher`].
-pub struct SwitchoverRequests(mpsc::Receiver<Queued>);
-
-/// The two ends of a queue of requests.
-#[must_use]
-pub fn switchover_channel() -> (Switcher, SwitchoverRequests) {
-    let (sender, receiver) = mpsc::channel(ORDERS_WAITING);
-    (Switcher { queue: sender, note_stores: None }, SwitchoverRequests(receiver))
-}
-
-impl Switcher {
-    pub(super) fn with_note_stores(self, note_stores: watch::Receiver<NoteStore>) -> Self {
-        Self { note_stores: Some(note_stores), ..self }
-    }
-
-    /// The notes of the candidacy, in which the next leader publishes the state of its work.
-    #[must_use]
-    pub fn note_store(&self) -> Option<NoteStore> {
-        self.note_stores.as_ref().map(|note_stores| note_stores.borrow().clone())
-    }
-
-    /// Begins a switchover of this election, if it is possible.
-    ///
-    /// # Errors
-    ///
-    /// Why it is not possible.
-    pub async fn switch(
-        &self,
-        election: &ElectionHandle,
-        order: SwitchoverRequest,
-    ) -> Result<SwitchoverPlan, SwitchoverError> {
-        let (response, answered) = oneshot::channel();
-        self.queue.try_send((election.clone(), order, response)).map_err(|error| match error {
-            TrySendError::Full(_) => SwitchoverError::Busy,
-            TrySendError::Closed(_) => SwitchoverError::Ending,
-        })?;
-        answered.await.map_err(|_| SwitchoverError::Ending)?
-    }
-}
-
-/// Handles the requests one after the other, each with the notes of the present names.
-pub(super) async fn follow(note_stores: watch::Receiver<NoteStore>, mut orders: SwitchoverRequests) {
-    while let Some((handle, order, mut response)) = orders.0.recv().await {
-        let (note_store, info) = (note_stores.borrow().clone(), handle.candidate_info());
-        let leader = handle.leader(clock::now().at);
-        let prepared = tokio::select! {
-            biased;
-            // The client is gone, and may assume that the request failed.
-            () = response.closed() => continue,
-            prepared = prepare(&note_store, &info.election, info.ttl, leader, &order) => prepared,
-        };
-        let begun = match prepared {
-            Ok((plan, requests)) => publish(&note_store, &info.election, plan, &requests, &order).await,
-            Err(refusal) => Err(refusal),
-        };
-        let _ = response.send(begun);
-    }
-}
-
 /// Checks that the candidate is able to lead. Unless it is a dry run, tells the leader to hand over, and the others to
 /// let that candidate go first. `leader`: who leads now.
 ///
@@ -201,7 +127,7 @@ pub async fn begin(
 }
 
 /// Checks that the candidate is able to lead, and reads the operator requests. Writes none.
-async fn prepare(
+pub(super) async fn prepare(
     note_store: &NoteStore,
     election: &str,
     ttl: Duration,
@@ -209,7 +135,7 @@ async fn prepare(
     order: &SwitchoverRequest,
 ) -> Result<(SwitchoverPlan, OperatorRequests), SwitchoverError> {
     let (mut requests, mut roster) = (OperatorRequests::default(), Roster::default());
-    let mut reading = note_store.read_all(&[], false);
+    let mut reading = note_store.read_all(false);
     let read = reading.all().await;
     if !note_store.is_quorum(&read.requests) {
         return Err(SwitchoverError::NoQuorum);
@@ -218,7 +144,7 @@ async fn prepare(
     for (_, notes) in &read.requests {
         requests.learn(now, notes);
     }
-    roster.learn(now, &read.candidates);
+    roster.learn(now, read.candidates(0));
     if let Some((pause, _)) = requests.pause(election, now) {
         return Err(SwitchoverError::Paused(pause.sentence()));
     }
@@ -232,7 +158,7 @@ async fn prepare(
 }
 
 /// Writes the request to the voters, unless it is a dry run.
-async fn publish(
+pub(super) async fn publish(
     note_store: &NoteStore,
     election: &str,
     plan: SwitchoverPlan,
@@ -259,8 +185,8 @@ async fn response(note_store: &NoteStore, before: &CandidateStatus, patience: Du
     let (called, mut calls) = (clock::now().at, true);
     while clock::now().at.observer_elapsed(called) < patience {
         let mut roster = Roster::default();
-        let mut reading = note_store.read_all(&[], std::mem::take(&mut calls));
-        roster.learn(called, &reading.quorum().await.candidates);
+        let mut reading = note_store.read_all(std::mem::take(&mut calls));
+        roster.learn(called, reading.quorum().await.candidates(0));
         let later = |one: &&CandidateStatus| one.id == before.id && one.has_responded_since(before.heartbeat);
         if let Some(candidate) = roster.present(called).find(later) {
             return candidate.clone();
@@ -314,8 +240,6 @@ pub fn gap_before(history: &[Tenure], election: &str, term: Term) -> Option<f64>
 #[cfg(test)]
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
-    use futures_util::FutureExt;
-
     use super::*;
 
     fn candidate(identity: &str, unable: Option<&str>) -> CandidateStatus {
@@ -331,19 +255,6 @@ mod tests {
     fn leader(identity: &str) -> Leader {
         let identity = Some(identity.to_owned());
         crate::HolderInfo { identity, ..Default::default() }.leading(7)
-    }
-
-    #[test]
-    fn a_request_behind_too_many_others_is_told_so() {
-        let (switcher, waiting) = switchover_channel();
-        let order = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
-        let info = crate::CandidateInfo::example("orders", LASTS);
-        let election = ElectionHandle::new(info, clock::now());
-        let ask = || switcher.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
-        assert!((0..ORDERS_WAITING).all(|_| ask().is_none()));
-        assert_eq!(ask(), Some(SwitchoverError::Busy));
-        drop(waiting);
-        assert_eq!(ask(), Some(SwitchoverError::Ending));
     }
 
     #[test]

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use quorate_host::{clock, files};
 use quorate_proto::Moment;
+use quorate_redis::Note;
 
-use super::note_store::NoteStore;
 use super::operator_requests::{OperatorRequests, Switchover, SwitchoverCause};
 use super::placing::{Seat, Seats};
 use super::rollout::{
@@ -16,6 +16,7 @@ use super::rollout::{
 use super::roster::{CandidateStatus, Roster};
 use super::switching::LASTS;
 use super::work_note::{OwnWork, WorkNote};
+use crate::WorkState;
 use crate::directory::Directory;
 use crate::handle::WorkResults;
 
@@ -34,6 +35,8 @@ pub(super) struct WorkSteering {
     /// This candidate has changed the ledger, and the others have to read it.
     has_news: bool,
     results: WorkResults,
+    /// The last answer of [`Self::awaits_leader`].
+    awaits_leader: bool,
 }
 
 /// What a candidacy has read from the voters.
@@ -60,6 +63,7 @@ impl WorkSteering {
             pending: None,
             has_news: false,
             results: WorkResults::default(),
+            awaits_leader: false,
         }
     }
 
@@ -87,6 +91,7 @@ impl WorkSteering {
                 others.map(|seat| other_election(seat, has_request(seat), now)).collect();
             seats.iter().for_each(|seat| self.collect_results(seat));
             let WorkResults { has_failed, has_completed } = std::mem::take(&mut self.results);
+            let hindrance = self.rollout.trial_hindrance();
             self.pending = self.rollout.step(&Facts {
                 now,
                 me,
@@ -96,6 +101,9 @@ impl WorkSteering {
                 has_failed,
                 has_completed,
             });
+            if let Some(reason) = self.rollout.trial_hindrance().filter(|reason| Some(*reason) != hindrance) {
+                tracing::debug!(election = %self.directory.candidate_info().election, "steering: no trial: {reason}");
+            }
             let has_cause = !own_work.is_empty() || has_failed || has_completed;
             self.has_news |= has_cause && self.rollout.ledger().is_some_and(|ledger| *ledger != self.saved);
         }
@@ -110,6 +118,26 @@ impl WorkSteering {
         me.work = work;
         me.revision = revision;
         is_news
+    }
+
+    /// Whether another candidate has led a single election for less than `interval`, and its work is starting. The
+    /// standbys show when it is ready.
+    pub(super) fn awaits_leader(
+        &mut self,
+        seats: &Seats,
+        roster: &Roster,
+        interval: Duration,
+        now: Moment,
+    ) -> bool {
+        let Some(seat) = seats.iter().next().filter(|_| !self.directory.is_set()) else { return false };
+        let leader = seat.handle.leader(now).filter(|_| !seat.handle.holds(now));
+        let state = leader.and_then(|leader| roster.work_state(election(seat), &leader, now));
+        let awaits = seat.handle.other_has_led_for(now) < interval && state == Some(WorkState::Starting);
+        if std::mem::replace(&mut self.awaits_leader, awaits) != awaits {
+            tracing::debug!(election = %election(seat), leader_work = state.map(WorkState::word), awaits,
+                "steering: a standby reads the notes more often while the work of a new leader starts");
+        }
+        awaits
     }
 
     /// Notes for the next step how the work of an election has ended.
@@ -129,39 +157,21 @@ impl WorkSteering {
         self.pending.take()
     }
 
-    /// Writes the ledger to its file if it has changed. A failure is only logged: the other candidates know it, too.
-    pub(super) async fn save(&mut self) {
-        let Some(ledger) = self.rollout.ledger().filter(|ledger| **ledger != self.saved) else { return };
+    /// What writes the ledger to its file, if it has changed.
+    pub(super) fn save(&mut self) -> Option<impl Future<Output = ()> + use<>> {
+        let ledger = self.rollout.ledger().filter(|ledger| **ledger != self.saved)?;
         self.saved = ledger.clone();
-        let Some(path) = self.ledger_file.clone() else { return };
-        let text = serde_json::to_vec(ledger).unwrap_or_default();
-        let file = path.display().to_string();
-        let writing =
-            tokio::task::spawn_blocking(move || files::replace(&path, |file| file.write_all(&text)));
-        let error = match tokio::time::timeout(SAVE_TIMEOUT, writing).await {
-            Ok(Ok(Ok(()))) => return,
-            Ok(Ok(Err(error))) => error.to_string(),
-            Ok(Err(_)) | Err(_) => "the write has not ended".to_owned(),
-        };
-        tracing::warn!(
-            file,
-            error,
-            "cannot store which revisions are proven: give --state-dir a writable directory"
-        );
+        Some(store(self.ledger_file.clone()?, serde_json::to_vec(ledger).unwrap_or_default()))
     }
 
-    /// Writes the request for a switchover to the voters.
-    pub(super) async fn request(
-        &self,
-        wanted: Move,
-        note_store: &NoteStore,
-        requests: &mut OperatorRequests,
-    ) {
+    /// The note that requests this switchover, unless there is another request.
+    pub(super) fn request(&self, wanted: Move, requests: &OperatorRequests) -> Option<Note> {
         let Move { election, term, to, cause } = wanted;
         let now = clock::now();
         // An operator's request goes first.
         if requests.is_full(now.at) || requests.switchover(&election, now.at).is_some() {
-            return;
+            tracing::debug!(%election, term, ?cause, "not requesting a switchover: other requests go first");
+            return None;
         }
         match cause {
             SwitchoverCause::Trial => {
@@ -176,10 +186,7 @@ impl WorkSteering {
         }
         let by = self.directory.candidate_info().identity.clone();
         let switchover = Switchover { to: to.id, identity: to.identity, term, by, cause: Some(cause) };
-        let note = requests.to_switch(now, &election, &switchover, LASTS);
-        requests.learn(now.at, std::slice::from_ref(&note));
-        // Voters that do not take it now get it at the next read.
-        note_store.publish(&note).await;
+        Some(requests.to_switch(now, &election, &switchover, LASTS))
     }
 
     fn log_standing(&self, status: &RevisionStatus, before: Option<&RevisionStatus>) {
@@ -196,6 +203,22 @@ impl WorkSteering {
             tracing::info!(%election, standing, reason, "the standing of this revision has changed");
         }
     }
+}
+
+/// A failure is only logged: the other candidates know the ledger, too.
+async fn store(path: PathBuf, text: Vec<u8>) {
+    let file = path.display().to_string();
+    let writing = tokio::task::spawn_blocking(move || files::replace(&path, |file| file.write_all(&text)));
+    let error = match tokio::time::timeout(SAVE_TIMEOUT, writing).await {
+        Ok(Ok(Ok(()))) => return,
+        Ok(Ok(Err(error))) => error.to_string(),
+        Ok(Err(_)) | Err(_) => "the write has not ended".to_owned(),
+    };
+    tracing::warn!(
+        file,
+        error,
+        "cannot store which revisions are proven: give --state-dir a writable directory"
+    );
 }
 
 fn load(path: &Path) -> Ledger {

@@ -86,7 +86,11 @@ impl AwaitedWork<'_> {
             loop {
                 let outcome = self.read().await;
                 // A note says nothing about a leadership that has ended since.
-                last = if still_leads().await { outcome.unwrap_or(last) } else { WorkOutcome::Ended };
+                let next = if still_leads().await { outcome.unwrap_or(last) } else { WorkOutcome::Ended };
+                if std::mem::replace(&mut last, next) != next {
+                    tracing::debug!(election = %self.election, term = self.term, outcome = ?next,
+                        "steering: the awaited work has changed its state");
+                }
                 if !matches!(last, WorkOutcome::NotYet(_)) {
                     return;
                 }

@@ -1,16 +1,28 @@
 //! One read of the notes at all voters, and when enough of them have responded.
+//!
+//! One request to each voter announces any number of candidates, and reads their lists and the operator requests. So a
+//! new note of a candidate shows that it has read every request that the voter had before.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use futures_util::stream::{Stream, StreamExt};
+use futures_util::FutureExt;
+use futures_util::future::{BoxFuture, join_all};
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{ListStage, VoterSet};
-use quorate_redis::{Note, VoterError, VoterErrorKind, VoterLists};
+use quorate_redis::{Note, NotesKey, Scope, Voter, VoterError, VoterLists};
 
-use super::Kinds;
+use super::{NoteKind, NoteStore};
 
-/// Requests to all voters for their notes about candidates and operator requests.
-pub(in crate::steering) struct Reading<A> {
-    responses: A,
+/// A list of candidates to read, and the note to write to it first.
+pub(in crate::steering) struct Announcement {
+    pub(super) list: NotesKey,
+    pub(super) note: Option<Note>,
+}
+
+/// Requests to all voters for their notes about candidates and operator requests. They are sent when it is first awaited.
+pub(in crate::steering) struct Reading {
+    responses: FuturesUnordered<BoxFuture<'static, (usize, Response)>>,
     read: NotesRead,
     lists: Arc<VoterLists>,
 }
@@ -18,18 +30,58 @@ pub(in crate::steering) struct Reading<A> {
 /// The notes of each voter that responded.
 #[derive(Debug, Default)]
 pub(in crate::steering) struct NotesRead {
-    pub(in crate::steering) candidates: Vec<Vec<Note>>,
+    /// For each announcement.
+    lists: Vec<ListRead>,
     /// By the number of the voter.
     pub(in crate::steering) requests: Vec<(usize, Vec<Note>)>,
-    /// The errors of the other voters.
-    errors: Vec<(usize, VoterError)>,
-    /// A quorum of voters has responded, if only to refuse.
+    /// The voters that have responded, if only to refuse.
+    responded: Vec<usize>,
+    /// They are a quorum.
     pub(in crate::steering) is_informed: bool,
 }
 
-impl<A: Stream<Item = (usize, Kinds)> + Unpin> Reading<A> {
-    pub(super) fn new(responses: A, lists: Arc<VoterLists>) -> Self {
-        Self { responses, read: NotesRead::default(), lists }
+#[derive(Debug, Default)]
+struct ListRead {
+    by_voter: Vec<Vec<Note>>,
+    refusal: Option<VoterError>,
+}
+
+/// The request to one voter.
+struct Request {
+    voter: Voter,
+    requests_key: NotesKey,
+    notified: Option<Scope>,
+    timeout: Duration,
+}
+
+/// What one voter has responded.
+struct Response {
+    /// For each announcement.
+    lists: Vec<Result<Vec<Note>, VoterError>>,
+    requests: Result<Vec<Note>, VoterError>,
+}
+
+impl Reading {
+    pub(super) fn start(store: &NoteStore, announcements: Vec<Announcement>, calls: bool) -> Self {
+        let lists = announcements.iter().map(|_| ListRead::default()).collect();
+        let announcements: Arc<[Announcement]> = announcements.into();
+        let responses = store.asked().map(|(number, place)| {
+            let request = Request {
+                voter: place.voter.clone(),
+                requests_key: store.key(place, NoteKind::Requests),
+                notified: calls.then(|| place.changes()),
+                timeout: store.timeout,
+            };
+            let announcements = Arc::clone(&announcements);
+            async move { (number, request.send(&announcements).await) }.boxed()
+        });
+        let read = NotesRead { lists, ..NotesRead::default() };
+        Self { responses: responses.collect(), read, lists: store.lists() }
+    }
+
+    /// All notes so far.
+    pub(in crate::steering) fn notes(&self) -> &NotesRead {
+        &self.read
     }
 
     /// Waits until a quorum of voters has responded, or all others have timed out. Returns all notes so far.
@@ -44,18 +96,11 @@ impl<A: Stream<Item = (usize, Kinds)> + Unpin> Reading<A> {
 
     async fn until(&mut self, is_enough: fn(&NotesRead) -> bool) -> &NotesRead {
         while !is_enough(&self.read) {
-            let Some((place, response)) = self.responses.next().await else {
+            let Some((voter, response)) = self.responses.next().await else {
                 self.read.is_informed = self.lists.list().is_quorum(self.read.responded());
                 break;
             };
-            match response.map(<[Vec<Note>; 2]>::try_from) {
-                Ok(Ok([candidates, requests])) => {
-                    self.read.candidates.push(candidates);
-                    self.read.requests.push((place, requests));
-                }
-                Ok(Err(_)) => {}
-                Err(error) => self.read.errors.push((place, error)),
-            }
+            self.read.add(voter, response);
             // A new process may yet learn that its former voters are retired, and those hear of no pause.
             let list = self.lists.list();
             let is_former = list.version().stage == ListStage::Former;
@@ -67,26 +112,64 @@ impl<A: Stream<Item = (usize, Kinds)> + Unpin> Reading<A> {
 }
 
 impl NotesRead {
-    /// The voters that have responded, if only to refuse.
-    fn responded(&self) -> VoterSet {
-        let refused = self.errors.iter().filter(|(_, error)| is_refusal(error)).map(|(place, _)| *place);
-        self.requests.iter().map(|(place, _)| *place).chain(refused).collect()
+    /// The list of the announcement with this index, as each voter has it.
+    pub(in crate::steering) fn candidates(&self, index: usize) -> &[Vec<Note>] {
+        self.lists.get(index).map_or(&[], |list| &list.by_voter)
     }
 
-    /// The errors of voters that responded, but refused the request.
-    pub(in crate::steering) fn refusals(&self) -> impl Iterator<Item = &VoterError> {
-        self.errors.iter().map(|(_, error)| error).filter(|error| is_refusal(error))
+    /// The error of a voter that responded, but refused the announcement with this index.
+    pub(in crate::steering) fn refusal(&self, index: usize) -> Option<&VoterError> {
+        self.lists.get(index)?.refusal.as_ref()
+    }
+
+    fn responded(&self) -> VoterSet {
+        self.responded.iter().copied().collect()
+    }
+
+    fn add(&mut self, voter: usize, Response { lists, requests }: Response) {
+        for (known, list) in self.lists.iter_mut().zip(lists) {
+            match list {
+                Ok(notes) => known.by_voter.push(notes),
+                Err(error) if error.is_refusal() && known.refusal.is_none() => known.refusal = Some(error),
+                Err(_) => {}
+            }
+        }
+        if requests.as_ref().err().is_none_or(VoterError::is_refusal) {
+            self.responded.push(voter);
+        }
+        self.requests.extend(requests.ok().map(|notes| (voter, notes)));
     }
 }
 
-/// Whether the voter has responded, but refused the request.
-fn is_refusal(error: &VoterError) -> bool {
-    !matches!(
-        error.kind,
-        VoterErrorKind::Timeout
-            | VoterErrorKind::Refused
-            | VoterErrorKind::Unreachable
-            | VoterErrorKind::Dns
-            | VoterErrorKind::Loading
-    )
+impl Request {
+    /// If the voter refuses the request, each part is sent alone: the user may lack the right to the keys of one election.
+    async fn send(&self, announcements: &[Announcement]) -> Response {
+        let together = self.send_together(announcements).await;
+        if announcements.len() < 2 || !together.requests.as_ref().is_err_and(VoterError::is_refusal) {
+            return together;
+        }
+        let parts: Vec<_> = announcements.chunks(1).map(|one| self.send_together(one)).collect();
+        let mut merged = Response { lists: Vec::new(), requests: together.requests };
+        for Response { lists, requests } in join_all(parts).await {
+            merged.lists.extend(lists);
+            if requests.is_ok() {
+                merged.requests = requests;
+            }
+        }
+        merged
+    }
+
+    async fn send_together(&self, announcements: &[Announcement]) -> Response {
+        let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.note.as_slice())).collect();
+        writes.push((&self.requests_key, &[]));
+        match self.voter.exchange_notes(&writes, self.notified.as_ref(), self.timeout).await {
+            Ok(mut kinds) => {
+                let requests = Ok(kinds.pop().unwrap_or_default());
+                Response { lists: kinds.into_iter().map(Ok).collect(), requests }
+            }
+            Err(error) => {
+                Response { lists: vec![Err(error.clone()); announcements.len()], requests: Err(error) }
+            }
+        }
+    }
 }

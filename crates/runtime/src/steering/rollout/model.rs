@@ -5,12 +5,15 @@
 //! in the product.
 
 mod deployment;
+mod pod;
+mod voters;
 mod world;
 
 use std::time::Duration;
 
 use self::deployment::Strategy;
-use self::world::{Behavior, World};
+use self::pod::Behavior;
+use self::world::World;
 use super::trials::MAX_TRIALS;
 
 /// How many runs are searched, unless `QUORATE_ROLLOUT_SEEDS` gives another number.

@@ -70,6 +70,8 @@ pub(super) struct Trials {
     /// The `min_ready` of the last old pod, while there is one.
     last_old_pod: Option<Duration>,
     stall: Stall,
+    /// Why the last step has asked for no trial.
+    hindrance: Option<&'static str>,
 }
 
 impl Trials {
@@ -99,6 +101,7 @@ impl Trials {
             wants_since: None,
             last_old_pod: None,
             stall: Stall::default(),
+            hindrance: None,
         })
     }
 
@@ -131,6 +134,10 @@ impl Trials {
 
     pub(super) fn watches_leaders(&self) -> bool {
         !self.is_proven() || self.last_old_pod.is_some()
+    }
+
+    pub(super) fn hindrance(&self) -> Option<&'static str> {
+        self.hindrance
     }
 
     pub(super) fn attempts(&self) -> u32 {
@@ -167,6 +174,7 @@ impl Trials {
             self.holds_back = false;
             self.has_led = false;
             self.wants_since = None;
+            self.hindrance = Some("this revision is proven");
             return None;
         }
         self.last_unproven = facts.now;
@@ -304,13 +312,15 @@ impl Trials {
     /// Asks for a trial if one is due, and no candidate with a lower number wants one.
     fn ask(&mut self, facts: &Facts<'_>, openings: &[Opening]) -> Option<Move> {
         let due = self.due_trial(facts, openings);
-        self.wants_since = due.and(self.wants_since.or(Some(facts.now)));
-        let (election, term, is_ready) = due?;
+        self.hindrance = due.err();
+        self.wants_since = due.ok().and(self.wants_since.or(Some(facts.now)));
+        let (election, term, is_ready) = due.ok()?;
         let goes_first = |one: &&CandidateStatus| {
             one.id < facts.me.id && self.lineage.revision_of(one).is_some_and(|note| note.wants_trial)
         };
         if facts.now.observer_elapsed(self.wants_since?) < ANNOUNCEMENT || facts.others.iter().any(goes_first)
         {
+            self.hindrance = Some("another candidate that wants one may go first");
             return None;
         }
         let record = self.ledger.record_mut(self.lineage.revision);
@@ -326,18 +336,27 @@ impl Trials {
         })
     }
 
-    /// The election and the term that a trial may interrupt now, and whether its work is ready.
-    fn due_trial<'a>(&self, facts: &Facts<'a>, openings: &[Opening]) -> Option<(&'a str, Term, bool)> {
+    /// The election and the term that a trial may interrupt now, and whether its work is ready; or why there is none.
+    fn due_trial<'a>(
+        &self,
+        facts: &Facts<'a>,
+        openings: &[Opening],
+    ) -> Result<(&'a str, Term, bool), &'static str> {
         let Record { trials, attempts, .. } = self.record();
         let growth = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
-        let is_possible = self.standing != RevisionStanding::Trial
-            && facts.me.unable.is_none()
-            && facts.now.observer_elapsed(self.last_try) >= self.ttl * TTLS_BETWEEN * growth
-            && facts.other_elections.iter().all(|election| !election.has_request)
-            // A free slot is won by an ordinary election.
-            && !(self.has_slots && openings.contains(&Opening::Unknown));
-        if !is_possible {
-            return None;
+        let must_back_off = facts.now.observer_elapsed(self.last_try) < self.ttl * TTLS_BETWEEN * growth;
+        let hindrances = [
+            (self.standing == RevisionStanding::Trial, "this revision leads already"),
+            (facts.me.unable.is_some(), "this candidate is unable to lead"),
+            (must_back_off, "the last attempt was too recent"),
+            (facts.other_elections.iter().any(|election| election.has_request), "a switchover is under way"),
+            (
+                self.has_slots && openings.contains(&Opening::Unknown),
+                "a free slot is won by an ordinary election",
+            ),
+        ];
+        if let Some((_, hindrance)) = hindrances.into_iter().find(|(applies, _)| *applies) {
+            return Err(hindrance);
         }
         // Work that is not ready may only be slow. It gets more time each time, so that two revisions cannot keep
         // interrupting each other's start.
@@ -352,6 +371,7 @@ impl Trials {
         // A name whose work is ready under the other revision is a fair test. Each attempt takes another one.
         let (ready, unready): (Vec<_>, Vec<_>) = open.partition(|(.., is_ready)| *is_ready);
         let choices = if ready.is_empty() { unready } else { ready };
-        choices.get(usize::try_from(attempts).ok()?.checked_rem(choices.len())?).copied()
+        let index = usize::try_from(attempts).ok().and_then(|attempts| attempts.checked_rem(choices.len()));
+        index.and_then(|index| choices.get(index).copied()).ok_or("no leader may be interrupted now")
     }
 }

@@ -1,14 +1,15 @@
-//! Pods, their kubelets and the voters, in steps of half a second.
+//! Runs pods, their kubelets and the voters, in steps of half a second.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
+use quorate_proto::Moment;
 use quorate_proto::balance::Order;
-use quorate_proto::{Moment, Term};
 
 use super::Dice;
 use super::deployment::{ReplicaSet, Strategy, reconcile};
+use super::pod::{Behavior, Pod, Process};
+use super::voters::{Lease, Voters};
 use crate::steering::operator_requests::{Switchover, SwitchoverCause};
 use crate::steering::rollout::{
     Facts, Ledger, OtherElection, Revision, RevisionStanding, Rollout, WorkPolicy,
@@ -19,76 +20,8 @@ use crate::steering::work_note::{OwnWork, WorkNote};
 use crate::{CandidateInfo, HolderInfo, WorkState};
 
 const TICK: Duration = Duration::from_millis(500);
-const TTL: Duration = Duration::from_secs(10);
+pub(super) const TTL: Duration = Duration::from_secs(10);
 const ELECTION: &str = "billing";
-
-/// What the work of a revision does after each start.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Behavior {
-    ReadyAfter(Duration),
-    CrashesAfter(Duration),
-    NeverReady,
-}
-
-impl Behavior {
-    fn works(self) -> bool {
-        matches!(self, Self::ReadyAfter(_))
-    }
-
-    /// The state of the work after this time, and how long it has had that.
-    fn state(self, age: Duration) -> (WorkState, Duration) {
-        match self {
-            Self::ReadyAfter(start) if age >= start => (WorkState::Ready, age.saturating_sub(start)),
-            Self::CrashesAfter(life) if age >= life => (WorkState::Failed, Duration::ZERO),
-            // It has no probe.
-            Self::CrashesAfter(_) => (WorkState::Ready, age),
-            Self::ReadyAfter(_) | Self::NeverReady => (WorkState::Starting, age),
-        }
-    }
-}
-
-struct Pod {
-    name: String,
-    revision: usize,
-    process: Option<Process>,
-    /// The file in its volume.
-    ledger: Ledger,
-    next_start: Moment,
-    restarts: u32,
-    is_ready: bool,
-}
-
-struct Process {
-    rollout: Rollout,
-    status: CandidateStatus,
-    /// The notes as it read them last.
-    others: Vec<CandidateStatus>,
-    next_read: Moment,
-    begun: Moment,
-}
-
-struct Lease {
-    id: String,
-    identity: String,
-    revision: usize,
-    term: Term,
-    since: Moment,
-    /// It was won by a switchover to its holder.
-    is_chosen: bool,
-    /// When it expires, if its holder was killed.
-    expires: Option<Moment>,
-}
-
-#[derive(Default)]
-struct Voters {
-    notes: BTreeMap<String, (CandidateStatus, Moment)>,
-    request: Option<Switchover>,
-    lease: Option<Lease>,
-    free_since: Moment,
-    last_term: Term,
-    /// When all candidates were last notified.
-    called: Moment,
-}
 
 pub(super) struct World {
     seed: u64,
@@ -208,7 +141,7 @@ impl World {
                 .as_ref()
                 .is_some_and(|lease| lease.expires.is_some_and(|at| at.is_at_or_before(now)))
             {
-                self.release();
+                self.voters.release(self.now);
             }
             self.voters.notes.retain(|_, (_, ends)| now.is_before(*ends));
             for (revision, set) in self.sets.iter_mut().enumerate() {
@@ -263,13 +196,8 @@ impl World {
         self.voters.notes.remove(&process.status.id);
         if self.voters.lease.as_ref().is_some_and(|lease| lease.id == process.status.id) {
             self.has_deleted_leader = true;
-            self.release();
+            self.voters.release(self.now);
         }
-    }
-
-    fn release(&mut self) {
-        self.voters.lease = None;
-        self.voters.free_since = self.now;
     }
 
     fn start_process(&mut self, index: usize) -> Process {
@@ -318,7 +246,7 @@ impl World {
             || process.next_read.is_at_or_before(now)
             || now.observer_elapsed(self.voters.called) <= TICK
         {
-            self.exchange_notes(&mut process);
+            self.voters.exchange_notes(&mut process, now);
         }
         let revision = self.pods[index].revision;
         let work = self.steer(&mut process, revision);
@@ -326,7 +254,7 @@ impl World {
         if work == Some(WorkState::Failed) {
             self.record(&format!("{} crashes", process.status.identity));
             self.voters.notes.remove(&process.status.id);
-            self.release();
+            self.voters.release(self.now);
             self.pods[index].stop(now);
             return;
         }
@@ -343,15 +271,6 @@ impl World {
         self.was_broken_pod_ready |= is_ready && !self.behaviors[revision].works();
         self.pods[index].is_ready = is_ready;
         self.pods[index].process = Some(process);
-    }
-
-    fn exchange_notes(&mut self, process: &mut Process) {
-        let id = &process.status.id;
-        self.voters.notes.insert(id.clone(), (process.status.clone(), self.now.plus(TTL * 3)));
-        let mut notes: Vec<_> = self.voters.notes.values().filter(|(one, _)| one.id != *id).collect();
-        notes.sort_by_key(|(_, ends)| std::cmp::Reverse(ends.boot_ns()));
-        process.others = notes.into_iter().map(|(one, _)| one.clone()).collect();
-        process.next_read = self.now.plus(TTL);
     }
 
     /// One step of the rule of rollouts. Returns the state of the work, if this process leads.
@@ -394,7 +313,7 @@ impl World {
         process.status.work = Some(WorkNote::new(own_work.as_slice()));
         process.status.revision = process.rollout.note();
         if process.status != before {
-            self.exchange_notes(process);
+            self.voters.exchange_notes(process, now);
         }
         if own_work.is_some() && process.rollout.ledger() != ledger.as_ref() {
             self.voters.called = now;
@@ -419,7 +338,7 @@ impl World {
         let me = &process.status;
         let now = self.now;
         let leads = self.voters.lease.as_ref().filter(|lease| lease.id == me.id).map(|lease| lease.term);
-        let Placement { defer, hand_over } = place(&View {
+        let Placement { defer, hand_over, .. } = place(&View {
             ttl: TTL,
             is_paused: false,
             switchover: self.voters.request.as_ref(),
@@ -433,7 +352,7 @@ impl World {
         let has_read_request = self.voters.called != now;
         let free_since = self.voters.free_since.latest(process.begun);
         if hand_over.is_some() {
-            self.release();
+            self.voters.release(self.now);
         } else if leads.is_some() && has_read_request {
             // Its target has dropped out.
             self.voters.request = None;
@@ -451,17 +370,6 @@ impl World {
                 expires: None,
             });
         }
-    }
-}
-
-impl Pod {
-    /// Ends its container, which the kubelet starts again after its back-off.
-    fn stop(&mut self, now: Moment) -> Option<Process> {
-        let back_off = self.restarts.checked_sub(1).map_or(1, |doublings| 10 << doublings.min(5));
-        self.next_start = now.plus(Duration::from_secs(back_off.min(300)));
-        self.restarts += 1;
-        self.is_ready = false;
-        self.process.take()
     }
 }
 

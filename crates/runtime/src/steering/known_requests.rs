@@ -1,0 +1,74 @@
+//! The one copy of the operator requests from which all candidacies of a scheduler decide.
+
+use std::collections::BTreeSet;
+
+use quorate_proto::Moment;
+use quorate_redis::{Note, without_slot};
+
+use super::operator_requests::{OperatorRequests, Pause};
+
+/// The requests, with the answers that each of thousands of elections needs.
+#[derive(Default)]
+pub(super) struct KnownRequests {
+    all: OperatorRequests,
+    pause_of_all: Option<(Pause, Moment)>,
+    /// The elections that had a request of their own at the last read.
+    named: BTreeSet<String>,
+}
+
+/// What the requests are about that were not known before a read.
+#[derive(Default)]
+pub(super) struct NewRequests {
+    is_for_all: bool,
+    named: BTreeSet<String>,
+}
+
+impl KnownRequests {
+    pub(super) fn learn<'a>(
+        &mut self,
+        now: Moment,
+        responses: impl Iterator<Item = &'a [Note]>,
+    ) -> NewRequests {
+        let mut new = NewRequests::default();
+        for election in responses.flat_map(|notes| self.all.learn(now, notes)) {
+            new.is_for_all |= election.is_none();
+            new.named.extend(election.map(str::to_owned));
+        }
+        self.pause_of_all = self.all.pause_of_all(now);
+        self.named = self.all.named_elections(now).into_iter().map(str::to_owned).collect();
+        new
+    }
+
+    pub(super) fn all(&self) -> &OperatorRequests {
+        &self.all
+    }
+
+    /// The pause of all elections of the key prefix, and when it ends.
+    pub(super) fn pause_of_all(&self, now: Moment) -> Option<&(Pause, Moment)> {
+        self.pause_of_all.as_ref().filter(|(_, ends)| now.is_before(*ends))
+    }
+
+    /// Whether there may be a request for this election, or for the name whose slot it is.
+    pub(super) fn names(&self, election: &str) -> bool {
+        is_named(&self.named, election)
+    }
+}
+
+impl NewRequests {
+    pub(super) fn is_empty(&self) -> bool {
+        !self.is_for_all && self.named.is_empty()
+    }
+
+    pub(super) fn is_for_all(&self) -> bool {
+        self.is_for_all
+    }
+
+    /// As [`KnownRequests::names`].
+    pub(super) fn names(&self, election: &str) -> bool {
+        is_named(&self.named, election)
+    }
+}
+
+fn is_named(named: &BTreeSet<String>, election: &str) -> bool {
+    !named.is_empty() && (named.contains(election) || named.contains(without_slot(election)))
+}

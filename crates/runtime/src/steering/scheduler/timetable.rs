@@ -1,0 +1,42 @@
+//! When each candidacy is due, in a form in which every operation takes logarithmic time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::CandidacyId;
+
+/// Instants are times since the boot.
+#[derive(Default)]
+pub(super) struct Timetable {
+    by_instant: BTreeSet<(Duration, CandidacyId)>,
+    by_id: BTreeMap<CandidacyId, Duration>,
+}
+
+impl Timetable {
+    /// Makes the candidacy due at this instant, unless it is due earlier.
+    pub(super) fn add(&mut self, id: CandidacyId, instant: Duration) {
+        if self.by_id.get(&id).is_none_or(|due| instant < *due) {
+            self.remove(id);
+            self.by_id.insert(id, instant);
+            self.by_instant.insert((instant, id));
+        }
+    }
+
+    pub(super) fn remove(&mut self, id: CandidacyId) {
+        if let Some(instant) = self.by_id.remove(&id) {
+            self.by_instant.remove(&(instant, id));
+        }
+    }
+
+    /// The earliest instant.
+    pub(super) fn next(&self) -> Option<Duration> {
+        self.by_instant.first().map(|(instant, _)| *instant)
+    }
+
+    /// Removes the candidacy that has been due for longest.
+    pub(super) fn pop_due(&mut self, now: Duration) -> Option<CandidacyId> {
+        let &(_, id) = self.by_instant.first().filter(|(instant, _)| *instant <= now)?;
+        self.remove(id);
+        Some(id)
+    }
+}
