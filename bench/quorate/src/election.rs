@@ -13,7 +13,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use quorate_proto::{Operation, ResetPolicy, Timing, VoterRequest, quorum_of};
+use quorate_proto::{LeasePolicy, Operation, ResetPolicy, Timing, VoterRequest, quorum_of};
 use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
 use quorate_runtime::{
     BoxFuture, CandidateInfo, Dependencies, ElectionSettings, ElectionTask, Margins, MetricEvent,
@@ -202,7 +202,7 @@ fn settings() -> ElectionSettings {
         timing,
         on_epoch_reset: ResetPolicy::Continue,
         drain_timeout: Duration::ZERO,
-        is_lock: false,
+        policy: LeasePolicy::Election,
     }
 }
 

@@ -14,6 +14,7 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::future::OptionFuture;
 use quorate_config::{Advertise, Config, Loaded, Log};
+use quorate_proto::LeasePolicy;
 use quorate_redis::{Voter, VoterLists};
 use quorate_runtime::admission::Admission;
 use quorate_runtime::steering::WorkPolicy;
@@ -107,8 +108,8 @@ pub struct AgentExtension<'a> {
 /// What kind of candidate a command makes of the agent.
 #[derive(Clone, Debug, Default)]
 pub struct CampaignOptions {
-    /// See [`ElectionSettings::is_lock`].
-    pub is_lock: bool,
+    /// Whether it behaves as an election or as a lock.
+    pub policy: LeasePolicy,
     /// `None` unless the process runs a command.
     pub work_policy: Option<WorkPolicy>,
 }
@@ -159,9 +160,9 @@ async fn run<'a>(
     options: CampaignOptions,
     extend: impl FnOnce(AgentContext) -> anyhow::Result<AgentExtension<'a>>,
 ) -> anyhow::Result<Exit> {
-    let CampaignOptions { is_lock, work_policy } = options;
+    let CampaignOptions { policy, work_policy } = options;
     let (address, several) = (port.address, config.election_set.as_ref());
-    let mut settings = ElectionSettings { is_lock, ..settings(config, address) };
+    let mut settings = ElectionSettings { policy, ..settings(config, address) };
     let names = several.map_or_else(|| BTreeSet::from([config.election.clone()]), |set| set.names.clone());
     let mode = several.map_or(Mode::One, |set| Mode::Set { weight: set.is_balanced.then_some(set.weight) });
     if several.is_some() {
@@ -322,7 +323,7 @@ pub fn settings(config: &Config, bound: SocketAddr) -> ElectionSettings {
         timing: timing.core,
         on_epoch_reset: config.on_epoch_reset,
         drain_timeout: timing.drain_timeout,
-        is_lock: false,
+        policy: LeasePolicy::Election,
     }
 }
 

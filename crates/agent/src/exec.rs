@@ -13,6 +13,7 @@ mod validation;
 use anyhow::Context;
 use nix::sys::signal::Signal;
 use quorate_config::Loaded;
+use quorate_proto::LeasePolicy;
 use quorate_supervisor::gate::runner::FORWARDED;
 use quorate_supervisor::guardian::StopSignals;
 use quorate_supervisor::{isolation, processes, protections};
@@ -47,7 +48,7 @@ pub fn run(loaded: Loaded, settings: &ExecSettings, supervision: Supervision) ->
         config.election_set = Some(slots::elections(&config.election, settings.limit));
     }
     let options = CampaignOptions {
-        is_lock: settings.acquire_timeout.is_some(),
+        policy: if settings.acquire_timeout.is_some() { LeasePolicy::Lock } else { LeasePolicy::Election },
         work_policy: Some(settings.work_policy(&config)),
     };
     campaign(&config, TakenPort::Replace, stops, options, |AgentContext { address, shutdown, .. }| {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
-use quorate_proto::{DEFAULT_TTL, ResetPolicy, Timing};
+use quorate_proto::{DEFAULT_TTL, LeasePolicy, ResetPolicy, Timing};
 use quorate_redis::{DEFAULT_KEY_PREFIX, check_election, check_key_prefix, check_text_for_people, slot_name};
 use quorate_runtime::{
     self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
@@ -164,7 +164,7 @@ impl ElectionBuilder {
     ///
     /// [`Error::Setting`] for the first invalid setting, [`Error::NoRuntime`].
     pub fn start(self, voters: &Voters) -> Result<Election, Error> {
-        let settings = self.settings(voters, &self.election, false)?;
+        let settings = self.settings(voters, &self.election, LeasePolicy::Election)?;
         let voter_timeout = settings.timing.voter_timeout;
         let (joined, in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
             let joined = voters
@@ -208,7 +208,7 @@ impl ElectionBuilder {
         names: BTreeSet<String>,
         weight: Option<u16>,
     ) -> Result<StartedSet, Error> {
-        let settings = self.settings(voters, name, false)?;
+        let settings = self.settings(voters, name, LeasePolicy::Election)?;
         let ((set, directory), in_metrics) = self.with_metrics(&settings.candidate_info, voters, |sink| {
             let directory = Directory::new(settings.candidate_info.clone(), Mode::Set { weight }, sink);
             let node = voters.node(&self.key_prefix);
@@ -236,7 +236,7 @@ impl ElectionBuilder {
 
     /// The checked settings of a lock.
     pub(super) fn lock_settings(&self, voters: &Voters) -> Result<driver::ElectionSettings, Error> {
-        self.settings(voters, &self.election, true)
+        self.settings(voters, &self.election, LeasePolicy::Lock)
     }
 
     /// Calls `start` with the sink for this candidate's metrics, which then show the directory that it returns.
@@ -263,10 +263,9 @@ impl ElectionBuilder {
         &self,
         voters: &Voters,
         name: &str,
-        is_lock: bool,
+        policy: LeasePolicy,
     ) -> Result<driver::ElectionSettings, Error> {
-        let election = check_election(name)
-            .map_err(|unfit| Error::unfit(if is_lock { "lock" } else { "election" }, name, unfit))?;
+        let election = check_election(name).map_err(|unfit| Error::unfit(policy.noun(), name, unfit))?;
         if !PRIORITY.contains(&self.preference.priority) {
             let error = Error::out_of_range("priority", &PRIORITY, "give the preferred candidates 100");
             return Err(error.with_value(&self.preference.priority.to_string()));
@@ -285,7 +284,7 @@ impl ElectionBuilder {
         }
         let (timing, margins) = self.timing()?;
         if let Some(configured) = &self.configured {
-            return Ok(configured.settings_of(slot_name(&election, self.slot), timing, margins, is_lock));
+            return Ok(configured.settings_of(slot_name(&election, self.slot), timing, margins, policy));
         }
         let info = CandidateInfo {
             election: slot_name(&election, self.slot),
@@ -306,7 +305,7 @@ impl ElectionBuilder {
             timing,
             on_epoch_reset: self.on_epoch_reset,
             drain_timeout,
-            is_lock,
+            policy,
         })
     }
 

@@ -91,10 +91,8 @@ pub struct ElectionSettings {
     pub on_epoch_reset: ResetPolicy,
     /// How long the work may take to stop when the process ends.
     pub drain_timeout: Duration,
-    /// Whether this is a lock: short work, whose process may end at any moment. A lock expects its name to be free if
-    /// the process knows the voters already, and counts the uptime of unused servers. It releases all voters at once,
-    /// and leaves marks when it gives up.
-    pub is_lock: bool,
+    /// Whether it behaves as an election or as a lock.
+    pub policy: LeasePolicy,
 }
 
 #[cfg(any(test, feature = "test-support"))]
@@ -107,7 +105,7 @@ impl ElectionSettings {
             candidate_info,
             on_epoch_reset: ResetPolicy::Continue,
             drain_timeout: Duration::ZERO,
-            is_lock: false,
+            policy: LeasePolicy::Election,
         }
     }
 }
@@ -228,13 +226,13 @@ impl ElectionTask {
                 timing: Timing { phase: randomness::phase(), ..self.settings.timing },
                 voters: self.settings.candidate_info.voters.list(),
                 on_epoch_reset: self.settings.on_epoch_reset,
-                policy: if self.settings.is_lock { LeasePolicy::Lock } else { LeasePolicy::Election },
+                policy: self.settings.policy,
                 trust_servers: dependencies.voters.first().map(|voter| voter.trust()).unwrap_or_default(),
                 planted: quorate_proto::Mutation::default(),
             },
             Box::new(randomness::CoreRandomness(SystemRandomness::new()?)),
         );
-        if self.settings.is_lock {
+        if self.settings.policy.expects_free_name() {
             let known: Vec<_> = dependencies.voters.iter().map(|voter| voter.known()).collect();
             candidate.expect_free(clock::now().at, &known);
         }

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use quorate_proto::Timing;
+use quorate_proto::{LeasePolicy, Timing};
 use quorate_runtime::{ElectionSettings, Margins, MetricsSink};
 
 pub(crate) struct Configured {
@@ -20,10 +20,10 @@ impl Configured {
         name: String,
         timing: Timing,
         margins: Margins,
-        is_lock: bool,
+        policy: LeasePolicy,
     ) -> ElectionSettings {
         let mut settings =
-            ElectionSettings { is_lock, drain_timeout: Duration::ZERO, ..self.settings.clone() };
+            ElectionSettings { policy, drain_timeout: Duration::ZERO, ..self.settings.clone() };
         let info = &mut settings.candidate_info;
         info.election = name;
         if timing.ttl != info.ttl {
@@ -53,7 +53,7 @@ impl super::ElectionBuilder {
         voters: &crate::Voters,
         sink: Arc<dyn MetricsSink>,
     ) -> Result<(crate::Election, Arc<quorate_runtime::ElectionEntry>), crate::Error> {
-        let settings = self.settings(voters, &self.election, false)?;
+        let settings = self.settings(voters, &self.election, LeasePolicy::Election)?;
         let voter_timeout = settings.timing.voter_timeout;
         let (joined, entry) = voters
             .node(&self.key_prefix)

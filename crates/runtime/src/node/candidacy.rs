@@ -48,7 +48,7 @@ impl Candidacy {
     /// Adds an election, and lists it in the directory.
     pub(super) fn join(&self, settings: ElectionSettings) -> (JoinedElection, Arc<ElectionEntry>) {
         let CandidacyState { node, member, directory, port, seats } = &*self.shared;
-        let takes_turns = settings.is_lock;
+        let takes_turns = settings.policy.takes_turns();
         let task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
         // Only the scheduler ends this wait, so nobody leads in a pause, however busy the scheduler is.
         task.control.defer(Duration::MAX);
