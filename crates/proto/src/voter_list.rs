@@ -3,7 +3,7 @@
 use super::event::VoterIndex;
 use super::list_version::{ListStage, ListVersion};
 use super::planted::{Bug, Mutation};
-use super::voter_set::VoterSet;
+use super::voter_set::{MOST_KNOWN, VoterSet};
 
 /// q = ⌊N/2⌋ + 1: the smallest majority of so many voters.
 #[must_use]
@@ -149,6 +149,24 @@ impl VoterList {
             voters.insert(voter);
             self.is_quorum(voters).then_some(value)
         })
+    }
+
+    /// As [`Self::at_quorum`], with the values in the order of their keys. It allocates nothing, because the core asks at
+    /// each step.
+    pub fn at_quorum_by_key<T: Copy, K: Ord>(
+        self,
+        values: impl IntoIterator<Item = (VoterIndex, T)>,
+        key: impl Fn(&T) -> K,
+    ) -> Option<T> {
+        let mut values = values.into_iter();
+        let mut sorted = [values.next()?; MOST_KNOWN];
+        let mut count = 1;
+        for (place, value) in sorted[1..].iter_mut().zip(values) {
+            *place = value;
+            count += 1;
+        }
+        sorted[..count].sort_unstable_by_key(|(_, value)| key(value));
+        self.at_quorum(sorted[..count].iter().copied())
     }
 
     /// The lists that decide; the same one twice if there is only one.

@@ -7,7 +7,7 @@ use super::event::VoterIndex;
 /// The most voters that one list may have.
 pub const MOST_VOTERS: usize = 9;
 /// The most voters that a candidate knows: those of two lists.
-const MOST_KNOWN: usize = 2 * MOST_VOTERS;
+pub(crate) const MOST_KNOWN: usize = 2 * MOST_VOTERS;
 
 /// Some of the voters of one election.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]

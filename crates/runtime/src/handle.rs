@@ -145,9 +145,7 @@ impl ElectionHandle {
 
     /// The round trip within which a quorum of voters has last responded; `None` if fewer are in reach.
     pub(super) fn quorum_round_trip(&self) -> Option<Duration> {
-        let mut round_trips: Vec<_> = self.observations().round_trips().collect();
-        round_trips.sort_unstable_by_key(|&(_, round_trip)| round_trip);
-        self.list().at_quorum(round_trips)
+        self.list().at_quorum_by_key(self.observations().round_trips(), |&round_trip| round_trip)
     }
 
     /// The lists whose majorities this candidate needs.

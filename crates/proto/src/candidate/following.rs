@@ -47,9 +47,7 @@ pub(super) fn inherited_age(
         return (!waits).then_some(Duration::ZERO);
     }
     let age = |other: VoterIndex| Some((other, voters[other].observation()?.memory.age));
-    let mut ages: Vec<_> = read.iter().filter_map(age).collect();
-    ages.sort_unstable_by_key(|&(_, age)| Reverse(age));
-    Some(list.at_quorum(ages).unwrap_or_default())
+    Some(list.at_quorum_by_key(read.iter().filter_map(age), |&age| Reverse(age)).unwrap_or_default())
 }
 
 fn has_asked_present_list(voters: &Voters, since: Moment) -> bool {

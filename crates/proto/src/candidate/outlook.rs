@@ -38,10 +38,10 @@ impl Outlook {
             let is_news_due = expects_news(voters, outbox, voter, now);
             Some((voter, if is_news_due { Self::AT_ONCE } else { Self::at(voters, releaser, voter, now)? }))
         };
-        let mut all: Vec<_> = voters.indices().filter_map(at_voter).collect();
-        all.sort_unstable_by_key(|(_, outlook)| outlook.wait);
-        let is_renewed = all.iter().any(|(_, outlook)| outlook.held_at.is_some() && !outlook.is_overdue);
-        let outlook = voters.list().for_leases().at_quorum(all).filter(|outlook| !outlook.wait.is_zero())?;
+        let all = || voters.indices().filter_map(at_voter);
+        let outlook = voters.list().for_leases().at_quorum_by_key(all(), |outlook| outlook.wait);
+        let outlook = outlook.filter(|outlook| !outlook.wait.is_zero())?;
+        let is_renewed = all().any(|(_, outlook)| outlook.held_at.is_some() && !outlook.is_overdue);
         Some(Self { is_overdue: outlook.is_overdue && !is_renewed, ..outlook })
     }
 

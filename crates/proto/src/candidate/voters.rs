@@ -125,9 +125,8 @@ impl Voters {
     /// The q-th quickest voter's round trip.
     pub(super) fn round_trip(&self) -> Duration {
         let of_voter = |voter: VoterIndex| Some((voter, self[voter].polls.usual_round_trip()?));
-        let mut known: Vec<_> = self.indices().filter_map(of_voter).collect();
-        known.sort_unstable_by_key(|&(_, round_trip)| round_trip);
-        self.list.for_leases().at_quorum(known).unwrap_or(ASSUMED_ROUND_TRIP)
+        let known = self.indices().filter_map(of_voter);
+        self.list.for_leases().at_quorum_by_key(known, |&round_trip| round_trip).unwrap_or(ASSUMED_ROUND_TRIP)
     }
 
     /// The voters in the order of the configuration, slow ones last. Among candidates with the same order, the one that
