@@ -38,6 +38,8 @@ use super::{ScopedRequest, lock, timeout};
 
 /// A command that takes this part of its timeout, besides a round trip, is slow.
 const SLOW_OF_TIMEOUT: u32 = 4;
+/// A round trip that is about as long as the server needs for a command with some tens of requests.
+const NEAR: Duration = Duration::from_millis(1);
 
 /// Limits [`Queue::released`], which may never become empty: more than are released during the longest command.
 const MOST_RELEASED: usize = 1 << 16;
@@ -246,6 +248,7 @@ impl InFlightPermit {
                 let mut state = self.queue.lock();
                 state.answered = Some(received);
                 state.is_slow = received.leader_elapsed(sent) > round_trip + limit / SLOW_OF_TIMEOUT;
+                state.is_busy_and_near = asked.len() > 1 && round_trip < NEAR;
                 drop(state);
                 responses.into_iter().map(|response| Ok((response, received))).collect()
             }

@@ -38,6 +38,9 @@ pub(super) struct Queue {
     pub(super) last_backlog: Option<Moment>,
     /// The last answer took long, so more commands at a time would only wait at the server, and renewals behind them.
     pub(super) is_slow: bool,
+    /// The last command had several requests, and the server is near. Then waiting for an answer costs less than the
+    /// smaller commands that would be sent meanwhile.
+    pub(super) is_busy_and_near: bool,
     /// How many commands with several requests are under way.
     pub(super) shared: usize,
     /// Ballots whose release was requested since the first of those commands was sent.
@@ -105,6 +108,8 @@ impl Queue {
     pub(super) fn has_room(&self) -> bool {
         let most = if self.len() >= MOST_TOGETHER && !self.is_slow {
             FULL_REQUESTS_AT_ONCE
+        } else if self.is_busy_and_near && self.len() < MOST_TOGETHER {
+            1
         } else {
             REQUESTS_AT_ONCE
         };
@@ -113,7 +118,7 @@ impl Queue {
 
     /// The first request that waits and those that can go with it, in the order in which they came.
     pub(super) fn next(&mut self) -> Vec<QueuedRequest> {
-        let mut batch: Vec<QueuedRequest> = Vec::new();
+        let mut batch: Vec<QueuedRequest> = Vec::with_capacity(self.len().min(MOST_TOGETHER));
         for queue in [&mut self.waiting, &mut self.late, &mut self.late_polls] {
             let mut others = Vec::new();
             while batch.len() < MOST_TOGETHER
