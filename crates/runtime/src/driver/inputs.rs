@@ -58,7 +58,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if matches!(response, VoterResponse::LaterList(_))
             || self.reporter.voters.may_be_retired(answered, list)
         {
-            return self.turn_at(now, event);
+            return self.turn(event);
         }
         let renewed = self.reporter.note_response(now, answered, self.in_flight.warnings(sent.voter));
         self.attempts.note_response(answered);
@@ -68,7 +68,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         if let (Some(holder), VoterResponse::Granted { .. }) = (sent.over, response) {
             self.predecessor.taken_over(holder, sent.voter, *received);
         }
-        self.turn_at(now, event);
+        // With a new reading of the clocks: the program's subscriber may have blocked on a log line above.
+        self.turn(event);
         // Before the holder shows: a job on another thread gives up at that, and says when to try again.
         self.waits.publish(now.at, &self.core, &self.reporter);
         self.publish_voter(now, answered);
