@@ -2,11 +2,12 @@
 //!
 //! Polls of all elections of a process are due at the same instants. So a poll waits until every task that is ready has
 //! made its request, and all go together. So does any other request while a command is under way, because many elections
-//! may be asking; else it is sent at once. If four commands are under way, requests wait until one of those
-//! is answered or they fill a command. A request whose caller has given up is not sent. Requests keep their order, because a release should not
-//! arrive before the grant that it undoes. A command may be overtaken only if the server has lost the scripts or
-//! turns out to be sharded, or if the connection is replaced meanwhile. Then a candidate that is gone holds this voter
-//! until its lease ends.
+//! may be asking; else it is sent at once. If enough commands are under way (`queue`), requests wait until one of those is
+//! answered or they fill a command. A request whose caller has given up is not sent.
+//!
+//! Requests keep their order, because a release should not arrive before the grant that it undoes. A command may be
+//! overtaken only if the server has lost the scripts or turns out to be sharded, or if the connection is replaced
+//! meanwhile. Then a candidate that is gone holds this voter until its lease ends.
 //!
 //! Each lane of timeouts has a queue and limits of its own. If more requests wait than fit into a command, confirms and
 //! releases go first, and polls last: a late poll costs time, and a late renewal costs a leadership.
@@ -186,7 +187,9 @@ impl InFlightPermit {
 
     async fn take_one(self, asked: ScopedRequest, unsent: Unsent) -> ScriptReply {
         let responses = hand_over(self.queue.connection.request(slice::from_ref(&asked)), unsent).await?;
-        Ok((responses.into_iter().next().unwrap_or_default(), clock::now().at))
+        let received = clock::now().at;
+        self.queue.lock().answered = Some(received);
+        Ok((responses.into_iter().next().unwrap_or_default(), received))
     }
 
     /// Lets every task that is ready make its request first.
@@ -248,7 +251,7 @@ impl InFlightPermit {
                 let mut state = self.queue.lock();
                 state.answered = Some(received);
                 state.is_slow = received.leader_elapsed(sent) > round_trip + limit / SLOW_OF_TIMEOUT;
-                state.is_busy_and_near = asked.len() > 1 && round_trip < NEAR;
+                state.is_busy_and_near = asked.len() > 1 && round_trip < NEAR && !state.is_slow;
                 drop(state);
                 responses.into_iter().map(|response| Ok((response, received))).collect()
             }
