@@ -96,8 +96,8 @@ struct ConnectedVoter {
     state: Mutex<ConnectionState>,
     /// The listeners of each channel.
     listeners: Arc<Mutex<HashMap<String, Vec<Listener>>>>,
-    /// Channels whose subscriptions have yet to follow their listeners.
-    changed_channels: Mutex<ChangedChannels>,
+    /// Channels whose subscriptions have yet to follow their listeners. By runtime, because one may end or stand still.
+    changed_channels: Mutex<HashMap<tokio::runtime::Id, ChangedChannels>>,
     /// How to call each ticket of a queue, by its text.
     tickets: Arc<Mutex<HashMap<String, Arc<queue::Calls>>>>,
     /// Channels to which the present connection could not subscribe, and why.

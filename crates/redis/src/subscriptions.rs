@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_util::future::{join, join_all};
 use quorate_proto::ReleasedRecord;
-use tokio::runtime::Handle;
+use tokio::runtime::{self, Handle};
 use tokio::sync::{mpsc, watch};
 
 use super::error::{VoterError, VoterErrorKind};
@@ -182,7 +182,8 @@ impl ConnectedVoter {
     /// connection: the next one subscribes to all channels.
     fn note_changed(self: &Arc<Self>, channel: &str) -> Option<watch::Receiver<()>> {
         let runtime = self.connected().and(Handle::try_current().ok())?;
-        let mut changed = lock(&self.changed_channels);
+        let mut of_runtimes = lock(&self.changed_channels);
+        let changed = of_runtimes.entry(runtime.id()).or_default();
         changed.channels.push(channel.to_owned());
         // A task whose sender is gone has ended with its runtime.
         if let Some(task) = changed.task.as_ref().filter(|task| task.has_changed().is_ok()) {
@@ -190,15 +191,15 @@ impl ConnectedVoter {
         }
         let (running, task) = watch::channel(());
         changed.task = Some(task.clone());
-        drop(changed);
-        runtime.spawn(Arc::clone(self).update_subscriptions(running));
+        drop(of_runtimes);
+        runtime.spawn(Arc::clone(self).update_subscriptions(runtime.id(), running));
         Some(task)
     }
 
-    async fn update_subscriptions(self: Arc<Self>, _running: watch::Sender<()>) {
+    async fn update_subscriptions(self: Arc<Self>, runtime: runtime::Id, _running: watch::Sender<()>) {
         // Lets every task that is ready note its channel first.
         tokio::task::yield_now().await;
-        let mut channels = std::mem::take(&mut *lock(&self.changed_channels)).channels;
+        let mut channels = lock(&self.changed_channels).remove(&runtime).unwrap_or_default().channels;
         let Some(connection) = self.connected() else { return };
         channels.sort_unstable();
         channels.dedup();
