@@ -14,7 +14,7 @@ use tokio::runtime::Runtime;
 
 const TTL: Duration = Duration::from_mins(1);
 /// More than share one request for their notes.
-const ELECTIONS: usize = 130;
+const ELECTIONS: usize = 110;
 const LAST: usize = ELECTIONS - 1;
 
 /// A program that uses the library, with connections of its own.
@@ -93,10 +93,6 @@ fn lists(server: &LocalServer) -> usize {
 #[ignore = "takes long"]
 fn the_last_campaign_is_in_the_status_and_follows_switchovers_priorities_and_pauses() {
     let servers = Voters::experienced(3, TTL);
-    // The voters refuse the notes of one election, which must not affect those that share a request with it.
-    for server in &servers.servers {
-        server.command(&["HSET", "quorate:{tenant-120}:notes:candidates", "of another", "type"]).unwrap();
-    }
     let [first, second, preferred] =
         ["first", "second", "preferred"].map(|name| Program::new(name, &servers));
     first.campaign_for_all();
@@ -169,10 +165,14 @@ fn campaigns_outlast_the_runtime_of_others_and_remove_their_notes_when_they_end(
         let _inside = runtime.enter();
         program.builder(number).start(&program.voters).unwrap()
     };
+    // A voter refuses the notes of one election, which must not affect those that share a request with it.
+    let refused = "quorate:{tenant-50}:notes:candidates";
+    servers.servers[0].command(&["HSET", refused, "of another", "type"]).unwrap();
     let other_runtime = runtime();
     let _orphan = start(&other_runtime, ELECTIONS);
     let elections: Vec<_> = (0..ELECTIONS).map(|number| start(&program.runtime, number)).collect();
     eventually("all are announced", || lists(&servers.servers[0]) == ELECTIONS + 1);
+    servers.servers[0].command(&["DEL", refused]).unwrap();
     drop(other_runtime);
 
     eventually("the last one shows the pause", || {
