@@ -78,7 +78,8 @@ mod tests {
     fn a_quiet_source_is_polled_once_and_no_event_is_lost_even_if_the_task_changes() {
         let (sender, mut receiver) = mpsc::unbounded_channel();
         let tasks = [Arc::<Task>::default(), Arc::default()];
-        let wakers = tasks.clone().map(Waker::from);
+        // `will_wake` may tell a new waker from its clones, but not one clone from another.
+        let wakers = tasks.clone().map(Waker::from).each_ref().map(Waker::clone);
         let mut filter = WakeFilter::default();
         let mut polls = 0;
         let mut poll = |task: usize| {
