@@ -60,20 +60,20 @@ impl DebugLog {
                 debug!(parent: span, voter = reporter.voters.name(voter), "release notification received");
             }
             Event::Resign { cooldown: Cooldown::ForGood } => {
-                debug!(parent: span, "asked to stop campaigning")
+                debug!(parent: span, "asked to stop campaigning");
             }
             Event::Resign { cooldown: Cooldown::For(cooldown) } => {
                 debug!(parent: span, cooldown_ms = whole_ms(cooldown), "asked to hand over");
             }
             Event::Campaign => debug!(parent: span, "asked to campaign"),
             Event::Defer { by: Duration::MAX } => {
-                debug!(parent: span, "asked to defer to others without a limit")
+                debug!(parent: span, "asked to defer to others without a limit");
             }
             Event::Defer { by: Duration::ZERO } => debug!(parent: span, "asked to stop deferring to others"),
             Event::Defer { by } => debug!(parent: span, by_ms = whole_ms(by), "asked to defer to others"),
             Event::Queued => debug!(parent: span, "entering the queue for the lock"),
             Event::Turn { has_waited } => {
-                debug!(parent: span, has_waited, "no longer waiting in the queue for the lock")
+                debug!(parent: span, has_waited, "no longer waiting in the queue for the lock");
             }
             Event::WorkStopped => debug!(parent: span, "the work has stopped"),
             Event::Verify { .. } => trace!(parent: span, "asked to verify the leadership"),

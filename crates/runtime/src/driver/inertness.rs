@@ -160,12 +160,12 @@ pub(super) fn report_epoch_reset(
         }
         ResetKind::Forgotten => {
             tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_word(kind), floor,
-            "epoch reset: a majority of voters lost their data; started a new epoch above the highest known term")
+                "epoch reset: a majority of voters lost their data; started a new epoch above the highest known term");
         }
         ResetKind::Unreadable => {
             tracing::warn!(target: ACTIONS_TARGET, %election, kind = reset_word(kind), floor,
-            "epoch reset: a voter lost its data, and too few others can be reached to tell the highest term; started a new \
-             epoch above the highest known one")
+                "epoch reset: a voter lost its data, and too few others can be reached to tell the highest term; started a new \
+                 epoch above the highest known one");
         }
     }
 }
