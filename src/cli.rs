@@ -3,6 +3,7 @@
 //! clap parses the flags; [`quorate_config`] checks their values together with the configuration file and the
 //! environment, so that precedence and error messages have one place. For the exit codes see [`Exit`].
 
+#[path = "../crates/admin/src/client.rs"]
 mod admin_client;
 mod agent;
 mod change_voters;
@@ -25,6 +26,7 @@ mod run;
 mod status;
 mod switchover;
 mod version;
+#[path = "../crates/admin/src/voters.rs"]
 mod voters;
 mod wait;
 

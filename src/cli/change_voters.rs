@@ -4,11 +4,17 @@
 //! holder its lease. Safety rests on the core's [`VoterChange`](quorate_proto::VoterChange) alone. All state is at the
 //! voters, so the command may be killed anywhere.
 
+#[path = "../../crates/admin/src/change_voters/client.rs"]
 mod client;
+#[path = "../../crates/admin/src/change_voters/companion.rs"]
 mod companion;
+#[path = "../../crates/admin/src/change_voters/holders.rs"]
 mod holders;
+#[path = "../../crates/admin/src/change_voters/progress.rs"]
 mod progress;
+#[path = "../../crates/admin/src/change_voters/refusal.rs"]
 mod refusal;
+#[path = "../../crates/admin/src/change_voters/text.rs"]
 mod text;
 
 use std::io::IsTerminal;

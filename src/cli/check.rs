@@ -3,17 +3,28 @@
 //! Promise: it changes no memory, no record and no lease in force. It polls as a candidate would, but proposes nothing,
 //! and tests permissions by commands that write nothing.
 
+#[path = "../../crates/admin/src/check/access.rs"]
 mod access;
+#[path = "../../crates/admin/src/check/address.rs"]
 mod address;
+#[path = "../../crates/admin/src/check/change.rs"]
 mod change;
+#[path = "../../crates/admin/src/check/election.rs"]
 mod election;
+#[path = "../../crates/admin/src/check/examine.rs"]
 mod examine;
+#[path = "../../crates/admin/src/check/finding.rs"]
 mod finding;
+#[path = "../../crates/admin/src/format_1.rs"]
 mod format_1;
+#[path = "../../crates/admin/src/check/report.rs"]
 mod report;
+#[path = "../../crates/admin/src/check/server.rs"]
 mod server;
 mod table;
+#[path = "../../crates/admin/src/check/trust.rs"]
 mod trust;
+#[path = "../../crates/admin/src/check/witnesses.rs"]
 mod witnesses;
 
 use clap::Args;

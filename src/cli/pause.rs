@@ -1,5 +1,6 @@
 //! `quorate pause` and `quorate resume`: nobody leads for a while, and everybody can see why.
 
+#[path = "../../crates/admin/src/pause/waiting.rs"]
 mod waiting;
 
 use std::time::Duration;

@@ -5,10 +5,14 @@
 //! voters show; and only data is removed that stayed unchanged for long enough. Only the operator knows whether all
 //! candidates have been stopped, so the command looks for running ones before and after.
 
+#[path = "../../crates/admin/src/reset/lists.rs"]
 mod lists;
+#[path = "../../crates/admin/src/reset/plan.rs"]
 mod plan;
+#[path = "../../crates/admin/src/reset/survey.rs"]
 mod survey;
 mod text;
+#[path = "../../crates/admin/src/reset/watch.rs"]
 mod watch;
 
 use std::io::IsTerminal;

@@ -2,11 +2,17 @@
 //!
 //! It sends requests to agents over HTTP, never to voters. It asks no agent of another election to resign.
 
+#[path = "../../crates/admin/src/resign/agent.rs"]
 mod agent;
+#[path = "../../crates/admin/src/resign/find.rs"]
 mod find;
+#[path = "../../crates/admin/src/resign/hand_over.rs"]
 mod hand_over;
+#[path = "../../crates/admin/src/resign/several.rs"]
 mod several;
+#[path = "../../crates/admin/src/resign/status.rs"]
 mod status;
+#[path = "../../crates/admin/src/resign/waiting.rs"]
 mod waiting;
 
 use std::collections::BTreeSet;

@@ -2,15 +2,23 @@
 //!
 //! Changes nothing at the voters, except that a poll removes stale lease keys of Quorate, as candidates' polls do.
 
+#[path = "../../crates/admin/src/status/candidate.rs"]
 mod candidate;
+#[path = "../../crates/admin/src/status/change.rs"]
 pub(super) mod change;
+#[path = "../../crates/admin/src/status/groups.rs"]
 pub(super) mod groups;
+#[path = "../../crates/admin/src/status/lease_holders.rs"]
 mod lease_holders;
+#[path = "../../crates/admin/src/status/notes.rs"]
 mod notes;
+#[path = "../../crates/admin/src/status/poller.rs"]
 pub(super) mod poller;
+#[path = "../../crates/admin/src/status/report.rs"]
 pub(super) mod report;
 pub(super) mod table;
 #[cfg(test)]
+#[path = "../../crates/admin/src/status/tests.rs"]
 mod tests;
 pub(super) mod trust;
 
