@@ -3,8 +3,6 @@
 //! clap parses the flags; [`quorate_config`] checks their values together with the configuration file and the
 //! environment, so that precedence and error messages have one place. For the exit codes see [`Exit`].
 
-#[path = "../crates/admin/src/client.rs"]
-mod admin_client;
 mod agent;
 mod change_voters;
 mod check;
@@ -26,8 +24,6 @@ mod run;
 mod status;
 mod switchover;
 mod version;
-#[path = "../crates/admin/src/voters.rs"]
-mod voters;
 mod wait;
 
 use std::borrow::Cow;

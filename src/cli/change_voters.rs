@@ -1,33 +1,14 @@
 //! `quorate change-voters`: moves all elections and locks of a key prefix from `formerVoters` to `voters`.
-//!
-//! Promise: nothing is written before the user has agreed, and the change does not begin while it is known to cost a
-//! holder its lease. Safety rests on the core's [`VoterChange`](quorate_proto::VoterChange) alone. All state is at the
-//! voters, so the command may be killed anywhere.
 
-#[path = "../../crates/admin/src/change_voters/client.rs"]
-mod client;
-#[path = "../../crates/admin/src/change_voters/companion.rs"]
-mod companion;
-#[path = "../../crates/admin/src/change_voters/holders.rs"]
-mod holders;
-#[path = "../../crates/admin/src/change_voters/progress.rs"]
-mod progress;
-#[path = "../../crates/admin/src/change_voters/refusal.rs"]
-mod refusal;
-#[path = "../../crates/admin/src/change_voters/text.rs"]
 mod text;
 
-use std::io::IsTerminal;
+use std::io::{self, IsTerminal};
 use std::time::Duration;
 
 use clap::Args;
+use quorate_admin::change_voters::{Change, ChangeError, ChangeEvent, ChangeMode, Operator};
 use quorate_config::{Config, Loaded};
-use quorate_proto::{ChangeStep, ListStage};
 
-use self::client::ChangeClient;
-use self::holders::Holders;
-use self::progress::{Progress, say};
-use self::refusal::ChangeError;
 use super::flags::{ConfigFlags, of_asking, positive};
 use super::{Exit, block_on, output, warned};
 
@@ -85,111 +66,54 @@ with the old configuration.
 Ends with 0 when the new list decides, also if it did before; with 1 if it refused or the timeout passed; with 64 \
 without formerVoters; and with 69 if it gave up while no quorum of voters answered.";
 
+/// The user who runs the command.
+struct Terminal {
+    /// The configuration names an election, whose holders are always checked.
+    names_election: bool,
+}
+
+impl Operator for Terminal {
+    fn notify(&mut self, event: ChangeEvent<'_>) -> io::Result<()> {
+        output::print_line(&text::event(event, self.names_election))
+    }
+
+    fn confirm(&mut self) -> io::Result<bool> {
+        output::is_confirmed("Do all candidates have both lists, and shall the voters be changed?")
+    }
+}
+
 pub(super) fn execute(loaded: Loaded, arguments: &ChangeVotersArguments) -> anyhow::Result<Exit> {
-    let Err(error) = block_on(change(&warned(loaded), arguments))? else { return Ok(Exit::Success) };
-    output::print_error(&error.to_string());
-    Ok(error.exit())
+    Ok(block_on(change(&warned(loaded), arguments))?
+        .unwrap_or_else(|error| output::fail(&error, exit(&error))))
 }
 
-async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<(), ChangeError> {
-    let mut client = ChangeClient::new(config, &arguments.gone, arguments.max_ttl)?;
-    let is_asked = !arguments.yes && !arguments.dry_run;
-    if is_asked && !std::io::stdin().is_terminal() {
-        return Err(ChangeError::NoTerminal);
-    }
-    let mut progress = Progress::new(if arguments.dry_run { Duration::ZERO } else { arguments.timeout });
-    say(&text::heading(config, &client))?;
-    client.look_up().await;
-    reach_all(&mut client, &mut progress).await?;
-    if client.is_done() {
-        return say(&text::done(&client, "done before"));
-    }
-    text::unchecked(config, &client).iter().try_for_each(|line| say(line))?;
-    let candidates = super::check::candidates(config, client.note_store()).await;
-    text::outdated_candidates(&candidates).iter().try_for_each(|line| say(line))?;
-    if arguments.dry_run {
-        return dry_run(config, &client, &mut progress).await;
-    }
-    say(&text::plan(&client))?;
-    progress.explain_assumed_ttl(&client)?;
-    if is_asked
-        && !progress.is_confirmed("Do all candidates have both lists, and shall the voters be changed?")?
-    {
-        return Err(ChangeError::Declined);
-    }
-    let companion = companion::run(config, client.voters().to_vec());
-    let changing = async {
-        until_ready(config, &mut client, &mut progress).await?;
-        carry_out(&mut client, &mut progress).await
+async fn change(config: &Config, arguments: &ChangeVotersArguments) -> Result<Exit, ChangeError> {
+    let ChangeVotersArguments { dry_run, yes, gone, max_ttl, timeout, config: _ } = arguments;
+    let change = Change::new(config, gone, *max_ttl)?;
+    let mode = if *dry_run {
+        ChangeMode::DryRun
+    } else if *yes {
+        ChangeMode::Confirmed
+    } else if io::stdin().is_terminal() {
+        ChangeMode::Confirm
+    } else {
+        output::print_error(
+            "change-voters asks before it changes anything, and there is no terminal to ask at; give --yes",
+        );
+        return Ok(Exit::Usage);
     };
-    tokio::select! {
-        changed = changing => changed?,
-        error = companion => return Err(error),
-    }
-    say(&text::done(&client, "done"))
+    let summary = change.summary();
+    output::print_line(&text::heading(&summary, &config.key_prefix))?;
+    let mut terminal = Terminal { names_election: config.named_election().is_some() };
+    let outcome = change.run(mode, *timeout, &mut terminal).await?;
+    output::print_line(&text::conclusion(&summary, outcome))?;
+    Ok(Exit::Success)
 }
 
-/// Reads until every voter that is needed has answered, and none gives a reason to refuse.
-async fn reach_all(client: &mut ChangeClient, progress: &mut Progress) -> Result<(), ChangeError> {
-    loop {
-        client.look().await?;
-        let silent = text::silent_voters(client);
-        if silent.is_empty() {
-            return Ok(());
-        }
-        progress.wait_for(&silent, client).await?;
-    }
-}
-
-async fn dry_run(config: &Config, client: &ChangeClient, progress: &mut Progress) -> Result<(), ChangeError> {
-    if client.stage() == ListStage::Former {
-        let holders = Holders::new(config).waits(client).await;
-        for wait in text::obstacles(client).iter().chain(&holders) {
-            say(&format!("would wait for {wait}"))?;
-        }
-    }
-    say(&text::plan(client))?;
-    progress.explain_assumed_ttl(client)?;
-    say(&text::dry_run(client))
-}
-
-/// Waits until the change would cost no holder its lease. One that has begun goes on at once.
-async fn until_ready(
-    config: &Config,
-    client: &mut ChangeClient,
-    progress: &mut Progress,
-) -> Result<(), ChangeError> {
-    let mut holders = Holders::new(config);
-    while client.stage() == ListStage::Former {
-        let waits = [text::obstacles(client), holders.waits(client).await].concat();
-        // What was read before the question to the user may be old.
-        if waits.is_empty() && holders.has_looked_twice() {
-            return say(&text::ready(client, holders.count()));
-        }
-        progress.wait_for(&waits, client).await?;
-        client.look().await?;
-        progress.explain_assumed_ttl(client)?;
-    }
-    Ok(())
-}
-
-async fn carry_out(client: &mut ChangeClient, progress: &mut Progress) -> Result<(), ChangeError> {
-    client.begin();
-    loop {
-        let before = client.step();
-        client.round().await;
-        refusal::of_round(client)?;
-        match client.step() {
-            ChangeStep::Done => return Ok(()),
-            ChangeStep::Looking => return Err(ChangeError::ChangedBack),
-            ChangeStep::Waiting { wait, .. } if before == ChangeStep::Raising => {
-                say("both lists decide now")?;
-                progress.explain_assumed_ttl(client)?;
-                progress.wait_for_leases(wait).await?;
-                client.spread_requests().await;
-            }
-            step if step == before => progress.wait_for(&text::obstacles(client), client).await?,
-            _ => {}
-        }
+fn exit(error: &ChangeError) -> Exit {
+    match error {
+        ChangeError::NoFormerVoters => Exit::Configuration,
+        ChangeError::GaveUp { has_quorum: false, .. } => Exit::NoQuorum,
+        _ => Exit::Failed,
     }
 }

@@ -1,42 +1,14 @@
 //! `quorate check`: would an election work on these voters, with this configuration, from here?
-//!
-//! Promise: it changes no memory, no record and no lease in force. It polls as a candidate would, but proposes nothing,
-//! and tests permissions by commands that write nothing.
 
-#[path = "../../crates/admin/src/check/access.rs"]
-mod access;
-#[path = "../../crates/admin/src/check/address.rs"]
-mod address;
-#[path = "../../crates/admin/src/check/change.rs"]
-mod change;
-#[path = "../../crates/admin/src/check/election.rs"]
-mod election;
-#[path = "../../crates/admin/src/check/examine.rs"]
-mod examine;
-#[path = "../../crates/admin/src/check/finding.rs"]
-mod finding;
-#[path = "../../crates/admin/src/format_1.rs"]
-mod format_1;
-#[path = "../../crates/admin/src/check/report.rs"]
-mod report;
-#[path = "../../crates/admin/src/check/server.rs"]
-mod server;
 mod table;
-#[path = "../../crates/admin/src/check/trust.rs"]
-mod trust;
-#[path = "../../crates/admin/src/check/witnesses.rs"]
-mod witnesses;
 
 use clap::Args;
+use quorate_admin::check::{CheckReport, check};
 use quorate_config::Loaded;
-use quorate_redis::Listed;
 
-pub(super) use self::change::candidates;
-use self::report::CheckReport;
 use super::flags::{ConfigFlags, of_asking};
 use super::output::TableFormat;
 use super::style::Paint;
-use super::voters::VoterClients;
 use super::{Exit, block_on, output};
 
 /// Test whether these voters can hold an election, before anything depends on them
@@ -73,14 +45,7 @@ quorum of voters answer.";
 
 pub(super) fn execute(loaded: &Loaded, arguments: &CheckArguments) -> anyhow::Result<Exit> {
     let CheckArguments { output, strict, config: _ } = arguments;
-    let voters = VoterClients::new(&loaded.config);
-    let has_former = loaded.config.voters.iter().any(|voter| voter.listed != Listed::Present);
-    let (examined, candidates) = block_on(async {
-        let notes = voters.note_store();
-        let examined = examine::examine(voters).await;
-        (examined, if has_former { candidates(&loaded.config, notes).await } else { Vec::new() })
-    })?;
-    let verdict = CheckReport::new(loaded, &examined, &candidates);
+    let verdict = block_on(check(loaded))?;
     output::print(&match output {
         TableFormat::Table => table::table(&verdict, Paint::of_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&verdict)? + "\n",

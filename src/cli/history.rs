@@ -3,20 +3,17 @@
 use std::time::Duration;
 
 use clap::Args;
-use futures_util::stream::{self, StreamExt};
 use jiff::Timestamp;
+use quorate_admin::history::History;
 use quorate_config::{Config, Loaded, duration};
 use quorate_proto::Term;
 use quorate_redis::MOST_NOTES;
 use quorate_runtime::Tenure;
-use quorate_runtime::steering::{gap_text, read_settled_history};
+use quorate_runtime::steering::gap_text;
 
-use super::admin_client::{AdminClient, leader};
 use super::flags::{ConfigFlags, of_asking};
 use super::output::OutputFormat;
-use super::status::report::Report;
 use super::style::{Mark, Paint};
-use super::voters::AT_ONCE;
 use super::{Exit, block_on, output, warned};
 
 /// Show who led, from when to when, and why it ended
@@ -58,29 +55,18 @@ pub(super) fn execute(loaded: Loaded, arguments: &HistoryArguments) -> anyhow::R
 }
 
 async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<Exit> {
-    let client = AdminClient::new(config).await;
-    let election = (!arguments.all).then_some(client.election.as_str());
-    let Some(history) = read_settled_history(&client.note_store, election).await else {
-        return Ok(client.report_no_quorum().await);
+    let history = match History::read(config, arguments.all).await {
+        Ok(history) => history,
+        Err(error) => return Ok(output::fail(&error, Exit::NoQuorum)),
     };
     output::print(&match arguments.output {
-        OutputFormat::Json => serde_json::to_string_pretty(&history)? + "\n",
-        OutputFormat::Text if history.is_empty() => {
+        OutputFormat::Json => serde_json::to_string_pretty(&history.tenures)? + "\n",
+        OutputFormat::Text if history.tenures.is_empty() => {
             format!("no leadership is among the last {MOST_NOTES} of this key prefix\n")
         }
-        OutputFormat::Text => table(&history, &leading(&client, &history).await, Paint::of_stdout()),
+        OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::of_stdout()),
     })?;
     Ok(Exit::Success)
-}
-
-/// The terms of leaders that are still there. Others may have crashed without a successor.
-async fn leading(client: &AdminClient, history: &[Tenure]) -> Vec<Term> {
-    let is_open = |tenure: &&Tenure| tenure.to.is_none() && tenure.ended_before.is_none();
-    let polling = history.iter().filter(is_open).map(async |tenure| {
-        let voters = client.voters.of(&tenure.election);
-        leader(&Report::new(&tenure.election, &voters.poll().await)).map(|leader| leader.term)
-    });
-    stream::iter(polling).buffered(AT_ONCE).filter_map(std::future::ready).collect().await
 }
 
 fn table(history: &[Tenure], leading: &[Term], paint: Paint) -> String {

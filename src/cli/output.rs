@@ -1,10 +1,13 @@
 //! The formats in which commands print.
 
+use std::fmt::Display;
 use std::io;
 
 use clap::ValueEnum;
 pub(super) use quorate_host::output::{Reader, print, print_error, print_to_reader, reader};
 use serde::Serialize;
+
+use super::Exit;
 
 /// The shape of an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -33,16 +36,19 @@ pub(super) fn print_json(report: &impl Serialize) -> io::Result<()> {
     print(&(serde_json::to_string_pretty(report)? + "\n"))
 }
 
-/// `a, b and c`.
-pub(super) fn names<T: AsRef<str>>(list: &[T]) -> String {
-    match list.split_last() {
-        None => String::new(),
-        Some((only, [])) => only.as_ref().to_owned(),
-        Some((end, begin)) => {
-            let begin: Vec<&str> = begin.iter().map(AsRef::as_ref).collect();
-            format!("{} and {}", begin.join(", "), end.as_ref())
-        }
-    }
+/// Writes a line to standard output.
+///
+/// # Errors
+///
+/// As [`print`].
+pub(super) fn print_line(line: &str) -> io::Result<()> {
+    print(&format!("{line}\n"))
+}
+
+/// Writes an error to standard error, and returns the exit code.
+pub(super) fn fail(error: &impl Display, exit: Exit) -> Exit {
+    print_error(&error.to_string());
+    exit
 }
 
 /// Asks at the terminal. Everything but a yes is a no.

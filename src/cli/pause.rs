@@ -1,23 +1,16 @@
 //! `quorate pause` and `quorate resume`: nobody leads for a while, and everybody can see why.
 
-#[path = "../../crates/admin/src/pause/waiting.rs"]
-mod waiting;
-
+use std::io;
 use std::time::Duration;
 
 use clap::Args;
+use quorate_admin::pause::{self, PauseError, PauseEvent, PauseOptions, PauseReport};
+use quorate_admin::wording::{leader_with_term, some_of};
 use quorate_config::{Config, Loaded, duration};
-use quorate_host::clock;
-use quorate_proto::{Moment, whole_ms};
-use quorate_runtime::steering::OperatorRequests;
-use quorate_runtime::{Leader, Pause, printable};
-use serde::Serialize;
+use quorate_runtime::{Leader, printable};
 
-use self::waiting::Cause;
-use super::admin_client::{AdminClient, LOOK_INTERVAL, leader, may_be_led, myself};
 use super::flags::{ConfigFlags, of_asking};
 use super::output::OutputFormat;
-use super::style::some_of;
 use super::{Exit, block_on, output, warned};
 
 /// Let nobody lead for a while: the work stops everywhere, and goes on by itself afterwards
@@ -95,9 +88,6 @@ fewer than a quorum of voters answer.";
 /// For less there is `resign`; for more, stop the candidates.
 const RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
 const LONGEST_REASON: usize = 200;
-/// Programs that are not notified read a pause within 15 s, and their work stops up to 15 s later. With a ttl of 10 s,
-/// these 30 s are the ttl and this.
-const UNHEARD: Duration = Duration::from_secs(20);
 
 fn lasting(text: &str) -> Result<Duration, String> {
     let (shortest, longest) = RANGE;
@@ -111,114 +101,110 @@ fn reason(text: &str) -> Result<String, String> {
     is_fit.then_some(reason).ok_or_else(|| format!("give 1 to {LONGEST_REASON} characters"))
 }
 
-/// The JSON output.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct PauseReport<'a> {
-    /// Null for all elections of the key prefix.
-    election: Option<&'a str>,
-    is_dry_run: bool,
-    /// The pause that begins or ends; null: there was none to end.
-    pause: Option<&'a Pause>,
-    /// The leader before the pause, or after it; of several slots, that of the lowest.
-    leader: Option<&'a Leader>,
-    /// From the request until nobody led, or somebody led again.
-    took_ms: Option<u64>,
-}
+impl CommonArguments {
+    fn options(&self) -> PauseOptions {
+        PauseOptions { all: self.all, is_dry_run: self.dry_run }
+    }
 
-/// The elections that a command is for, as text.
-fn subject(election: Option<&str>) -> String {
-    election.map_or_else(|| "all elections".to_owned(), |election| format!("election {election}"))
+    /// The elections that the command is for, as text.
+    fn subject(&self, config: &Config) -> String {
+        if self.all { "all elections".to_owned() } else { format!("election {}", config.election) }
+    }
 }
 
 pub(super) fn execute(loaded: Loaded, arguments: &PauseArguments) -> anyhow::Result<Exit> {
-    block_on(pause(&warned(loaded), arguments))?
-}
-
-async fn pause(config: &Config, arguments: &PauseArguments) -> anyhow::Result<Exit> {
-    let PauseArguments { lasts, reason, common: CommonArguments { all, dry_run, output: shape, .. } } =
-        arguments;
-    let client = AdminClient::new(config).await;
-    // This poll looks up the voters' names and connects, so that the later ones have their whole timeout.
-    client.poll().await;
-    let before = if *all { Vec::new() } else { waiting::poll_slots(&client).await };
-    let requests = match client.read_from_quorum().await {
-        Ok(requests) => requests,
-        Err(exit) => return Ok(exit),
+    let PauseArguments { lasts, reason, common } = arguments;
+    let config = warned(loaded);
+    let pausing = pause::pause(&config, common.options(), *lasts, reason.clone(), |event| {
+        print_event(event, common, &config)
+    });
+    let report = match block_on(pausing)? {
+        Ok(report) => report,
+        Err(error) => return Ok(output::fail(&error, exit(&error))),
     };
-    let (now, election) = (clock::now(), (!all).then_some(client.election.as_str()));
-    if requests.is_full(now.at) && !all {
-        output::print_error("too many elections are paused one by one: give --all, or resume some of them");
-        return Ok(Exit::Failed);
-    }
-    if !all && !before.iter().any(may_be_led) && requests.pause(&client.election, now.at).is_none() {
-        output::print_error(
-            "nobody leads this election now; `quorate history --all` shows the names of others",
-        );
-    }
-    let pause = Pause::new(myself(), reason.clone(), now.wall_us, *lasts);
-    let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
-    let awaited = if *dry_run { None } else { waiting::elections(&client, *all).await };
-    let note = requests.to_pause(now, election, &pause, *lasts);
-    if !*dry_run
-        && let Err(exit) = client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await
-    {
-        return Ok(exit);
-    }
-    if *shape == OutputFormat::Text {
-        let would = if *dry_run { "would be " } else { "" };
-        let stopping = who_stops(&leaders, *dry_run);
-        output::print(&format!("{}: {would}{}{stopping}\n", subject(election), pause.sentence()))?;
-    }
-    let mut took_ms = None;
-    if let Some(awaited) = awaited {
-        let patience = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
-        let is_over = async || is_over(&client, *all).await;
-        match waiting::nobody_leads(&client, *all, awaited, now.at, patience.min(*lasts), is_over).await {
-            Ok(took) => took_ms = Some(whole_ms(took)),
-            Err(led) => {
-                let is_time_up = clock::now().at.observer_elapsed(now.at) >= *lasts;
-                let cause = match (is_time_up, is_over().await) {
-                    (true, _) => Cause::TimeUp,
-                    (false, true) => Cause::Resumed,
-                    (false, false) => Cause::Stuck,
-                };
-                output::print_error(&waiting::why_led(&led, cause));
-                return Ok(Exit::NotElected);
-            }
-        }
-    } else if !*dry_run {
-        output::print_error("the voters do not list the elections (HSCAN), so work may still be stopping");
-    }
-    match (shape, took_ms) {
-        (OutputFormat::Json, _) => {
-            let (pause, leader) = (Some(&pause), leaders.first());
-            output::print_json(&PauseReport { election, is_dry_run: *dry_run, pause, leader, took_ms })?;
-        }
+    match (common.output, report.took_ms) {
+        (OutputFormat::Json, _) => output::print_json(&report)?,
         (OutputFormat::Text, Some(took)) => output::print(&format!("nobody leads, seen after {took} ms\n"))?,
         (OutputFormat::Text, None) => {}
     }
-    warn_of_untried_releases(&client, leaders.first()).await;
-    Ok(Exit::Success)
-}
-
-/// No work runs during a pause, so nothing shows that a release is broken.
-async fn warn_of_untried_releases(client: &AdminClient, leader: Option<&Leader>) {
-    let candidates = client.note_store.of_leader(leader).await.candidates().await;
-    if candidates.iter().any(|candidate| candidate.revision_status().is_some()) {
+    if report.suspends_trials {
         output::print_error(
             "a release during the pause gets no trial: a broken one can replace the good pods",
         );
     }
+    Ok(Exit::Success)
 }
 
-/// Whether the pause has ended, perhaps by another operator.
-async fn is_over(client: &AdminClient, all: bool) -> bool {
-    let mut requests = OperatorRequests::default();
-    let is_read = client.note_store.read(&mut requests).await;
-    let now = clock::now().at;
-    let pause = if all { requests.pause_of_all(now) } else { requests.pause(&client.election, now) };
-    is_read && pause.is_none()
+pub(super) fn resume(loaded: Loaded, ResumeArguments { common }: &ResumeArguments) -> anyhow::Result<Exit> {
+    let config = warned(loaded);
+    let report = match block_on(pause::resume(&config, common.options(), |event| {
+        print_event(event, common, &config)
+    }))? {
+        Ok(report) => report,
+        Err(error) => return Ok(output::fail(&error, exit(&error))),
+    };
+    match common.output {
+        OutputFormat::Json => output::print_json(&report)?,
+        OutputFormat::Text => print_resumed(&report, &common.subject(&config))?,
+    }
+    Ok(Exit::Success)
+}
+
+fn print_resumed(report: &PauseReport, subject: &str) -> io::Result<()> {
+    let state = match &report.pause {
+        None => "not paused".to_owned(),
+        Some(pause) if report.is_dry_run => format!("would no longer be {}", pause.sentence()),
+        Some(pause) => format!("no longer {}", pause.sentence()),
+    };
+    output::print(&format!("{subject}: {state}\n"))?;
+    let has_waited = report.pause.is_some() && report.election.is_some() && !report.is_dry_run;
+    match report.leader.as_ref().zip(report.took_ms) {
+        Some((leader, took)) => {
+            output::print(&format!("{} leads, seen after {took} ms\n", leader_with_term(leader)))
+        }
+        None if has_waited => output::print("nobody leads yet; is there a candidate?\n"),
+        None => Ok(()),
+    }
+}
+
+fn print_event(event: PauseEvent<'_>, arguments: &CommonArguments, config: &Config) -> io::Result<()> {
+    match event {
+        PauseEvent::Paused { .. } if arguments.output == OutputFormat::Json => {}
+        PauseEvent::Paused { pause, leaders } => {
+            let would = if arguments.dry_run { "would be " } else { "" };
+            let stopping = who_stops(leaders, arguments.dry_run);
+            output::print(&format!(
+                "{}: {would}{}{stopping}\n",
+                arguments.subject(config),
+                pause.sentence()
+            ))?;
+        }
+        PauseEvent::NobodyLeads => output::print_error(
+            "nobody leads this election now; `quorate history --all` shows the names of others",
+        ),
+        PauseEvent::VoterMissed(failure) => output::print_error(&failure.to_string()),
+        PauseEvent::Waiting => output::print_error("waiting until the others know, and the work has stopped"),
+        PauseEvent::CannotWait => {
+            output::print_error(
+                "the voters do not list the elections (HSCAN), so work may still be stopping",
+            );
+        }
+        PauseEvent::StillPaused(elections) => {
+            let names = some_of(&elections.iter().map(String::as_str).collect::<Vec<_>>());
+            output::print_error(&format!("still paused on their own: {names}; resume each without --all"));
+        }
+    }
+    Ok(())
+}
+
+fn exit(error: &PauseError) -> Exit {
+    match error {
+        PauseError::NoQuorum(_) => Exit::NoQuorum,
+        PauseError::TimeUp { .. } | PauseError::Resumed { .. } | PauseError::StillLed { .. } => {
+            Exit::NotElected
+        }
+        PauseError::TooMany | PauseError::AllPaused(_) | PauseError::Progress(_) => Exit::Failed,
+    }
 }
 
 /// The end of the line that announces a pause.
@@ -229,83 +215,7 @@ fn who_stops(leaders: &[Leader], is_dry_run: bool) -> String {
         (false, 1) => "has",
         (false, _) => "have",
     };
-    format!("; {} {has} to stop", leaders.iter().map(named).collect::<Vec<_>>().join(" and "))
-}
-
-fn named(leader: &Leader) -> String {
-    format!("{}, term {}", leader.identity.as_deref().unwrap_or("unknown"), leader.term)
-}
-
-pub(super) fn resume(loaded: Loaded, arguments: &ResumeArguments) -> anyhow::Result<Exit> {
-    block_on(end_pause(&warned(loaded), &arguments.common))?
-}
-
-async fn end_pause(config: &Config, arguments: &CommonArguments) -> anyhow::Result<Exit> {
-    let CommonArguments { all, dry_run, output: shape, config: _ } = arguments;
-    let client = AdminClient::new(config).await;
-    let requests = match client.read_from_quorum().await {
-        Ok(requests) => requests,
-        Err(exit) => return Ok(exit),
-    };
-    let (now, election) = (clock::now().at, (!all).then_some(client.election.as_str()));
-    let of_all = requests.pause_of_all(now).map(|(pause, _)| pause);
-    if let Some(pause) = of_all.as_ref().filter(|_| !all) {
-        output::print_error(&format!(
-            "all elections of this key prefix are {}; give --all",
-            pause.sentence()
-        ));
-        return Ok(Exit::Failed);
-    }
-    let pause = if *all { of_all } else { requests.pause_of_one(&client.election, now) };
-    let ends = pause.is_some() && !*dry_run;
-    if ends && let Err(exit) = client.write_to_quorum(&requests.to_resume(clock::now(), election), None).await
-    {
-        return Ok(exit);
-    }
-    let next = if ends && !*all { next_leader(&client, now).await } else { None };
-    if *all {
-        let own = requests.paused_elections(now);
-        if !own.is_empty() {
-            let names: Vec<_> = own.iter().map(String::as_str).collect();
-            output::print_error(&format!(
-                "still paused on their own: {}; resume each without --all",
-                some_of(&names)
-            ));
-        }
-    }
-    let (leader, took_ms) = next.map(|(leader, took)| (leader, whole_ms(took))).unzip();
-    if *shape == OutputFormat::Json {
-        let (pause, leader) = (pause.as_ref(), leader.as_ref());
-        output::print_json(&PauseReport { election, is_dry_run: *dry_run, pause, leader, took_ms })?;
-        return Ok(Exit::Success);
-    }
-    let state = match &pause {
-        None => "not paused".to_owned(),
-        Some(pause) if *dry_run => format!("would no longer be {}", pause.sentence()),
-        Some(pause) => format!("no longer {}", pause.sentence()),
-    };
-    output::print(&format!("{}: {state}\n", subject(election)))?;
-    match (leader, took_ms) {
-        (Some(leader), Some(took)) => {
-            output::print(&format!("{} leads, seen after {took} ms\n", named(&leader)))?;
-        }
-        _ if ends && !*all => output::print("nobody leads yet; is there a candidate?\n")?,
-        _ => {}
-    }
-    Ok(Exit::Success)
-}
-
-/// The leader after a pause, and how long that took; `None` if it takes too long.
-async fn next_leader(client: &AdminClient, begun: Moment) -> Option<(Leader, Duration)> {
-    loop {
-        let leader = leader(&client.poll().await);
-        let took = clock::now().at.observer_elapsed(begun);
-        match leader {
-            Some(leader) => return Some((leader, took)),
-            None if took >= UNHEARD => return None,
-            None => tokio::time::sleep(LOOK_INTERVAL).await,
-        }
-    }
+    format!("; {} {has} to stop", leaders.iter().map(leader_with_term).collect::<Vec<_>>().join(" and "))
 }
 
 #[cfg(test)]

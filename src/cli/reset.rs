@@ -1,31 +1,17 @@
 //! `quorate reset`: remove what the voters store for a key prefix, so that its elections can begin anew, also with
 //! other voters.
-//!
-//! Promise: nothing is removed while a candidate leads or may still believe that it leads, as far as the readable
-//! voters show; and only data is removed that stayed unchanged for long enough. Only the operator knows whether all
-//! candidates have been stopped, so the command looks for running ones before and after.
 
-#[path = "../../crates/admin/src/reset/lists.rs"]
-mod lists;
-#[path = "../../crates/admin/src/reset/plan.rs"]
-mod plan;
-#[path = "../../crates/admin/src/reset/survey.rs"]
-mod survey;
+mod countdown;
 mod text;
-#[path = "../../crates/admin/src/reset/watch.rs"]
-mod watch;
 
 use std::io::IsTerminal;
 
 use clap::Args;
+use quorate_admin::reset::{Leftover, Reset, ResetError, ResetEvent, ResetRefusal};
 use quorate_config::{Config, Loaded};
-use quorate_redis::{Removal, VoterLists};
 
-use self::plan::{Plan, ResetRefusal};
-use self::survey::{ResetClient, Surveyed};
-use self::text::names;
+use self::countdown::Countdown;
 use super::flags::{ConfigFlags, of_asking};
-use super::voters::Response;
 use super::{Exit, block_on, output, warned};
 
 /// Remove what the voters store for all elections of a key prefix, when nobody leads
@@ -78,90 +64,45 @@ pub(super) fn execute(loaded: Loaded, arguments: &ResetArguments) -> anyhow::Res
         );
         return Ok(Exit::Usage);
     }
-    block_on(reset(&config, &arguments.gone, is_asked))?
+    Ok(block_on(reset(&config, &arguments.gone, is_asked))?
+        .unwrap_or_else(|error| output::fail(&error, exit(&error))))
 }
 
-async fn reset(config: &Config, gone: &[String], is_asked: bool) -> anyhow::Result<Exit> {
-    let client = ResetClient::new(config).await;
-    let first = client.survey().await;
-    let lists = VoterLists::of_settings(&config.voters);
-    let plan = match plan::judge(&lists, gone, config.timing.core.ttl, &first) {
-        Ok(plan) if plan.removable.is_empty() => return nothing_to_do(config, &plan),
-        Ok(plan) => plan,
-        Err(refusal) => return Ok(refuse(&refusal)),
-    };
-    let listening = client.listeners(&first).await;
-    if let Some(sentence) = text::still_listening(&listening) {
-        output::print_error(&sentence);
-        return Ok(Exit::Failed);
+async fn reset(config: &Config, gone: &[String], is_asked: bool) -> Result<Exit, ResetError> {
+    let reset = Reset::prepare(config, gone).await?;
+    if reset.plan().removable.is_empty() {
+        output::print(&text::nothing_there(&config.key_prefix))?;
+        return Ok(print_leftovers(reset.unread().as_slice()));
     }
-    output::print(&text::plan(config, &plan, &first, &listening))?;
+    output::print(&text::plan(config, &reset))?;
     if is_asked && !output::is_confirmed("Have all candidates been stopped, and shall this be removed?")? {
         output::print("nothing was removed\n")?;
         return Ok(Exit::Failed);
     }
-    if let Err(refusal) = watch::stays_unchanged(&client, &plan, &first).await {
-        return Ok(refuse(&refusal));
-    }
-    remove(config, &client, &plan, &first).await
-}
-
-fn nothing_to_do(config: &Config, plan: &Plan) -> anyhow::Result<Exit> {
-    output::print(&text::nothing_there(&config.key_prefix))?;
-    match text::left_behind(&plan.unread) {
-        None => Ok(Exit::Success),
-        Some(sentence) => {
-            output::print_error(&sentence);
-            Ok(Exit::Failed)
+    let mut countdown = Countdown::new();
+    let removing = reset.carry_out(|event| {
+        match event {
+            ResetEvent::Watching(left) => countdown.show(left),
+            ResetEvent::WatchEnded => countdown.end(),
+            ResetEvent::Removed(voters) => output::print(&text::removed(&config.key_prefix, voters))?,
         }
-    }
+        Ok(())
+    });
+    Ok(print_leftovers(&removing.await?))
 }
 
-fn refuse(refusal: &ResetRefusal) -> Exit {
-    output::print_error(&refusal.to_string());
-    match refusal {
-        ResetRefusal::NoQuorum(_) => Exit::NoQuorum,
-        ResetRefusal::Unsafe(_) => Exit::Failed,
+fn print_leftovers(leftovers: &[Leftover]) -> Exit {
+    for leftover in leftovers {
+        output::print_error(&leftover.to_string());
     }
+    if leftovers.is_empty() { Exit::Success } else { Exit::Failed }
 }
 
-async fn remove(
-    config: &Config,
-    client: &ResetClient,
-    plan: &Plan,
-    surveyed: &[Surveyed],
-) -> anyhow::Result<Exit> {
-    let outcomes = client.remove(&plan.removable, surveyed).await;
-    let of = |wanted: Option<Removal>| -> Vec<&str> {
-        let is_it = |outcome: &Response<Removal>| outcome.result.as_ref().ok().copied() == wanted;
-        outcomes.iter().filter(|outcome| is_it(outcome)).map(|outcome| outcome.name.as_str()).collect()
-    };
-    let (removed, changed, unknown) = (of(Some(Removal::Removed)), of(Some(Removal::Changed)), of(None));
-    if !removed.is_empty() {
-        output::print(&text::removed(&config.key_prefix, &removed))?;
-    }
-    let mut is_whole = true;
-    let mut complain = |sentence: String| {
-        is_whole = false;
-        output::print_error(&sentence);
-    };
-    if !changed.is_empty() {
-        complain(format!(
-            "something changed at {} in the last moment, so the memory is still there: a candidate still runs; stop \
-             all of them and reset again",
-            names(&changed)
-        ));
-    }
-    for outcome in &outcomes {
-        if let Err(error) = &outcome.result {
-            complain(format!("{}: {error}; reset again when it answers", outcome.name));
+fn exit(error: &ResetError) -> Exit {
+    match error {
+        ResetError::Refused(ResetRefusal::NoQuorum { .. } | ResetRefusal::NoFormerQuorum { .. }) => {
+            Exit::NoQuorum
         }
+        ResetError::Refused(_) | ResetError::Progress(_) => Exit::Failed,
     }
-    if let Some(sentence) = text::left_behind(&plan.unread) {
-        complain(sentence);
-    }
-    if let Some(name) = client.first_to_begin_anew(&removed).await {
-        complain(text::begun_anew(&name));
-    }
-    if unknown.is_empty() && is_whole { Ok(Exit::Success) } else { Ok(Exit::Failed) }
 }

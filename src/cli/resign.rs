@@ -1,36 +1,20 @@
 //! `quorate resign`: ask an agent to hand over, and report the next leader.
-//!
-//! It sends requests to agents over HTTP, never to voters. It asks no agent of another election to resign.
 
-#[path = "../../crates/admin/src/resign/agent.rs"]
-mod agent;
-#[path = "../../crates/admin/src/resign/find.rs"]
-mod find;
-#[path = "../../crates/admin/src/resign/hand_over.rs"]
-mod hand_over;
-#[path = "../../crates/admin/src/resign/several.rs"]
-mod several;
-#[path = "../../crates/admin/src/resign/status.rs"]
-mod status;
-#[path = "../../crates/admin/src/resign/waiting.rs"]
-mod waiting;
-
-use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use hyper::header::HeaderValue;
-use quorate_config::{
-    Environment, Flags, Http, LIST, OwnAgent, duration, election_names, keys, load_own_agent,
+use quorate_admin::resign::{
+    ResignEvent, ResignReport, ResignTarget, SetResignReport, SingleResignReport, resign,
 };
-use quorate_host::files;
+use quorate_admin::wording::some_of;
+use quorate_config::duration;
 
-use self::agent::Agent;
-use self::find::{AgentFilter, ResignTarget};
 use super::output::OutputFormat;
 use super::{Exit, block_on, output};
-use quorate_agent::agent_discovery::reachable;
 
 /// Ask an agent to hand over leadership, and not to campaign for a while
 #[derive(Debug, Args)]
@@ -111,66 +95,66 @@ fn address(text: &str) -> Result<String, String> {
 }
 
 pub(super) fn execute(arguments: &ResignArguments) -> anyhow::Result<Exit> {
-    let target = match target(arguments) {
+    let ResignArguments { stand_back, election, address, token_file, output: format, config } = arguments;
+    let target = match address {
+        Some(address) => ResignTarget::at(address.clone(), election, token_file.as_deref()),
+        None => ResignTarget::local(config.clone(), election, token_file.as_deref()),
+    };
+    let target = match target {
         Ok(target) => target,
-        Err(sentence) => {
-            output::print_error(&sentence);
-            return Ok(Exit::Configuration);
-        }
+        Err(error) => return Ok(output::fail(&error, Exit::Configuration)),
     };
-    block_on(hand_over::resign(target, arguments.stand_back, arguments.output))?
-}
-
-/// The agent to ask, and its token. The configuration is read only without `--address`, for this host's own agent.
-///
-/// # Errors
-///
-/// What is wrong with the configuration or the token.
-fn target(arguments: &ResignArguments) -> Result<ResignTarget, String> {
-    let ResignArguments { election, address, token_file, config, stand_back: _, output: _ } = arguments;
-    let named = if election.is_empty() {
-        BTreeSet::new()
-    } else {
-        election_names(election.iter().map(String::as_str)).map_err(|unfit| format!("--election {unfit}"))?
+    let report = match block_on(resign(target, *stand_back, |event| print_event(event, *format)))? {
+        Ok(report) => report,
+        Err(error) => return Ok(output::fail(&error, Exit::Failed)),
     };
-    if let Some(address) = address {
-        let bearer = token_file.as_deref().map(bearer).transpose()?;
-        let wanted = AgentFilter { elections: named.clone(), identity: None };
-        let agent = Agent::new(address.clone(), bearer);
-        return Ok(ResignTarget { agent, wanted, named, may_have_moved: false });
+    match (format, &report) {
+        (OutputFormat::Json, _) => output::print_json(&report)?,
+        (OutputFormat::Text, ResignReport::One(report)) => output::print(&single_text(report))?,
+        (OutputFormat::Text, ResignReport::Several(report)) => output::print(&set_text(report))?,
     }
-    let given = (!election.is_empty()).then(|| election.join(LIST));
-    let values = keys::find("election").zip(given).into_iter().collect();
-    let flags = Flags { file: config.clone(), values, ..Flags::default() };
-    let own = load_own_agent(&flags, &Environment::of_this_process());
-    let OwnAgent { http, elections, identity } = own.map_err(|refused| refused.to_string())?;
-    let port_0 =
-        "http.listen has port 0, so that only the agent's log tells where it answers; give --address";
-    let address = own_address(&http).ok_or(port_0)?;
-    let bearer = token_file.as_deref().or(http.resign_token_file.as_deref()).map(bearer).transpose()?;
-    let wanted = AgentFilter { elections, identity };
-    let agent = Agent::new(address, bearer);
-    Ok(ResignTarget { agent, wanted, named, may_have_moved: !http.is_listen_given })
+    Ok(Exit::Success)
 }
 
-/// # Errors
-///
-/// A sentence, which never has the token in it.
-fn bearer(file: &Path) -> Result<HeaderValue, String> {
-    let remedy = "give the path of a file that holds the agent's token";
-    let name = file.display();
-    let token =
-        files::read_password(file).map_err(|error| format!("the token file {name} {error}; {remedy}"))?;
-    let header = HeaderValue::from_str(&format!("Bearer {token}"));
-    let mut header =
-        header.map_err(|_| format!("the token file {name} has more than a line of text; {remedy}"))?;
-    header.set_sensitive(true);
-    Ok(header)
+fn print_event(event: ResignEvent<'_>, format: OutputFormat) -> io::Result<()> {
+    match event {
+        ResignEvent::Waiting => output::print_error(
+            "no answer yet: it comes when the work has stopped and the lease is released; waiting for it",
+        ),
+        ResignEvent::Stopping(explanation) => output::print_error(explanation),
+        ResignEvent::Resigned { .. } if format == OutputFormat::Json => {}
+        ResignEvent::Resigned { election: Some(election), explanation } => {
+            output::print(&format!("election {election}: {explanation}\n"))?;
+        }
+        ResignEvent::Resigned { election: None, explanation } => output::print_line(explanation)?,
+    }
+    Ok(())
 }
 
-/// Where the configured agent of this host can be reached; `None` if the kernel chooses its port.
-fn own_address(http: &Http) -> Option<String> {
-    (http.listen.port() != 0).then(|| reachable(http.listen).to_string())
+fn single_text(report: &SingleResignReport) -> String {
+    match report.leader.as_ref().zip(report.took_ms) {
+        Some((next, ms)) => format!("{} leads term {}, seen after {ms} ms\n", next.name(), next.term),
+        None if report.released.is_some() => "nobody leads yet; is there another candidate?\n".to_owned(),
+        None => String::new(),
+    }
+}
+
+fn set_text(report: &SetResignReport) -> String {
+    let mut shares: BTreeMap<String, usize> = BTreeMap::new();
+    for leader in report.elections.iter().filter_map(|one| one.leader.as_ref()) {
+        *shares.entry(leader.name()).or_default() += 1;
+    }
+    let mut text = String::new();
+    // Writing to a string cannot fail.
+    for (name, count) in shares {
+        let _ = writeln!(text, "{name} leads {count} of them");
+    }
+    let without = report.elections.iter().filter(|one| one.leader.is_none());
+    let without: Vec<_> = without.map(|one| one.election.as_str()).collect();
+    if !without.is_empty() {
+        let _ = writeln!(text, "nobody leads {} yet; is there another candidate?", some_of(&without));
+    }
+    text
 }
 
 #[cfg(test)]
@@ -187,18 +171,5 @@ mod tests {
         {
             assert!(address(bad).is_err(), "{bad}");
         }
-    }
-
-    #[test]
-    fn the_own_agent_is_asked_over_loopback_where_it_listens_there() {
-        let own = |listen: &str| {
-            let listen = listen.parse().unwrap();
-            own_address(&Http { listen, is_listen_given: true, resign_token_file: None, socket: None })
-        };
-        assert_eq!(own("[::]:9797").as_deref(), Some("127.0.0.1:9797"));
-        assert_eq!(own("0.0.0.0:80").as_deref(), Some("127.0.0.1:80"));
-        assert_eq!(own("[fe80::1]:80").as_deref(), Some("[fe80::1]:80"));
-        assert_eq!(own("10.1.2.3:80").as_deref(), Some("10.1.2.3:80"));
-        assert_eq!(own("[::]:0"), None);
     }
 }

@@ -1,24 +1,11 @@
 //! `quorate status`: ask the voters who leads.
-//!
-//! Changes nothing at the voters, except that a poll removes stale lease keys of Quorate, as candidates' polls do.
 
-#[path = "../../crates/admin/src/status/candidate.rs"]
-mod candidate;
-#[path = "../../crates/admin/src/status/change.rs"]
+mod candidates;
 pub(super) mod change;
-#[path = "../../crates/admin/src/status/groups.rs"]
 pub(super) mod groups;
-#[path = "../../crates/admin/src/status/lease_holders.rs"]
-mod lease_holders;
-#[path = "../../crates/admin/src/status/notes.rs"]
-mod notes;
-#[path = "../../crates/admin/src/status/poller.rs"]
-pub(super) mod poller;
-#[path = "../../crates/admin/src/status/report.rs"]
-pub(super) mod report;
+mod set;
 pub(super) mod table;
 #[cfg(test)]
-#[path = "../../crates/admin/src/status/tests.rs"]
 mod tests;
 pub(super) mod trust;
 
@@ -27,14 +14,12 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use quorate_admin::status::{ElectionPoller, Status, StatusReport};
 use quorate_config::{Config, Loaded};
 use quorate_host::clock;
-use serde::Serialize;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 
-use self::groups::GroupReport;
-use self::poller::{ElectionPoller, StatusReport};
 use super::flags::{ConfigFlags, of_asking};
 use super::output::{Reader, TableFormat};
 use super::style::Paint;
@@ -81,33 +66,6 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// Moves the cursor to the top left corner, and clears the screen.
 const REDRAW: &str = "\x1b[H\x1b[2J";
 
-/// All that the command shows.
-#[derive(PartialEq, Serialize)]
-struct Status {
-    #[serde(flatten)]
-    elections: StatusReport,
-    groups: Vec<GroupReport>,
-}
-
-impl Status {
-    async fn read(poller: &ElectionPoller<'_>) -> Self {
-        Self { elections: poller.poll().await, groups: poller.groups().await }
-    }
-
-    fn at_rest(&self) -> Self {
-        Self { elections: self.elections.at_rest(), groups: self.groups.clone() }
-    }
-
-    fn table(&self, wall_us: u64, paint: Paint) -> String {
-        self.elections.table(wall_us, paint) + &groups::table(&self.groups, paint)
-    }
-
-    fn line(&self, wall_us: u64) -> String {
-        let groups: String = self.groups.iter().map(GroupReport::summary).collect();
-        format!("{}{groups}\n", self.elections.line(wall_us).trim_end())
-    }
-}
-
 pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Result<Exit> {
     let StatusArguments { output, watch, config: _ } = arguments;
     let config = warned(loaded);
@@ -117,7 +75,7 @@ pub(super) fn execute(loaded: Loaded, arguments: &StatusArguments) -> anyhow::Re
 async fn print_once(config: &Config, output: TableFormat) -> anyhow::Result<Exit> {
     let report = Status::read(&ElectionPoller::new(config)).await;
     output::print(&match output {
-        TableFormat::Table => report.table(clock::now().wall_us, Paint::of_stdout()),
+        TableFormat::Table => as_table(&report, clock::now().wall_us, Paint::of_stdout()),
         TableFormat::Json => serde_json::to_string_pretty(&report)? + "\n",
     })?;
     Ok(exit(&report))
@@ -140,10 +98,10 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
         };
         let wall_us = clock::now().wall_us;
         let text = if is_redrawn {
-            Some(REDRAW.to_owned() + &report.table(wall_us, Paint::of_stdout()))
-        } else if last.as_ref().is_none_or(|last| last.at_rest() != report.at_rest()) {
+            Some(REDRAW.to_owned() + &as_table(&report, wall_us, Paint::of_stdout()))
+        } else if last.as_ref().is_none_or(|last| report.differs_from(last)) {
             Some(match output {
-                TableFormat::Table => report.line(wall_us),
+                TableFormat::Table => as_line(&report, wall_us),
                 TableFormat::Json => serde_json::to_string(&report)? + "\n",
             })
         } else {
@@ -156,6 +114,25 @@ async fn keep_printing(config: &Config, output: TableFormat) -> anyhow::Result<E
         }
     }
     Ok(last.as_ref().map_or(Exit::Success, exit))
+}
+
+/// `wall_us` is this host's Unix time.
+fn as_table(status: &Status, wall_us: u64, paint: Paint) -> String {
+    let elections = match &status.elections {
+        StatusReport::One(report) => table::table(report, wall_us, paint),
+        StatusReport::Several(set) => set::table(set, paint),
+    };
+    elections + &groups::table(&status.groups, paint)
+}
+
+/// One line that says what matters.
+fn as_line(status: &Status, wall_us: u64) -> String {
+    let elections = match &status.elections {
+        StatusReport::One(report) => table::line(report, wall_us),
+        StatusReport::Several(set) => table::timestamp(wall_us) + &set::summary(set),
+    };
+    let groups: String = status.groups.iter().map(groups::summary).collect();
+    format!("{}{groups}\n", elections.trim_end())
 }
 
 fn exit(report: &Status) -> Exit {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use clap::Args;
+use quorate_admin::status::{ElectionPoller, LeaderReport, Report, SetReport, StatusReport};
 use quorate_config::{Config, Loaded};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::Notify;
@@ -11,8 +12,6 @@ use tokio::time::MissedTickBehavior;
 
 use super::flags::time;
 use super::flags::{ConfigFlags, of_asking};
-use super::status::poller::{ElectionPoller, SetReport, StatusReport};
-use super::status::report::{LeaderReport, Report};
 use super::{Exit, block_on, output, warned};
 
 /// Wait until somebody leads, as the voters see it; the answer is true for an instant only

@@ -1,7 +1,7 @@
 //! What the commands share that write notes for all candidates to the voters, or read them.
 
-use std::env;
 use std::time::Duration;
+use std::{env, fmt};
 
 use nix::unistd::gethostname;
 use quorate_config::Config;
@@ -10,26 +10,64 @@ use quorate_runtime::steering::{NoteStore, OperatorRequests};
 use quorate_runtime::{Leader, printable};
 use rustix::process::geteuid;
 
-use super::status::report::{Report, State};
-use super::voters::VoterClients;
-use super::{Exit, output};
+use crate::status::report::{Report, State};
+use crate::voters::VoterClients;
 
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
 const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time between two polls of the voters.
-pub(super) const LOOK_INTERVAL: Duration = Duration::from_millis(30);
+pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(30);
+/// How long an operation waits before it reports what it is waiting for.
+pub(crate) const REPORT_WAIT_AFTER: Duration = Duration::from_secs(2);
 /// The longest name of a user or a host in a note, in characters.
 const LONGEST_NAME: usize = 60;
 
+/// A voter at which a request has failed.
+#[derive(Clone, Debug)]
+pub struct VoterFailure {
+    /// The voter's name.
+    pub voter: String,
+    /// Why the request has failed.
+    pub error: VoterError,
+}
+
+/// Fewer than a quorum of voters have served a request. Displays a line for each voter that has not, and one more.
+#[derive(Debug, thiserror::Error)]
+pub enum QuorumError {
+    /// Too few voters can be read.
+    #[error("{}fewer than a quorum of voters answer", lines(.0))]
+    Unreadable(Vec<VoterFailure>),
+    /// Too few voters have stored a note, so it was undone.
+    #[error("{}fewer than a quorum of voters have taken it: it was taken back", lines(.0))]
+    Undone(Vec<VoterFailure>),
+    /// Too few voters have stored a note, and these keep it.
+    #[error("{}fewer than a quorum of voters have taken it: some candidates may not hear of it; try again", lines(.0))]
+    PartlyWritten(Vec<VoterFailure>),
+}
+
+impl fmt::Display for VoterFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.voter, self.error)
+    }
+}
+
+fn lines(failures: &[VoterFailure]) -> String {
+    failures.iter().map(|failure| failure.to_string() + "\n").collect()
+}
+
+fn failures(errors: Vec<(String, VoterError)>) -> Vec<VoterFailure> {
+    errors.into_iter().map(|(voter, error)| VoterFailure { voter, error }).collect()
+}
+
 /// The voters of an election, for a command.
-pub(super) struct AdminClient {
-    pub(super) election: String,
-    pub(super) note_store: NoteStore,
-    pub(super) voters: VoterClients,
+pub(crate) struct AdminClient {
+    pub(crate) election: String,
+    pub(crate) note_store: NoteStore,
+    pub(crate) voters: VoterClients,
 }
 
 impl AdminClient {
-    pub(super) async fn new(config: &Config) -> Self {
+    pub(crate) async fn new(config: &Config) -> Self {
         let mut voters = VoterClients::new(config);
         voters.timeout = voters.timeout.max(SHORTEST_TIMEOUT);
         if config.voters.iter().any(|voter| voter.listed != Listed::Present) {
@@ -40,67 +78,56 @@ impl AdminClient {
     }
 
     /// Who leads, as the voters see it.
-    pub(super) async fn poll(&self) -> Report {
+    pub(crate) async fn poll(&self) -> Report {
         Report::new(&self.election, &self.voters.poll().await)
     }
 
     /// The pauses and switchovers that operators have requested.
-    ///
-    /// # Errors
-    ///
-    /// The exit code, if fewer than a quorum of voters can be read.
-    pub(super) async fn read_from_quorum(&self) -> Result<OperatorRequests, Exit> {
+    pub(crate) async fn read_from_quorum(&self) -> Result<OperatorRequests, QuorumError> {
         let mut requests = OperatorRequests::default();
         if self.note_store.read(&mut requests).await {
             return Ok(requests);
         }
-        Err(self.report_no_quorum().await)
+        Err(self.explain_no_quorum().await)
     }
 
-    /// Reports that fewer than a quorum of voters can be read, and why.
-    pub(super) async fn report_no_quorum(&self) -> Exit {
-        for (name, error) in self.note_store.unreadable().await {
-            output::print_error(&format!("{name}: {error}"));
-        }
-        output::print_error("fewer than a quorum of voters answer");
-        Exit::NoQuorum
+    /// Finds out why fewer than a quorum of voters can be read.
+    pub(crate) async fn explain_no_quorum(&self) -> QuorumError {
+        QuorumError::Unreadable(failures(self.note_store.unreadable().await))
     }
 
-    /// Writes a note to at least a quorum of voters; candidates copy it to the others.
+    /// Writes a note to at least a quorum of voters, and returns the others. Candidates copy it to those.
     ///
     /// # Errors
     ///
-    /// The exit code, if too few voters store the note. Then `undo` is written: candidates spread what one voter has.
-    pub(super) async fn write_to_quorum(&self, note: &Note, undo: Option<&Note>) -> Result<(), Exit> {
+    /// If too few voters store the note. Then `undo` is written, because candidates spread what one voter has.
+    pub(crate) async fn write_to_quorum(
+        &self,
+        note: &Note,
+        undo: Option<&Note>,
+    ) -> Result<Vec<VoterFailure>, QuorumError> {
         let missing = self.note_store.publish(note).await;
-        let tell = |(name, error): &(String, VoterError)| output::print_error(&format!("{name}: {error}"));
-        missing.iter().for_each(tell);
         if self.note_store.is_written(&missing) {
-            return Ok(());
+            return Ok(failures(missing));
         }
-        let rest = if let Some(undo) = undo {
-            self.note_store.publish(undo).await;
-            "it was taken back"
-        } else {
-            "some candidates may not hear of it; try again"
-        };
-        output::print_error(&format!("fewer than a quorum of voters have taken it: {rest}"));
-        Err(Exit::NoQuorum)
+        let Some(undo) = undo else { return Err(QuorumError::PartlyWritten(failures(missing))) };
+        self.note_store.publish(undo).await;
+        Err(QuorumError::Undone(failures(missing)))
     }
 }
 
 /// Who leads, if that is certain.
-pub(super) fn leader(report: &Report) -> Option<Leader> {
+pub(crate) fn leader(report: &Report) -> Option<Leader> {
     Some(report.leader.as_ref()?.leader.clone())
 }
 
 /// Whether somebody may still lead.
-pub(super) fn may_be_led(report: &Report) -> bool {
+pub(crate) fn may_be_led(report: &Report) -> bool {
     matches!(report.state, State::Leading | State::Unclear | State::NoQuorum)
 }
 
 /// The user who runs this command, and the host, as the environment names them. Others read it in notes.
-pub(super) fn myself() -> String {
+pub(crate) fn myself() -> String {
     let user = ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| env::var(name).ok());
     let user = user.filter(|user| !user.is_empty()).unwrap_or_else(|| format!("uid {}", geteuid().as_raw()));
     let host = gethostname().ok().and_then(|name| name.into_string().ok()).unwrap_or_default();

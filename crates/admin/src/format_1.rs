@@ -1,12 +1,54 @@
-//! Findings about records of format 1. This version converts them, and cannot run next to the program that made them
-//! (protocol.md §7).
+//! All that operations do about records of format 1, which commit 1723ee8 wrote: one key per election, outside the
+//! voter's memory. This version converts them, and cannot run next to the program that made them (protocol.md §7).
 
-use super::examine::Examined;
-use super::finding::{Findings, Topic};
-use crate::cli::style::some_of;
+use std::collections::BTreeSet;
+use std::time::Duration;
 
-/// Records with another list of voters have findings of their own.
-pub(super) fn judge(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
+use quorate_proto::{FORMAT, FORMAT_1};
+use quorate_redis::{Scope, Survey, Voter, VoterError};
+use quorate_runtime::printable;
+
+use crate::check::examine::Examined;
+use crate::check::finding::{Findings, Topic};
+use crate::wording::some_of;
+
+/// The elections that have a record of format 1 at one voter. A survey reads the voter's memory, and these records.
+#[derive(Debug, Default)]
+pub(crate) struct LegacyRecords(BTreeSet<String>);
+
+impl LegacyRecords {
+    /// Lists all keys of the server, so call it once: present programs create no such record.
+    pub(crate) async fn list(voter: &Voter, scope: &Scope, timeout: Duration) -> Result<Self, VoterError> {
+        voter.elections_of_format_1(scope, timeout).await.map(Self)
+    }
+
+    /// The argument for [`Voter::survey`].
+    pub(crate) fn elections(&self) -> &BTreeSet<String> {
+        &self.0
+    }
+}
+
+/// The format that this version expects of an owner in [`Survey::owners`], as it is stored. Only the owner of records of
+/// format 1 has elections there.
+pub(crate) fn expected_format(has_elections: bool) -> String {
+    if has_elections { FORMAT_1 } else { FORMAT }.to_string()
+}
+
+/// Why the voters cannot be changed, if this voter has such a record. Programs of format 1 never read the mark of a
+/// change.
+pub(crate) fn obstacle_to_change(voter: &str, scope: &Scope, survey: &Survey) -> Option<String> {
+    let election = survey.owners.values().flatten().next()?;
+    Some(format!(
+        "{voter} has a record of format 1 of the election {}, and programs of that format would not notice the change. \
+         Upgrade its candidates, which converts the record (docs/upgrading.md); if nobody runs that election any more, \
+         delete the key {} at all voters",
+        printable(election),
+        printable(scope.of_election(election).record_key())
+    ))
+}
+
+/// Findings about the records that have the configured list of voters.
+pub(crate) fn check_records(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
     let Some(survey) = voter.survey.as_ref().ok().or(voter.narrow_survey.as_ref()) else { return };
     let ours =
         survey.owners.iter().filter(|(owner, _)| owner.voters.is_empty() || owner.voters == electorate);
@@ -29,5 +71,42 @@ pub(super) fn judge(voter: &Examined, electorate: &str, findings: &mut Findings<
             "a candidate of this version converts them, and programs of commit 1723ee8 cannot read them afterwards",
             "nothing, if no program of commit 1723ee8 runs any more; else stop those first (docs/upgrading.md)",
         );
+    }
+}
+
+/// Findings about the records that have another list of voters: with format 1 each election could have its own. The
+/// records stay for ever, so only those that somebody holds are failures.
+pub(crate) fn check_other_lists(survey: &Survey, electorate: &str, why: &str, findings: &mut Findings<'_>) {
+    for (owner, elections) in &survey.owners {
+        if owner.voters.is_empty() || owner.voters == electorate {
+            continue;
+        }
+        let (held, unused): (Vec<&str>, Vec<&str>) =
+            elections.iter().map(String::as_str).partition(|election| survey.is_held_in_format_1(election));
+        if !held.is_empty() {
+            findings.failure(
+                Topic::Electorate,
+                format!(
+                    "elections with this key prefix have other voters, {}: {}",
+                    owner.voters,
+                    some_of(&held)
+                ),
+                why,
+                "stop all candidates of one list, give them a `keyPrefix` of their own, start them",
+            );
+        }
+        if !unused.is_empty() {
+            findings.note(
+                Topic::Electorate,
+                format!(
+                    "an earlier version left records of elections with other voters, {}, that nobody holds: {}",
+                    owner.voters,
+                    some_of(&unused)
+                ),
+                why,
+                "if candidates still run for them, give these a `keyPrefix` of their own; else nothing, or delete the records \
+                 ({keyPrefix}:{ELECTION}:record)",
+            );
+        }
     }
 }

@@ -12,36 +12,39 @@ use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError, VoterLists};
 use quorate_runtime::ScopedVoter;
 use quorate_runtime::steering::NoteStore;
 
-use super::status::report::{PollResult, Report};
+use crate::status::report::{PollResult, Report};
 
 /// A resolver repeats a lost request after 5 s, unless it is configured otherwise.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(6);
 /// How many elections are polled at a time: each voter gets them in a few requests, well within its timeout.
-pub(super) const AT_ONCE: usize = 200;
+pub(crate) const AT_ONCE: usize = 200;
 
 /// The voters of an election. Their connections are kept from one request to the next.
-pub(super) struct VoterClients {
+pub(crate) struct VoterClients {
     all: Vec<ScopedVoter>,
     /// How long one request may take.
-    pub(super) timeout: Duration,
+    pub(crate) timeout: Duration,
     /// The ttl of a candidate with this configuration.
     ttl: Duration,
     /// There was no request yet.
     is_fresh: Cell<bool>,
 }
 
+/// The response of one voter to a request.
 #[derive(Clone, Debug)]
-pub(super) struct Response<T> {
-    pub(super) name: String,
-    pub(super) result: Result<T, VoterError>,
+pub struct Response<T> {
+    /// The voter's name.
+    pub name: String,
+    /// What it responded, or why it did not.
+    pub result: Result<T, VoterError>,
     /// Read before the request was sent.
-    pub(super) sent: Moment,
+    pub(crate) sent: Moment,
     /// Read after the response had arrived.
-    pub(super) received: Moment,
+    pub(crate) received: Moment,
 }
 
 /// Each voter with the election's scope there, in the order of the configuration. Connects to none of them.
-pub(super) fn scoped(config: &Config) -> Vec<ScopedVoter> {
+fn scoped(config: &Config) -> Vec<ScopedVoter> {
     let (prefix, lists) = (&config.key_prefix, VoterLists::of_settings(&config.voters));
     let scope = Scope::of_lists(prefix, &config.election, lists, "");
     let voters = config.voters.iter().cloned().map(Voter::new);
@@ -52,7 +55,7 @@ pub(super) fn scoped(config: &Config) -> Vec<ScopedVoter> {
 
 /// The other voters that have the same identifier as this one, such as that of the server's process: then they are two
 /// names of one server. Each voter comes with its identifier, if that is known.
-pub(super) fn twins<'a, Id: PartialEq>(
+pub(crate) fn twins<'a, Id: PartialEq>(
     name: &str,
     all: impl Iterator<Item = (&'a str, Option<Id>)> + Clone,
 ) -> Vec<&'a str> {
@@ -61,7 +64,7 @@ pub(super) fn twins<'a, Id: PartialEq>(
 }
 
 impl VoterClients {
-    pub(super) fn new(config: &Config) -> Self {
+    pub(crate) fn new(config: &Config) -> Self {
         let timing = &config.timing.core;
         Self {
             all: scoped(config),
@@ -72,28 +75,28 @@ impl VoterClients {
     }
 
     /// The same voters, connections included, for another election.
-    pub(super) fn of(&self, election: &str) -> Self {
+    pub(crate) fn of(&self, election: &str) -> Self {
         let all = self.all.iter().map(|one| one.of_election(election));
         Self { all: all.collect(), timeout: self.timeout, ttl: self.ttl, is_fresh: Cell::new(false) }
     }
 
-    pub(super) fn all(&self) -> &[ScopedVoter] {
+    pub(crate) fn all(&self) -> &[ScopedVoter] {
         &self.all
     }
 
     /// The notes of operators about the election.
-    pub(super) fn note_store(&self) -> NoteStore {
+    pub(crate) fn note_store(&self) -> NoteStore {
         NoteStore::new(self.all.clone(), self.timeout)
     }
 
     /// Keeps only the voters with these names.
-    pub(super) fn retain(&mut self, names: &[&str]) {
+    pub(crate) fn retain(&mut self, names: &[&str]) {
         self.all.retain(|one| names.contains(&one.voter.name()));
     }
 
     /// Returns how long the look-up of each host name took, when all have ended or reached their limit. Candidates
     /// tolerate a slow name service, because they repeat their requests; a command that asks once has to wait for it.
-    pub(super) async fn look_up(&self) -> Vec<Duration> {
+    pub(crate) async fn look_up(&self) -> Vec<Duration> {
         let begun = clock::now().at;
         join_all(self.all.iter().map(async |ScopedVoter { voter, .. }| {
             voter.look_up(LOOK_UP_LIMIT).await;
@@ -103,7 +106,7 @@ impl VoterClients {
     }
 
     /// Each voter's response, in the order of the configuration. Leaves out voters for which `request` returns `None`.
-    pub(super) async fn ask<T>(
+    pub(crate) async fn ask<T>(
         &self,
         request: impl AsyncFn(&Voter, &Scope) -> Option<Result<T, VoterError>>,
     ) -> Vec<Response<T>> {
@@ -117,7 +120,7 @@ impl VoterClients {
 
     /// What the Sentinels or nodes of each voter that has some and is not retired say, by the voter's name. An ordinary URL is known to lead
     /// to a cluster only after a first request.
-    pub(super) async fn groups(&self) -> Vec<(String, GroupSurvey)> {
+    pub(crate) async fn groups(&self) -> Vec<(String, GroupSurvey)> {
         let surveys = join_all(self.all.iter().map(async |ScopedVoter { voter, scope }| {
             scope.lists().index_of(voter.name()).filter(|&index| scope.lists().asks(index))?;
             Some((voter.name().to_owned(), voter.survey_group(self.timeout).await?))
@@ -127,7 +130,7 @@ impl VoterClients {
 
     /// Polls all voters about the election, within the timeout. The first time it looks up their host names before. It
     /// proposes nothing, so a voter that lost its data stays as it is.
-    pub(super) async fn poll(&self) -> Vec<PollResult> {
+    pub(crate) async fn poll(&self) -> Vec<PollResult> {
         let is_fresh = self.is_fresh.replace(false);
         if is_fresh {
             self.look_up().await;
@@ -136,7 +139,7 @@ impl VoterClients {
     }
 
     /// Polls all voters about each of these elections, and reports in the same order.
-    pub(super) async fn reports(&self, elections: &[&str]) -> Vec<Report> {
+    pub(crate) async fn reports(&self, elections: &[&str]) -> Vec<Report> {
         let polling = self.all.iter().map(async |one| self.poll_each(one, elections).await);
         let mut by_voter: Vec<_> = join_all(polling).await.into_iter().map(Vec::into_iter).collect();
         let report = |election: &&str| {

@@ -76,16 +76,3 @@ impl Paint {
         all.iter().map(line).collect()
     }
 }
-
-/// How many names a line has.
-const NAMED: usize = 5;
-
-/// The first names, and how many more there are.
-#[must_use]
-pub fn some_of(names: &[&str]) -> String {
-    let first = names.iter().take(NAMED).copied().collect::<Vec<_>>().join(", ");
-    match names.len().saturating_sub(NAMED) {
-        0 => first,
-        more => format!("{first} and {more} more"),
-    }
-}

@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
+use quorate_admin::check::{CheckReport, Finding, RecordedHolder, Severity, VoterFacts};
+use quorate_admin::status::{Condition, needed};
+use quorate_admin::wording::holder_name;
 use quorate_runtime::printable;
 
-use super::finding::{Finding, Severity};
-use super::report::{CheckReport, RecordedHolder, VoterFacts};
-use crate::cli::status::report::Condition;
-use crate::cli::status::table::{holder_name, verdict};
+use crate::cli::status::table::verdict;
 use crate::cli::status::{change, groups};
 use crate::cli::style::{Mark, Paint};
 
@@ -27,7 +27,7 @@ pub(super) fn table(check: &CheckReport, paint: Paint) -> String {
         fact("election", election, Mark::Bold);
     }
     let mark = if report.has_quorum() { Mark::None } else { Mark::Bad };
-    fact("voters", &format!("{answering} of {voters} answer, quorum {}", change::needed(report)), mark);
+    fact("voters", &format!("{answering} of {voters} answer, quorum {}", needed(report)), mark);
     change::line(report, &mut fact);
     let term =
         check.leader.as_ref().map_or_else(String::new, |leader| format!(", term {}", leader.leader.term));
@@ -130,7 +130,7 @@ fn row(voter: &VoterFacts) -> [String; 9] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let ms = |ms: Option<f64>| or_dash(ms.map(|ms| format!("{ms:.2} ms")));
     [
-        voter.part.marked(&voter.name),
+        change::marked(&voter.name, voter.part),
         voter.state.word().to_owned(),
         or_dash(
             voter

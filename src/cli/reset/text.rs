@@ -4,17 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use quorate_admin::Response;
+use quorate_admin::reset::{Reset, StoredList, Surveyed};
+use quorate_admin::wording::{holder_name, names};
 use quorate_config::Config;
 use quorate_proto::Term;
-use quorate_redis::{Listeners, Survey, SurveyedKey, VoterError, VoterErrorKind, VoterLists};
-use quorate_runtime::{HolderInfo, printable};
-
-use super::lists::StoredList;
-use super::plan::Plan;
-use super::survey::Surveyed;
-pub(super) use crate::cli::output::names;
-use crate::cli::status::table::holder_name;
-use crate::cli::voters::Response;
+use quorate_redis::{Listeners, Survey, SurveyedKey, VoterErrorKind, VoterLists};
+use quorate_runtime::HolderInfo;
 
 pub(super) fn nothing_there(key_prefix: &str) -> String {
     format!(
@@ -35,27 +31,11 @@ fn some_of(held: &BTreeSet<String>) -> String {
     names(&listed)
 }
 
-/// Everyone who listens for release notifications is a candidate. `None` if there is nobody, as far as is known.
-pub(super) fn still_listening(listening: &[Response<Listeners>]) -> Option<String> {
-    let (name, count) = listening.iter().find_map(|voter| {
-        Some((&voter.name, voter.result.as_ref().ok().filter(|listeners| listeners.own > 0)?.own))
-    })?;
-    let (who, them) =
-        if count == 1 { ("one candidate listens", "it") } else { ("candidates listen", "them") };
-    Some(format!(
-        "nothing was removed: {who} at {name} for releases of an election with this key prefix; stop {them} first, because a \
-         candidate that remembers the old data would begin the election anew next to the new ones. (The connection of a host that died \
-         is closed by the server after its tcp-keepalive, five minutes by default.)"
-    ))
-}
-
 /// What is stored, what will be done, and what is not known.
-pub(super) fn plan(
-    config: &Config,
-    plan: &Plan,
-    surveys: &[Surveyed],
-    listening: &[Response<Listeners>],
-) -> String {
+pub(super) fn plan(config: &Config, reset: &Reset) -> String {
+    let plan = reset.plan();
+    let surveys = reset.surveys();
+    let listening = reset.listeners();
     let mut text = String::new();
     let lists = VoterLists::of_settings(&config.voters);
     let (configured, former) = (lists.sorted(lists.list().present()), lists.sorted(lists.list().former()));
@@ -173,83 +153,11 @@ fn at_one(surveyed: &Surveyed) -> String {
     }
 }
 
-pub(super) fn too_few(read: usize, all: &str, quorum: usize, unread: &[(String, VoterError)]) -> String {
-    let mut text = format!("{read} of {all} can be read, and {quorum} are needed to know that nobody leads");
-    for (name, error) in unread {
-        let _ = write!(text, "\n{name}: {error}");
-    }
-    text
-}
-
-pub(super) fn hidden_leader(
-    electorate: &[String],
-    StoredList { at, configuration }: &StoredList,
-    hidden: &[&str],
-    read: &[(&str, &Survey)],
-) -> String {
-    let configured: Vec<&str> = read.iter().map(|(name, _)| *name).collect();
-    let flags: Vec<String> = hidden.iter().map(|name| format!("--gone {name}")).collect();
-    format!(
-        "what {} store belongs to the voters {}, and those that can be read with this configuration are {}; a leader may \
-         live on {}. Reset with {configuration} first; or, where those servers are gone for good, say so: {}",
-        names(at),
-        names(electorate),
-        names(&configured),
-        names(hidden),
-        flags.join(" ")
-    )
-}
-
-/// The refusal if data changed during the watch.
-pub(super) fn changed(name: &str, before: &Survey, now: &Survey) -> String {
-    let changed =
-        now.changed_since(before).filter(|(_, record)| !record.holder.is_empty() && !record.is_released);
-    match changed {
-        Some((election, record)) => format!(
-            "the record of {} at {name} changes, so {} leads or is being elected; stop all candidates of every election with \
-             this key prefix and reset again",
-            printable(election),
-            HolderInfo::parse(&record.who).identity.unwrap_or_else(|| "somebody".to_owned())
-        ),
-        None if now.is_complete => format!(
-            "something changed at {name} while it was watched: a candidate runs, or the server was restarted; stop all \
-             candidates of every election with this key prefix and reset again"
-        ),
-        None => format!(
-            "something was written to {name} while it was watched. Whether it was a candidate cannot be seen, because rights \
-             are missing (+hscan +scan): grant them, or stop everything that writes there, and reset again"
-        ),
-    }
-}
-
-pub(super) fn fell_silent(name: &str) -> String {
-    format!("{name} stopped answering while it was watched; reset again when it answers")
-}
-
 pub(super) fn removed(key_prefix: &str, at: &[&str]) -> String {
     format!(
         "removed from {}: nothing is left there for the key prefix {key_prefix}, and no lease key of Quorate. The next start is \
          an epoch reset; its terms begin at the clock and are larger than all before.\n",
         names(at)
-    )
-}
-
-/// The warning about configured voters that could not be read, and so keep their data.
-pub(super) fn left_behind(unread: &[(String, VoterError)]) -> Option<String> {
-    let left: Vec<&str> = unread.iter().map(|(name, _)| name.as_str()).collect();
-    (!left.is_empty()).then(|| {
-        format!(
-            "not removed from {}, which could not be read: if its data belongs to other voters, candidates become inert \
-             as soon as they read it. Reset again when it answers, before you start them",
-            names(&left)
-        )
-    })
-}
-
-pub(super) fn begun_anew(name: &str) -> String {
-    format!(
-        "a candidate still runs and has begun the election anew at {name}; stop all candidates and reset again before you \
-         start any with other voters"
     )
 }
 

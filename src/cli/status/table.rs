@@ -3,10 +3,10 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use quorate_admin::status::{Condition, LeaderReport, MemoryReport, Report, State, VoterReport, needed};
 use quorate_proto::TrustServers;
 
-use super::change::{self, needed};
-use super::report::{CandidateReport, Condition, LeaderReport, MemoryReport, Report, State, VoterReport};
+use super::{candidates, change};
 use crate::cli::style::{Mark, Paint};
 
 const HEADINGS: [&str; 9] =
@@ -36,10 +36,9 @@ pub(super) fn table(report: &Report, wall_us: u64, paint: Paint) -> String {
         fact("validity", &format!("{validity} left{ttl}, as the voters see it"), Mark::None);
     }
     if !report.candidates.is_empty() {
-        let names: Vec<_> = report.candidates.iter().map(CandidateReport::named).collect();
-        fact("candidates", &names.join(", "), Mark::None);
+        fact("candidates", &candidates::names(&report.candidates), Mark::None);
     }
-    super::candidate::revision_lines(&report.candidates, &mut fact);
+    candidates::revision_lines(&report.candidates, &mut fact);
     fact("voters", &voters(report), if report.margin.may_fail.is_some() { Mark::None } else { Mark::Bad });
     if let Some(spare) = report.margin.spare {
         let held = report.voters_held;
@@ -84,12 +83,12 @@ pub(super) fn timestamp(wall_us: u64) -> String {
 
 /// The leader, or why none is named.
 pub(in crate::cli) fn verdict(report: &Report) -> String {
-    let last = || report.last_holder.as_ref().map_or_else(|| "somebody".to_owned(), named);
+    let last = || report.last_holder.as_ref().map_or_else(|| "somebody".to_owned(), LeaderReport::name);
     let last_term = report.last_holder.as_ref().map_or(0, |last| last.leader.term);
     let Report { voters_held: held, voters, .. } = report;
     let quorum = needed(report);
     match report.state {
-        State::Leading => report.leader.as_ref().map_or_else(String::new, named),
+        State::Leading => report.leader.as_ref().map_or_else(String::new, LeaderReport::name),
         State::Unclear => format!(
             "unclear: {held} of {voters} voters visibly hold {}, term {last_term}, and others that cannot be read may",
             last()
@@ -115,17 +114,6 @@ pub(in crate::cli) fn verdict(report: &Report) -> String {
             format!("unknown: {answering} of {voters} voters answer, and {quorum} are needed")
         }
     }
-}
-
-pub(super) fn named(LeaderReport { leader, .. }: &LeaderReport) -> String {
-    holder_name(leader.identity.as_deref(), [leader.cluster.as_deref(), leader.address.as_deref()])
-}
-
-/// `orders-1 (eu, 10.1.2.3:9797)`, from its identity, cluster and address.
-pub(in crate::cli) fn holder_name(identity: Option<&str>, place: [Option<&str>; 2]) -> String {
-    let name = identity.unwrap_or("(without a name)");
-    let place: Vec<&str> = place.into_iter().flatten().collect();
-    if place.is_empty() { name.to_owned() } else { format!("{name} ({})", place.join(", ")) }
 }
 
 fn since(leader: &LeaderReport, wall_us: u64) -> String {
@@ -156,7 +144,7 @@ pub(super) fn voters(report: &Report) -> String {
 fn row(voter: &VoterReport) -> [String; 9] {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     [
-        voter.part.marked(&voter.name),
+        change::marked(&voter.name, voter.part),
         voter.state.word().to_owned(),
         if voter.holds_leader { "yes" } else { "-" }.to_owned(),
         match voter.foreign_key {

@@ -1,14 +1,8 @@
 //! How `status` and `check` name the mode of `trustServers`.
 
 use quorate_proto::TrustServers;
-use serde::Serializer;
 
 use crate::cli::style::Mark;
-
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
-pub(in crate::cli) fn serialize<S: Serializer>(trust: &TrustServers, to: S) -> Result<S::Ok, S::Error> {
-    to.serialize_str(trust.word())
-}
 
 /// Passes the line about the mode to `fact`, with the risk that it adds.
 pub(in crate::cli) fn line(trust: TrustServers, fact: &mut impl FnMut(&str, &str, Mark)) {

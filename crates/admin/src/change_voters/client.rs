@@ -1,6 +1,5 @@
 //! The requests of a change to the voters, and their latest responses.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +15,9 @@ use quorate_runtime::steering::NoteStore;
 use quorate_runtime::{ScopedVoter, SystemRandomness};
 
 use super::refusal::{self, ChangeError};
-use crate::cli::voters::VoterClients;
+use crate::format_1::LegacyRecords;
+use crate::voters::VoterClients;
+use crate::wording::owned;
 
 /// The name in requests if none is configured. Nobody asks for its lease, so it leaves no record.
 const ELECTION: &str = "quorate-change-voters";
@@ -44,8 +45,8 @@ pub(super) struct SeenVoter {
     pub(super) reply: Option<Reply>,
     /// What it stores, as of the last look.
     pub(super) survey: Option<Result<Survey, VoterError>>,
-    /// Its elections of format 1. Read once, because that lists all keys of the server.
-    old: Option<BTreeSet<String>>,
+    /// Listed at the first look that succeeds.
+    legacy: Option<LegacyRecords>,
     /// The user lacks the right to list them.
     pub(super) hides_keys: bool,
 }
@@ -168,6 +169,16 @@ impl ChangeClient {
         &self.lists.names()[voter]
     }
 
+    /// The names of these voters, in alphabetical order.
+    pub(super) fn names(&self, voters: VoterSet) -> Vec<String> {
+        owned(self.lists.sorted(voters))
+    }
+
+    /// The names of the former voters that passed this test at the last look.
+    pub(super) fn former_voters_where(&self, test: fn(&SeenVoter) -> bool) -> Vec<String> {
+        self.names(self.list().former().iter().filter(|&voter| test(&self.seen[voter])).collect())
+    }
+
     /// The voters that could be read at the last look.
     pub(super) fn surveys(&self) -> impl Iterator<Item = (VoterIndex, &Survey)> + Clone {
         self.seen
@@ -213,17 +224,18 @@ impl ChangeClient {
 
 impl SeenVoter {
     async fn read(&mut self, ScopedVoter { voter, scope }: &ScopedVoter, timeout: Duration) {
-        if self.old.is_none() {
-            self.old = match voter.elections_of_format_1(scope, timeout).await {
-                Ok(old) => Some(old),
+        if self.legacy.is_none() {
+            self.legacy = match LegacyRecords::list(voter, scope, timeout).await {
+                Ok(legacy) => Some(legacy),
                 Err(error) if is_forbidden(&error) => {
                     self.hides_keys = true;
-                    Some(BTreeSet::new())
+                    Some(LegacyRecords::default())
                 }
                 Err(error) => return self.survey = Some(Err(error)),
             };
         }
-        self.survey = Some(voter.survey(scope, self.old.as_ref(), timeout).await);
+        self.survey =
+            Some(voter.survey(scope, self.legacy.as_ref().map(LegacyRecords::elections), timeout).await);
     }
 
     /// Why it could not be read at the last look, unless only a right to list is missing.

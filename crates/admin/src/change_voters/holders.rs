@@ -17,10 +17,10 @@ use quorate_redis::VoterErrorKind::{Refused, Timeout, Unreachable};
 use quorate_runtime::{HolderInfo, ScopedVoter};
 
 use super::client::ChangeClient;
-use super::progress::Wait;
+use super::event::Wait;
 use super::text;
-use crate::cli::status::table::holder_name;
-use crate::cli::voters::AT_ONCE;
+use crate::voters::AT_ONCE;
+use crate::wording::holder_name;
 
 /// For so long a holder without both lists still counts after it was seen. Its program may be between two locks, or
 /// hand over to another one without them.

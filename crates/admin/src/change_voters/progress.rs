@@ -1,17 +1,15 @@
-//! Shows what a change waits for, each thing once, and gives up after the timeout.
+//! Reports what a change waits for, each thing once, and gives up after the timeout.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::{ChangeObstacle, Moment};
-use quorate_runtime::seconds;
 
 use super::client::ChangeClient;
+use super::event::{AssumedTtl, ChangeEvent, Operator, Wait};
 use super::refusal::ChangeError;
 use super::text;
-use crate::cli::output;
 
 /// The shortest time between two rounds of requests. After a longer round the pause is as long as that was, so that
 /// large memories are not read all the time.
@@ -21,16 +19,8 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 /// How many waits are listed at a time: there may be thousands of holders.
 const MOST_LISTED: usize = 10;
 
-/// Something that a change waits for.
-#[derive(Clone, Debug)]
-pub(super) struct Wait {
-    /// Stays the same while the wait lasts.
-    pub(super) what: String,
-    /// Cause and remedy.
-    pub(super) why: String,
-}
-
-pub(super) struct Progress {
+pub(super) struct Progress<'a> {
+    operator: &'a mut dyn Operator,
     timeout: Duration,
     /// How much of it has passed before `counted`.
     used: Duration,
@@ -39,15 +29,10 @@ pub(super) struct Progress {
     is_assumed_ttl_explained: bool,
 }
 
-impl fmt::Display for Wait {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.what, self.why)
-    }
-}
-
-impl Progress {
-    pub(super) fn new(timeout: Duration) -> Self {
+impl<'a> Progress<'a> {
+    pub(super) fn new(operator: &'a mut dyn Operator, timeout: Duration) -> Self {
         Self {
+            operator,
             timeout,
             used: Duration::ZERO,
             counted: clock::now().at,
@@ -78,12 +63,12 @@ impl Progress {
             let lines = listed.iter().map(Wait::to_string);
             let lines = lines.chain((!more.is_empty()).then(|| format!("and {} more", more.len())));
             let silent = client.hindered_by(ChangeObstacle::Silent).with(client.gone);
-            let sentence = text::gave_up(client, self.timeout, &lines.collect::<Vec<_>>());
-            return Err(ChangeError::GaveUp { sentence, has_quorum: !client.list().blocks(silent) });
+            let message = text::gave_up(client, self.timeout, &lines.collect::<Vec<_>>());
+            return Err(ChangeError::GaveUp { message, has_quorum: !client.list().blocks(silent) });
         }
         for wait in listed {
             if self.shown.insert(wait.what.clone()) {
-                say(&format!("waiting for {wait}"))?;
+                self.notify(ChangeEvent::Waiting(wait))?;
             }
         }
         tokio::time::sleep(pause).await;
@@ -92,26 +77,30 @@ impl Progress {
         Ok(())
     }
 
-    /// Says why the change takes minutes, as soon as a voter shows that it will.
+    pub(super) fn notify(&mut self, event: ChangeEvent<'_>) -> Result<(), ChangeError> {
+        Ok(self.operator.notify(event)?)
+    }
+
+    /// Reports why the change takes minutes, as soon as a voter shows that it will.
     pub(super) fn explain_assumed_ttl(&mut self, client: &ChangeClient) -> Result<(), ChangeError> {
-        let Some(message) = text::assumed_ttl(client).filter(|_| !self.is_assumed_ttl_explained) else {
+        let Some(assumed) = AssumedTtl::of(client).filter(|_| !self.is_assumed_ttl_explained) else {
             return Ok(());
         };
         self.is_assumed_ttl_explained = true;
-        say(&message)
+        self.notify(ChangeEvent::TtlAssumed(&assumed))
     }
 
     /// The wait of rule C7, which the timeout does not limit. The core decides when it is over.
     pub(super) async fn wait_for_leases(&mut self, wait: Duration) -> Result<(), ChangeError> {
-        say(&format!("waiting {} for leases of the old list to end", seconds(wait)))?;
+        self.notify(ChangeEvent::WaitingForLeases(wait))?;
         tokio::time::sleep(wait).await;
         self.restart();
         Ok(())
     }
 
-    /// Asks the user, whose time does not count.
-    pub(super) fn is_confirmed(&mut self, question: &str) -> Result<bool, ChangeError> {
-        let is_confirmed = output::is_confirmed(question)?;
+    /// Asks the operator, whose time does not count.
+    pub(super) fn is_confirmed(&mut self) -> Result<bool, ChangeError> {
+        let is_confirmed = self.operator.confirm()?;
         self.restart();
         Ok(is_confirmed)
     }
@@ -121,8 +110,4 @@ impl Progress {
         let now = clock::now().at;
         now.observer_elapsed(std::mem::replace(&mut self.counted, now))
     }
-}
-
-pub(super) fn say(line: &str) -> Result<(), ChangeError> {
-    Ok(output::print(&format!("{line}\n"))?)
 }

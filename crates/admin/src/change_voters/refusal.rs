@@ -1,5 +1,6 @@
 //! Why a change does not begin, or does not go on.
 
+use std::error::Error;
 use std::io;
 
 use quorate_config::duration;
@@ -9,44 +10,44 @@ use quorate_runtime::printable;
 
 use super::client::ChangeClient;
 use super::text::{self, listed};
-use crate::cli::Exit;
-use crate::cli::voters::twins;
+use crate::format_1;
+use crate::voters::twins;
+use crate::wording::with_causes;
 
+/// Why a change has stopped. Elections go on, and it can be run again.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum ChangeError {
+pub enum ChangeError {
+    /// The configuration has only one list.
     #[error(
         "there is no formerVoters in the configuration: give the new list as voters, and the list that decides now as \
          formerVoters (--former-voter NAME=URL); see \"Change the list of voters\" in docs/voters.md"
     )]
     NoFormerVoters,
-    #[error("change-voters asks before it changes anything, and there is no terminal to ask at; give --yes")]
-    NoTerminal,
+    /// The operator has not confirmed the change.
     #[error("nothing was changed")]
     Declined,
-    /// Cause and remedy, after what has become of the change.
+    /// The options or the stored data forbid the change. Says how far it has come, the cause and the remedy.
     #[error("{0}")]
     Refused(String),
-    #[error("{sentence}")]
-    GaveUp { sentence: String, has_quorum: bool },
+    /// The timeout has passed, or a dry run would have to wait for a voter.
+    #[error("{message}")]
+    GaveUp {
+        /// How far the change has come, and what it has waited for.
+        message: String,
+        /// Whether a quorum of voters responded.
+        has_quorum: bool,
+    },
+    /// Others have finished this change, and then the opposite one.
     #[error(
         "meanwhile this change was finished, and the voters were changed back; run it again if you still want it"
     )]
     ChangedBack,
+    /// The operator could not be notified or asked.
     #[error(transparent)]
-    Output(#[from] io::Error),
-    #[error("{0:#}")]
-    System(anyhow::Error),
-}
-
-impl ChangeError {
-    pub(super) fn exit(&self) -> Exit {
-        match self {
-            Self::NoFormerVoters => Exit::Configuration,
-            Self::NoTerminal => Exit::Usage,
-            Self::GaveUp { has_quorum: false, .. } => Exit::NoQuorum,
-            _ => Exit::Failed,
-        }
-    }
+    Operator(#[from] io::Error),
+    /// The operating system gives no random numbers, or the like.
+    #[error("{}", with_causes(.0.as_ref()))]
+    System(Box<dyn Error + Send + Sync>),
 }
 
 /// The voters that `--gone` names.
@@ -86,7 +87,7 @@ pub(super) fn of_gone(lists: &VoterLists, names: &[String]) -> Result<VoterSet, 
 pub(super) fn of_surveys(client: &ChangeClient) -> Result<(), ChangeError> {
     let why = same_server(client)
         .or_else(|| gone_answers(client))
-        .or_else(|| format_1(client))
+        .or_else(|| legacy_record(client))
         .or_else(|| second_installation(client))
         .or_else(|| nothing_stored(client))
         .or_else(|| longer_ttl(client));
@@ -138,21 +139,11 @@ fn gone_answers(client: &ChangeClient) -> Option<String> {
     ))
 }
 
-/// Programs of format 1 never read the mark.
-fn format_1(client: &ChangeClient) -> Option<String> {
-    let needed = client.surveys().filter(|(voter, _)| client.list().asked().contains(*voter));
-    let mut old =
-        needed.filter_map(|(voter, survey)| Some((voter, survey.owners.values().flatten().next()?)));
-    let (voter, election) = old.next()?;
-    let key = client.voters()[voter].scope.of_election(election).record_key().to_owned();
-    Some(format!(
-        "{} has a record of format 1 of the election {}, and programs of that format would not notice the change. \
-         Upgrade its candidates, which converts the record (docs/upgrading.md); if nobody runs that election any more, \
-         delete the key {} at all voters",
-        client.name(voter),
-        printable(election),
-        printable(&key)
-    ))
+fn legacy_record(client: &ChangeClient) -> Option<String> {
+    let mut needed = client.surveys().filter(|(voter, _)| client.list().asked().contains(*voter));
+    needed.find_map(|(voter, survey)| {
+        format_1::obstacle_to_change(client.name(voter), &client.voters()[voter].scope, survey)
+    })
 }
 
 /// A majority of the list that does not decide stores that list as if it did. The core would move these

@@ -10,14 +10,14 @@ use quorate_runtime::{HolderInfo, VoterChangeStage, printable};
 
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
-use crate::cli::status::change::from_to;
-use crate::cli::status::report::{Condition, Report};
-use crate::cli::style::some_of;
+use crate::status::change::from_to;
+use crate::status::report::{Condition, Report};
+use crate::wording::some_of;
 
 const TURN_OFF: &str = "turn it off, or take away the login that former configurations have";
 
 /// The candidates of the configured elections that have responded lately.
-pub(in crate::cli) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
+pub(crate) async fn candidates(config: &Config, notes: NoteStore) -> Vec<CandidateStatus> {
     match &config.election_set {
         Some(set) => notes.of_names(&set.names).candidates().await,
         None => notes.candidates().await,

@@ -10,10 +10,10 @@ use quorate_redis::VoterErrorKind;
 use super::access;
 use super::examine::Examined;
 use super::finding::{Findings, Severity, Topic};
-use crate::cli::status::change::{Part, needed, remedy_for_other_list};
-use crate::cli::status::report::{Condition, Report, State, VoterReport};
-use crate::cli::style::some_of;
-use crate::cli::voters::twins;
+use crate::format_1;
+use crate::status::change::{Part, needed, remedy_for_other_list};
+use crate::status::report::{Condition, Report, State, VoterReport};
+use crate::voters::twins;
 
 /// A leader and a candidate may differ in ttl by this factor at most.
 const TTL_FACTOR: u64 = 2;
@@ -128,8 +128,7 @@ fn why_joining(response: &VoterResponse, ttl: Duration) -> &'static str {
     }
 }
 
-/// Finds other lists of voters. All elections of a key prefix share one memory and so need one list. With format 1 each
-/// election could have its own. Its records stay for ever, so only those that somebody holds are failures.
+/// Finds other lists of voters. All elections of a key prefix share one memory and so need one list.
 fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) {
     let why = "a voter has one memory for all elections of a key prefix, so candidates with two lists of voters cannot run side by side";
     let survey = match &voter.survey {
@@ -148,38 +147,7 @@ fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) 
         }
         Err(_) => return,
     };
-    for (owner, elections) in &survey.owners {
-        if owner.voters.is_empty() || owner.voters == electorate {
-            continue;
-        }
-        let (held, unused): (Vec<&str>, Vec<&str>) =
-            elections.iter().map(String::as_str).partition(|election| survey.is_held_in_format_1(election));
-        if !held.is_empty() {
-            findings.failure(
-                Topic::Electorate,
-                format!(
-                    "elections with this key prefix have other voters, {}: {}",
-                    owner.voters,
-                    some_of(&held)
-                ),
-                why,
-                "stop all candidates of one list, give them a `keyPrefix` of their own, start them",
-            );
-        }
-        if !unused.is_empty() {
-            findings.note(
-                Topic::Electorate,
-                format!(
-                    "an earlier version left records of elections with other voters, {}, that nobody holds: {}",
-                    owner.voters,
-                    some_of(&unused)
-                ),
-                why,
-                "if candidates still run for them, give these a `keyPrefix` of their own; else nothing, or delete the records \
-                 ({keyPrefix}:{ELECTION}:record)",
-            );
-        }
-    }
+    format_1::check_other_lists(survey, electorate, why, findings);
 }
 
 /// Findings about all voters together.

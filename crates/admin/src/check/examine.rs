@@ -8,8 +8,8 @@ use quorate_redis::{
 };
 use quorate_runtime::ScopedVoter;
 
-use crate::cli::status::report::PollResult;
-use crate::cli::voters::VoterClients;
+use crate::status::report::PollResult;
+use crate::voters::VoterClients;
 
 /// How many round trips are measured at each voter; the median counts.
 const LOOKS: usize = 5;
@@ -20,44 +20,44 @@ const PATIENCE: Duration = Duration::from_secs(5);
 const SHORTEST_LOOK: Duration = Duration::from_millis(500);
 
 /// What was found at one voter.
-pub(super) struct Examined {
-    pub(super) name: String,
+pub(crate) struct Examined {
+    pub(crate) name: String,
     /// The host of its server; `None` for a Unix socket.
-    pub(super) host: Option<String>,
-    pub(super) inspection: Result<Inspection, VoterError>,
+    pub(crate) host: Option<String>,
+    pub(crate) inspection: Result<Inspection, VoterError>,
     /// What it stores for the key prefix, other elections included.
-    pub(super) survey: Result<Survey, VoterError>,
+    pub(crate) survey: Result<Survey, VoterError>,
     /// What it stores for the configured election, if the user may not look for others.
-    pub(super) narrow_survey: Option<Survey>,
+    pub(crate) narrow_survey: Option<Survey>,
     /// The servers that its address leads to, by `run_id`.
-    pub(super) servers: BTreeMap<String, ServerBehind>,
+    pub(crate) servers: BTreeMap<String, ServerBehind>,
     /// What its Sentinels or nodes say.
-    pub(super) group: Option<GroupSurvey>,
+    pub(crate) group: Option<GroupSurvey>,
     /// Its response about the election.
-    pub(super) poll: PollResult,
+    pub(crate) poll: PollResult,
     /// The median of a few.
-    pub(super) round_trip: Option<Duration>,
+    pub(crate) round_trip: Option<Duration>,
     /// How long the look-up of its host name took.
-    pub(super) look_up: Duration,
+    pub(crate) look_up: Duration,
     /// The user that Quorate logs in as.
-    pub(super) username: String,
+    pub(crate) username: String,
     /// The key prefix with its colon.
-    pub(super) prefix: String,
+    pub(crate) prefix: String,
 }
 
 impl Examined {
     /// A field of the server's `INFO`.
-    pub(super) fn fact(&self, name: &str) -> Option<&str> {
+    pub(crate) fn fact(&self, name: &str) -> Option<&str> {
         self.inspection.as_ref().ok()?.facts.get(name).map(String::as_str)
     }
 
-    pub(super) fn number(&self, name: &str) -> Option<u64> {
+    pub(crate) fn number(&self, name: &str) -> Option<u64> {
         self.fact(name)?.parse().ok()
     }
 }
 
 /// The result has the order of the configuration.
-pub(super) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
+pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let voter_timeout = voters.timeout;
     let patience = PATIENCE.max(voter_timeout);
     voters.timeout = patience;

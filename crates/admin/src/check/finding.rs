@@ -5,7 +5,8 @@ use serde::Serialize;
 /// How bad it is; the worst one decides the exit code.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Severity {
+pub enum Severity {
+    /// Worth knowing; nothing is wrong.
     Note,
     /// An election works, but worse than it could.
     Warning,
@@ -14,7 +15,9 @@ pub(super) enum Severity {
 }
 
 impl Severity {
-    pub(super) fn word(self) -> &'static str {
+    /// As in JSON.
+    #[must_use]
+    pub fn word(self) -> &'static str {
         match self {
             Self::Note => "note",
             Self::Warning => "warning",
@@ -26,7 +29,7 @@ impl Severity {
 /// What a finding is about. A closed list, so that scripts can select.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Topic {
+pub enum Topic {
     /// Reaching the server, TLS and login, within the voter timeout.
     Connection,
     /// The permissions of the user.
@@ -41,6 +44,7 @@ pub(super) enum Topic {
     Cluster,
     /// What the Sentinels, or the nodes of a cluster, say.
     Witnesses,
+    /// The server's version.
     Version,
     /// Whether several voters are one server, or one voter is several servers.
     Distinct,
@@ -60,7 +64,7 @@ pub(super) enum Topic {
     Electorate,
     /// `formerVoters`: how far the change has come, and what endangers it.
     VoterChange,
-    /// Records of format 1, and programs that write them.
+    /// Records of an earlier format, and programs that write them.
     Format,
     /// Another client's lock in the place of the lease key.
     ForeignKey,
@@ -76,42 +80,48 @@ pub(super) enum Topic {
     Configuration,
 }
 
+/// One result of a check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct Finding {
-    pub(super) severity: Severity,
+pub struct Finding {
+    /// How bad it is.
+    pub severity: Severity,
     /// Null for findings about the election as a whole.
-    pub(super) voter: Option<String>,
-    pub(super) topic: Topic,
-    pub(super) what: String,
-    pub(super) why: String,
-    pub(super) remedy: String,
+    pub voter: Option<String>,
+    /// What it is about.
+    pub topic: Topic,
+    /// What was found. It may contain text of servers and records, so escape it before printing.
+    pub what: String,
+    /// Why that matters.
+    pub why: String,
+    /// What to do.
+    pub remedy: String,
 }
 
 /// Collects findings about one voter, or about the election.
-pub(super) struct Findings<'a> {
+pub(crate) struct Findings<'a> {
     found: &'a mut Vec<Finding>,
     voter: Option<&'a str>,
 }
 
 impl<'a> Findings<'a> {
-    pub(super) fn info(voter: Option<&'a str>, found: &'a mut Vec<Finding>) -> Self {
+    pub(crate) fn info(voter: Option<&'a str>, found: &'a mut Vec<Finding>) -> Self {
         Self { found, voter }
     }
 
-    pub(super) fn failure(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
+    pub(crate) fn failure(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
         self.add(Severity::Failure, topic, what.into(), why, remedy);
     }
 
-    pub(super) fn warning(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
+    pub(crate) fn warning(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
         self.add(Severity::Warning, topic, what.into(), why, remedy);
     }
 
-    pub(super) fn note(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
+    pub(crate) fn note(&mut self, topic: Topic, what: impl Into<String>, why: &str, remedy: &str) {
         self.add(Severity::Note, topic, what.into(), why, remedy);
     }
 
-    pub(super) fn add(&mut self, severity: Severity, topic: Topic, what: String, why: &str, remedy: &str) {
+    pub(crate) fn add(&mut self, severity: Severity, topic: Topic, what: String, why: &str, remedy: &str) {
         self.found.push(Finding {
             severity,
             voter: self.voter.map(str::to_owned),

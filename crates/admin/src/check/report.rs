@@ -7,69 +7,102 @@ use serde::Serialize;
 
 use super::examine::Examined;
 use super::finding::{Finding, Findings, Severity, Topic};
-use super::{change, election, format_1, server};
-use crate::cli::status::change::Part;
-use crate::cli::status::groups::GroupReport;
-use crate::cli::status::report::{Condition, LeaderReport, Report, State};
+use super::{change, election, server};
+use crate::format_1;
+use crate::status::change::Part;
+use crate::status::groups::GroupReport;
+use crate::status::report::{Condition, LeaderReport, Report, State};
 
+/// What was measured and read at one voter. A value that it has not shown is null.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct VoterFacts {
-    pub(super) name: String,
+pub struct VoterFacts {
+    /// Its configured name.
+    pub name: String,
+    /// Its part in a change of voters.
     #[serde(skip)]
-    pub(super) part: Part,
-    pub(super) reachable: bool,
-    pub(super) state: Condition,
+    pub part: Part,
+    /// Whether the server could be inspected.
+    pub reachable: bool,
+    /// Whether it can vote now.
+    pub state: Condition,
     /// Such as `Redis 7.0.15`.
-    pub(super) server: Option<String>,
-    pub(super) role: Option<String>,
-    pub(super) round_trip_ms: Option<f64>,
-    pub(super) connect_ms: Option<f64>,
-    pub(super) clock_offset_ms: Option<f64>,
-    pub(super) eviction_policy: Option<String>,
+    pub server: Option<String>,
+    /// `master` or `slave`, as the server says.
+    pub role: Option<String>,
+    /// The median of a few polls.
+    pub round_trip_ms: Option<f64>,
+    /// How long it took to connect and log in.
+    pub connect_ms: Option<f64>,
+    /// Its wall clock minus this host's.
+    pub clock_offset_ms: Option<f64>,
+    /// The server's `maxmemory-policy`.
+    pub eviction_policy: Option<String>,
     /// `aof`, `rdb` or `none`, as far as the server reports it.
-    pub(super) persistence: Option<&'static str>,
-    pub(super) replicas: Option<u64>,
-    pub(super) lacking_rights: Vec<String>,
-    pub(super) electorate: Option<String>,
-    pub(super) foreign_key: Option<ForeignKey>,
+    pub persistence: Option<&'static str>,
+    /// How many replicas are attached.
+    pub replicas: Option<u64>,
+    /// The permissions that the user lacks, as `ACL SETUSER` takes them.
+    pub lacking_rights: Vec<String>,
+    /// The list of voters that it stores.
+    pub electorate: Option<String>,
+    /// Another client's key in the place of the lease key.
+    pub foreign_key: Option<ForeignKey>,
     /// Candidates that listen for releases; null if the user may not count them.
-    pub(super) listening: Option<u64>,
+    pub listening: Option<u64>,
 }
 
 /// A present or last holder, as it described itself in the voters' records.
 #[derive(Debug, PartialEq, Eq, Serialize)]
-pub(super) struct RecordedHolder {
-    pub(super) identity: Option<String>,
-    pub(super) cluster: Option<String>,
-    pub(super) address: Option<String>,
+pub struct RecordedHolder {
+    /// Its name.
+    pub identity: Option<String>,
+    /// Its cluster.
+    pub cluster: Option<String>,
+    /// Where it serves HTTP.
+    pub address: Option<String>,
     /// The voters with such a record.
-    pub(super) voters: Vec<String>,
+    pub voters: Vec<String>,
 }
 
+/// The result of a check.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct CheckReport {
+pub struct CheckReport {
     /// Null if none is configured.
-    pub(super) election: Option<String>,
-    pub(super) quorum: usize,
-    pub(super) voters: usize,
+    pub election: Option<String>,
+    /// How many voters a leader needs.
+    pub quorum: usize,
+    /// How many voters decide.
+    pub voters: usize,
+    /// The change of voters, if `formerVoters` is configured.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) voter_change: Option<VoterChangeStatus>,
-    pub(super) trust_servers: &'static str,
-    pub(super) voters_answering: usize,
+    pub voter_change: Option<VoterChangeStatus>,
+    /// The configured mode.
+    pub trust_servers: &'static str,
+    /// How many responded as voters of this election.
+    pub voters_answering: usize,
     /// As in `quorate status`.
-    pub(super) state: State,
-    pub(super) leader: Option<LeaderReport>,
-    pub(super) last_holder: Option<LeaderReport>,
-    pub(super) seen: Vec<RecordedHolder>,
-    pub(super) failures: usize,
-    pub(super) warnings: usize,
-    pub(super) voter: Vec<VoterFacts>,
-    pub(super) groups: Vec<GroupReport>,
-    pub(super) findings: Vec<Finding>,
+    pub state: State,
+    /// The leader, if it is certain that somebody leads.
+    pub leader: Option<LeaderReport>,
+    /// The last holder of the lease, if it is not.
+    pub last_holder: Option<LeaderReport>,
+    /// All holders that the records name.
+    pub seen: Vec<RecordedHolder>,
+    /// How many findings are failures.
+    pub failures: usize,
+    /// How many findings are warnings.
+    pub warnings: usize,
+    /// Each voter, in the order of the configuration.
+    pub voter: Vec<VoterFacts>,
+    /// What the voters' Sentinels and nodes say.
+    pub groups: Vec<GroupReport>,
+    /// The worst comes first.
+    pub findings: Vec<Finding>,
+    /// The whole status of the election.
     #[serde(skip)]
-    pub(super) report: Report,
+    pub report: Report,
 }
 
 impl CheckReport {
@@ -103,7 +136,7 @@ impl CheckReport {
             let electorate = &voter.poll.lists.electorate();
             server::judge(voter, &config.timing.core, found);
             election::judge(voter, polled, electorate, is_first, config.timing.core.ttl, found);
-            format_1::judge(voter, electorate, found);
+            format_1::check_records(voter, electorate, found);
         }
         // Retired voters come last.
         let asked = voters.get(..report.list.asked().len()).unwrap_or(voters);
@@ -136,7 +169,7 @@ impl CheckReport {
     }
 }
 
-fn facts(voter: &Examined, polled: &crate::cli::status::report::VoterReport) -> VoterFacts {
+fn facts(voter: &Examined, polled: &crate::status::report::VoterReport) -> VoterFacts {
     let inspection = voter.inspection.as_ref().ok();
     let ms = |took: std::time::Duration| (took.as_secs_f64() * 1e5).round() / 1e2;
     let shown = |name: &str| voter.fact(name).map(printable);

@@ -6,7 +6,7 @@ use quorate_proto::quorum_of;
 use quorate_redis::{Address, GroupSurvey, MemberAnswer, VoterError};
 
 use super::finding::{Findings, Topic};
-use crate::cli::status::groups::agrees;
+use crate::status::groups::agrees;
 
 /// The fewest witnesses of which one may fail.
 const ENOUGH: usize = 3;

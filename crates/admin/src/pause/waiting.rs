@@ -1,20 +1,20 @@
-//! Waiting until nobody leads.
+//! Waiting until nobody leads, and until somebody leads again.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::{MOST_SLOTS, Survey, slot_name};
+use quorate_runtime::Leader;
+use quorate_runtime::steering::OperatorRequests;
 
-use super::named;
-use crate::cli::admin_client::{AdminClient, LOOK_INTERVAL, leader, may_be_led};
-use crate::cli::output;
-use crate::cli::status::report::Report;
-use crate::cli::style::some_of;
-
-/// How long the command waits before it says so.
-const SILENCE: Duration = Duration::from_secs(2);
+use super::{PauseError, PauseEvent, UNHEARD};
+use crate::client::{AdminClient, LOOK_INTERVAL, REPORT_WAIT_AFTER, leader, may_be_led};
+use crate::format_1::LegacyRecords;
+use crate::status::Report;
+use crate::wording::{leader_with_term, some_of};
 
 /// An election that has to be free.
 struct Awaited {
@@ -40,10 +40,12 @@ pub(super) async fn elections(client: &AdminClient, all: bool) -> Option<Vec<Str
     if !all {
         return Some(slots(client));
     }
-    let (timeout, none) = (client.voters.timeout, BTreeSet::new());
-    // The memory lists elections with a record of format 1, too.
-    let surveying =
-        client.voters.ask(async |voter, scope| Some(voter.survey(scope, Some(&none), timeout).await));
+    let timeout = client.voters.timeout;
+    // The memory lists the elections of legacy records, too.
+    let none = LegacyRecords::default();
+    let surveying = client
+        .voters
+        .ask(async |voter, scope| Some(voter.survey(scope, Some(none.elections()), timeout).await));
     let surveyed = surveying.await;
     let surveys = surveyed.iter().filter_map(|one| Some((one.name.as_str(), one.result.as_ref().ok()?)));
     let surveys: Vec<(&str, &Survey)> = surveys.filter(|(_, survey)| survey.is_complete).collect();
@@ -55,23 +57,28 @@ pub(super) async fn elections(client: &AdminClient, all: bool) -> Option<Vec<Str
     is_quorum.then(|| held.into_iter().map(str::to_owned).collect())
 }
 
-/// Returns how long it took until nobody led any; or who still leads, if it takes too long or the pause ends.
+/// Returns how long it took until nobody led any of the `listed` elections, in a pause that `lasts` so long from `begun`.
+///
+/// # Errors
+///
+/// If somebody still leads after `timeout`, or when the pause ends.
 pub(super) async fn nobody_leads(
     client: &AdminClient,
     all: bool,
     listed: Vec<String>,
     begun: Moment,
-    patience: Duration,
-    is_over: impl AsyncFn() -> bool,
-) -> Result<Duration, String> {
+    lasts: Duration,
+    timeout: Duration,
+    progress: &mut impl FnMut(PauseEvent<'_>) -> io::Result<()>,
+) -> Result<Duration, PauseError> {
     let mut awaited: Vec<_> =
         listed.into_iter().map(|election| Awaited { election, was_free: false }).collect();
-    let mut is_printed = false;
+    let mut is_reported = false;
     let mut is_listed_again = false;
     loop {
         let polled = clock::now().at;
         let names: Vec<&str> = awaited.iter().map(|one| one.election.as_str()).collect();
-        let (reports, is_over) = tokio::join!(client.voters.reports(&names), is_over());
+        let (reports, has_ended) = tokio::join!(client.voters.reports(&names), is_over(client, all));
         // A candidate that does not know of the pause yet may take over from one that does, so one poll is not enough.
         let still = awaited.into_iter().zip(&reports).filter_map(|(one, report)| {
             let was_free = !may_be_led(report);
@@ -89,11 +96,16 @@ pub(super) async fn nobody_leads(
         if awaited.is_empty() {
             return Ok(took);
         }
-        if (took >= patience || is_over) && awaited.iter().any(|one| !one.was_free) {
-            return Err(still_led(&reports));
+        if (took >= timeout.min(lasts) || has_ended) && awaited.iter().any(|one| !one.was_free) {
+            let led = still_led(&reports);
+            return Err(match (took >= lasts, is_over(client, all).await) {
+                (true, _) => PauseError::TimeUp { led },
+                (false, true) => PauseError::Resumed { led },
+                (false, false) => PauseError::StillLed { led },
+            });
         }
-        if took >= SILENCE && !std::mem::replace(&mut is_printed, true) {
-            output::print_error("waiting until the others know, and the work has stopped");
+        if took >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
+            progress(PauseEvent::Waiting)?;
         }
         tokio::time::sleep(LOOK_INTERVAL.max(now.observer_elapsed(polled))).await;
     }
@@ -101,35 +113,31 @@ pub(super) async fn nobody_leads(
 
 fn still_led(reports: &[Report]) -> String {
     let led = reports.iter().filter(|report| may_be_led(report)).map(|report| {
-        let leader = leader(report).as_ref().map_or_else(|| "somebody".to_owned(), named);
+        let leader = leader(report).as_ref().map_or_else(|| "somebody".to_owned(), leader_with_term);
         format!("{} by {leader}", report.election)
     });
     let led: Vec<String> = led.collect();
     some_of(&led.iter().map(String::as_str).collect::<Vec<_>>())
 }
 
-/// Why elections are still led.
-#[derive(Clone, Copy)]
-pub(super) enum Cause {
-    /// The time of the pause is up.
-    TimeUp,
-    /// Somebody has ended it.
-    Resumed,
-    /// Work does not stop.
-    Stuck,
+/// Whether the pause has ended, perhaps by another operator.
+async fn is_over(client: &AdminClient, all: bool) -> bool {
+    let mut requests = OperatorRequests::default();
+    let is_read = client.note_store.read(&mut requests).await;
+    let now = clock::now().at;
+    let pause = if all { requests.pause_of_all(now) } else { requests.pause(&client.election, now) };
+    is_read && pause.is_none()
 }
 
-/// Says why elections are still led, and what to do.
-pub(super) fn why_led(led: &str, cause: Cause) -> String {
-    match cause {
-        Cause::TimeUp => format!(
-            "the pause was over before the work had stopped: {led}. Let `--for` be longer than that takes. If the leader runs an \
-             earlier version, which knows no pause, stop it there"
-        ),
-        Cause::Resumed => format!("somebody has ended the pause before the work had stopped: {led}"),
-        Cause::Stuck => format!(
-            "still led: {led}. The work does not stop, or it is a lock, or the leader runs an earlier version, which knows no pause: \
-             stop it there. For all others the pause has begun"
-        ),
+/// The leader after a pause, and how long that took; `None` if it takes too long.
+pub(super) async fn next_leader(client: &AdminClient, begun: Moment) -> Option<(Leader, Duration)> {
+    loop {
+        let leader = leader(&client.poll().await);
+        let took = clock::now().at.observer_elapsed(begun);
+        match leader {
+            Some(leader) => return Some((leader, took)),
+            None if took >= UNHEARD => return None,
+            None => tokio::time::sleep(LOOK_INTERVAL).await,
+        }
     }
 }

@@ -3,17 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_proto::{ListStage, ListVersion, VoterList};
-use quorate_redis::{Survey, VoterError, VoterLists};
+use quorate_redis::{Survey, VoterLists};
 use quorate_runtime::printable;
 
-use super::plan::ResetRefusal;
-use super::text::{self, names};
+use super::error::ResetRefusal;
+use crate::client::VoterFailure;
+use crate::wording::owned;
 
 /// A list of voters that may have a leader, and where it is stored.
 #[derive(Debug, Default)]
-pub(super) struct StoredList {
+pub struct StoredList {
     /// The voters that store it.
-    pub(super) at: Vec<String>,
+    pub at: Vec<String>,
     /// The configuration that reads its voters, for people.
     pub(super) configuration: String,
 }
@@ -30,16 +31,15 @@ fn stored<'a>(read: &'a [(&'a str, &'a Survey)]) -> impl Iterator<Item = (&'a st
 pub(super) fn refuse_configured(
     lists: &VoterLists,
     read: &[(&str, &Survey)],
-    unread: &[(String, VoterError)],
+    unread: &[VoterFailure],
 ) -> Result<(), ResetRefusal> {
     let (list, readable) = (lists.list(), lists.set_of(read.iter().map(|(name, _)| *name)));
-    let too_few = |what: &str, list: VoterList| {
-        let (all, quorum) = (list.deciding(), list.quorum_size());
-        text::too_few(readable.among(all).len(), &format!("{} {what}", all.len()), quorum, unread)
-    };
+    let counts =
+        |list: VoterList| (readable.among(list.deciding()).len(), list.deciding().len(), list.quorum_size());
     let present = list.at(ListVersion::first(false));
     if !present.is_quorum(readable) {
-        return Err(ResetRefusal::NoQuorum(too_few("voters", present)));
+        let (read, all, quorum) = counts(present);
+        return Err(ResetRefusal::NoQuorum { read, all, quorum, unread: unread.to_vec() });
     }
     if list.former().is_empty() {
         return Ok(());
@@ -47,18 +47,12 @@ pub(super) fn refuse_configured(
     let versions = stored(read).filter_map(|(_, value)| ListVersion::parse(value, lists.text()));
     let latest = versions.max_by_key(|version| version.number);
     if latest.is_some_and(|version| version.stage == ListStage::Present && version.number > 1) {
-        return Err(ResetRefusal::Unsafe(format!(
-            "the change to {} has finished, and with formerVoters a reset would let the former voters decide again; remove \
-             formerVoters from all configurations, and reset again",
-            names(&lists.sorted(list.present()))
-        )));
+        return Err(ResetRefusal::ChangeFinished { voters: owned(lists.sorted(list.present())) });
     }
     let former = list.at(ListVersion::first(true));
     if !former.is_quorum(readable) {
-        return Err(ResetRefusal::NoQuorum(format!(
-            "{}\nIf they are gone for good, remove formerVoters from all configurations, and reset again",
-            too_few("former voters", former)
-        )));
+        let (read, all, quorum) = counts(former);
+        return Err(ResetRefusal::NoFormerQuorum { read, all, quorum, unread: unread.to_vec() });
     }
     Ok(())
 }
@@ -72,11 +66,7 @@ pub(super) fn remembered(
     let mut remembered: BTreeMap<Vec<String>, StoredList> = BTreeMap::new();
     for (name, value) in stored(read) {
         let Some((number, lists)) = ListVersion::split(value) else {
-            return Err(ResetRefusal::Unsafe(format!(
-                "what {name} stores belongs to the voters {}, written in a way that this version of Quorate does not \
-                 know; reset with the version that wrote it",
-                printable(value)
-            )));
+            return Err(ResetRefusal::UnknownList { voter: name.to_owned(), stored: printable(value) });
         };
         let (lists, configuration) = match lists.split_once('>') {
             // Another voter has seen the end of that change.
@@ -128,5 +118,11 @@ pub(super) fn refuse_hidden_leader(
     if hidden.len() < quorate_proto::quorum_of(electorate.len()) {
         return Ok(());
     }
-    Err(ResetRefusal::Unsafe(text::hidden_leader(electorate, stored, &hidden, read)))
+    Err(ResetRefusal::HiddenLeader {
+        stored_at: stored.at.clone(),
+        list: electorate.to_vec(),
+        readable: owned(read.iter().map(|(name, _)| *name)),
+        hidden: owned(hidden),
+        configuration: stored.configuration.clone(),
+    })
 }

@@ -1,48 +1,35 @@
 //! Decides from the voters' responses whether their data may be removed, and which. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::time::Duration;
 
-use quorate_proto::{FORMAT, FORMAT_1, LONGEST_TTL, Term, TrustServers, observer_wait, trust_of_format};
-use quorate_redis::{Survey, VoterError, VoterLists};
+use quorate_proto::{LONGEST_TTL, Term, TrustServers, observer_wait, trust_of_format};
+use quorate_redis::{Survey, VoterLists};
 use quorate_runtime::printable;
 
+use super::error::ResetRefusal;
 use super::lists::{StoredList, refuse_configured, refuse_hidden_leader, remembered};
 use super::survey::Surveyed;
-use super::text::names;
-use crate::cli::voters::twins;
+use crate::client::VoterFailure;
+use crate::format_1::expected_format;
+use crate::voters::twins;
+use crate::wording::owned;
 
+/// What a reset will remove, and what it has found.
 #[derive(Debug)]
-pub(super) struct Plan {
+pub struct Plan {
     /// The voters where something is to be removed.
-    pub(super) removable: Vec<String>,
+    pub removable: Vec<String>,
     /// Configured voters that cannot be read, and why.
-    pub(super) unread: Vec<(String, VoterError)>,
+    pub unread: Vec<VoterFailure>,
     /// How long all data must stay unchanged: O of the longest known ttl.
-    pub(super) wait: Duration,
+    pub wait: Duration,
     /// The lists of voters in memories and records, and the voters that have them.
-    pub(super) remembered: BTreeMap<Vec<String>, StoredList>,
+    pub remembered: BTreeMap<Vec<String>, StoredList>,
     /// The largest term stored anywhere.
-    pub(super) largest_term: Term,
+    pub largest_term: Term,
     /// The elections that somebody holds, or held and did not release.
-    pub(super) held: BTreeSet<String>,
-}
-
-/// Why nothing is removed; one sentence or a few.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum ResetRefusal {
-    /// Too few of the configured voters can be read.
-    NoQuorum(String),
-    /// Somebody may lead, or this version does not understand the data.
-    Unsafe(String),
-}
-
-impl fmt::Display for ResetRefusal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self::NoQuorum(sentence) | Self::Unsafe(sentence)) = self;
-        write!(f, "nothing was removed: {sentence}")
-    }
+    pub held: BTreeSet<String>,
 }
 
 /// Makes the plan, which removes nothing if nothing is stored. `own_ttl` counts if the voters know no longer one.
@@ -60,9 +47,14 @@ pub(super) fn judge(
         .iter()
         .filter_map(|surveyed| Some((surveyed.name.as_str(), surveyed.result.as_ref().ok()?)))
         .collect();
-    let unread: Vec<(String, VoterError)> = surveys
+    let unread: Vec<VoterFailure> = surveys
         .iter()
-        .filter_map(|surveyed| Some((surveyed.name.clone(), surveyed.result.as_ref().err()?.clone())))
+        .filter_map(|surveyed| {
+            Some(VoterFailure {
+                voter: surveyed.name.clone(),
+                error: surveyed.result.as_ref().err()?.clone(),
+            })
+        })
         .collect();
     refuse_configured(lists, &read, &unread)?;
     refuse_twins(&read)?;
@@ -96,9 +88,7 @@ fn refuse_twins(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
         if let Some(other) =
             twins(name, read.iter().map(|(name, survey)| (*name, Some(survey.run.process)))).first()
         {
-            return Err(ResetRefusal::Unsafe(format!(
-                "{name} and {other} are the same server; give each voter a server of its own"
-            )));
+            return Err(ResetRefusal::SameServer { voter: (*name).to_owned(), other: (*other).to_owned() });
         }
     }
     Ok(())
@@ -108,15 +98,15 @@ fn refuse_twins(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
 fn refuse_other_formats(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     for (name, survey) in read {
         for (owner, elections) in &survey.owners {
-            let ours = if elections.is_empty() { FORMAT } else { FORMAT_1 };
+            let ours = expected_format(!elections.is_empty());
             // A reset is how `trustServers` is changed, so it removes the memory of any mode.
             let is_of_a_mode = elections.is_empty() && trust_of_format(&owner.format).is_some();
-            if !owner.format.is_empty() && owner.format != ours.to_string() && !is_of_a_mode {
-                return Err(ResetRefusal::Unsafe(format!(
-                    "what {name} stores has format {}, and this version of Quorate knows format {ours}; reset with the \
-                     version that wrote it",
-                    printable(&owner.format)
-                )));
+            if !owner.format.is_empty() && owner.format != ours && !is_of_a_mode {
+                return Err(ResetRefusal::UnknownFormat {
+                    voter: (*name).to_owned(),
+                    stored: printable(&owner.format),
+                    known: ours,
+                });
             }
         }
     }
@@ -131,17 +121,12 @@ fn refuse_wrong_gone(
 ) -> Result<(), ResetRefusal> {
     for name in gone {
         if read.iter().any(|(read, _)| read == name) {
-            return Err(ResetRefusal::Unsafe(format!(
-                "--gone {name}: it is there and answers; leave it out"
-            )));
+            return Err(ResetRefusal::GoneResponds { voter: name.clone() });
         }
         let is_known = remembered.keys().any(|list| list.contains(name))
             || surveys.iter().any(|surveyed| surveyed.name == *name);
         if !is_known {
-            return Err(ResetRefusal::Unsafe(format!(
-                "--gone {}: no voter stores such a name",
-                printable(name)
-            )));
+            return Err(ResetRefusal::GoneUnknown { voter: printable(name) });
         }
     }
     Ok(())
@@ -162,11 +147,6 @@ fn refuse_terms_ahead_of_clocks(largest: Term, read: &[(&str, &Survey)]) -> Resu
         return Ok(());
     }
     let is_there = |(_, survey): &&(&str, &Survey)| largest_term(survey) == largest;
-    let at: Vec<&str> = read.iter().filter(is_there).map(|(name, _)| *name).collect();
-    Err(ResetRefusal::Unsafe(format!(
-        "the largest term, {largest} at {}, is beyond the voters' clocks ({median} ms since 1970), at which the terms of the next \
-         epoch begin, so that they would fall; set the clocks right. If somebody wrote that term by hand and no resource has \
-         seen it, correct it by hand first (the field `:highest` of `{{keyPrefix}}:memory`)",
-        names(&at)
-    )))
+    let stored_at = owned(read.iter().filter(is_there).map(|(name, _)| *name));
+    Err(ResetRefusal::TermAheadOfClocks { term: largest, stored_at, clocks_ms: median })
 }

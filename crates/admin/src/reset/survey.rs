@@ -1,13 +1,13 @@
 //! The requests of a reset to the voters.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_redis::{Listeners, Removal, Survey, Voter};
 
-use crate::cli::voters::{Response, VoterClients};
+use crate::format_1::LegacyRecords;
+use crate::voters::{Response, VoterClients};
 
 /// How many of a voter's elections are checked for listeners.
 const ELECTIONS_LISTENED_TO: usize = 1000;
@@ -24,13 +24,11 @@ const LOOKS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_s
 const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What one voter stores, or why it cannot be read.
-pub(super) type Surveyed = Response<Survey>;
+pub type Surveyed = Response<Survey>;
 
 pub(super) struct ResetClient {
     voters: VoterClients,
-    /// The elections with a record of format 1 at each readable voter. Read once, because that lists all keys of the
-    /// server, and present programs create no such record.
-    old: Vec<Response<BTreeSet<String>>>,
+    legacy: Vec<Response<LegacyRecords>>,
     observe_interval: Duration,
 }
 
@@ -40,9 +38,9 @@ impl ResetClient {
         voters.look_up().await;
         voters.timeout = voters.timeout.max(SHORTEST_TIMEOUT);
         let timeout = voters.timeout;
-        let asking = voters.ask(async |voter, scope| Some(voter.elections_of_format_1(scope, timeout).await));
-        let old = asking.await;
-        Self { voters, old, observe_interval: config.timing.core.observe_interval }
+        let asking = voters.ask(async |voter, scope| Some(LegacyRecords::list(voter, scope, timeout).await));
+        let legacy = asking.await;
+        Self { voters, legacy, observe_interval: config.timing.core.observe_interval }
     }
 
     pub(super) fn interval(&self) -> Duration {
@@ -55,7 +53,8 @@ impl ResetClient {
 
     pub(super) async fn survey(&self) -> Vec<Surveyed> {
         let asking = self.voters.ask(async |voter, scope| {
-            Some(voter.survey(scope, response_of(&self.old, voter), self.timeout()).await)
+            let legacy = response_of(&self.legacy, voter).map(LegacyRecords::elections);
+            Some(voter.survey(scope, legacy, self.timeout()).await)
         });
         asking.await
     }

@@ -1,11 +1,15 @@
 //! Watches that nothing changes, for as long as an unseen leader may believe that it leads.
 
-use std::io::{IsTerminal, Write};
+use std::io;
 use std::time::Duration;
 
-use super::plan::{Plan, ResetRefusal};
+use quorate_redis::Survey;
+use quorate_runtime::{HolderInfo, printable};
+
+use super::ResetEvent;
+use super::error::{ResetError, ResetRefusal};
+use super::plan::Plan;
 use super::survey::{ResetClient, Surveyed};
-use super::text;
 
 /// How long a voter that was read before may be silent at the end of the watch, in request timeouts.
 const TIMEOUTS_OF_PATIENCE: u32 = 4;
@@ -20,8 +24,8 @@ pub(super) async fn stays_unchanged(
     client: &ResetClient,
     plan: &Plan,
     first: &[Surveyed],
-) -> Result<(), ResetRefusal> {
-    let mut progress = Progress::new();
+    progress: &mut impl FnMut(ResetEvent<'_>) -> io::Result<()>,
+) -> Result<(), ResetError> {
     let begun: Vec<_> = first.iter().filter(|surveyed| surveyed.result.is_ok()).collect();
     let mut waiting = begun.clone();
     let mut took = Duration::ZERO;
@@ -30,7 +34,7 @@ pub(super) async fn stays_unchanged(
         let still: Vec<Duration> =
             waiting.iter().map(|surveyed| now.observer_elapsed(surveyed.received)).collect();
         let shortest = still.iter().min().copied().unwrap_or_default();
-        progress.show(plan.wait.saturating_sub(shortest));
+        progress(ResetEvent::Watching(plan.wait.saturating_sub(shortest)))?;
         // At the end the pause is shorter, so that the last poll is not late.
         let pause = client.interval().max(took).min(plan.wait.saturating_sub(shortest)).max(MOMENT);
         tokio::time::sleep(pause).await;
@@ -43,8 +47,7 @@ pub(super) async fn stays_unchanged(
             if let (Ok(before), Ok(survey)) = (&before.result, &now.result)
                 && before.stamp() != survey.stamp()
             {
-                progress.end();
-                return Err(ResetRefusal::Unsafe(text::changed(&now.name, before, survey)));
+                return Err(changed(now.name.clone(), before, survey).into());
             }
         }
         waiting.retain(|before| {
@@ -54,7 +57,6 @@ pub(super) async fn stays_unchanged(
             !stood
         });
         if waiting.is_empty() {
-            progress.end();
             return Ok(());
         }
         let longest = plan.wait + client.timeout() * TIMEOUTS_OF_PATIENCE;
@@ -62,8 +64,7 @@ pub(super) async fn stays_unchanged(
             .iter()
             .find(|before| quorate_host::clock::now().at.observer_elapsed(before.received) >= longest)
         {
-            progress.end();
-            return Err(ResetRefusal::Unsafe(text::fell_silent(&silent.name)));
+            return Err(ResetRefusal::Silent { voter: silent.name.clone() }.into());
         }
     }
 }
@@ -71,35 +72,15 @@ pub(super) async fn stays_unchanged(
 /// The shortest pause, so that the end of the wait is no busy loop.
 const MOMENT: Duration = Duration::from_millis(2);
 
-/// A line that counts down on a terminal, and one line elsewhere.
-struct Progress {
-    is_terminal: bool,
-    is_printed: bool,
-}
-
-impl Progress {
-    fn new() -> Self {
-        Self { is_terminal: std::io::stderr().is_terminal(), is_printed: false }
-    }
-
-    fn show(&mut self, left: Duration) {
-        let mut err = std::io::stderr().lock();
-        let seconds = left.as_millis().div_ceil(100);
-        // If it fails, there is no other place to report it.
-        let _ = if self.is_terminal {
-            write!(err, "\rwatching that nothing changes: {}.{} s left \x1b[K", seconds / 10, seconds % 10)
-        } else if self.is_printed {
-            Ok(())
-        } else {
-            writeln!(err, "watching that nothing changes for {}.{} s", seconds / 10, seconds % 10)
-        };
-        self.is_printed = true;
-    }
-
-    fn end(&self) {
-        if self.is_terminal {
-            // As above.
-            let _ = write!(std::io::stderr().lock(), "\r\x1b[K");
-        }
+/// The refusal if the data of this voter has changed.
+fn changed(voter: String, before: &Survey, now: &Survey) -> ResetRefusal {
+    match now.changed_since(before).filter(|(_, record)| !record.holder.is_empty() && !record.is_released) {
+        Some((election, record)) => ResetRefusal::Led {
+            voter,
+            election: printable(election),
+            holder: HolderInfo::parse(&record.who).identity.unwrap_or_else(|| "somebody".to_owned()),
+        },
+        None if now.is_complete => ResetRefusal::Changed { voter },
+        None => ResetRefusal::Written { voter },
     }
 }

@@ -1,8 +1,8 @@
 //! Requests to an agent: one connection for each request, everything bounded.
 
+use std::error::Error;
 use std::time::Duration;
 
-use anyhow::Context;
 use axum::body::{Body, to_bytes};
 use hyper::header::{AUTHORIZATION, HOST, HeaderValue};
 use hyper::{Method, Request, StatusCode};
@@ -11,7 +11,9 @@ use quorate_supervisor::gate::http_client;
 use tokio::net::TcpStream;
 use url::form_urlencoded;
 
+use super::error::ResignError;
 use super::status::AgentStatus;
+use crate::wording::with_causes;
 
 /// Longer than an agent waits for its work to stop before it says that it is still waiting.
 const RESIGN_LIMIT: Duration = Duration::from_secs(70);
@@ -61,8 +63,8 @@ impl Agent {
     ///
     /// # Errors
     ///
-    /// A sentence, if there is no response from an agent.
-    pub(super) async fn resign(&self, stand_back: Duration, named: &[String]) -> Result<Answer, String> {
+    /// If there is no response from an agent.
+    pub(super) async fn resign(&self, stand_back: Duration, named: &[String]) -> Result<Answer, ResignError> {
         let mut path = format!("/resign?forMs={}", stand_back.as_millis());
         for name in named {
             path.push_str("&election=");
@@ -74,11 +76,7 @@ impl Agent {
             StatusCode::ACCEPTED => Outcome::Stopping,
             StatusCode::FORBIDDEN | StatusCode::BAD_REQUEST => Outcome::Refused,
             _ => {
-                return Err(format!(
-                    "the server at {} is not an agent that can resign (HTTP {}); give the --address of one",
-                    self.address,
-                    code.as_u16()
-                ));
+                return Err(ResignError::CannotResign { address: self.address.clone(), code: code.as_u16() });
             }
         };
         Ok(Answer { outcome, explanation: printable(body.lines().next().unwrap_or_default()), term })
@@ -87,26 +85,28 @@ impl Agent {
     /// # Errors
     ///
     /// As [`Self::resign`].
-    pub(super) async fn status(&self) -> Result<AgentStatus, String> {
+    pub(super) async fn status(&self) -> Result<AgentStatus, ResignError> {
         let AgentResponse { body, .. } = self.ask(Method::GET, "/status", STATUS_LIMIT).await?;
-        AgentStatus::parse(&body).ok_or_else(|| format!("the server at {} is not an agent", self.address))
+        AgentStatus::parse(&body).ok_or_else(|| ResignError::NotAnAgent { address: self.address.clone() })
     }
 
-    async fn ask(&self, method: Method, path: &str, limit: Duration) -> Result<AgentResponse, String> {
+    async fn ask(&self, method: Method, path: &str, limit: Duration) -> Result<AgentResponse, ResignError> {
         let asked = tokio::time::timeout(limit, self.converse(method, path)).await;
-        let failed = |why: &str| {
-            format!("no agent answers at {} ({why}); start one there, or give its --address", self.address)
+        let cause = match asked {
+            Ok(Ok(response)) => return Ok(response),
+            Ok(Err(error)) => with_causes(&*error),
+            Err(_) => "not in time".to_owned(),
         };
-        match asked {
-            Ok(Ok(reply)) => Ok(reply),
-            Ok(Err(error)) => Err(failed(&format!("{error:#}"))),
-            Err(_) => Err(failed("not in time")),
-        }
+        Err(ResignError::Unreachable { address: self.address.clone(), cause })
     }
 
-    async fn converse(&self, method: Method, path: &str) -> anyhow::Result<AgentResponse> {
+    async fn converse(
+        &self,
+        method: Method,
+        path: &str,
+    ) -> Result<AgentResponse, Box<dyn Error + Send + Sync>> {
         let connecting = tokio::time::timeout(CONNECT_LIMIT, TcpStream::connect(&self.address));
-        let stream = connecting.await.context("no connection in time")??;
+        let stream = connecting.await.map_err(|elapsed| format!("no connection in time: {elapsed}"))??;
         let mut request = Request::builder().method(method).uri(path).header(HOST, &self.address);
         if let Some(token) = &self.token {
             request = request.header(AUTHORIZATION, token);

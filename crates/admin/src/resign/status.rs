@@ -21,9 +21,10 @@ pub(super) struct AgentStatus {
 
 /// Who leads, as far as the agent sees.
 #[derive(Clone, Debug, Deserialize, Serialize)]
-pub(super) struct SeenLeader {
+pub struct SeenLeader {
     identity: Option<String>,
-    pub(super) term: Term,
+    /// Its term.
+    pub term: Term,
 }
 
 impl AgentStatus {
@@ -50,8 +51,9 @@ impl AgentStatus {
 }
 
 impl SeenLeader {
-    /// For people.
-    pub(super) fn name(&self) -> String {
+    /// Its identity, for people.
+    #[must_use]
+    pub fn name(&self) -> String {
         self.identity.as_deref().map_or_else(|| "somebody".to_owned(), printable)
     }
 }

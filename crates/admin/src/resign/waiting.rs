@@ -1,6 +1,7 @@
 //! Follows a handover by polling the agent: until its work has stopped, and until others lead.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -8,9 +9,11 @@ use quorate_host::clock;
 use quorate_proto::Term;
 use tokio::time::{sleep, timeout};
 
+use super::ResignEvent;
 use super::agent::Agent;
+use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
-use crate::cli::output;
+use crate::client::REPORT_WAIT_AFTER;
 
 /// Time between two polls of the agent.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -19,23 +22,22 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const NEXT_LEADER_LIMIT: Duration = Duration::from_secs(2);
 /// An agent with the default `timing.observeInterval` polls the voters twice in this part of its ttl.
 const OBSERVATIONS: u32 = 10;
-/// How long the command waits before it says so.
-const SILENCE: Duration = Duration::from_secs(2);
 /// The longest `timing.drainTimeout` plus a ttl.
 const STOP_LIMIT: Duration = Duration::from_mins(70);
 
 /// The terms that the agent hands over, by election.
 pub(super) type Terms<'a> = BTreeMap<&'a str, Term>;
 
-/// Prints a message if the response takes long.
-pub(super) async fn patiently<T>(response: impl Future<Output = T>) -> T {
+/// Awaits the agent's response, and reports it if that takes long.
+pub(super) async fn patiently<T>(
+    response: impl Future<Output = Result<T, ResignError>>,
+    progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
+) -> Result<T, ResignError> {
     let mut response = pin!(response);
-    if let Ok(response) = timeout(SILENCE, &mut response).await {
+    if let Ok(response) = timeout(REPORT_WAIT_AFTER, &mut response).await {
         return response;
     }
-    output::print_error(
-        "no answer yet: it comes when the work has stopped and the lease is released; waiting for it",
-    );
+    progress(ResignEvent::Waiting)?;
     response.await
 }
 
@@ -43,8 +45,8 @@ pub(super) async fn patiently<T>(response: impl Future<Output = T>) -> T {
 ///
 /// # Errors
 ///
-/// A sentence, if that takes longer than work may take to stop.
-pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), String> {
+/// If that takes longer than work may take to stop.
+pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), ResignError> {
     let is_led = |(name, status): (&str, &AgentStatus)| {
         status.term.is_some() && status.term.as_ref() == terms.get(name)
     };
@@ -53,9 +55,7 @@ pub(super) async fn stopped(agent: &Agent, terms: &Terms<'_>) -> Result<(), Stri
             sleep(POLL_INTERVAL).await;
         }
     };
-    timeout(STOP_LIMIT, polling)
-        .await
-        .map_err(|_| "its work has still not stopped; look at it there".to_owned())
+    timeout(STOP_LIMIT, polling).await.map_err(|_| ResignError::NotStopped)
 }
 
 /// The leaders of later terms, by election, as far as the agent sees them in time.

@@ -4,11 +4,10 @@ use quorate_proto::{ListStage, ListVersion, VoterIndex, VoterList, VoterResponse
 use quorate_runtime::{VoterChangeStage, VoterChangeStatus, printable};
 
 use super::report::{PollResult, Report};
-use crate::cli::style::Mark;
 
 /// The part that a voter has in a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::cli) enum Part {
+pub enum Part {
     /// It is in both lists, or there is no change.
     Stays,
     /// It is not among the former voters.
@@ -28,54 +27,17 @@ impl Part {
             _ => Self::Stays,
         }
     }
-
-    /// A voter's name for a table. That it is retired shows as its standing.
-    pub(in crate::cli) fn marked(self, name: &str) -> String {
-        match self {
-            Self::New => format!("{name} (new)"),
-            Self::Retiring => format!("{name} (retiring)"),
-            Self::Stays | Self::Retired => name.to_owned(),
-        }
-    }
 }
 
 /// `from a,b,c to d,e,f`.
-pub(in crate::cli) fn from_to(change: &VoterChangeStatus) -> String {
+#[must_use]
+pub fn from_to(change: &VoterChangeStatus) -> String {
     format!("from {} to {}", change.from.join(","), change.to.join(","))
 }
 
-/// Passes the line about the change to `fact`, if there is one.
-pub(in crate::cli) fn line(report: &Report, fact: &mut impl FnMut(&str, &str, Mark)) {
-    let Some(change) = &report.voter_change else { return };
-    let answering = report.voter.iter().filter(|voter| voter.reachable && change.to.contains(&voter.name));
-    let (stage, mark) = match change.stage {
-        VoterChangeStage::Prepared if answering.count() < quorum_of(change.to.len()) => (
-            "prepared; no majority of the new list answers, so candidates with both lists cannot lead",
-            Mark::Warn,
-        ),
-        VoterChangeStage::Prepared => (
-            "prepared; candidates with only the former list can still lead until `quorate change-voters`",
-            Mark::None,
-        ),
-        VoterChangeStage::Joint => {
-            ("under way; both lists decide until `quorate change-voters` ends", Mark::Warn)
-        }
-        VoterChangeStage::Finished => {
-            ("finished; `quorate check` says when to remove formerVoters", Mark::None)
-        }
-    };
-    fact("change", &format!("{}: {stage}", from_to(change)), mark);
-}
-
-/// For a line of `--watch`.
-pub(super) fn summary(report: &Report) -> String {
-    let summary =
-        |change: &VoterChangeStatus| format!("; change {}: {}", from_to(change), change.stage.word());
-    report.voter_change.as_ref().map(summary).unwrap_or_default()
-}
-
 /// The voters that a quorum needs: `2`, or `2 of a,b,c plus 2 of d,e,f`.
-pub(in crate::cli) fn needed(report: &Report) -> String {
+#[must_use]
+pub fn needed(report: &Report) -> String {
     let of = |list: &[String]| format!("{} of {}", quorum_of(list.len()), list.join(","));
     match &report.voter_change {
         Some(change) if change.stage == VoterChangeStage::Joint => {
@@ -86,7 +48,7 @@ pub(in crate::cli) fn needed(report: &Report) -> String {
 }
 
 /// What `formerVoters` can do about this voter, if it stores another list than the configured ones.
-pub(in crate::cli) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
+pub(crate) fn remedy_for_other_list(poll: &PollResult) -> Option<String> {
     let VoterResponse::Mismatch { electorate_differs: true, .. } = poll.response else { return None };
     let details = poll.details.as_ref().filter(|details| details.foreign_format.is_none())?;
     let stored = printable(details.electorate.as_ref()?);

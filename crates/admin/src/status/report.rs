@@ -14,30 +14,31 @@ use quorate_redis::{Details, VoterLists};
 use quorate_runtime::{ForeignKey, Leader, Pause, VoterChangeStatus, WorkState, printable, voter_change};
 use serde::Serialize;
 
-pub(in crate::cli) use super::candidate::CandidateReport;
+use super::candidate::CandidateReport;
 use super::change::Part;
 use super::lease_holders::{LeaseHolder, holdings, state};
 use super::notes;
-use crate::cli::voters::twins;
+use crate::voters::twins;
+use crate::wording::holder_name;
 
 /// The response of one voter.
 #[derive(Clone, Debug)]
-pub(in crate::cli) struct PollResult {
-    pub(in crate::cli) name: String,
+pub(crate) struct PollResult {
+    pub(crate) name: String,
     /// The voters that were polled.
-    pub(in crate::cli) lists: Arc<VoterLists>,
+    pub(crate) lists: Arc<VoterLists>,
     /// The mode in which it was asked.
-    pub(in crate::cli) trust: TrustServers,
-    pub(in crate::cli) response: VoterResponse,
-    pub(in crate::cli) details: Option<Details>,
+    pub(crate) trust: TrustServers,
+    pub(crate) response: VoterResponse,
+    pub(crate) details: Option<Details>,
     /// Why it did not respond as a voter, as a sentence.
-    pub(in crate::cli) error: Option<String>,
+    pub(crate) error: Option<String>,
     /// The same in two parts: what is wrong, and what to do.
-    pub(in crate::cli) advice: Option<(String, Option<String>)>,
+    pub(crate) advice: Option<(String, Option<String>)>,
     /// `None` if it was silent.
-    pub(in crate::cli) round_trip: Option<Duration>,
+    pub(crate) round_trip: Option<Duration>,
     /// Its wall clock minus this host's.
-    pub(in crate::cli) clock_offset_us: Option<i64>,
+    pub(crate) clock_offset_us: Option<i64>,
 }
 
 impl PollResult {
@@ -49,7 +50,7 @@ impl PollResult {
 /// What the voters' records say together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::cli) enum State {
+pub enum State {
     /// One ballot holds a quorum whose lease keys are alive.
     Leading,
     /// One ballot visibly holds fewer than a quorum, but voters that could not be read may complete it.
@@ -69,7 +70,7 @@ pub(in crate::cli) enum State {
 /// Whether a voter can vote now, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::cli) enum Condition {
+pub enum Condition {
     /// It may vote.
     Member,
     /// It is new or lost its data, and may not vote yet.
@@ -90,14 +91,16 @@ pub(in crate::cli) enum Condition {
 
 impl Condition {
     /// Whether it responded as a voter of this election, able to vote now or later.
-    pub(in crate::cli) fn is_answering(self) -> bool {
+    pub(crate) fn is_answering(self) -> bool {
         match self {
             Self::Member | Self::Joining | Self::Amnesia => true,
             Self::Mismatch | Self::Replica | Self::Duplicate | Self::Silent | Self::Retired => false,
         }
     }
 
-    pub(in crate::cli) fn word(self) -> &'static str {
+    /// As in JSON.
+    #[must_use]
+    pub fn word(self) -> &'static str {
         match self {
             Self::Member => "member",
             Self::Joining => "joining",
@@ -113,113 +116,159 @@ impl Condition {
 
 /// What the holder wrote about itself, and the largest term that its voters store.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(in crate::cli) struct LeaderReport {
+pub struct LeaderReport {
+    /// Its identity, address and term.
     #[serde(flatten)]
-    pub(in crate::cli) leader: Leader,
-    pub(in crate::cli) since: Option<String>,
+    pub leader: Leader,
+    /// When it was elected, by its own clock, as in RFC 3339.
+    pub since: Option<String>,
+}
+
+impl LeaderReport {
+    /// Its identity, with cluster and address if it has given them.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let Leader { identity, cluster, address, .. } = &self.leader;
+        holder_name(identity.as_deref(), [cluster.as_deref(), address.as_deref()])
+    }
 }
 
 /// How many voters may fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::cli) struct Margin {
+pub struct Margin {
     /// Members that may fail before the others are no quorum; null if they are none already.
-    pub(in crate::cli) may_fail: Option<usize>,
+    pub may_fail: Option<usize>,
     /// Voters that hold the leader beyond the quorum; null without a leader.
-    pub(in crate::cli) spare: Option<usize>,
+    pub spare: Option<usize>,
 }
 
 /// What decides whether a name that nobody holds can be taken at a voter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::cli) struct MemoryReport {
+pub struct MemoryReport {
     /// Whether it has a floor, a term that all later ones exceed.
-    pub(in crate::cli) has_floor: bool,
+    pub has_floor: bool,
     /// Its least age, as candidates counted it.
-    pub(in crate::cli) age_ms: u64,
+    pub age_ms: u64,
     /// The age at which no leader can rely on an earlier memory.
-    pub(in crate::cli) needed_age_ms: u64,
+    pub needed_age_ms: u64,
 }
 
 impl MemoryReport {
-    pub(in crate::cli) fn is_old_enough(&self) -> bool {
+    /// Whether it has reached the needed age.
+    #[must_use]
+    pub fn is_old_enough(&self) -> bool {
         self.age_ms >= self.needed_age_ms
     }
 }
 
+/// One voter in a report. A value that it has not shown is null.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::cli) struct VoterReport {
-    pub(in crate::cli) name: String,
+pub struct VoterReport {
+    /// Its configured name.
+    pub name: String,
+    /// Its part in a change of voters.
     #[serde(skip)]
-    pub(in crate::cli) part: Part,
-    pub(in crate::cli) reachable: bool,
-    pub(in crate::cli) standing: Option<&'static str>,
-    pub(in crate::cli) state: Condition,
-    pub(in crate::cli) holds_leader: bool,
-    pub(in crate::cli) lease_remaining_ms: Option<u64>,
-    pub(in crate::cli) term: Option<Term>,
-    pub(in crate::cli) record_version: Option<u64>,
+    pub part: Part,
+    /// Whether it responded, and is not the same server as another voter.
+    pub reachable: bool,
+    /// `member` or `joining`, as it stores that.
+    pub standing: Option<&'static str>,
+    /// Whether it can vote now.
+    pub state: Condition,
+    /// Whether it has the leader's lease key.
+    pub holds_leader: bool,
+    /// The remaining time of its lease key.
+    pub lease_remaining_ms: Option<u64>,
+    /// The term in its record.
+    pub term: Option<Term>,
+    /// The version of its record.
+    pub record_version: Option<u64>,
     /// Whether there is a record of this name. Without one, the version is that of the record that was removed last.
     #[serde(skip)]
-    pub(in crate::cli) has_record: bool,
-    pub(in crate::cli) memory: Option<MemoryReport>,
-    pub(in crate::cli) round_trip_ms: Option<f64>,
-    pub(in crate::cli) clock_offset_ms: Option<f64>,
-    pub(in crate::cli) version: Option<String>,
-    pub(in crate::cli) eviction_policy: Option<String>,
-    pub(in crate::cli) foreign_key: Option<ForeignKey>,
-    pub(in crate::cli) error: Option<String>,
+    pub has_record: bool,
+    /// Whether it can grant a name that nobody holds.
+    pub memory: Option<MemoryReport>,
+    /// How long the poll took.
+    pub round_trip_ms: Option<f64>,
+    /// Its wall clock minus this host's.
+    pub clock_offset_ms: Option<f64>,
+    /// The server's version.
+    pub version: Option<String>,
+    /// The server's `maxmemory-policy`.
+    pub eviction_policy: Option<String>,
+    /// Another client's key in the place of the lease key.
+    pub foreign_key: Option<ForeignKey>,
+    /// Why it did not respond as a voter.
+    pub error: Option<String>,
 }
 
 /// The whole report, for people and programs.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(in crate::cli) struct Report {
-    pub(in crate::cli) election: String,
+pub struct Report {
+    /// The election's name.
+    pub election: String,
     identity: (),
     role: (),
     phase: (),
-    pub(in crate::cli) state: State,
-    pub(in crate::cli) term: Option<Term>,
-    pub(in crate::cli) since: Option<String>,
-    pub(in crate::cli) validity_remaining_ms: u64,
-    pub(in crate::cli) ttl_ms: Option<u64>,
-    pub(in crate::cli) quorum: usize,
+    /// Whether somebody leads.
+    pub state: State,
+    /// The leader's term.
+    pub term: Option<Term>,
+    /// When the leader was elected.
+    pub since: Option<String>,
+    /// For how long a quorum still has the lease key; 0 without a leader.
+    pub validity_remaining_ms: u64,
+    /// The ttl of the present or last holder.
+    pub ttl_ms: Option<u64>,
+    /// How many voters a leader needs.
+    pub quorum: usize,
     /// Those that decide. No count includes others.
-    pub(in crate::cli) voters: usize,
+    pub voters: usize,
+    /// The change of voters, if `formerVoters` is configured.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(in crate::cli) voter_change: Option<VoterChangeStatus>,
+    pub voter_change: Option<VoterChangeStatus>,
     #[serde(skip)]
-    pub(in crate::cli) list: VoterList,
+    pub(crate) list: VoterList,
     #[serde(skip)]
-    pub(in crate::cli) answering: VoterSet,
+    pub(crate) answering: VoterSet,
+    /// The voters that can vote.
     #[serde(skip)]
-    pub(in crate::cli) members: VoterSet,
-    #[serde(serialize_with = "super::trust::serialize")]
-    pub(in crate::cli) trust_servers: TrustServers,
-    pub(in crate::cli) voters_answering: usize,
-    pub(in crate::cli) voters_held: usize,
-    pub(in crate::cli) margin: Margin,
-    pub(in crate::cli) leader: Option<LeaderReport>,
+    pub members: VoterSet,
+    /// The mode in which the voters were asked.
+    #[serde(serialize_with = "super::serialize_trust")]
+    pub trust_servers: TrustServers,
+    /// How many responded as voters of this election.
+    pub voters_answering: usize,
+    /// How many have the lease key of the present or last holder.
+    pub voters_held: usize,
+    /// How many may fail.
+    pub margin: Margin,
+    /// The leader, if it is certain that somebody leads.
+    pub leader: Option<LeaderReport>,
     /// The state of the leader's work, if it publishes one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(in crate::cli) work: Option<WorkState>,
+    pub work: Option<WorkState>,
     /// The last holder of the lease, if it is not certain that somebody leads.
-    pub(in crate::cli) last_holder: Option<LeaderReport>,
-    pub(in crate::cli) voter: Vec<VoterReport>,
-    pub(in crate::cli) notes: Vec<String>,
+    pub last_holder: Option<LeaderReport>,
+    /// Each voter, in the order of the configuration.
+    pub voter: Vec<VoterReport>,
+    /// A line for each voter that needs attention, with the remedy.
+    pub notes: Vec<String>,
     /// Those that have responded lately, of a single election.
-    pub(in crate::cli) candidates: Vec<CandidateReport>,
+    pub candidates: Vec<CandidateReport>,
     /// The pause in force.
-    pub(in crate::cli) pause: Option<Pause>,
+    pub pause: Option<Pause>,
     last_transitions: (),
     history: (),
 }
 
 impl Report {
     /// From the voters' responses, in the order of the configuration.
-    pub(in crate::cli) fn new(election: &str, polls: &[PollResult]) -> Self {
+    pub(crate) fn new(election: &str, polls: &[PollResult]) -> Self {
         let list = polls.first().map_or(VoterList::of(0), |poll| poll.lists.list());
         let conditions: Vec<_> = (0..polls.len()).map(|voter| condition(voter, polls, list)).collect();
         let those = |is: fn(Condition) -> bool| -> VoterSet {
@@ -273,17 +322,19 @@ impl Report {
     }
 
     /// The state of the leader's work, unless that is ready or unknown.
-    pub(in crate::cli) fn unready_work(&self) -> Option<&'static str> {
+    #[must_use]
+    pub fn unready_work(&self) -> Option<&'static str> {
         self.work.filter(|state| *state != WorkState::Ready).map(WorkState::word)
     }
 
     /// Whether a quorum of voters responded.
-    pub(in crate::cli) fn has_quorum(&self) -> bool {
+    #[must_use]
+    pub fn has_quorum(&self) -> bool {
         self.list.is_quorum(self.answering)
     }
 
     /// The report without values that change all the time, to see whether anything else has changed.
-    pub(in crate::cli) fn at_rest(&self) -> Self {
+    pub(crate) fn at_rest(&self) -> Self {
         let mut rest = Self { validity_remaining_ms: 0, ..self.clone() };
         for voter in &mut rest.voter {
             voter.lease_remaining_ms = None;

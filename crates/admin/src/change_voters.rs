@@ -1,0 +1,212 @@
+//! Moves all elections and locks of a key prefix from `formerVoters` to `voters`.
+//!
+//! Promise: nothing is written before the operator has agreed, and the change does not begin while it is known to cost a
+//! holder its lease. Safety rests on the core's [`VoterChange`](quorate_proto::VoterChange) alone. All state is at the
+//! voters, so the process may be killed anywhere.
+
+mod client;
+mod companion;
+mod event;
+mod holders;
+mod progress;
+mod refusal;
+mod text;
+
+use std::time::Duration;
+
+use quorate_config::Config;
+use quorate_proto::{ChangeStep, ListStage, observer_wait};
+use quorate_runtime::printable;
+
+use self::client::{ChangeClient, SeenVoter};
+pub use self::event::{AssumedTtl, ChangeEvent, ChangeSummary, Operator, Wait};
+use self::holders::Holders;
+use self::progress::Progress;
+pub use self::refusal::ChangeError;
+
+/// A change of voters that has not been run yet.
+pub struct Change<'a> {
+    config: &'a Config,
+    client: ChangeClient,
+}
+
+/// Whether a run writes, and who decides that.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChangeMode {
+    /// Only find out what would happen, and wait for nothing.
+    DryRun,
+    /// Call [`Operator::confirm`] first.
+    Confirm,
+    /// The operator has agreed before.
+    Confirmed,
+}
+
+/// How a run has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ChangeOutcome {
+    /// The new list decides now.
+    Done,
+    /// The new list decided before this run.
+    DoneBefore,
+    /// Nothing forbids the change, and nothing was written.
+    DryRun,
+}
+
+impl<'a> Change<'a> {
+    /// Connects to no voter. `gone` names former voters that are off for good. `max_ttl` is the longest ttl of any election
+    /// or lock of the key prefix, and replaces the one that voters assume after a loss of data.
+    ///
+    /// # Errors
+    ///
+    /// Without former voters, and if `gone` does not fit the lists.
+    pub fn new(config: &'a Config, gone: &[String], max_ttl: Option<Duration>) -> Result<Self, ChangeError> {
+        Ok(Self { config, client: ChangeClient::new(config, gone, max_ttl)? })
+    }
+
+    /// The voters of the change.
+    #[must_use]
+    pub fn summary(&self) -> ChangeSummary {
+        ChangeSummary::of(&self.client)
+    }
+
+    /// Begins the change, or continues it. `timeout` limits the waits for voters and holders in all, but not those for a
+    /// ttl to pass.
+    ///
+    /// # Errors
+    ///
+    /// If the stored data forbids the change, the operator declines, or the timeout passes.
+    pub async fn run(
+        self,
+        mode: ChangeMode,
+        timeout: Duration,
+        operator: &mut dyn Operator,
+    ) -> Result<ChangeOutcome, ChangeError> {
+        let Self { config, mut client } = self;
+        let mut progress =
+            Progress::new(operator, if mode == ChangeMode::DryRun { Duration::ZERO } else { timeout });
+        client.look_up().await;
+        reach_all(&mut client, &mut progress).await?;
+        if client.is_done() {
+            return Ok(ChangeOutcome::DoneBefore);
+        }
+        report_risks(config, &client, &mut progress).await?;
+        if mode == ChangeMode::DryRun {
+            report_waits(config, &client, &mut progress).await?;
+        }
+        report_plan(&client, &mut progress)?;
+        match mode {
+            ChangeMode::DryRun => return Ok(ChangeOutcome::DryRun),
+            ChangeMode::Confirm if !progress.is_confirmed()? => return Err(ChangeError::Declined),
+            ChangeMode::Confirm | ChangeMode::Confirmed => {}
+        }
+        let companion = companion::run(config, client.voters().to_vec());
+        let changing = async {
+            until_ready(config, &mut client, &mut progress).await?;
+            carry_out(&mut client, &mut progress).await
+        };
+        tokio::select! {
+            changed = changing => changed.map(|()| ChangeOutcome::Done),
+            error = companion => Err(error),
+        }
+    }
+}
+
+/// Reports what the user's permissions hide, and the standbys that will become inert.
+async fn report_risks(
+    config: &Config,
+    client: &ChangeClient,
+    progress: &mut Progress<'_>,
+) -> Result<(), ChangeError> {
+    let hiding_names = client.former_voters_where(SeenVoter::hides_names);
+    if !hiding_names.is_empty() {
+        progress.notify(ChangeEvent::HoldersUnchecked(&hiding_names))?;
+    }
+    let hiding_keys = client.former_voters_where(|seen| seen.hides_keys);
+    if !hiding_keys.is_empty() {
+        progress.notify(ChangeEvent::LegacyRecordsUnchecked(&hiding_keys))?;
+    }
+    let candidates = crate::check::candidates(config, client.note_store()).await;
+    let outdated = candidates.iter().filter(|candidate| !candidate.has_former_voters);
+    let outdated: Vec<_> = outdated.map(|candidate| printable(&candidate.identity)).collect();
+    if !outdated.is_empty() {
+        progress.notify(ChangeEvent::OutdatedCandidates(&outdated))?;
+    }
+    Ok(())
+}
+
+/// Reports what [`until_ready`] would wait for.
+async fn report_waits(
+    config: &Config,
+    client: &ChangeClient,
+    progress: &mut Progress<'_>,
+) -> Result<(), ChangeError> {
+    if client.stage() == ListStage::Former {
+        let holders = Holders::new(config).waits(client).await;
+        for wait in text::obstacles(client).iter().chain(&holders) {
+            progress.notify(ChangeEvent::WouldWait(wait))?;
+        }
+    }
+    Ok(())
+}
+
+fn report_plan(client: &ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
+    let stage = client.stage();
+    let is_known = stage != ListStage::Former || AssumedTtl::of(client).is_none();
+    let wait = is_known.then(|| observer_wait(client.longest_ttl()));
+    progress.notify(ChangeEvent::Planned { stage, wait })?;
+    progress.explain_assumed_ttl(client)
+}
+
+/// Reads until every voter that is needed has answered, and none gives a reason to refuse.
+async fn reach_all(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
+    loop {
+        client.look().await?;
+        let silent = text::silent_voters(client);
+        if silent.is_empty() {
+            return Ok(());
+        }
+        progress.wait_for(&silent, client).await?;
+    }
+}
+
+/// Waits until the change would cost no holder its lease. One that has begun goes on at once.
+async fn until_ready(
+    config: &Config,
+    client: &mut ChangeClient,
+    progress: &mut Progress<'_>,
+) -> Result<(), ChangeError> {
+    let mut holders = Holders::new(config);
+    while client.stage() == ListStage::Former {
+        let waits = [text::obstacles(client), holders.waits(client).await].concat();
+        // What was read before the question to the user may be old.
+        if waits.is_empty() && holders.has_looked_twice() {
+            let joined = client.names(client.list().present().without(client.list().former()));
+            return progress.notify(ChangeEvent::Ready { joined: &joined, holders: holders.count() });
+        }
+        progress.wait_for(&waits, client).await?;
+        client.look().await?;
+        progress.explain_assumed_ttl(client)?;
+    }
+    Ok(())
+}
+
+async fn carry_out(client: &mut ChangeClient, progress: &mut Progress<'_>) -> Result<(), ChangeError> {
+    client.begin();
+    loop {
+        let before = client.step();
+        client.round().await;
+        refusal::of_round(client)?;
+        match client.step() {
+            ChangeStep::Done => return Ok(()),
+            ChangeStep::Looking => return Err(ChangeError::ChangedBack),
+            ChangeStep::Waiting { wait, .. } if before == ChangeStep::Raising => {
+                progress.notify(ChangeEvent::BothListsDecide)?;
+                progress.explain_assumed_ttl(client)?;
+                progress.wait_for_leases(wait).await?;
+                client.spread_requests().await;
+            }
+            step if step == before => progress.wait_for(&text::obstacles(client), client).await?,
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,33 @@
+//! Would an election work on these voters, with this configuration, from here?
+//!
+//! Promise: a check changes no memory, no record and no lease in force. It polls as a candidate would, but proposes
+//! nothing, and tests permissions by commands that write nothing.
+
+mod access;
+mod address;
+mod change;
+mod election;
+pub(crate) mod examine;
+pub(crate) mod finding;
+mod report;
+mod server;
+mod trust;
+mod witnesses;
+
+use quorate_config::Loaded;
+use quorate_redis::Listed;
+
+pub(crate) use self::change::candidates;
+pub use self::finding::{Finding, Severity, Topic};
+pub use self::report::{CheckReport, RecordedHolder, VoterFacts};
+use crate::voters::VoterClients;
+
+/// Examines all voters of a configuration. Errors of voters and warnings about the configuration become findings.
+pub async fn check(loaded: &Loaded) -> CheckReport {
+    let voters = VoterClients::new(&loaded.config);
+    let notes = voters.note_store();
+    let examined = examine::examine(voters).await;
+    let has_former = loaded.config.voters.iter().any(|voter| voter.listed != Listed::Present);
+    let candidates = if has_former { candidates(&loaded.config, notes).await } else { Vec::new() };
+    CheckReport::new(loaded, &examined, &candidates)
+}

@@ -1,0 +1,44 @@
+//! Who led, from when to when, and why it ended.
+
+use futures_util::stream::{self, StreamExt};
+use quorate_config::Config;
+use quorate_proto::Term;
+use quorate_runtime::Tenure;
+use quorate_runtime::steering::read_settled_history;
+
+use crate::client::{AdminClient, QuorumError, leader};
+use crate::status::Report;
+use crate::voters::AT_ONCE;
+
+/// The leaderships that the voters have recorded.
+pub struct History {
+    /// The oldest comes first.
+    pub tenures: Vec<Tenure>,
+    client: AdminClient,
+}
+
+impl History {
+    /// Reads the history of the configured election, or of `all` elections of its key prefix.
+    ///
+    /// # Errors
+    ///
+    /// If fewer than a quorum of voters can be read.
+    pub async fn read(config: &Config, all: bool) -> Result<Self, QuorumError> {
+        let client = AdminClient::new(config).await;
+        let election = (!all).then_some(client.election.as_str());
+        let Some(tenures) = read_settled_history(&client.note_store, election).await else {
+            return Err(client.explain_no_quorum().await);
+        };
+        Ok(Self { tenures, client })
+    }
+
+    /// Polls for the terms of leaders that are still there. Others may have crashed without a successor.
+    pub async fn leading_terms(&self) -> Vec<Term> {
+        let is_open = |tenure: &&Tenure| tenure.to.is_none() && tenure.ended_before.is_none();
+        let polling = self.tenures.iter().filter(is_open).map(async |tenure| {
+            let voters = self.client.voters.of(&tenure.election);
+            leader(&Report::new(&tenure.election, &voters.poll().await)).map(|leader| leader.term)
+        });
+        stream::iter(polling).buffered(AT_ONCE).filter_map(std::future::ready).collect().await
+    }
+}

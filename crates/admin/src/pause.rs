@@ -1,0 +1,203 @@
+//! Pauses and resumes elections: nobody leads for a while, and everybody can see why.
+
+mod waiting;
+
+use std::io;
+use std::time::Duration;
+
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_proto::whole_ms;
+use quorate_runtime::steering::OperatorRequests;
+use quorate_runtime::{Leader, Pause};
+use serde::Serialize;
+
+use crate::client::{AdminClient, QuorumError, VoterFailure, leader, may_be_led, myself};
+
+/// Programs that are not notified read a pause within 15 s, and their work stops up to 15 s later. With a ttl of 10 s,
+/// these 30 s are the ttl and this.
+const UNHEARD: Duration = Duration::from_secs(20);
+
+/// What [`pause`] and [`resume`] apply to.
+#[derive(Clone, Copy, Debug)]
+pub struct PauseOptions {
+    /// All elections of the key prefix, instead of the configured one.
+    pub all: bool,
+    /// Only find out what would happen.
+    pub is_dry_run: bool,
+}
+
+/// What happens during [`pause`] or [`resume`].
+#[derive(Clone, Copy, Debug)]
+pub enum PauseEvent<'a> {
+    /// Nobody leads the election that is to be paused, so its name may be wrong.
+    NobodyLeads,
+    /// A voter has not stored the request. A quorum has, and candidates copy it from there.
+    VoterMissed(&'a VoterFailure),
+    /// The pause is in force, or would be.
+    Paused {
+        /// Who has asked for it, why, and until when.
+        pause: &'a Pause,
+        /// The leaders of the election's slots, which have to stop. Empty for a pause of all elections.
+        leaders: &'a [Leader],
+    },
+    /// Somebody still leads after some seconds.
+    Waiting,
+    /// The voters do not list the elections, so it stays unknown when nobody leads any more.
+    CannotWait,
+    /// These elections stay paused after the pause of all has ended, because each has a pause of its own.
+    StillPaused(&'a [String]),
+}
+
+/// How [`pause`] or [`resume`] has ended.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct PauseReport {
+    /// Null for all elections of the key prefix.
+    pub election: Option<String>,
+    /// Nothing was changed.
+    pub is_dry_run: bool,
+    /// The pause that begins or ends; null: there was none to end.
+    pub pause: Option<Pause>,
+    /// The leader before the pause, or after it; of several slots, that of the lowest.
+    pub leader: Option<Leader>,
+    /// From the request until nobody led, or somebody led again.
+    pub took_ms: Option<u64>,
+    /// A pause begins, and candidates rely on trials of new revisions. No work runs during a pause, so nothing shows that
+    /// a revision is broken.
+    #[serde(skip)]
+    pub suspends_trials: bool,
+}
+
+/// Why [`pause`] or [`resume`] has failed.
+#[derive(Debug, thiserror::Error)]
+pub enum PauseError {
+    /// Too few voters can be read or written.
+    #[error(transparent)]
+    NoQuorum(#[from] QuorumError),
+    /// The voters have no room for another pause.
+    #[error("too many elections are paused one by one: give --all, or resume some of them")]
+    TooMany,
+    /// One election cannot be resumed while all are paused.
+    #[error("all elections of this key prefix are {}; give --all", .0.sentence())]
+    AllPaused(Box<Pause>),
+    /// The time of the pause is up, and somebody still leads.
+    #[error(
+        "the pause was over before the work had stopped: {led}. Let `--for` be longer than that takes. If the leader runs an \
+         earlier version, which knows no pause, stop it there"
+    )]
+    TimeUp {
+        /// The elections and their leaders.
+        led: String,
+    },
+    /// Another operator has ended the pause, and somebody still leads.
+    #[error("somebody has ended the pause before the work had stopped: {led}")]
+    Resumed {
+        /// The elections and their leaders.
+        led: String,
+    },
+    /// The pause is in force, and somebody still leads after the time that work has to stop.
+    #[error(
+        "still led: {led}. The work does not stop, or it is a lock, or the leader runs an earlier version, which knows no pause: \
+         stop it there. For all others the pause has begun"
+    )]
+    StillLed {
+        /// The elections and their leaders.
+        led: String,
+    },
+    /// The caller could not handle an event.
+    #[error(transparent)]
+    Progress(#[from] io::Error),
+}
+
+/// Begins a pause that `lasts` so long, and waits until nobody leads.
+///
+/// # Errors
+///
+/// If the pause cannot be stored, or somebody still leads in the end.
+pub async fn pause(
+    config: &Config,
+    PauseOptions { all, is_dry_run }: PauseOptions,
+    lasts: Duration,
+    reason: Option<String>,
+    mut progress: impl FnMut(PauseEvent<'_>) -> io::Result<()>,
+) -> Result<PauseReport, PauseError> {
+    let client = AdminClient::new(config).await;
+    // This poll looks up the voters' names and connects, so that the later ones have their whole timeout.
+    client.poll().await;
+    let before = if all { Vec::new() } else { waiting::poll_slots(&client).await };
+    let requests = client.read_from_quorum().await?;
+    let now = clock::now();
+    let election = (!all).then_some(client.election.as_str());
+    if requests.is_full(now.at) && !all {
+        return Err(PauseError::TooMany);
+    }
+    if !all && !before.iter().any(may_be_led) && requests.pause(&client.election, now.at).is_none() {
+        progress(PauseEvent::NobodyLeads)?;
+    }
+    let pause = Pause::new(myself(), reason, now.wall_us, lasts);
+    let leaders: Vec<Leader> = before.iter().filter_map(leader).collect();
+    let awaited = if is_dry_run { None } else { waiting::elections(&client, all).await };
+    if !is_dry_run {
+        let note = requests.to_pause(now, election, &pause, lasts);
+        for missed in client.write_to_quorum(&note, Some(&OperatorRequests::to_undo(&note))).await? {
+            progress(PauseEvent::VoterMissed(&missed))?;
+        }
+    }
+    progress(PauseEvent::Paused { pause: &pause, leaders: &leaders })?;
+    let mut took = None;
+    if let Some(awaited) = awaited {
+        let timeout = config.timing.drain_timeout + config.timing.core.ttl + UNHEARD;
+        took =
+            Some(waiting::nobody_leads(&client, all, awaited, now.at, lasts, timeout, &mut progress).await?);
+    } else if !is_dry_run {
+        progress(PauseEvent::CannotWait)?;
+    }
+    let leader = leaders.into_iter().next();
+    let candidates = client.note_store.of_leader(leader.as_ref()).await.candidates().await;
+    Ok(PauseReport {
+        election: election.map(str::to_owned),
+        is_dry_run,
+        pause: Some(pause),
+        leader,
+        took_ms: took.map(whole_ms),
+        suspends_trials: candidates.iter().any(|candidate| candidate.revision_status().is_some()),
+    })
+}
+
+/// Ends a pause. For one election it waits until somebody leads, for a limited time. It is no error if there is no pause.
+///
+/// # Errors
+///
+/// If the end cannot be stored, or the election would stay paused.
+pub async fn resume(
+    config: &Config,
+    PauseOptions { all, is_dry_run }: PauseOptions,
+    mut progress: impl FnMut(PauseEvent<'_>) -> io::Result<()>,
+) -> Result<PauseReport, PauseError> {
+    let client = AdminClient::new(config).await;
+    let requests = client.read_from_quorum().await?;
+    let now = clock::now().at;
+    let election = (!all).then_some(client.election.as_str());
+    let pause = match requests.pause_of_all(now).map(|(pause, _)| pause) {
+        of_all if all => of_all,
+        Some(of_all) => return Err(PauseError::AllPaused(Box::new(of_all))),
+        None => requests.pause_of_one(&client.election, now),
+    };
+    let ends = pause.is_some() && !is_dry_run;
+    if ends {
+        for missed in client.write_to_quorum(&requests.to_resume(clock::now(), election), None).await? {
+            progress(PauseEvent::VoterMissed(&missed))?;
+        }
+    }
+    if all {
+        let still_paused = requests.paused_elections(now);
+        if !still_paused.is_empty() {
+            progress(PauseEvent::StillPaused(&still_paused))?;
+        }
+    }
+    let next = if ends && !all { waiting::next_leader(&client, now).await } else { None };
+    let (leader, took_ms) = next.map(|(leader, took)| (leader, whole_ms(took))).unzip();
+    let election = election.map(str::to_owned);
+    Ok(PauseReport { election, is_dry_run, pause, leader, took_ms, suspends_trials: false })
+}

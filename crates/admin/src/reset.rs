@@ -1,0 +1,127 @@
+//! Removes what the voters store for a key prefix, so that its elections can begin anew, also with other voters.
+//!
+//! Promise: nothing is removed while a candidate leads or may still believe that it leads, as far as the readable
+//! voters show; and only data is removed that stayed unchanged for long enough. Only the operator knows whether all
+//! candidates have been stopped, so a reset looks for running ones before and after.
+//!
+//! [`Reset::prepare`] only reads. The caller shows the plan, and then calls [`Reset::carry_out`].
+
+mod error;
+mod lists;
+mod plan;
+mod survey;
+mod watch;
+
+use std::io;
+use std::time::Duration;
+
+use quorate_config::Config;
+use quorate_redis::{Listeners, Removal, VoterLists};
+
+pub use self::error::{Leftover, ResetError, ResetRefusal};
+pub use self::lists::StoredList;
+pub use self::plan::Plan;
+use self::survey::ResetClient;
+pub use self::survey::Surveyed;
+use crate::client::VoterFailure;
+use crate::voters::Response;
+
+/// A reset that is safe as far as the voters show. Nothing has been removed yet.
+pub struct Reset {
+    client: ResetClient,
+    surveys: Vec<Surveyed>,
+    listeners: Vec<Response<Listeners>>,
+    plan: Plan,
+}
+
+/// What happens during [`Reset::carry_out`].
+#[derive(Clone, Copy, Debug)]
+pub enum ResetEvent<'a> {
+    /// The data has to stay unchanged for so much longer. Comes before each poll.
+    Watching(Duration),
+    /// The watch has ended, whether the data has changed or not.
+    WatchEnded,
+    /// These voters have removed their data.
+    Removed(&'a [&'a str]),
+}
+
+impl Reset {
+    /// Reads the voters, and plans the removal. `gone` names the voters of stored lists that are off for good.
+    ///
+    /// # Errors
+    ///
+    /// If too few voters can be read, a candidate runs or may lead, or this version does not understand the data.
+    pub async fn prepare(config: &Config, gone: &[String]) -> Result<Self, ResetError> {
+        let client = ResetClient::new(config).await;
+        let surveys = client.survey().await;
+        let lists = VoterLists::of_settings(&config.voters);
+        let plan = plan::judge(&lists, gone, config.timing.core.ttl, &surveys)?;
+        let listeners = if plan.removable.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
+        // Everyone who listens for release notifications is a candidate.
+        for Response { name, result, .. } in &listeners {
+            if let Ok(Listeners { own: own @ 1.., .. }) = result {
+                return Err(ResetRefusal::CandidatesListen { voter: name.clone(), is_one: *own == 1 }.into());
+            }
+        }
+        Ok(Self { client, surveys, listeners, plan })
+    }
+
+    /// What will be removed, and what else is stored.
+    #[must_use]
+    pub fn plan(&self) -> &Plan {
+        &self.plan
+    }
+
+    /// What each configured voter stores.
+    #[must_use]
+    pub fn surveys(&self) -> &[Surveyed] {
+        &self.surveys
+    }
+
+    /// Who listens for release notifications at each readable voter. None of them is known to be a candidate of this
+    /// key prefix and database.
+    #[must_use]
+    pub fn listeners(&self) -> &[Response<Listeners>] {
+        &self.listeners
+    }
+
+    /// The configured voters that cannot be read, and so keep their data.
+    #[must_use]
+    pub fn unread(&self) -> Option<Leftover> {
+        let voters: Vec<String> = self.plan.unread.iter().map(|failure| failure.voter.clone()).collect();
+        (!voters.is_empty()).then_some(Leftover::Unread(voters))
+    }
+
+    /// Watches the data for [`Plan::wait`], and removes it. Returns what is left, which is nothing after a complete reset.
+    ///
+    /// # Errors
+    ///
+    /// If the data changes during the watch, or a voter stops responding. Then nothing is removed.
+    pub async fn carry_out(
+        self,
+        mut progress: impl FnMut(ResetEvent<'_>) -> io::Result<()>,
+    ) -> Result<Vec<Leftover>, ResetError> {
+        let watched = watch::stays_unchanged(&self.client, &self.plan, &self.surveys, &mut progress).await;
+        progress(ResetEvent::WatchEnded)?;
+        watched?;
+        let outcomes = self.client.remove(&self.plan.removable, &self.surveys).await;
+        let mut removed = Vec::new();
+        let mut changed = Vec::new();
+        let mut failed = Vec::new();
+        for Response { name, result, .. } in &outcomes {
+            match result {
+                Ok(Removal::Removed) => removed.push(name.as_str()),
+                Ok(Removal::Changed) => changed.push(name.clone()),
+                Err(error) => failed.push(VoterFailure { voter: name.clone(), error: error.clone() }),
+            }
+        }
+        if !removed.is_empty() {
+            progress(ResetEvent::Removed(&removed))?;
+        }
+        let mut leftovers = Vec::from_iter((!changed.is_empty()).then_some(Leftover::Changed(changed)));
+        leftovers.extend(failed.into_iter().map(Leftover::Failed));
+        leftovers.extend(self.unread());
+        leftovers.extend(self.client.first_to_begin_anew(&removed).await.map(Leftover::BegunAnew));
+        Ok(leftovers)
+    }
+}

@@ -1,0 +1,154 @@
+//! Why a reset removes nothing, or not everything.
+
+use std::io;
+
+use quorate_proto::Term;
+
+use crate::client::VoterFailure;
+use crate::wording::names;
+
+/// Why a reset has stopped.
+#[derive(Debug, thiserror::Error)]
+pub enum ResetError {
+    /// It is not known to be safe.
+    #[error("nothing was removed: {0}")]
+    Refused(#[from] ResetRefusal),
+    /// The caller could not handle an event.
+    #[error(transparent)]
+    Progress(#[from] io::Error),
+}
+
+/// Why nothing may be removed. Text that comes from a voter is printable.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the message of each variant shows what its fields mean")]
+pub enum ResetRefusal {
+    /// Too few of the configured voters can be read.
+    #[error(
+        "{read} of {all} voters can be read, and {quorum} are needed to know that nobody leads{}",
+        lines(unread)
+    )]
+    NoQuorum { read: usize, all: usize, quorum: usize, unread: Vec<VoterFailure> },
+    /// Too few of the former voters can be read.
+    #[error(
+        "{read} of {all} former voters can be read, and {quorum} are needed to know that nobody leads{}\n\
+         If they are gone for good, remove formerVoters from all configurations, and reset again",
+        lines(unread)
+    )]
+    NoFormerQuorum { read: usize, all: usize, quorum: usize, unread: Vec<VoterFailure> },
+    /// The configuration still has the former voters of a finished change.
+    #[error(
+        "the change to {} has finished, and with formerVoters a reset would let the former voters decide again; remove \
+         formerVoters from all configurations, and reset again",
+        names(voters)
+    )]
+    ChangeFinished { voters: Vec<String> },
+    /// Two voters are one server.
+    #[error("{voter} and {other} are the same server; give each voter a server of its own")]
+    SameServer { voter: String, other: String },
+    /// A voter stores data in an unknown format.
+    #[error(
+        "what {voter} stores has format {stored}, and this version of Quorate knows format {known}; reset with the \
+         version that wrote it"
+    )]
+    UnknownFormat { voter: String, stored: String, known: String },
+    /// A voter stores a list of voters that cannot be parsed.
+    #[error(
+        "what {voter} stores belongs to the voters {stored}, written in a way that this version of Quorate does not \
+         know; reset with the version that wrote it"
+    )]
+    UnknownList { voter: String, stored: String },
+    /// A voter that is said to be gone responds.
+    #[error("--gone {voter}: it is there and answers; leave it out")]
+    GoneResponds { voter: String },
+    /// A voter that is said to be gone is in no list.
+    #[error("--gone {voter}: no voter stores such a name")]
+    GoneUnknown { voter: String },
+    /// A quorum of a stored list is neither readable nor gone.
+    #[error(
+        "what {} store belongs to the voters {}, and those that can be read with this configuration are {}; a leader may \
+         live on {}. Reset with {configuration} first; or, where those servers are gone for good, say so: --gone {}",
+        names(stored_at),
+        names(list),
+        names(readable),
+        names(hidden),
+        hidden.join(" --gone ")
+    )]
+    HiddenLeader {
+        stored_at: Vec<String>,
+        list: Vec<String>,
+        readable: Vec<String>,
+        hidden: Vec<String>,
+        configuration: String,
+    },
+    /// The terms of the next epoch would be smaller than a stored one.
+    #[error(
+        "the largest term, {term} at {}, is beyond the voters' clocks ({clocks_ms} ms since 1970), at which the terms of the next \
+         epoch begin, so that they would fall; set the clocks right. If somebody wrote that term by hand and no resource has \
+         seen it, correct it by hand first (the field `:highest` of `{{keyPrefix}}:memory`)",
+        names(stored_at)
+    )]
+    TermAheadOfClocks { term: Term, stored_at: Vec<String>, clocks_ms: u64 },
+    /// Candidates are subscribed to release notifications.
+    #[error(
+        "{} at {voter} for releases of an election with this key prefix; stop {} first, because a \
+         candidate that remembers the old data would begin the election anew next to the new ones. (The connection of a host that died \
+         is closed by the server after its tcp-keepalive, five minutes by default.)",
+        if *is_one { "one candidate listens" } else { "candidates listen" },
+        if *is_one { "it" } else { "them" }
+    )]
+    CandidatesListen { voter: String, is_one: bool },
+    /// The record of a held election has changed during the watch.
+    #[error(
+        "the record of {election} at {voter} changes, so {holder} leads or is being elected; stop all candidates of every election with \
+         this key prefix and reset again"
+    )]
+    Led { voter: String, election: String, holder: String },
+    /// Other data of the key prefix has changed during the watch.
+    #[error(
+        "something changed at {voter} while it was watched: a candidate runs, or the server was restarted; stop all \
+         candidates of every election with this key prefix and reset again"
+    )]
+    Changed { voter: String },
+    /// A server whose elections cannot be listed has had a write during the watch.
+    #[error(
+        "something was written to {voter} while it was watched. Whether it was a candidate cannot be seen, because rights \
+         are missing (+hscan +scan): grant them, or stop everything that writes there, and reset again"
+    )]
+    Written { voter: String },
+    /// A voter has stopped responding during the watch.
+    #[error("{voter} stopped answering while it was watched; reset again when it answers")]
+    Silent { voter: String },
+}
+
+/// Why data of the key prefix is left after a reset.
+#[derive(Debug, thiserror::Error)]
+pub enum Leftover {
+    /// The data of these voters has changed between the watch and the removal.
+    #[error(
+        "something changed at {} in the last moment, so the memory is still there: a candidate still runs; stop \
+         all of them and reset again",
+        names(.0)
+    )]
+    Changed(Vec<String>),
+    /// The removal has failed at a voter.
+    #[error("{0}; reset again when it answers")]
+    Failed(VoterFailure),
+    /// These voters could not be read before.
+    #[error(
+        "not removed from {}, which could not be read: if its data belongs to other voters, candidates become inert \
+         as soon as they read it. Reset again when it answers, before you start them",
+        names(.0)
+    )]
+    Unread(Vec<String>),
+    /// This voter has new data.
+    #[error(
+        "a candidate still runs and has begun the election anew at {0}; stop all candidates and reset again before you \
+         start any with other voters"
+    )]
+    BegunAnew(String),
+}
+
+/// A further line for each voter.
+fn lines(failures: &[VoterFailure]) -> String {
+    failures.iter().flat_map(|failure| ["\n".to_owned(), failure.to_string()]).collect()
+}

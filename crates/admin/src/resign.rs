@@ -1,0 +1,71 @@
+//! Asks an agent to hand over, and reports the next leader.
+//!
+//! It sends requests to agents over HTTP, never to voters. It asks no agent of another election to resign.
+
+mod agent;
+mod error;
+mod find;
+mod hand_over;
+mod several;
+mod status;
+mod target;
+mod waiting;
+
+use std::io;
+use std::time::Duration;
+
+use serde::Serialize;
+
+pub use self::error::{ResignError, TargetError};
+use self::find::Found;
+pub use self::hand_over::SingleResignReport;
+pub use self::several::{Handover, SetResignReport};
+pub use self::status::SeenLeader;
+pub use self::target::ResignTarget;
+
+/// What happens while an agent hands over. Explanations are the agent's own, and printable.
+#[derive(Clone, Copy, Debug)]
+pub enum ResignEvent<'a> {
+    /// The agent has not responded for some seconds. It does when its work has stopped.
+    Waiting,
+    /// The agent has asked its work to stop, which takes long; with its explanation.
+    Stopping(&'a str),
+    /// The agent does not lead any more.
+    Resigned {
+        /// Its election, unless it takes part in a set.
+        election: Option<&'a str>,
+        /// What it has done.
+        explanation: &'a str,
+    },
+}
+
+/// What an agent has released, and who leads now.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+pub enum ResignReport {
+    /// The agent takes part in a single election.
+    One(SingleResignReport),
+    /// The agent takes part in a set.
+    Several(SetResignReport),
+}
+
+/// Asks the agent to hand over, and not to campaign for the time `stand_back`. Waits until its work has stopped, and for
+/// a short time until others lead.
+///
+/// # Errors
+///
+/// If not exactly one agent fits the target, it refuses, or its work does not stop.
+pub async fn resign(
+    target: ResignTarget,
+    stand_back: Duration,
+    mut progress: impl FnMut(ResignEvent<'_>) -> io::Result<()>,
+) -> Result<ResignReport, ResignError> {
+    let named: Vec<_> = target.named.iter().cloned().collect();
+    // An agent returns its status at once. For any other server, do not wait as long as work may take to stop.
+    let Found { agent, status } = find::find(target).await?;
+    if status.is_set() {
+        several::resign(&agent, &status, &named, stand_back, &mut progress).await.map(ResignReport::Several)
+    } else {
+        hand_over::resign(&agent, &status, stand_back, &mut progress).await.map(ResignReport::One)
+    }
+}

@@ -1,0 +1,76 @@
+//! Why no agent is asked to resign, or the agent does not.
+
+use std::io;
+use std::path::PathBuf;
+
+use quorate_config::ConfigError;
+use quorate_host::files::FileError;
+
+const TOKEN_REMEDY: &str = "give the path of a file that holds the agent's token";
+
+/// Why the options and the configuration name no agent. No message has the token in it.
+#[derive(Debug, thiserror::Error)]
+pub enum TargetError {
+    /// The name of an election is invalid, for this reason.
+    #[error("--election {0}")]
+    Election(String),
+    /// The configuration is invalid.
+    #[error(transparent)]
+    Config(#[from] ConfigError),
+    /// The kernel chooses the agent's port.
+    #[error("http.listen has port 0, so that only the agent's log tells where it answers; give --address")]
+    UnknownPort,
+    /// The token file cannot be read.
+    #[error("the token file {} {source}; {TOKEN_REMEDY}", file.display())]
+    TokenFile {
+        /// Its path.
+        file: PathBuf,
+        /// Why it cannot be read.
+        source: FileError,
+    },
+    /// The token does not fit into a header.
+    #[error("the token file {} has more than a line of text; {TOKEN_REMEDY}", .0.display())]
+    InvalidToken(PathBuf),
+}
+
+/// Why an agent has not resigned. Text that comes from an agent is printable.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the message of each variant shows what its fields mean")]
+pub enum ResignError {
+    /// There is no response in HTTP.
+    #[error("no agent answers at {address} ({cause}); start one there, or give its --address")]
+    Unreachable { address: String, cause: String },
+    /// The response to `/status` is not that of an agent.
+    #[error("the server at {address} is not an agent")]
+    NotAnAgent { address: String },
+    /// The response to `/resign` is not that of an agent.
+    #[error(
+        "the server at {address} is not an agent that can resign (HTTP {code}); give the --address of one"
+    )]
+    CannotResign { address: String, code: u16 },
+    /// The agent has other elections, or another identity.
+    #[error(
+        "the agent at {address} has the election {elections} and the identity {identity}, not the {wanted}, so it was not asked to resign; start the \
+         right one, or give its --address, which its log has in the line \"listening\""
+    )]
+    OtherAgent { address: String, elections: String, identity: String, wanted: String },
+    /// The agent lacks one of the named elections.
+    #[error("the agent at {address} takes no part in the election {election}, so it was not asked to resign")]
+    UnknownElection { address: String, election: String },
+    /// More than one agent fits.
+    #[error(
+        "several agents run on this host ({}); name one by {}",
+        agents.join(", "),
+        if *is_one_election { "--address" } else { "--election or --address" }
+    )]
+    SeveralAgents { agents: Vec<String>, is_one_election: bool },
+    /// The agent does not accept the request.
+    #[error("{address} refuses: {explanation}")]
+    Refused { address: String, explanation: String },
+    /// The agent still leads after the longest time that work has to stop.
+    #[error("its work has still not stopped; look at it there")]
+    NotStopped,
+    /// The caller could not handle an event.
+    #[error(transparent)]
+    Progress(#[from] io::Error),
+}

@@ -1,0 +1,109 @@
+//! Which agent is to resign: one at a given address, or the one of this host's configuration.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use hyper::header::HeaderValue;
+use quorate_agent::agent_discovery::reachable;
+use quorate_config::{Environment, Flags, Http, LIST, OwnAgent, election_names, keys, load_own_agent};
+use quorate_host::files;
+
+use super::agent::Agent;
+use super::error::TargetError;
+
+/// What the agent must be. Empty fields accept any.
+pub(super) struct AgentFilter {
+    /// It takes part in one of these.
+    pub(super) elections: BTreeSet<String>,
+    pub(super) identity: Option<String>,
+}
+
+/// The agent to ask, and its token.
+pub struct ResignTarget {
+    /// The agent at the expected address.
+    pub(super) agent: Agent,
+    pub(super) wanted: AgentFilter,
+    /// The elections that the command line names.
+    pub(super) named: BTreeSet<String>,
+    /// No port is configured, so the agent may have taken another one.
+    pub(super) may_have_moved: bool,
+}
+
+impl ResignTarget {
+    /// The agent at `HOST:PORT`, which must take part in these elections. Reads no configuration.
+    ///
+    /// # Errors
+    ///
+    /// If a name or the token is invalid.
+    pub fn at(address: String, elections: &[String], token_file: Option<&Path>) -> Result<Self, TargetError> {
+        let named = named(elections)?;
+        let agent = Agent::new(address, token_file.map(bearer).transpose()?);
+        let wanted = AgentFilter { elections: named.clone(), identity: None };
+        Ok(Self { agent, wanted, named, may_have_moved: false })
+    }
+
+    /// The agent of this host, as the configuration file and the environment describe it. `elections` and `token_file`
+    /// replace the configured ones.
+    ///
+    /// # Errors
+    ///
+    /// If a name, the configuration or the token is invalid, or the port is not known.
+    pub fn local(
+        config_file: Option<PathBuf>,
+        elections: &[String],
+        token_file: Option<&Path>,
+    ) -> Result<Self, TargetError> {
+        let named = named(elections)?;
+        let given = (!elections.is_empty()).then(|| elections.join(LIST));
+        let values = keys::find("election").zip(given).into_iter().collect();
+        let flags = Flags { file: config_file, values, ..Flags::default() };
+        let OwnAgent { http, elections, identity } = load_own_agent(&flags, &Environment::of_this_process())?;
+        let address = own_address(&http).ok_or(TargetError::UnknownPort)?;
+        let bearer = token_file.or(http.resign_token_file.as_deref()).map(bearer).transpose()?;
+        let wanted = AgentFilter { elections, identity };
+        Ok(Self { agent: Agent::new(address, bearer), wanted, named, may_have_moved: !http.is_listen_given })
+    }
+}
+
+/// The names that these patterns stand for.
+fn named(patterns: &[String]) -> Result<BTreeSet<String>, TargetError> {
+    if patterns.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    election_names(patterns.iter().map(String::as_str))
+        .map_err(|invalid| TargetError::Election(invalid.to_string()))
+}
+
+/// The value of the header with the token of this file.
+fn bearer(file: &Path) -> Result<HeaderValue, TargetError> {
+    let token = files::read_password(file)
+        .map_err(|source| TargetError::TokenFile { file: file.to_owned(), source })?;
+    let header = HeaderValue::from_str(&format!("Bearer {token}"));
+    let mut header = header.map_err(|_| TargetError::InvalidToken(file.to_owned()))?;
+    header.set_sensitive(true);
+    Ok(header)
+}
+
+/// Where the configured agent of this host can be reached; `None` if the kernel chooses its port.
+fn own_address(http: &Http) -> Option<String> {
+    (http.listen.port() != 0).then(|| reachable(http.listen).to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
+    use super::*;
+
+    #[test]
+    fn the_own_agent_is_asked_over_loopback_where_it_listens_there() {
+        let own = |listen: &str| {
+            let listen = listen.parse().unwrap();
+            own_address(&Http { listen, is_listen_given: true, resign_token_file: None, socket: None })
+        };
+        assert_eq!(own("[::]:9797").as_deref(), Some("127.0.0.1:9797"));
+        assert_eq!(own("0.0.0.0:80").as_deref(), Some("127.0.0.1:80"));
+        assert_eq!(own("[fe80::1]:80").as_deref(), Some("[fe80::1]:80"));
+        assert_eq!(own("10.1.2.3:80").as_deref(), Some("10.1.2.3:80"));
+        assert_eq!(own("[::]:0"), None);
+    }
+}

@@ -1,0 +1,52 @@
+//! Asks the voters who leads.
+//!
+//! Changes nothing at the voters, except that a poll removes stale lease keys of Quorate, as candidates' polls do.
+
+mod candidate;
+pub(crate) mod change;
+#[cfg(any(test, feature = "test-support"))]
+pub mod fixtures;
+pub(crate) mod groups;
+mod lease_holders;
+mod notes;
+mod poller;
+pub(crate) mod report;
+#[cfg(test)]
+mod tests;
+
+use quorate_proto::TrustServers;
+use serde::{Serialize, Serializer};
+
+pub use self::candidate::CandidateReport;
+pub use self::change::{Part, from_to, needed};
+pub use self::groups::{GroupReport, MemberReport};
+pub use self::poller::{ElectionPoller, SetReport, Share, StatusReport};
+pub use self::report::{Condition, LeaderReport, Margin, MemoryReport, Report, State, VoterReport};
+
+/// All that `quorate status` shows.
+#[derive(Debug, PartialEq, Serialize)]
+pub struct Status {
+    /// Who leads.
+    #[serde(flatten)]
+    pub elections: StatusReport,
+    /// What the voters' Sentinels and nodes say.
+    pub groups: Vec<GroupReport>,
+}
+
+impl Status {
+    /// Polls the voters, and then their Sentinels and nodes.
+    pub async fn read(poller: &ElectionPoller<'_>) -> Self {
+        Self { elections: poller.poll().await, groups: poller.groups().await }
+    }
+
+    /// Whether the two differ in more than the values that change all the time, such as round trips.
+    #[must_use]
+    pub fn differs_from(&self, other: &Self) -> bool {
+        self.elections.at_rest() != other.elections.at_rest() || self.groups != other.groups
+    }
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn serialize_trust<S: Serializer>(trust: &TrustServers, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_str(trust.word())
+}

@@ -1,0 +1,262 @@
+//! Hands leadership over to a chosen candidate, and waits until its work is ready.
+
+use std::pin::pin;
+use std::time::Duration;
+
+use quorate_config::Config;
+use quorate_host::clock;
+use quorate_runtime::steering::{
+    AwaitedWork, CandidateStatus, OperatorRequests, Succession, SwitchoverError, SwitchoverOutcome,
+    SwitchoverPlan, SwitchoverRequest, WorkOutcome, begin_switchover, gap_before, read_history,
+    unready_leader,
+};
+use quorate_runtime::{Leader, Tenure};
+use serde::Serialize;
+
+use crate::client::{AdminClient, LOOK_INTERVAL, QuorumError, REPORT_WAIT_AFTER, leader, may_be_led, myself};
+
+/// The longest `timing.drainTimeout` plus a ttl.
+const STOP_LIMIT: Duration = Duration::from_mins(70);
+/// After so many ttls without a leader, there is no other candidate.
+const TTLS_WITHOUT_LEADER: u32 = 2;
+/// How long to wait until the next leader has recorded for how long nobody led.
+const GAP_PATIENCE: Duration = Duration::from_secs(2);
+
+/// The switchover that an operator asks for.
+#[derive(Clone, Copy, Debug)]
+pub struct SwitchoverOptions<'a> {
+    /// The identity of the candidate that leads next.
+    pub to: &'a str,
+    /// Only find out whether it could lead.
+    pub is_dry_run: bool,
+    /// How long to wait until its work is ready.
+    pub ready_timeout: Duration,
+}
+
+/// What a switchover is waiting for, if that takes long.
+#[derive(Clone, Copy, Debug)]
+pub enum SwitchoverEvent<'a> {
+    /// The leader has not stopped its work yet.
+    LeaderIsStopping,
+    /// The chosen candidate leads, and its work is not ready yet.
+    WaitingForWork {
+        /// Its identity.
+        leader: &'a str,
+    },
+}
+
+/// How a switchover has ended.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SwitchoverReport {
+    /// The election's name.
+    pub election: String,
+    /// Nothing was changed.
+    pub is_dry_run: bool,
+    /// The leader before.
+    pub from: Leader,
+    /// The present leader; null in a dry run.
+    pub leader: Option<Leader>,
+    /// For how long nobody led, as the new leader measured it; null if that is not known.
+    pub nobody_led_ms: Option<f64>,
+    /// Whether the chosen candidate leads and its work is ready; in a dry run, whether it could lead.
+    #[serde(skip)]
+    pub is_done: bool,
+    /// The outcome in words, as `POST /switchover` responds.
+    #[serde(skip)]
+    pub message: String,
+}
+
+/// Why a switchover has not led to a new leader.
+#[derive(Debug, thiserror::Error)]
+pub enum SwitchoverFailure {
+    /// Too few voters can be read.
+    #[error(transparent)]
+    NoQuorum(QuorumError),
+    /// The switchover has not begun, or was undone.
+    #[error(transparent)]
+    Refused(SwitchoverError),
+    /// The leader has stayed, or nobody leads.
+    #[error("nobody has taken over from {from}: {to} has dropped out, or `quorate status` says why")]
+    NotTakenOver {
+        /// The identity of the leader before.
+        from: String,
+        /// The identity of the chosen candidate.
+        to: String,
+    },
+}
+
+/// Hands the configured election over. It is no error if the chosen candidate leads already.
+///
+/// # Errors
+///
+/// If the switchover is refused, or no other candidate takes over.
+pub async fn switch_over(
+    config: &Config,
+    options: SwitchoverOptions<'_>,
+    mut progress: impl FnMut(SwitchoverEvent<'_>),
+) -> Result<SwitchoverReport, SwitchoverFailure> {
+    let SwitchoverOptions { to, is_dry_run, ready_timeout } = options;
+    let client = AdminClient::new(config).await;
+    let request = SwitchoverRequest { to: to.to_owned(), by: myself(), is_dry_run };
+    let before = leader(&client.poll().await);
+    let ttl = config.timing.core.ttl;
+    let begun = begin_switchover(&client.note_store, &client.election, ttl, before.clone(), &request).await;
+    let plan = match (begun, before) {
+        (Ok(plan), _) => plan,
+        (Err(SwitchoverError::NoQuorum), _) => {
+            return Err(SwitchoverFailure::NoQuorum(client.explain_no_quorum().await));
+        }
+        (Err(already @ SwitchoverError::LeadsAlready(_)), Some(leader)) => {
+            return Ok(confirm_leader(&client, leader, &already.to_string(), options, &mut progress).await);
+        }
+        (Err(refusal), _) => return Err(SwitchoverFailure::Refused(refusal)),
+    };
+    let (outcome, leader) = if is_dry_run {
+        (SwitchoverOutcome { is_done: true, sentence: plan.sentence(), nobody_led_ms: None }, None)
+    } else {
+        let Some(next) = next_leader(&client, &plan, ttl, &mut progress).await else {
+            let from = plan.from.identity.as_deref().unwrap_or("unknown").to_owned();
+            return Err(SwitchoverFailure::NotTakenOver { from, to: to.to_owned() });
+        };
+        let work = work_outcome(&client, &plan.to, &next, true, ready_timeout, &mut progress).await;
+        outcome(&client, &plan, &next, work).await
+    };
+    Ok(SwitchoverReport {
+        election: client.election,
+        is_dry_run,
+        from: plan.from,
+        leader,
+        nobody_led_ms: outcome.nobody_led_ms,
+        is_done: outcome.is_done,
+        message: outcome.sentence,
+    })
+}
+
+/// How the switchover to `next` has ended, and who leads now.
+async fn outcome(
+    client: &AdminClient,
+    plan: &SwitchoverPlan,
+    next: &Leader,
+    work: WorkOutcome,
+) -> (SwitchoverOutcome, Option<Leader>) {
+    let history = settled_history(client, next, work).await;
+    // The work of the new leader may have failed at once. Voters that cannot be read prove nothing.
+    let report = client.poll().await;
+    let present = leader(&report).or_else(|| may_be_led(&report).then(|| next.clone()));
+    let election = &client.election;
+    let succession = Succession { election, next, present: present.as_ref(), history: &history, work };
+    (succession.outcome(plan), present)
+}
+
+/// The chosen candidate leads already. A repeated switchover waits for its work as the first one did.
+async fn confirm_leader(
+    client: &AdminClient,
+    leader: Leader,
+    message: &str,
+    options: SwitchoverOptions<'_>,
+    progress: &mut impl FnMut(SwitchoverEvent<'_>),
+) -> SwitchoverReport {
+    let note_store = client.note_store.of_leader(Some(&leader)).await;
+    let work = match unready_leader(&note_store, &client.election, &leader).await {
+        Some(chosen) if !options.is_dry_run => {
+            work_outcome(client, &chosen, &leader, false, options.ready_timeout, progress).await
+        }
+        _ => WorkOutcome::Ready,
+    };
+    SwitchoverReport {
+        election: client.election.clone(),
+        is_dry_run: options.is_dry_run,
+        from: leader.clone(),
+        leader: (work != WorkOutcome::Ended).then_some(leader),
+        nobody_led_ms: None,
+        is_done: work == WorkOutcome::Ready,
+        message: work.qualify(message),
+    }
+}
+
+/// The next leader. `None` if nobody leads for too long, or the leader stays because the chosen candidate has gone.
+async fn next_leader(
+    client: &AdminClient,
+    plan: &SwitchoverPlan,
+    ttl: Duration,
+    progress: &mut impl FnMut(SwitchoverEvent<'_>),
+) -> Option<Leader> {
+    let begun = clock::now().at;
+    let (mut led, mut is_reported, mut is_over) = (begun, false, false);
+    loop {
+        let mut requests = OperatorRequests::default();
+        let (report, is_read) = tokio::join!(client.poll(), client.note_store.read(&mut requests));
+        let now = clock::now().at;
+        match leader(&report) {
+            Some(next) if next.term > plan.from.term => return Some(next),
+            // The next leader removes the request, too, but leads before it does so.
+            Some(_) if is_over => return None,
+            _ => is_over = is_read && requests.switchover(&client.election, now).is_none(),
+        }
+        if may_be_led(&report) {
+            led = now;
+        }
+        let waited = now.observer_elapsed(begun);
+        if now.observer_elapsed(led) >= ttl * TTLS_WITHOUT_LEADER || waited >= STOP_LIMIT {
+            return None;
+        }
+        if waited >= REPORT_WAIT_AFTER && !std::mem::replace(&mut is_reported, true) {
+            progress(SwitchoverEvent::LeaderIsStopping);
+        }
+        tokio::time::sleep(LOOK_INTERVAL).await;
+    }
+}
+
+/// Waits for the work of the chosen candidate, if that is the next leader.
+async fn work_outcome(
+    client: &AdminClient,
+    chosen: &CandidateStatus,
+    next: &Leader,
+    is_new: bool,
+    timeout: Duration,
+    progress: &mut impl FnMut(SwitchoverEvent<'_>),
+) -> WorkOutcome {
+    if next.identity.as_ref() != Some(&chosen.identity) {
+        return WorkOutcome::Ready;
+    }
+    let note_store = &client.note_store.of_leader(Some(next)).await;
+    let awaited = AwaitedWork {
+        note_store,
+        election: &client.election,
+        candidate: &chosen.id,
+        term: next.term,
+        is_new,
+    };
+    let still_leads = || async {
+        let report = client.poll().await;
+        leader(&report).map_or_else(|| may_be_led(&report), |leader| leader.term == next.term)
+    };
+    let mut outcome = pin!(awaited.outcome(timeout, still_leads));
+    if let Ok(outcome) = tokio::time::timeout(REPORT_WAIT_AFTER, &mut outcome).await {
+        return outcome;
+    }
+    progress(SwitchoverEvent::WaitingForWork { leader: &chosen.identity });
+    outcome.await
+}
+
+/// The history, once the next leader has recorded for how long nobody led, and why its leadership has ended if it has.
+/// Or once it has had the time to.
+async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome) -> Vec<Tenure> {
+    let begun = clock::now().at;
+    loop {
+        let history = read_history(&client.note_store, Some(&client.election)).await.unwrap_or_default();
+        let has_reason = |one: &Tenure| {
+            one.term == next.term && one.to.is_some() && one.ended.as_deref() != Some("expired")
+        };
+        let is_reported = if work == WorkOutcome::Ended {
+            history.iter().any(has_reason)
+        } else {
+            gap_before(&history, &client.election, next.term).is_some()
+        };
+        if is_reported || clock::now().at.observer_elapsed(begun) >= GAP_PATIENCE {
+            return history;
+        }
+        tokio::time::sleep(LOOK_INTERVAL).await;
+    }
+}

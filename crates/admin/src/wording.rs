@@ -1,0 +1,57 @@
+//! How findings, errors and commands name holders, and list names.
+
+use std::error::Error;
+use std::iter;
+
+use quorate_runtime::Leader;
+
+/// How many names a line has.
+const NAMED: usize = 5;
+
+/// The first names, and how many more there are.
+#[must_use]
+pub fn some_of(names: &[&str]) -> String {
+    let first = names.iter().take(NAMED).copied().collect::<Vec<_>>().join(", ");
+    match names.len().saturating_sub(NAMED) {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
+/// `a, b and c`.
+#[must_use]
+pub fn names<T: AsRef<str>>(list: &[T]) -> String {
+    match list.split_last() {
+        None => String::new(),
+        Some((only, [])) => only.as_ref().to_owned(),
+        Some((end, begin)) => {
+            let begin: Vec<&str> = begin.iter().map(AsRef::as_ref).collect();
+            format!("{} and {}", begin.join(", "), end.as_ref())
+        }
+    }
+}
+
+/// `orders-1 (eu, 10.1.2.3:9797)`, from its identity, cluster and address.
+#[must_use]
+pub fn holder_name(identity: Option<&str>, place: [Option<&str>; 2]) -> String {
+    let name = identity.unwrap_or("(without a name)");
+    let place: Vec<&str> = place.into_iter().flatten().collect();
+    if place.is_empty() { name.to_owned() } else { format!("{name} ({})", place.join(", ")) }
+}
+
+/// `orders-1, term 7`.
+#[must_use]
+pub fn leader_with_term(leader: &Leader) -> String {
+    format!("{}, term {}", leader.identity.as_deref().unwrap_or("unknown"), leader.term)
+}
+
+/// Copies of names, for an error or an event.
+pub(crate) fn owned<'a>(names: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+    names.into_iter().map(str::to_owned).collect()
+}
+
+/// An error and its causes, in one line.
+pub(crate) fn with_causes(error: &(dyn Error + 'static)) -> String {
+    let chain = iter::successors(Some(error), |&error| error.source());
+    chain.map(ToString::to_string).collect::<Vec<_>>().join(": ")
+}

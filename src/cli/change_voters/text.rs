@@ -1,0 +1,118 @@
+//! The texts of a change, for people.
+
+use std::time::Duration;
+
+use quorate_admin::change_voters::{AssumedTtl, ChangeEvent, ChangeOutcome, ChangeSummary};
+use quorate_admin::wording::{names, some_of};
+use quorate_config::duration;
+use quorate_proto::{LONGEST_TTL, ListStage};
+use quorate_runtime::seconds;
+
+pub(super) fn heading(ChangeSummary { from, to, gone, .. }: &ChangeSummary, key_prefix: &str) -> String {
+    let gone = if gone.is_empty() { String::new() } else { format!(", without {}", names(gone)) };
+    format!(
+        "from {} to {}{gone}, for all elections and locks of the prefix {key_prefix}",
+        from.join(","),
+        to.join(",")
+    )
+}
+
+pub(super) fn event(event: ChangeEvent<'_>, names_election: bool) -> String {
+    let other = if names_election { " of elections that are not configured here" } else { "" };
+    match event {
+        ChangeEvent::HoldersUnchecked(voters) => format!(
+            "not checked at {} (needs +hscan): whether the holders{other} have both lists. Those without will step down",
+            names(voters)
+        ),
+        ChangeEvent::LegacyRecordsUnchecked(voters) => format!(
+            "not checked at {} (needs +scan): records of format 1{other}. That matters only after an upgrade from commit 1723ee8 (docs/upgrading.md)",
+            names(voters)
+        ),
+        ChangeEvent::OutdatedCandidates(identities) => format!(
+            "seen lately without both lists, and unable to lead once the change begins: {}",
+            some_of(&identities.iter().map(String::as_str).collect::<Vec<_>>())
+        ),
+        ChangeEvent::WouldWait(wait) => format!("would wait for {wait}"),
+        ChangeEvent::Planned { stage, wait } => plan(stage, wait),
+        ChangeEvent::TtlAssumed(assumed) => assumed_ttl(assumed),
+        ChangeEvent::Waiting(wait) => format!("waiting for {wait}"),
+        ChangeEvent::Ready { joined, holders } => ready(joined, holders),
+        ChangeEvent::BothListsDecide => "both lists decide now".to_owned(),
+        ChangeEvent::WaitingForLeases(wait) => {
+            format!("waiting {} for leases of the old list to end", seconds(wait))
+        }
+    }
+}
+
+fn plan(stage: ListStage, wait: Option<Duration>) -> String {
+    // The line about the assumed ttl says how long it takes.
+    let Some(wait) = wait.map(seconds) else { return "the change has not begun".to_owned() };
+    match stage {
+        ListStage::Former => {
+            format!("the change has not begun; both lists will decide for about {wait}, and then the new one")
+        }
+        ListStage::Both => format!("the change has begun before; the new list will decide in about {wait}"),
+        ListStage::Present => "the new list decides, but not all voters store that yet".to_owned(),
+    }
+}
+
+/// How long the change takes, why, and how to shorten that.
+fn assumed_ttl(AssumedTtl { voters, wait, longest_seen }: &AssumedTtl) -> String {
+    format!(
+        "this change will take about {}: a voter lost its data while too few others could be read, so the longest \
+         possible ttl, {}, is assumed at {}. To shorten the wait, stop the command and give it the longest ttl of all \
+         elections and locks of the key prefix as --max-ttl (in the chart: voterChange.maxTtl). The longest seen here is {}",
+        seconds(*wait),
+        duration::format(LONGEST_TTL),
+        names(voters),
+        duration::format(*longest_seen)
+    )
+}
+
+fn ready(joined: &[String], held: usize) -> String {
+    let voters = match joined.len() {
+        0 => "all voters are ready".to_owned(),
+        1 => format!("{} has joined", names(joined)),
+        _ => format!("{} have joined", names(joined)),
+    };
+    match held {
+        0 => format!("{voters}; no holder was found"),
+        1 => format!("{voters}; the one holder has both lists"),
+        _ => format!("{voters}; all {held} holders have both lists"),
+    }
+}
+
+/// How the command has ended, and what to do next.
+pub(super) fn conclusion(summary: &ChangeSummary, outcome: ChangeOutcome) -> String {
+    let steps = next_steps(summary);
+    let how = match outcome {
+        ChangeOutcome::DryRun => return format!("dry run: nothing was written. After the change:{steps}"),
+        ChangeOutcome::Done => "done",
+        ChangeOutcome::DoneBefore => "done before",
+    };
+    let verb = if summary.to.len() == 1 { "decides" } else { "decide" };
+    format!("{how}: {} {verb}. Next:{steps}", summary.to.join(","))
+}
+
+fn next_steps(ChangeSummary { retired, staying, are_staying_a_quorum, .. }: &ChangeSummary) -> String {
+    let mut steps = Vec::new();
+    if !retired.is_empty() {
+        steps.push(format!(
+            "turn off {} for good: old voters that restart empty can elect a second leader among candidates with \
+             only the old list",
+            names(retired)
+        ));
+    }
+    if !staying.is_empty() {
+        let together = if *are_staying_a_quorum { "" } else { ", together with a retired voter" };
+        steps.push(format!(
+            "see that no old configuration can reach {}, for example by a new password: after a loss of data \
+             there{together}, a candidate with only the old list could lead next to the real leader",
+            names(staying)
+        ));
+    }
+    steps.push("remove formerVoters from every configuration".to_owned());
+    let numbered: Vec<_> =
+        steps.iter().zip(1..).map(|(step, number)| format!("\n  {number}. {step}")).collect();
+    numbered.concat()
+}

@@ -1,0 +1,37 @@
+//! How `status` shows the candidates.
+
+use std::collections::BTreeSet;
+
+use quorate_admin::status::CandidateReport;
+use quorate_runtime::steering::RevisionStanding;
+
+use crate::cli::style::Mark;
+
+/// The candidates in one line.
+pub(super) fn names(candidates: &[CandidateReport]) -> String {
+    candidates.iter().map(name).collect::<Vec<_>>().join(", ")
+}
+
+fn name(CandidateReport { identity, priority, unable, .. }: &CandidateReport) -> String {
+    let priority = (*priority > 0).then(|| format!("priority {priority}"));
+    let unable = unable.as_ref().map(|why| format!("cannot lead: {why}"));
+    let more: Vec<_> = priority.into_iter().chain(unable).collect();
+    if more.is_empty() { identity.clone() } else { format!("{identity} ({})", more.join("; ")) }
+}
+
+/// Shows each revision that has candidates, once.
+pub(super) fn revision_lines(candidates: &[CandidateReport], fact: &mut impl FnMut(&str, &str, Mark)) {
+    let mut shown = BTreeSet::new();
+    for candidate in candidates {
+        let Some(revision) = candidate.revision.as_ref().filter(|revision| shown.insert(&revision.name))
+        else {
+            continue;
+        };
+        let mark = match revision.standing {
+            RevisionStanding::Proven => Mark::None,
+            RevisionStanding::Failed => Mark::Bad,
+            RevisionStanding::Pending | RevisionStanding::Trial | RevisionStanding::Untried => Mark::Warn,
+        };
+        fact("rollout", &revision.message(&candidate.identity), mark);
+    }
+}

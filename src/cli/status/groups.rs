@@ -1,0 +1,41 @@
+//! How `status` and `check` show what the Sentinels or the nodes of a voter say.
+
+use quorate_admin::status::{GroupReport, MemberReport};
+
+use crate::cli::style::{Mark, Paint};
+
+const HEADINGS: [&str; 5] = ["VOTER", "PRIMARY", "ASKED", "EPOCH", "ANSWER"];
+
+/// An empty line and a row for each member; nothing if there are no groups.
+pub(in crate::cli) fn table(groups: &[GroupReport], paint: Paint) -> String {
+    if groups.is_empty() {
+        return String::new();
+    }
+    let rows = groups.iter().flat_map(|group| group.members.iter().map(|member| row(group, member)));
+    format!("\n{}", paint.table(HEADINGS, rows))
+}
+
+/// For a line of `--watch`.
+pub(super) fn summary(group: &GroupReport) -> String {
+    let agreeing = group.members.iter().filter(|member| member.agrees).count();
+    let primary = group.primary.as_deref().unwrap_or("unknown");
+    format!("; primary of {}: {primary}, named by {agreeing} of {}", group.voter, group.members.len())
+}
+
+fn row(group: &GroupReport, member: &MemberReport) -> (Mark, [String; 5]) {
+    let (mark, answer) = match (&member.primary, member.agrees) {
+        (Some(_), true) if group.has_witnesses => (Mark::None, "agrees".to_owned()),
+        (Some(_), true) => (Mark::None, "agrees; no witness".to_owned()),
+        (Some(primary), false) => (Mark::Warn, format!("names {primary}")),
+        (None, _) => (Mark::Bad, member.error.clone().unwrap_or_default()),
+    };
+    let asked = if group.kind == "sentinel" { "Sentinel" } else { "node" };
+    let cells = [
+        group.voter.clone(),
+        group.primary.clone().unwrap_or_else(|| "unknown".to_owned()),
+        format!("{asked} {}", member.address),
+        member.epoch.map_or_else(|| "-".to_owned(), |epoch| epoch.to_string()),
+        answer,
+    ];
+    (mark, cells)
+}

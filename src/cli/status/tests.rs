@@ -1,0 +1,34 @@
+//! Tables from invented responses of voters.
+
+use quorate_admin::status::fixtures::{WALL_US, expired, held, led_by, observed, released};
+
+use super::table::{line, table};
+use crate::cli::style::Paint;
+
+#[test]
+fn the_table_names_the_leader_since_when_it_leads_and_its_margin() {
+    let report = observed(&[held(1, 1, 9_000), held(2, 1, 4_000), held(3, 1, 8_000)]);
+    let text = table(&report, WALL_US, Paint::Plain);
+    assert!(text.contains("orders-1 (eu, 10.1.2.3:9797)\n"), "{text}");
+    assert!(text.contains("2026-01-02T03:03:00Z (1m5s ago)"), "{text}");
+    assert!(text.contains("3 hold the leader, 1 more than needed"), "{text}");
+    assert!(line(&report, WALL_US).starts_with("2026-01-02T03:04:05.000Z orders-1"));
+}
+
+#[test]
+fn the_table_says_whose_lease_has_expired() {
+    let ended = observed(&[expired(1, 2), expired(2, 2), released(3, 1)]);
+    let text = table(&ended, WALL_US, Paint::Plain);
+    assert!(
+        text.contains("none: the lease of orders-1 (eu, 10.1.2.3:9797), term 102, has expired"),
+        "{text}"
+    );
+}
+
+#[test]
+fn colours_are_for_terminals_and_names_cannot_bring_their_own() {
+    let report = led_by(r#"{"identity":"\u001b[31mred"}"#);
+    assert!(!table(&report, WALL_US, Paint::Plain).contains('\x1b'));
+    assert!(table(&report, WALL_US, Paint::Plain).contains(r"\u{1b}[31mred"));
+    assert!(table(&report, WALL_US, Paint::Colours).contains("\x1b[32m"));
+}
