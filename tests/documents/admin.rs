@@ -1,0 +1,41 @@
+//! `quorate-admin` prints nothing, reads no terminal and chooses no exit code.
+//!
+//! Clippy denies `println!` there. It does not know that `quorate_host::output` prints, too, so this test reads the tokens.
+
+use std::fs;
+
+use proc_macro2::{TokenStream, TokenTree};
+
+use crate::{package, texts};
+
+/// Names that belong to the command line: the standard streams, what writes to them, styles and exit codes.
+const FORBIDDEN: &[&str] =
+    &["stdin", "stdout", "stderr", "output", "print", "println", "eprint", "eprintln", "style", "Exit"];
+
+fn names(tokens: TokenStream) -> Vec<String> {
+    let of_token = |token| match token {
+        TokenTree::Ident(ident) => vec![ident.to_string()],
+        TokenTree::Group(group) => names(group.stream()),
+        TokenTree::Punct(_) | TokenTree::Literal(_) => Vec::new(),
+    };
+    tokens.into_iter().flat_map(of_token).collect()
+}
+
+#[test]
+fn the_admin_crate_uses_no_terminal_and_no_exit_code() {
+    let sources = texts(&["crates/admin/src"]);
+    assert!(sources.len() > 20);
+    for (path, source) in sources {
+        let mut found = names(source.parse().unwrap());
+        found.retain(|name| FORBIDDEN.contains(&name.as_str()));
+        assert!(found.is_empty(), "{}: {found:?}", path.display());
+    }
+}
+
+#[test]
+fn the_admin_crate_parses_no_flags_and_has_typed_errors() {
+    let manifest = fs::read_to_string(package().join("crates/admin/Cargo.toml")).unwrap();
+    for dependency in ["clap", "anyhow"] {
+        assert!(!manifest.lines().any(|line| line.starts_with(dependency)), "{dependency}");
+    }
+}
