@@ -13,6 +13,7 @@ mod poller;
 pub(crate) mod report;
 #[cfg(test)]
 mod tests;
+pub(crate) mod voter;
 
 use quorate_proto::TrustServers;
 use serde::{Serialize, Serializer};
@@ -21,7 +22,8 @@ pub use self::candidate::CandidateReport;
 pub use self::change::{Part, from_to, needed};
 pub use self::groups::{GroupReport, MemberReport};
 pub use self::poller::{ElectionPoller, SetReport, Share, StatusReport};
-pub use self::report::{Condition, LeaderReport, Margin, MemoryReport, Report, State, VoterReport};
+pub use self::report::{LeaderReport, Margin, Report, State};
+pub use self::voter::{Condition, MemoryReport, VoterReport};
 
 /// All that `quorate status` shows.
 #[derive(Debug, PartialEq, Serialize)]

@@ -12,7 +12,8 @@ use quorate_redis::{GroupSurvey, Reply, Scope, Voter, VoterError, VoterLists};
 use quorate_runtime::ScopedVoter;
 use quorate_runtime::steering::NoteStore;
 
-use crate::status::report::{PollResult, Report};
+use crate::status::report::Report;
+use crate::status::voter::PollResult;
 
 /// A resolver repeats a lost request after 5 s, unless it is configured otherwise.
 const LOOK_UP_LIMIT: Duration = Duration::from_secs(6);

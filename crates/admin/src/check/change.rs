@@ -11,7 +11,8 @@ use quorate_runtime::{HolderInfo, VoterChangeStage, printable};
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
 use crate::status::change::from_to;
-use crate::status::report::{Condition, Report};
+use crate::status::report::Report;
+use crate::status::voter::Condition;
 use crate::wording::some_of;
 
 const TURN_OFF: &str = "turn it off, or take away the login that former configurations have";

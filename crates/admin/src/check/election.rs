@@ -12,7 +12,8 @@ use super::examine::Examined;
 use super::finding::{Findings, Severity, Topic};
 use crate::format_1;
 use crate::status::change::{Part, needed, remedy_for_other_list};
-use crate::status::report::{Condition, Report, State, VoterReport};
+use crate::status::report::{Report, State};
+use crate::status::voter::{Condition, VoterReport};
 use crate::voters::twins;
 
 /// A leader and a candidate may differ in ttl by this factor at most.

@@ -8,7 +8,7 @@ use quorate_redis::{
 };
 use quorate_runtime::ScopedVoter;
 
-use crate::status::report::PollResult;
+use crate::status::voter::PollResult;
 use crate::voters::VoterClients;
 
 /// How many round trips are measured at each voter; the median counts.

@@ -11,7 +11,8 @@ use super::{change, election, server};
 use crate::format_1;
 use crate::status::change::Part;
 use crate::status::groups::GroupReport;
-use crate::status::report::{Condition, LeaderReport, Report, State};
+use crate::status::report::{LeaderReport, Report, State};
+use crate::status::voter::Condition;
 
 /// What was measured and read at one voter. A value that it has not shown is null.
 #[derive(Debug, Serialize)]
@@ -169,7 +170,7 @@ impl CheckReport {
     }
 }
 
-fn facts(voter: &Examined, polled: &crate::status::report::VoterReport) -> VoterFacts {
+fn facts(voter: &Examined, polled: &crate::status::VoterReport) -> VoterFacts {
     let inspection = voter.inspection.as_ref().ok();
     let ms = |took: std::time::Duration| (took.as_secs_f64() * 1e5).round() / 1e2;
     let shown = |name: &str| voter.fact(name).map(printable);

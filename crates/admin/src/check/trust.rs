@@ -4,7 +4,7 @@ use quorate_proto::{TRUST_REMEDY, TrustServers, trust_of_format};
 
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
-use crate::status::report::Condition;
+use crate::status::voter::Condition;
 
 /// Returns `true` if the findings explain the voter's state, which then needs no other.
 pub(super) fn judge(voter: &Examined, state: Condition, findings: &mut Findings<'_>) -> bool {

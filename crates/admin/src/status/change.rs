@@ -3,7 +3,8 @@
 use quorate_proto::{ListStage, ListVersion, VoterIndex, VoterList, VoterResponse, quorum_of};
 use quorate_runtime::{VoterChangeStage, VoterChangeStatus, printable};
 
-use super::report::{PollResult, Report};
+use super::report::Report;
+use super::voter::PollResult;
 
 /// The part that a voter has in a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,7 +8,8 @@ use quorate_proto::{
 };
 use quorate_redis::{Details, VoterLists};
 
-use super::report::{PollResult, Report};
+use super::report::Report;
+use super::voter::PollResult;
 
 const TTL: Duration = Duration::from_secs(10);
 /// The time of the responses: 2026-01-02T03:04:05Z.

@@ -6,7 +6,8 @@ use std::time::Duration;
 use quorate_proto::{Ballot, LeaseKey, RecordLocation, Term, VoterIndex, VoterList, VoterSet};
 use quorate_runtime::HolderInfo;
 
-use super::report::{LeaderReport, PollResult, State};
+use super::report::{LeaderReport, State};
+use super::voter::PollResult;
 
 /// A ballot, and what it holds.
 pub(super) struct LeaseHolder {

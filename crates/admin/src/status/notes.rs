@@ -3,7 +3,7 @@
 use quorate_proto::{LeaseKey, TrustServers, whole_ms};
 
 use super::change::remedy_for_other_list;
-use super::report::{Condition, PollResult, same_server};
+use super::voter::{Condition, PollResult, same_server};
 
 /// Each sentence begins with the voter's name.
 pub(super) fn notes(polls: &[PollResult], conditions: &[Condition]) -> Vec<String> {

@@ -6,7 +6,8 @@ use std::time::Duration;
 use quorate_proto::{LeaseKey, Observation, ServerLife, VoterResponse};
 
 use super::fixtures::{expired, held, observed, released, report, run};
-use super::report::{Condition, State};
+use super::report::State;
+use super::voter::Condition;
 
 #[test]
 fn a_ballot_that_holds_a_quorum_leads_until_the_qth_largest_ttl_left() {
