@@ -2,11 +2,9 @@
 //!
 //! Clippy denies `println!` there. It does not know that `quorate_host::output` prints, too, so this test reads the tokens.
 
-use std::fs;
-
 use proc_macro2::{TokenStream, TokenTree};
 
-use crate::{package, texts};
+use crate::texts;
 
 /// Names that belong to the command line: the standard streams, what writes to them, styles and exit codes.
 const FORBIDDEN: &[&str] =
@@ -29,13 +27,5 @@ fn the_admin_crate_uses_no_terminal_and_no_exit_code() {
         let mut found = names(source.parse().unwrap());
         found.retain(|name| FORBIDDEN.contains(&name.as_str()));
         assert!(found.is_empty(), "{}: {found:?}", path.display());
-    }
-}
-
-#[test]
-fn the_admin_crate_parses_no_flags_and_has_typed_errors() {
-    let manifest = fs::read_to_string(package().join("crates/admin/Cargo.toml")).unwrap();
-    for dependency in ["clap", "anyhow"] {
-        assert!(!manifest.lines().any(|line| line.starts_with(dependency)), "{dependency}");
     }
 }

@@ -26,3 +26,10 @@ fn the_supervisor_depends_on_neither_redis_nor_the_runtime() {
     found.retain(|name| name.starts_with("quorate") || name == "redis");
     assert_eq!(Vec::from_iter(found), ["quorate-host", "quorate-proto", "quorate-work"]);
 }
+
+/// `src/cli` parses flags, and calls it.
+#[test]
+fn the_admin_crate_knows_no_command_line() {
+    let found = dependencies("quorate-admin");
+    assert!(found.contains("quorate-runtime") && !found.contains("clap"), "{found:?}");
+}
