@@ -70,8 +70,8 @@ pub struct Timing {
     pub standby_interval: Duration,
     /// How long one request to a voter may take, connecting included; L/20 unless configured.
     pub voter_timeout: Duration,
-    /// Shifts the instants of observations and renewals, which are multiples of `observe_interval`. The same for all
-    /// elections of a process, so that one request can cover many of them; processes differ.
+    /// Shifts the instants of observations and renewals, which are multiples of `observe_interval`. The same for
+    /// hundreds of elections of a process, so that one request can cover many of them; processes differ.
     pub phase: Duration,
 }
 

@@ -30,6 +30,7 @@ mod resigning;
 mod set_status;
 mod status;
 pub mod steering;
+mod tick_offset;
 mod turns;
 mod verify;
 mod voter_change;
@@ -213,17 +214,23 @@ impl ElectionTask {
         dependencies: Dependencies<V, W>,
     ) -> impl Future<Output = Result<(), ElectionError>> + Send {
         // One box for everything: otherwise the future would store its arguments next to what it makes of them.
-        let running = self.begin(dependencies);
-        async move { driver::run(running?).await }
+        let offset = tick_offset::TickOffset::new();
+        let phase = offset.phase(self.settings.timing.observe_interval);
+        let running = self.begin(phase, dependencies);
+        async move {
+            let _offset = offset;
+            driver::run(running?).await
+        }
     }
 
     fn begin<V: VoterPort + ?Sized, W: Work>(
         self,
+        phase: Duration,
         dependencies: Dependencies<V, W>,
     ) -> Result<Box<driver::Running<V, W>>, ElectionError> {
         let mut candidate = Candidate::new(
             quorate_proto::CandidateSettings {
-                timing: Timing { phase: randomness::phase(), ..self.settings.timing },
+                timing: Timing { phase, ..self.settings.timing },
                 voters: self.settings.candidate_info.voters.list(),
                 on_epoch_reset: self.settings.on_epoch_reset,
                 policy: self.settings.policy,

@@ -1,18 +1,6 @@
 //! Random bits of the operating system.
 
-use std::sync::OnceLock;
-use std::time::Duration;
-
-use quorate_proto::{LONGEST_TTL, Operation, Randomness, VoterRequest};
-
-/// When this process polls and renews, relative to others. Drawn once, so that all its elections do so together.
-pub(super) fn phase() -> Duration {
-    static PHASE: OnceLock<Duration> = OnceLock::new();
-    // Without random bits it may coincide with other processes, which only costs a little time.
-    *PHASE.get_or_init(|| {
-        LONGEST_TTL.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX))
-    })
-}
+use quorate_proto::{Operation, Randomness, VoterRequest};
 
 /// Random bits of the operating system, and a seed in case it refuses later.
 pub struct SystemRandomness {

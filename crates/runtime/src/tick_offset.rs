@@ -1,0 +1,66 @@
+//! At which instants an election polls and renews.
+//!
+//! Elections with the same offset share their commands. So those of a process have the same one, in groups: if thousands
+//! asked at one instant, all their requests would be in memory at once, and each would wait behind the others.
+
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use quorate_proto::LONGEST_TTL;
+
+/// Their requests fill two commands.
+const GROUP_SIZE: u32 = 200;
+/// Steps of this part of an interval spread any number of groups evenly.
+const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
+
+static RUNNING_ELECTIONS: AtomicU32 = AtomicU32::new(0);
+
+/// The group of one running election.
+pub(super) struct TickOffset {
+    group: u32,
+}
+
+impl TickOffset {
+    pub(super) fn new() -> Self {
+        Self { group: RUNNING_ELECTIONS.fetch_add(1, Ordering::Relaxed) / GROUP_SIZE }
+    }
+
+    /// The value for [`quorate_proto::Timing::phase`].
+    pub(super) fn phase(&self, observe_interval: Duration) -> Duration {
+        phase_of_process() + observe_interval.mul_f64((f64::from(self.group) * GOLDEN_RATIO).fract())
+    }
+}
+
+impl Drop for TickOffset {
+    fn drop(&mut self) {
+        RUNNING_ELECTIONS.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+/// Drawn once, so that processes differ.
+fn phase_of_process() -> Duration {
+    static PHASE: OnceLock<Duration> = OnceLock::new();
+    // Without random bits it may coincide with other processes, which only costs a little time.
+    *PHASE.get_or_init(|| {
+        LONGEST_TTL.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
+
+    #[test]
+    fn thousands_of_elections_ask_in_groups_at_different_instants() {
+        let offsets: Vec<_> = (0..10_000).map(|_| TickOffset::new()).collect();
+        let mut sizes: BTreeMap<u128, u32> = BTreeMap::new();
+        for offset in &offsets {
+            *sizes.entry(offset.phase(Duration::from_millis(500)).as_millis()).or_default() += 1;
+        }
+        // Elections of other tests may start and end meanwhile.
+        assert!(sizes.len() <= 52 && sizes.values().all(|&size| size < 2 * GROUP_SIZE), "{sizes:?}");
+    }
+}
