@@ -181,7 +181,9 @@ impl VoterError {
         (self.problem.as_deref().unwrap_or(what), self.remedy.as_deref().or(usual))
     }
 
-    pub(super) fn new(kind: VoterErrorKind) -> Self {
+    /// An error of this kind, without details.
+    #[must_use]
+    pub fn new(kind: VoterErrorKind) -> Self {
         Self::with(kind, "")
     }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::FutureExt;
-use futures_util::future::{BoxFuture, join_all};
+use futures_util::future::{BoxFuture, join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{ListStage, VoterSet};
 use quorate_redis::{Note, NotesKey, Scope, Voter, VoterError, VoterLists};
@@ -141,28 +141,44 @@ impl NotesRead {
     }
 }
 
+impl Response {
+    /// Joins the responses to single announcements, and to a read of the operator requests `alone`. Only that read can
+    /// show that the voter refuses the requests: any other refusal may be about a list, and hide a pause.
+    fn of_parts(parts: Vec<Self>, alone: Result<Vec<Note>, VoterError>) -> Self {
+        let mut lists = Vec::new();
+        let mut latest = None;
+        for part in parts {
+            lists.extend(part.lists);
+            latest = part.requests.ok().or(latest);
+        }
+        Self { lists, requests: alone.or_else(|error| latest.ok_or(error)) }
+    }
+}
+
 impl Request {
     /// If the voter refuses the request, each part is sent alone: the user may lack the right to the keys of one election.
     async fn send(&self, announcements: &[Announcement]) -> Response {
-        let together = self.send_together(announcements).await;
-        if announcements.len() < 2 || !together.requests.as_ref().is_err_and(VoterError::is_refusal) {
+        let notified = self.notified.as_ref();
+        let together = self.send_together(announcements, notified).await;
+        if announcements.is_empty() || !together.requests.as_ref().is_err_and(VoterError::is_refusal) {
             return together;
         }
-        let parts: Vec<_> = announcements.chunks(1).map(|one| self.send_together(one)).collect();
-        let mut merged = Response { lists: Vec::new(), requests: together.requests };
-        for Response { lists, requests } in join_all(parts).await {
-            merged.lists.extend(lists);
-            if requests.is_ok() {
-                merged.requests = requests;
+        let lists = async {
+            if announcements.len() == 1 {
+                return vec![together];
             }
-        }
-        merged
+            let parts: Vec<_> =
+                announcements.chunks(1).map(|one| self.send_together(one, notified)).collect();
+            join_all(parts).await
+        };
+        let (parts, alone) = join(lists, self.send_together(&[], None)).await;
+        Response::of_parts(parts, alone.requests)
     }
 
-    async fn send_together(&self, announcements: &[Announcement]) -> Response {
+    async fn send_together(&self, announcements: &[Announcement], notified: Option<&Scope>) -> Response {
         let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.note.as_slice())).collect();
         writes.push((&self.requests_key, &[]));
-        match self.voter.exchange_notes(&writes, self.notified.as_ref(), self.timeout).await {
+        match self.voter.exchange_notes(&writes, notified, self.timeout).await {
             Ok(mut kinds) => {
                 let requests = Ok(kinds.pop().unwrap_or_default());
                 Response { lists: kinds.into_iter().map(Ok).collect(), requests }
@@ -171,5 +187,27 @@ impl Request {
                 Response { lists: vec![Err(error.clone()); announcements.len()], requests: Err(error) }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use quorate_redis::VoterErrorKind::{self, NoPerm, Timeout};
+
+    use super::*;
+
+    fn failed(kind: VoterErrorKind) -> Response {
+        Response { lists: vec![Err(VoterError::new(kind))], requests: Err(VoterError::new(kind)) }
+    }
+
+    #[test]
+    fn a_refused_list_does_not_count_as_a_read_of_the_requests() {
+        let mut read = NotesRead::default();
+        read.add(0, Response::of_parts(vec![failed(NoPerm), failed(Timeout)], Err(VoterError::new(Timeout))));
+        read.add(1, Response::of_parts(vec![failed(NoPerm)], Err(VoterError::new(Timeout))));
+        assert!(read.responded.is_empty());
+        read.add(2, Response::of_parts(vec![failed(NoPerm)], Ok(Vec::new())));
+        read.add(3, Response::of_parts(vec![failed(NoPerm)], Err(VoterError::new(NoPerm))));
+        assert_eq!((read.responded, read.requests.len()), (vec![2, 3], 1));
     }
 }
