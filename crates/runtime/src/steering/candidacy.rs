@@ -216,6 +216,7 @@ impl Steering {
             requests,
             roster,
             is_roster_current: self.view.is_roster_current(),
+            awaits_roster: self.view.awaits_roster(),
             is_informed,
             // The core counts this from when the voters are back, which leaves time to read of a pause.
             min_defer: if self.view.has_read() { Duration::ZERO } else { first_read_limit(&self.note_store) },
@@ -331,10 +332,11 @@ impl Steering {
             rebalancer.learn(election, members);
         }
         self.view.learn(now.at, read, index, &self.directory);
+        self.view.end_read();
         self.view.log_refusal(read, index, election, log);
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();
-        if self.view.is_roster_current() {
+        if !self.view.awaits_roster() {
             let finished = self.seats.finished_switchovers(requests, read.is_informed);
             notes.extend(finished.iter().map(|election| requests.all().to_end_switchover(now, election)));
         }

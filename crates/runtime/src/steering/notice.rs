@@ -16,15 +16,17 @@ pub(super) const NOTICE: Duration = Duration::from_millis(200);
 /// Shared by all elections that learn of their requests at the same time.
 pub(super) struct Notice {
     begun: Moment,
-    /// The candidates as they were then.
-    before: Roster,
+    /// The candidates as they were then. `None` if they could not be read: then no note shows that its writer knows
+    /// of the request.
+    before: Option<Roster>,
     /// How long it took until all had read of a pause.
     took: OnceLock<Duration>,
 }
 
 impl Notice {
     pub(super) fn new(knowledge: &Knowledge<'_>) -> Self {
-        Self { begun: knowledge.now, before: knowledge.roster.clone(), took: OnceLock::new() }
+        let before = knowledge.is_roster_current.then(|| knowledge.roster.clone());
+        Self { begun: knowledge.now, before, took: OnceLock::new() }
     }
 
     /// How long the notice took, once it is over. In a pause no work may begin elsewhere, so that notice lasts until
@@ -35,12 +37,55 @@ impl Notice {
         if reason != HandoverReason::Pause {
             return (waited >= NOTICE).then_some(waited);
         }
-        let has_read = |one: &CandidateStatus| {
-            one.id == me.id || self.before.heartbeat(one).is_none_or(|before| one.has_responded_since(before))
+        let have_all_read = |before: &Roster| {
+            let has_read = |one: &CandidateStatus| {
+                one.id == me.id || before.heartbeat(one).is_none_or(|before| one.has_responded_since(before))
+            };
+            roster.present(now).all(has_read)
         };
         let is_over = self.took.get().is_some()
             || waited >= longest_notice
-            || waited >= NOTICE && !has_unlisted && roster.present(now).all(has_read);
+            || waited >= NOTICE && !has_unlisted && self.before.as_ref().is_some_and(have_all_read);
         is_over.then(|| *self.took.get_or_init(|| waited))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::steering::known_requests::KnownRequests;
+
+    #[test]
+    fn no_note_shortens_the_notice_of_a_pause_that_began_with_a_stale_roster() {
+        let (begun, longest_notice) = (Moment::default(), NOTICE * 10);
+        let roster_with = |heartbeat| {
+            let other = CandidateStatus { id: "other".to_owned(), heartbeat, ..CandidateStatus::default() };
+            let mut roster = Roster::default();
+            roster.learn(begun, &[vec![other.note(longest_notice * 2)]]);
+            roster
+        };
+        let (before, after) = (roster_with(1), roster_with(2));
+        let current = Knowledge {
+            now: begun,
+            me: &CandidateStatus::default(),
+            requests: &KnownRequests::default(),
+            roster: &before,
+            is_roster_current: true,
+            awaits_roster: false,
+            is_informed: true,
+            min_defer: Duration::ZERO,
+            has_unlisted: false,
+            longest_notice,
+            holds_back: false,
+            keeps_trial: false,
+        };
+        let is_over = |is_roster_current, waited| {
+            let notice = Notice::new(&Knowledge { is_roster_current, ..current });
+            let later = Knowledge { now: begun.plus(waited), roster: &after, ..current };
+            notice.took(HandoverReason::Pause, &later).is_some()
+        };
+        assert!(is_over(true, NOTICE * 2));
+        assert!(!is_over(false, NOTICE * 2));
+        assert!(is_over(false, longest_notice + NOTICE));
     }
 }

@@ -30,6 +30,8 @@ pub(super) struct Knowledge<'a> {
     pub(super) roster: &'a Roster,
     /// Whether the roster was read no earlier than the requests for these elections.
     pub(super) is_roster_current: bool,
+    /// Whether it is not, but may be after the next read.
+    pub(super) awaits_roster: bool,
     /// Whether the absence of a pause is known.
     pub(super) is_informed: bool,
     /// How long it leaves a free election to others at least.
@@ -324,7 +326,7 @@ impl Decision<'_> {
                 .then_some(HandoverDelay::Failback);
         }
         // Compared with an older roster, a note from before the request would count as a sign that its writer knows of it.
-        if seat.notice.is_none() && !knowledge.is_roster_current {
+        if seat.notice.is_none() && knowledge.awaits_roster {
             return Some(HandoverDelay::Notice);
         }
         let notice = seat.notice.get_or_insert_with(|| {

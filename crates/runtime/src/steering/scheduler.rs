@@ -277,6 +277,8 @@ impl Scheduler {
     }
 
     fn learn(&mut self, read: &NotesRead, readers: &[CandidacyId]) {
+        // Only a roster that came in one response with the requests is as new as these.
+        let readers = if read.is_split { &[] } else { readers };
         self.candidacies.learn(read.requests.iter().map(|(_, notes)| notes.as_slice()), readers);
     }
 

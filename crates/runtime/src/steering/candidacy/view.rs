@@ -21,7 +21,7 @@ pub(super) struct VoterView {
 }
 
 /// Whether the roster was read after the operator requests for the elections of the candidacy.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum RosterAge {
     #[default]
     Current,
@@ -29,6 +29,19 @@ enum RosterAge {
     Outdated,
     /// A read has begun since.
     Refreshing,
+    /// That read has ended without the list, and so has each one since.
+    Unavailable,
+}
+
+impl RosterAge {
+    /// After responses that are a quorum and have the list, or not.
+    fn after_responses(self, has_list: bool) -> Self {
+        if has_list && self != Self::Outdated { Self::Current } else { self }
+    }
+
+    fn after_read(self) -> Self {
+        if self == Self::Refreshing { Self::Unavailable } else { self }
+    }
 }
 
 /// The shared copy of the requests may be older than a candidacy. So only its own read shows that there is no pause.
@@ -60,6 +73,15 @@ impl VoterView {
         self.age == RosterAge::Current
     }
 
+    /// Whether a read that may make the roster current is due or under way.
+    pub(super) fn awaits_roster(&self) -> bool {
+        matches!(self.age, RosterAge::Outdated | RosterAge::Refreshing)
+    }
+
+    pub(super) fn end_read(&mut self) {
+        self.age = self.age.after_read();
+    }
+
     pub(super) fn outdate_roster(&mut self) {
         self.age = RosterAge::Outdated;
     }
@@ -82,9 +104,7 @@ impl VoterView {
             change_log::full_roster(election);
         }
         directory.set_roster(self.roster.clone());
-        if self.age == RosterAge::Refreshing {
-            self.age = RosterAge::Current;
-        }
+        self.age = self.age.after_responses(read.is_informed && !read.candidates(index).is_empty());
         if read.is_informed {
             self.first_read = FirstRead::Done;
         }
@@ -105,5 +125,23 @@ impl VoterView {
             log.refusal(election, error);
         }
         self.is_refused = refusal.is_some();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failed_read_leaves_the_roster_stale_but_holds_up_no_notice() {
+        let mut view = VoterView::default();
+        view.outdate_roster();
+        view.begin_read(Moment::default(), Duration::ZERO);
+        view.age = view.age.after_responses(false);
+        assert!(!view.is_roster_current() && view.awaits_roster());
+        view.end_read();
+        assert!(!view.is_roster_current() && !view.awaits_roster());
+        assert_eq!(view.age.after_responses(true), RosterAge::Current);
+        assert_eq!(RosterAge::Outdated.after_responses(true), RosterAge::Outdated);
     }
 }

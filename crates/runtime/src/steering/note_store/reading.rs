@@ -38,6 +38,8 @@ pub(in crate::steering) struct NotesRead {
     responded: Vec<usize>,
     /// They are a quorum.
     pub(in crate::steering) is_informed: bool,
+    /// A voter was asked in parts, so a list may be older than the requests, or missing.
+    pub(in crate::steering) is_split: bool,
 }
 
 #[derive(Debug, Default)]
@@ -59,6 +61,7 @@ struct Response {
     /// For each announcement.
     lists: Vec<Result<Vec<Note>, VoterError>>,
     requests: Result<Vec<Note>, VoterError>,
+    is_split: bool,
 }
 
 impl Reading {
@@ -126,7 +129,8 @@ impl NotesRead {
         self.responded.iter().copied().collect()
     }
 
-    fn add(&mut self, voter: usize, Response { lists, requests }: Response) {
+    fn add(&mut self, voter: usize, Response { lists, requests, is_split }: Response) {
+        self.is_split |= is_split;
         for (known, list) in self.lists.iter_mut().zip(lists) {
             match list {
                 Ok(notes) => known.by_voter.push(notes),
@@ -151,7 +155,7 @@ impl Response {
             lists.extend(part.lists);
             latest = part.requests.ok().or(latest);
         }
-        Self { lists, requests: alone.or_else(|error| latest.ok_or(error)) }
+        Self { lists, requests: alone.or_else(|error| latest.ok_or(error)), is_split: true }
     }
 }
 
@@ -181,11 +185,13 @@ impl Request {
         match self.voter.exchange_notes(&writes, notified, self.timeout).await {
             Ok(mut kinds) => {
                 let requests = Ok(kinds.pop().unwrap_or_default());
-                Response { lists: kinds.into_iter().map(Ok).collect(), requests }
+                Response { lists: kinds.into_iter().map(Ok).collect(), requests, is_split: false }
             }
-            Err(error) => {
-                Response { lists: vec![Err(error.clone()); announcements.len()], requests: Err(error) }
-            }
+            Err(error) => Response {
+                lists: vec![Err(error.clone()); announcements.len()],
+                requests: Err(error),
+                is_split: false,
+            },
         }
     }
 }
@@ -197,7 +203,11 @@ mod tests {
     use super::*;
 
     fn failed(kind: VoterErrorKind) -> Response {
-        Response { lists: vec![Err(VoterError::new(kind))], requests: Err(VoterError::new(kind)) }
+        Response {
+            lists: vec![Err(VoterError::new(kind))],
+            requests: Err(VoterError::new(kind)),
+            is_split: false,
+        }
     }
 
     #[test]
