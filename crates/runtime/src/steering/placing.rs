@@ -78,6 +78,7 @@ pub(super) struct Seat {
     /// Since when the balance has seen no leader.
     pub(super) leaderless_since: Option<Moment>,
     notice: Option<Arc<Notice>>,
+    is_notice_of_pause: bool,
     /// The last leadership that was told to end.
     handed_over: Option<Term>,
     /// It leaves a free election to a chosen or preferred candidate for a while.
@@ -131,6 +132,7 @@ impl Seats {
             order,
             leaderless_since: None,
             notice: None,
+            is_notice_of_pause: false,
             handed_over: None,
             defers: false,
             chosen: None,
@@ -324,6 +326,11 @@ impl Decision<'_> {
             seat.notice = None;
             return (reason == HandoverReason::Failback && !self.is_back())
                 .then_some(HandoverDelay::Failback);
+        }
+        // Who has noticed a switchover need not know of a pause that followed it.
+        let is_pause = reason == HandoverReason::Pause;
+        if std::mem::replace(&mut seat.is_notice_of_pause, is_pause) != is_pause {
+            seat.notice = None;
         }
         // Compared with an older roster, a note from before the request would count as a sign that its writer knows of it.
         if seat.notice.is_none() && knowledge.awaits_roster {
