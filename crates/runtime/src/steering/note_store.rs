@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::VoterList;
 use quorate_redis::{Note, NotesAbout, NotesKey, Notification, Scope, VoterError, VoterLists};
@@ -287,6 +288,34 @@ impl NoteStore {
     /// Writes these notes, and returns the bucket of each voter that responds, by the number of the voter.
     pub(super) async fn history(&self, bucket: Bucket, notes: &[Note]) -> Vec<(usize, Vec<Note>)> {
         first_kinds(self.exchange(&[NoteKind::History(bucket)], notes).await)
+    }
+
+    /// The same, but once a quorum has responded, it waits no longer than `grace` for the other voters.
+    pub(super) async fn history_within(
+        &self,
+        bucket: Bucket,
+        notes: &[Note],
+        grace: Duration,
+    ) -> Vec<(usize, Vec<Note>)> {
+        let kinds = [NoteKind::History(bucket)];
+        let mut pending = FuturesUnordered::new();
+        for (number, place) in self.asked() {
+            let exchange = self.exchange_at(place, &kinds, notes, false);
+            pending.push(async move { Some((number, exchange.await.ok()?.pop()?)) });
+        }
+        let mut responses = Vec::new();
+        while !self.is_quorum(&responses)
+            && let Some(response) = pending.next().await
+        {
+            responses.extend(response);
+        }
+        let others = async {
+            while let Some(response) = pending.next().await {
+                responses.extend(response);
+            }
+        };
+        let _ = tokio::time::timeout(grace, others).await;
+        responses
     }
 
     /// Writes notes of the first kind, and returns all notes of each kind, voter by voter. Retired voters come

@@ -30,6 +30,8 @@ const MOST_REREADS_OF_SETS: u32 = 2;
 const MEMBERS_PER_READ_DELAY: usize = 10;
 /// About how long the voters need for each of many elections.
 const ELECTION_TAKES: Duration = Duration::from_millis(1);
+/// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES`], which cancels it.
+const FLUSH_GRACE: Duration = Duration::from_millis(50);
 /// Interval of attempts to write while fewer than a quorum of voters respond.
 const RETRY: Duration = Duration::from_secs(5);
 /// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
@@ -127,8 +129,7 @@ impl Buckets {
             }
             () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() => {
                 let now = clock::now().at;
-                let is_due = |bucket: &BucketRecorder| bucket.due.is_some_and(|due| due.is_at_or_before(now));
-                self.write(note_store, BUCKETS_AT_ONCE, is_due).await;
+                self.write(note_store, BUCKETS_AT_ONCE, note_store.timeout(), |bucket| bucket.is_due(now)).await;
             }
             else => {}
         }
@@ -141,8 +142,10 @@ impl Buckets {
             let wait = ELECTION_TAKES.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
             tokio::time::sleep(wait.min(READ_DELAY)).await;
         }
-        // All at once: each waits for a silent voter.
-        let writing = self.write(note_store, usize::MAX, |bucket| !bucket.unwritten.is_empty());
+        // All at once: each waits for a silent voter. What is due may have been interrupted by this flush.
+        let now = clock::now().at;
+        let is_meant = |bucket: &BucketRecorder| !bucket.unwritten.is_empty() || bucket.is_due(now);
+        let writing = self.write(note_store, usize::MAX, FLUSH_GRACE, is_meant);
         let _ = tokio::time::timeout(LAST_NOTES, writing).await;
         self.all.retain(|_, bucket| !bucket.elections.is_empty() || !bucket.unwritten.is_empty());
     }
@@ -172,10 +175,12 @@ impl Buckets {
         &mut self,
         note_store: &NoteStore,
         at_once: usize,
+        grace: Duration,
         is_meant: impl Fn(&BucketRecorder) -> bool,
     ) {
         let meant = self.all.iter_mut().filter(|(_, recorder)| is_meant(recorder));
-        let writes: Vec<_> = meant.map(|(bucket, recorder)| recorder.write(note_store, *bucket)).collect();
+        let writes: Vec<_> =
+            meant.map(|(bucket, recorder)| recorder.write(note_store, *bucket, grace)).collect();
         stream::iter(writes).buffer_unordered(at_once).count().await;
     }
 }
@@ -198,6 +203,10 @@ struct BucketRecorder {
 }
 
 impl BucketRecorder {
+    fn is_due(&self, now: Moment) -> bool {
+        self.due.is_some_and(|due| due.is_at_or_before(now))
+    }
+
     fn add(&mut self, handle: ElectionHandle) {
         self.elections.entry(handle.candidate_info().election.clone()).or_default().push(handle);
         self.changed();
@@ -263,9 +272,9 @@ impl BucketRecorder {
     }
 
     /// Writes new notes, reads those of others, and notes when to do so again, if at all.
-    async fn write(&mut self, note_store: &NoteStore, bucket: Bucket) {
+    async fn write(&mut self, note_store: &NoteStore, bucket: Bucket, grace: Duration) {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
-        let responses = note_store.history(bucket, &notes).await;
+        let responses = note_store.history_within(bucket, &notes, grace).await;
         if !note_store.is_quorum(&responses) {
             self.due = Some(clock::now().at.plus(RETRY));
             return;
