@@ -12,7 +12,7 @@ use futures_util::future::{BoxFuture, FutureExt, OptionFuture};
 use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::Note;
-use tokio_util::sync::DropGuard;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use self::view::VoterView;
 use super::change_log::ChangeLog;
@@ -50,6 +50,8 @@ pub(super) struct Steering {
     outlook: Outlook,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
+    /// Cancelled by its farewell.
+    unlisted: CancellationToken,
     /// Tells the elections that nobody steers them any more.
     _ended: DropGuard,
 }
@@ -89,6 +91,7 @@ impl Steering {
             view: VoterView::default(),
             outlook: Outlook::default(),
             is_note_outdated: false,
+            unlisted: CancellationToken::new(),
             note_store,
             switcher,
             directory,
@@ -291,7 +294,8 @@ impl Steering {
         self.is_note_outdated = false;
         self.view.begin_read(now, first_read_limit(&self.note_store));
         let note = self.local.note(self.note_lifetime());
-        (self.note_store.announcement(Some(note)), std::mem::take(&mut self.outlook.calls))
+        let announcement = self.note_store.announcement(Some(note));
+        (announcement.map(|one| one.until(self.unlisted.clone())), std::mem::take(&mut self.outlook.calls))
     }
 
     /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
@@ -356,6 +360,7 @@ impl Steering {
 
     /// Returns what removes its note, or a last note with news about its revision, and whether to notify the others.
     pub(super) fn farewell(&mut self) -> (Option<Announcement>, bool) {
+        self.unlisted.cancel();
         let has_news = self.work.as_deref_mut().is_some_and(WorkSteering::take_news);
         let note =
             if has_news { self.local.last_note(LAST_NOTE_LASTS) } else { self.local.candidate.farewell() };

@@ -171,7 +171,11 @@ impl NoteStore {
 
     /// What writes this note to the list of candidates, and reads that list. `None` without voters.
     pub(super) fn announcement(&self, note: Option<Note>) -> Option<Announcement> {
-        Some(Announcement { list: self.key(self.places.first()?, NoteKind::Candidates), note })
+        Some(Announcement {
+            list: self.key(self.places.first()?, NoteKind::Candidates),
+            note,
+            withdrawn: None,
+        })
     }
 
     /// As [`Self::read_all`], for any lists of candidates of the key prefix.

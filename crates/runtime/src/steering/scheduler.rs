@@ -8,6 +8,7 @@ mod candidacies;
 mod timetable;
 
 use std::iter::from_fn;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt, join_all};
@@ -15,7 +16,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_host::clock;
 use quorate_proto::Moment;
 use quorate_redis::{Note, Notification};
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
 
 use self::candidacies::Candidacies;
@@ -30,6 +31,8 @@ use super::{Change, LAST_NOTES};
 const MAX_BATCH: usize = 100;
 /// How many batches may wait for a quorum. A renewal waits behind no more than these, and a silent voter holds up none.
 const MAX_BATCHES: usize = 4;
+/// How long farewells wait for their turn, so that a process without a quorum ends in time.
+const MAX_FAREWELL_WAIT: Duration = Duration::from_secs(1);
 /// How many commands are taken before the task looks at its timers and jobs again.
 const MAX_COMMANDS: usize = 1024;
 
@@ -62,6 +65,8 @@ struct Scheduler {
     jobs: FuturesUnordered<BoxFuture<'static, Done>>,
     /// The jobs that write the last notes of candidacies. The task does not end before them.
     farewells: FuturesUnordered<BoxFuture<'static, ()>>,
+    /// Lets [`MAX_BATCHES`] of them wait for a quorum. They have their own window, so that they delay no read of a pause.
+    farewell_window: Arc<Semaphore>,
     /// How many batches wait for a quorum.
     batches: usize,
     /// When to read the operator requests even if no candidacy is due.
@@ -82,6 +87,7 @@ pub(super) async fn run(note_store: NoteStore, commands: mpsc::UnboundedReceiver
         candidacies: Candidacies::new(recorder),
         jobs: FuturesUnordered::new(),
         farewells: FuturesUnordered::new(),
+        farewell_window: Arc::new(Semaphore::new(MAX_BATCHES)),
         batches: 0,
         requests_due: None,
         round_due: None,
@@ -319,10 +325,17 @@ impl Scheduler {
         let farewells = farewells.into_iter().flatten().collect();
         let mut unlisting = self.note_store.announce(farewells, calls.contains(&true));
         let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
+        let window = Arc::clone(&self.farewell_window);
         let removing = async move {
             join_all(saving).await;
+            let turn = timeout(MAX_FAREWELL_WAIT, window.acquire_owned()).await;
+            let unlisting = async move {
+                unlisting.quorum().await;
+                drop(turn);
+                unlisting.all().await;
+            };
             // If that takes too long, the notes expire.
-            let _ = timeout(LAST_NOTES, async { tokio::join!(unlisting.all(), join_all(leaving)) }).await;
+            let _ = timeout(LAST_NOTES, async { tokio::join!(unlisting, join_all(leaving)) }).await;
         };
         let recording = self.candidacies.recorder.flush();
         self.farewells.push(Box::pin(async move {

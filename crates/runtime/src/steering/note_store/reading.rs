@@ -11,6 +11,7 @@ use futures_util::future::{BoxFuture, join, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_proto::{ListStage, VoterSet};
 use quorate_redis::{Note, NotesKey, Scope, Voter, VoterError, VoterLists};
+use tokio_util::sync::CancellationToken;
 
 use super::{NoteKind, NoteStore};
 
@@ -18,6 +19,20 @@ use super::{NoteKind, NoteStore};
 pub(in crate::steering) struct Announcement {
     pub(super) list: NotesKey,
     pub(super) note: Option<Note>,
+    /// Once it is cancelled, the note is not sent any more.
+    pub(super) withdrawn: Option<CancellationToken>,
+}
+
+impl Announcement {
+    /// Keeps a retry from writing the note again after the farewell that cancels this token.
+    pub(in crate::steering) fn until(self, withdrawn: CancellationToken) -> Self {
+        Self { withdrawn: Some(withdrawn), ..self }
+    }
+
+    fn notes(&self) -> &[Note] {
+        let is_withdrawn = self.withdrawn.as_ref().is_some_and(CancellationToken::is_cancelled);
+        if is_withdrawn { &[] } else { self.note.as_slice() }
+    }
 }
 
 /// Requests to all voters for their notes about candidates and operator requests. They are sent when it is first awaited.
@@ -180,7 +195,7 @@ impl Request {
     }
 
     async fn send_together(&self, announcements: &[Announcement], notified: Option<&Scope>) -> Response {
-        let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.note.as_slice())).collect();
+        let mut writes: Vec<_> = announcements.iter().map(|one| (&one.list, one.notes())).collect();
         writes.push((&self.requests_key, &[]));
         match self.voter.exchange_notes(&writes, notified, self.timeout).await {
             Ok(mut kinds) => {
