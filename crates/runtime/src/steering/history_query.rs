@@ -1,9 +1,13 @@
-//! Reads the history at the voters, for commands.
+//! Reads the history at the voters, for commands, and for candidates whose rivals record it in another bucket.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
+use quorate_redis::Note;
 
-use super::history::{Tenure, merged};
+use super::history::{Tenure, election_of, merged};
 use super::note_store::{Bucket, NoteStore};
 use super::recording::{BUCKETS_AT_ONCE, READ_DELAY};
 
@@ -35,4 +39,22 @@ pub async fn read_settled(note_store: &NoteStore, election: Option<&str>) -> Opt
     }
     tokio::time::sleep(READ_DELAY).await;
     read(note_store, election).await
+}
+
+/// The notes about these elections in the bucket of each that is not `own`. Which of the two a process writes depends on
+/// how many campaigns it has.
+pub(super) async fn read_elsewhere(
+    note_store: &NoteStore,
+    own: Bucket,
+    elections: BTreeSet<String>,
+    grace: Duration,
+) -> Vec<Note> {
+    let other =
+        |election: &String| if own == Bucket::Singles { Bucket::of_set(election) } else { Bucket::Singles };
+    let buckets: BTreeSet<_> = elections.iter().map(other).collect();
+    let reads: Vec<_> =
+        buckets.into_iter().map(|bucket| note_store.history_within(bucket, &[], grace)).collect();
+    let responses: Vec<_> = stream::iter(reads).buffer_unordered(BUCKETS_AT_ONCE).concat().await;
+    let notes = responses.into_iter().flat_map(|(_, notes)| notes);
+    notes.filter(|note| election_of(note).is_some_and(|name| elections.contains(name))).collect()
 }

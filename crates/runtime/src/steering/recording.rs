@@ -1,6 +1,6 @@
 //! Records the leaderships of all elections of a scheduler, and reads those of others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::from_fn;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::LAST_NOTES;
 use super::history::{Tenure, concluded, election_of, gathered};
+use super::history_query::read_elsewhere;
 use super::note_store::{Bucket, NoteStore};
 use super::retention::{removals, repairs, take_surplus};
 use crate::events::{ElectionEvent, ElectionEventKind, rfc3339};
@@ -195,6 +196,8 @@ struct BucketRecorder {
     unwritten: Vec<Tenure>,
     /// The notes that voters have had about these elections, even if they have lost them.
     known: Vec<Note>,
+    /// The notes about them that other processes have written to another bucket. They are shown, but not repaired.
+    elsewhere: Vec<Note>,
     /// Reads since the last change.
     reads: u32,
     due: Option<Moment>,
@@ -288,6 +291,15 @@ impl BucketRecorder {
         let surplus =
             take_surplus(&mut history, if bucket == Bucket::Singles { MOST_NOTES } else { MOST_OF_ONE });
         self.known = history.iter().map(Tenure::note).collect();
+        let split = self.maybe_split(&history);
+        if !split.is_empty() {
+            let read = read_elsewhere(note_store, bucket, split, grace).await;
+            let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
+            let mut elsewhere = gathered(read.iter().chain(&self.elsewhere).filter(ours));
+            take_surplus(&mut elsewhere, MOST_OF_ONE);
+            self.elsewhere = elsewhere.iter().map(Tenure::note).collect();
+            history = gathered(self.known.iter().chain(&self.elsewhere));
+        }
         // Leaderships that a full bucket has dropped never appear.
         let has_room =
             bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MOST_NOTES);
@@ -309,6 +321,19 @@ impl BucketRecorder {
             note_store.spread_history(bucket, &responses, |notes| removals(&surplus, notes)).await;
         }
         self.due = wait.map(|wait| clock::now().at.plus(wait));
+    }
+
+    /// The elections that may have notes in another bucket: they had some, or this history lacks their leader.
+    fn maybe_split(&self, history: &[Tenure]) -> BTreeSet<String> {
+        let now = clock::now().at;
+        let recorded: BTreeSet<_> = history.iter().map(|tenure| (&tenure.election, tenure.term)).collect();
+        let had_notes: BTreeSet<_> = self.elsewhere.iter().filter_map(election_of).collect();
+        let split = self.elections.iter().filter(|(election, handles)| {
+            let mut leaders = handles.iter().filter(|one| !one.holds(now)).filter_map(|one| one.leader(now));
+            had_notes.contains(election.as_str())
+                || leaders.any(|leader| !recorded.contains(&(*election, leader.term)))
+        });
+        split.map(|(election, _)| election.clone()).collect()
     }
 
     /// Gives each election its history. Returns whether a leader has yet to write.
