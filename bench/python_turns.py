@@ -29,7 +29,7 @@ import redis.asyncio
 
 HOLD, TTL = 0.001, 10
 #: For a server to start, and for the last waiters to get their turn after a run.
-PATIENCE = 60
+WAIT_TIMEOUT = 60
 #: The crowd whose scripts per lock are the measure for larger ones.
 FEW = 4
 #: The targets: Jain's index, scripts per lock as a multiple of those of the small crowd, and seconds for a turn.
@@ -81,10 +81,10 @@ CONTENDERS = {
 
 
 def wait_until(what: str, condition: Callable[[], object]) -> None:
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + WAIT_TIMEOUT
     while not condition():
         if time.monotonic() > end:
-            sys.exit(f"after {PATIENCE} s still not true: {what}")
+            sys.exit(f"after {WAIT_TIMEOUT} s still not true: {what}")
         time.sleep(0.01)
 
 
@@ -190,7 +190,7 @@ class Run:
 
 def among_processes(contender: Contender, urls: Sequence[str], run: Run) -> Run:
     forks = multiprocessing.get_context("fork")
-    gate = forks.Barrier(run.size + 1, timeout=PATIENCE)
+    gate = forks.Barrier(run.size + 1, timeout=WAIT_TIMEOUT)
 
     def work(member: int) -> None:
         locks = contender.locks(urls)
@@ -210,7 +210,7 @@ def among_processes(contender: Contender, urls: Sequence[str], run: Run) -> Run:
     with run.measured(urls):
         gate.wait()
         for worker in workers:
-            worker.join(run.end.value + PATIENCE - time.monotonic())
+            worker.join(run.end.value + WAIT_TIMEOUT - time.monotonic())
             if worker.exitcode != 0:
                 sys.exit(f"{contender.title}: a process {'hangs' if worker.is_alive() else 'has failed'}")
     return run
@@ -231,7 +231,7 @@ def among_threads(contender: Contender, urls: Sequence[str], run: Run) -> Run:
         for thread in threads:
             thread.start()
         for thread in threads:
-            thread.join(run.end.value + PATIENCE - time.monotonic())
+            thread.join(run.end.value + WAIT_TIMEOUT - time.monotonic())
         run.processor[0] = time.process_time() - before
         if len(finished) < run.size:
             sys.exit(f"{contender.title}: a thread hangs or has failed")
@@ -244,7 +244,7 @@ async def among_tasks(locks: AsyncLocks, urls: Sequence[str], run: Run) -> Run:
     with run.measured(urls):
         before = time.process_time()
         tasks = asyncio.gather(*(run.work_as_task(locks, member) for member in range(run.size)))
-        await asyncio.wait_for(tasks, run.seconds + PATIENCE)
+        await asyncio.wait_for(tasks, run.seconds + WAIT_TIMEOUT)
         run.processor[0] = time.process_time() - before
     return run
 

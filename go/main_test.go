@@ -58,7 +58,7 @@ func hold(name string) {
 // begin returns a context with the tests' patience, and a name that no other test has.
 func begin(t *testing.T) (context.Context, string) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), testbed.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), testbed.WaitTimeout)
 	t.Cleanup(cancel)
 	return ctx, fmt.Sprint("name-", names.Add(1))
 }

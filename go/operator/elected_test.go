@@ -76,7 +76,7 @@ func receive[V any](t *testing.T, channel <-chan V) V {
 	select {
 	case value := <-channel:
 		return value
-	case <-time.After(testbed.Patience):
+	case <-time.After(testbed.WaitTimeout):
 		t.Fatal("waited in vain")
 		panic("not reached")
 	}

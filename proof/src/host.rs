@@ -152,7 +152,7 @@ impl Host {
             usual_ppm: (boot.rate_ppm(), raw.rate_ppm()),
             wall: WallClock::drawn(rng),
             ttl,
-            voter_timeout_ns: patience_ns(ttl),
+            voter_timeout_ns: timeout_ns(ttl),
             electorate: 0,
             paused_until_ns: 0,
             reads_while_paused: false,
@@ -191,7 +191,7 @@ impl Host {
 
     /// Sets the ttl of the next candidate that runs here.
     pub fn set_ttl(&mut self, ttl: Duration) {
-        (self.ttl, self.voter_timeout_ns) = (ttl, patience_ns(ttl));
+        (self.ttl, self.voter_timeout_ns) = (ttl, timeout_ns(ttl));
     }
 
     /// What its two measuring clocks show.
@@ -285,6 +285,6 @@ impl Host {
     }
 }
 
-fn patience_ns(ttl: Duration) -> u64 {
+fn timeout_ns(ttl: Duration) -> u64 {
     nanos(Timing::of_ttl(ttl).voter_timeout)
 }

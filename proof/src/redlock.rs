@@ -119,7 +119,7 @@ impl<R: Randomness> RedlockClient<R> {
     pub fn poll_timeout(&self) -> Option<Moment> {
         match self.role {
             Role::Standby => Some(self.next_try),
-            Role::Electing { begun, .. } => Some(begun.plus(self.patience())),
+            Role::Electing { begun, .. } => Some(begun.plus(self.timeout())),
             Role::Leading { until, next_renewal, .. } => Some(until.earliest(next_renewal)),
             Role::Stopping(_) => None,
         }
@@ -155,7 +155,7 @@ impl<R: Randomness> RedlockClient<R> {
     fn advance(&mut self, now: Moment) {
         match self.role {
             Role::Standby if self.next_try.is_at_or_before(now) => self.begin(now),
-            Role::Electing { ballot, begun, .. } if begun.plus(self.patience()).is_at_or_before(now) => {
+            Role::Electing { ballot, begun, .. } if begun.plus(self.timeout()).is_at_or_before(now) => {
                 self.fail(now, ballot);
             }
             Role::Leading { ballot, until, next_renewal, stopping } if next_renewal.is_at_or_before(now) => {
@@ -286,7 +286,7 @@ impl<R: Randomness> RedlockClient<R> {
     }
 
     /// How long an attempt may take.
-    fn patience(&self) -> Duration {
+    fn timeout(&self) -> Duration {
         Timing::of_ttl(self.ttl).voter_timeout
     }
 }

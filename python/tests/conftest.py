@@ -19,7 +19,7 @@ import quorate
 import redis
 
 #: Longer than anything takes on a busy machine.
-PATIENCE = 30.0
+WAIT_TIMEOUT = 30.0
 ROOT = Path(__file__).parents[2]
 
 Test = TypeVar("Test", bound=Callable[..., None])
@@ -41,7 +41,7 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 def eventually(what: str, condition: Callable[[], Any]) -> Any:
     """What the condition gives once it is true."""
-    end = time.monotonic() + PATIENCE
+    end = time.monotonic() + WAIT_TIMEOUT
     while not (found := condition()):
         assert time.monotonic() < end, f"never: {what}"
         time.sleep(0.005)
@@ -191,7 +191,7 @@ class Program(subprocess.Popen[str]):
 
     def ended(self) -> tuple[int, str]:
         """Its exit code, and what it wrote since."""
-        output, errors = self.communicate(timeout=PATIENCE)
+        output, errors = self.communicate(timeout=WAIT_TIMEOUT)
         return self.returncode, output + errors
 
 
@@ -226,7 +226,7 @@ class Operator:
     def __call__(self, *command: str) -> str:
         """What a command prints. `status` also fails if nobody leads."""
         process = self.start(*command)
-        output, _ = process.communicate(timeout=PATIENCE)
+        output, _ = process.communicate(timeout=WAIT_TIMEOUT)
         assert process.returncode == 0 or command[0] == "status", output
         return output
 

@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 import pytest
 import quorate
-from conftest import PATIENCE, Servers
+from conftest import WAIT_TIMEOUT, Servers
 
 
 def test_one_has_the_lock(voters: quorate.Voters) -> None:
@@ -46,7 +46,7 @@ def test_hundreds_of_tasks_wait_at_once(voters: quorate.Voters, prefix: str) -> 
 
         # A request may take a twentieth of the ttl. On a busy machine a debug build needs seconds for so many at once,
         # and with the usual ttl each attempt would time out, again and again.
-        names = [voters.lock(number, ttl=600, wait=4 * PATIENCE, key_prefix=prefix) for number in range(200)]
+        names = [voters.lock(number, ttl=600, wait=4 * WAIT_TIMEOUT, key_prefix=prefix) for number in range(200)]
         leases = await asyncio.gather(*names)
         await asyncio.gather(*(lease.release() for lease in leases))
         await asyncio.gather(*(add() for _ in range(20)))

@@ -19,7 +19,7 @@ import redis.asyncio
 import redis.sentinel
 import valkey
 import valkey.asyncio
-from conftest import PATIENCE, Certificate, Server, Servers, eventually, free_port
+from conftest import WAIT_TIMEOUT, Certificate, Server, Servers, eventually, free_port
 from django.conf import settings  # type: ignore[import-untyped]
 from django.core.cache import cache, caches  # type: ignore[import-untyped]
 from django.test import override_settings  # type: ignore[import-untyped]
@@ -60,7 +60,7 @@ class Guarded(Server):
     def gets_locks_of(self, server: object) -> None:
         voters, name = quorate.Voters(server), uuid.uuid4().hex
         assert repr(voters) == "<Voters a>"
-        with pickle.loads(pickle.dumps(voters)).lock(name, wait=PATIENCE):
+        with pickle.loads(pickle.dumps(voters)).lock(name, wait=WAIT_TIMEOUT):
             assert self.client.exists(f"quorate:{{{name}}}:lease")
 
 
@@ -111,7 +111,7 @@ def test_certificates_are_taken_over(guarded: Guarded, tmp_path: Path) -> None:
     both.write_text(Path(guarded.certificate).read_text() + Path(guarded.key).read_text())
     url = f"rediss://shop:{ENCODED}@127.0.0.1:{guarded.tls_port}/3?ssl_certfile={both}&ssl_cert_reqs=required"
     guarded.gets_locks_of(f"{url}&ssl_ca_certs={both}")
-    quorate.Voters(url, ca_file=both).lock("two sources", wait=PATIENCE).acquire().release()
+    quorate.Voters(url, ca_file=both).lock("two sources", wait=WAIT_TIMEOUT).acquire().release()
     with pytest.raises(quorate.SettingError, match="has ssl_ca_certs, and the settings for TLS name another file"):
         quorate.Voters(f"{url}&ssl_ca_certs={both}", ca_file=guarded.certificate)
 

@@ -13,7 +13,7 @@ import quorate
 import quorate.compat
 import redis
 import redlock
-from conftest import PATIENCE, Program, Servers, connections
+from conftest import WAIT_TIMEOUT, Program, Servers, connections
 from quorate._clients import url_of
 
 
@@ -58,7 +58,7 @@ def test_a_lock_that_nobody_unlocks_ends_after_its_ttl(module: ModuleType, one: 
     begun = time.monotonic()
     lock = manager.lock("ends", 4000)
     while not manager.lock("ends", 4000):
-        assert time.monotonic() - begun < PATIENCE
+        assert time.monotonic() - begun < WAIT_TIMEOUT
     assert time.monotonic() - begun >= lock.validity / 1000
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 import quorate
-from conftest import PATIENCE, Servers
+from conftest import WAIT_TIMEOUT, Servers
 
 Locking = Callable[[], quorate.Lock]
 
@@ -20,7 +20,7 @@ Locking = Callable[[], quorate.Lock]
 @pytest.fixture
 def lock(one: Servers, request: pytest.FixtureRequest) -> Locking:
     """Makes a lock on the test's name, with voters of its own. The limit only ends a test that fails."""
-    return lambda: one.voters().lock(request.node.name, wait=PATIENCE)
+    return lambda: one.voters().lock(request.node.name, wait=WAIT_TIMEOUT)
 
 
 def take(lock: Locking) -> None:
@@ -216,7 +216,7 @@ def test_tasks_that_a_block_starts_or_is_entered_for_wait(lock: Locking) -> None
 
 
 def test_await_of_acquire_fails_at_once_and_names_the_right_way(one: Servers) -> None:
-    lock: Any = one.voters().lock("awaited", wait=PATIENCE)
+    lock: Any = one.voters().lock("awaited", wait=WAIT_TIMEOUT)
 
     async def main() -> None:
         # Held as by another process.
@@ -242,7 +242,7 @@ def test_a_call_that_would_block_the_loop_of_the_holder_is_refused(one: Servers,
 
     async def work() -> None:
         async with lock:
-            await asyncio.sleep(PATIENCE)
+            await asyncio.sleep(WAIT_TIMEOUT)
 
     async def main() -> None:
         task = asyncio.create_task(work())

@@ -7,7 +7,7 @@ from collections.abc import Callable
 
 import pytest
 import quorate
-from conftest import PATIENCE, Servers, eventually
+from conftest import WAIT_TIMEOUT, Servers, eventually
 
 
 def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_servers: Callable[..., Servers]) -> None:
@@ -15,7 +15,7 @@ def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_serv
     urls = {name: server.url for name, server in zip("xyz", new)}
     both = pickle.loads(pickle.dumps(quorate.Voters(urls, former_voters=old[0].client)))
     assert repr(both) == "<Voters x, y, z; formerly a>"
-    with both.lock("invoice", ttl=3, wait=PATIENCE) as lease:
+    with both.lock("invoice", ttl=3, wait=WAIT_TIMEOUT) as lease:
         first = lease.term
         assert old.voters().lock("invoice", ttl=3).locked()
         eventually("new voters have a floor", lambda: all(one.client.hget("quorate:memory", ":floor") for one in new))
@@ -23,7 +23,7 @@ def test_locks_exclude_the_former_list_and_go_on_when_its_server_is_off(new_serv
     for server in new:
         server.client.hset("quorate:memory", mapping={":voters": "3 x,y,z", ":floor": first})
     old[0].end()
-    with both.lock("invoice", ttl=3, wait=PATIENCE) as lease:
+    with both.lock("invoice", ttl=3, wait=WAIT_TIMEOUT) as lease:
         assert lease.term > first
 
 

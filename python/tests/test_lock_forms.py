@@ -18,7 +18,7 @@ from typing import Any
 import pytest
 import quorate
 import quorate.testing
-from conftest import PATIENCE, Servers, free_port
+from conftest import WAIT_TIMEOUT, Servers, free_port
 
 
 @pytest.fixture(params=["three", "memory"])
@@ -136,7 +136,7 @@ def test_several_names_in_any_order_do_not_deadlock(voters: quorate.Voters) -> N
     balances = {"left": 0, "right": 0}
 
     def transfer(names: list[str]) -> None:
-        with voters.lock_all(names, wait=PATIENCE):
+        with voters.lock_all(names, wait=WAIT_TIMEOUT):
             seen = dict(balances)
             time.sleep(0.002)
             balances.update({name: seen[name] + 1 for name in names})
@@ -149,7 +149,7 @@ def test_several_names_in_any_order_do_not_deadlock(voters: quorate.Voters) -> N
 def test_several_names_are_taken_all_or_none(voters: quorate.Voters) -> None:
     with voters.lock("all-2"), pytest.raises(quorate.TakenError, match="all-2"):
         voters.lock_all(["all-1", "all-2"], wait=0).acquire()
-    with voters.lock_all(["all-2", "all-1"], wait=PATIENCE) as lease:
+    with voters.lock_all(["all-2", "all-1"], wait=WAIT_TIMEOUT) as lease:
         assert lease and lease.verify() and lease.wait(0) is None and list(lease.terms) == ["all-1", "all-2"]
         with pytest.raises(TypeError, match=r"lease\.terms"):
             _ = lease.term
@@ -185,14 +185,14 @@ def test_a_name_is_the_same_in_each_form(voters: quorate.Voters) -> None:
 
 
 def test_a_limit_lets_so_many_in(voters: quorate.Voters) -> None:
-    lock, one_try = voters.lock("exports", limit=3, wait=PATIENCE), voters.lock("exports", limit=3, wait=0)
-    inside, may_leave = threading.Barrier(4, timeout=PATIENCE), threading.Event()
+    lock, one_try = voters.lock("exports", limit=3, wait=WAIT_TIMEOUT), voters.lock("exports", limit=3, wait=0)
+    inside, may_leave = threading.Barrier(4, timeout=WAIT_TIMEOUT), threading.Event()
     names = ["exports", "exports\xa0#1", "exports\xa0#2"]
 
     def export() -> int:
         with lock as lease:
             inside.wait()
-            may_leave.wait(PATIENCE)
+            may_leave.wait(WAIT_TIMEOUT)
             assert lease, "no other thread has released it"
             assert lease.name == names[lease.slot]
             return lease.slot
@@ -222,15 +222,15 @@ def test_work_that_hangs_loses_its_lock(voters: quorate.Voters, is_async: bool) 
 
     async def hang() -> None:
         async with lock:
-            await asyncio.sleep(2 * PATIENCE)
+            await asyncio.sleep(2 * WAIT_TIMEOUT)
 
     with pytest.raises(quorate.LeaseLostError):
         if is_async:
             asyncio.run(hang())
         with lock as lease, ThreadPoolExecutor() as threads:
             assert not is_async
-            assert lease.wait(PATIENCE) == "held-too-long" and not lease
-            with threads.submit(voters.lock(name, ttl=4, wait=PATIENCE).acquire).result():
+            assert lease.wait(WAIT_TIMEOUT) == "held-too-long" and not lease
+            with threads.submit(voters.lock(name, ttl=4, wait=WAIT_TIMEOUT).acquire).result():
                 assert lease.remaining() == 0
 
 

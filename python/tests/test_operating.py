@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 import quorate
-from conftest import PATIENCE, Operator, Program, Servers, eventually
+from conftest import WAIT_TIMEOUT, Operator, Program, Servers, eventually
 
 Candidate = Callable[..., quorate.Election]
 
@@ -30,8 +30,8 @@ def test_a_switchover_chooses_a_program_and_the_history_says_so(candidate: Candi
         eventually("it is known", lambda: "third" in operate("status", "--election=orders"))
         switchover = operate.start("switchover", "--election=orders", "--to=third")
         with leadership:
-            assert leadership.wait(PATIENCE) == "released"
-        assert switchover.wait(PATIENCE) == 0
+            assert leadership.wait(WAIT_TIMEOUT) == "released"
+        assert switchover.wait(WAIT_TIMEOUT) == 0
         eventually("the chosen one leads", lambda: third.leadership)
 
         def history() -> list[tuple[str, str | None]]:
@@ -44,7 +44,7 @@ def test_a_higher_priority_takes_the_leadership_back(candidate: Candidate) -> No
     leadership = candidate("spare").campaign()
     with candidate("preferred", priority=100, failback_after=1) as preferred:
         with leadership:
-            assert leadership.wait(PATIENCE) == "released"
+            assert leadership.wait(WAIT_TIMEOUT) == "released"
         eventually("it leads", lambda: preferred.leadership)
 
 
@@ -53,7 +53,7 @@ def test_a_pause_does_not_wait_for_a_poll(candidate: Candidate, operate: Operato
         pause = operate.start("pause", "--election=orders", "--for=1h")
         # The next poll is 10 s after the start.
         assert leadership.wait(7) == "released"
-    assert pause.wait(PATIENCE) == 0
+    assert pause.wait(WAIT_TIMEOUT) == 0
 
 
 @pytest.mark.parametrize(
@@ -106,7 +106,7 @@ def test_an_election_still_works_in_a_later_function_of_atexit(
 import atexit
 @atexit.register
 def last():
-    with election.campaign(wait={PATIENCE}) as leadership:
+    with election.campaign(wait={WAIT_TIMEOUT}) as leadership:
         print(bool(leadership))
 import quorate
 election = quorate.Voters({one[0].url!r}).election("orders", key_prefix={prefix!r})
@@ -128,7 +128,7 @@ def test_events_follow_an_election_in_a_thread_and_in_a_task(candidate: Candidat
         return None
 
     with election.campaign() as leadership:
-        assert asyncio.run(asyncio.wait_for(next_leader(), PATIENCE)) == ("first", None, leadership.term)
+        assert asyncio.run(asyncio.wait_for(next_leader(), WAIT_TIMEOUT)) == ("first", None, leadership.term)
     assert next(event for event in events if event.kind == "elected").term == leadership.term
     assert next(event for event in events if event.kind == "released").reason == "resigned"
 

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator
 
 import pytest
 import quorate
-from conftest import PATIENCE, ROOT, Servers, eventually
+from conftest import ROOT, WAIT_TIMEOUT, Servers, eventually
 
 TTL = 4
 Operator = Callable[..., "subprocess.Popen[bytes]"]
@@ -41,9 +41,9 @@ def test_a_pause_cancels_a_task(election: quorate.Election, operator: Operator) 
         leaderships = election.__aiter__()
         async with await leaderships.__anext__():
             pause = operator("pause", "--for=1h")
-            await asyncio.sleep(PATIENCE)
+            await asyncio.sleep(WAIT_TIMEOUT)
             pytest.fail("the work goes on")
-        assert pause.wait(PATIENCE) == 0
+        assert pause.wait(WAIT_TIMEOUT) == 0
 
     asyncio.run(main())
 
@@ -51,33 +51,33 @@ def test_a_pause_cancels_a_task(election: quorate.Election, operator: Operator) 
 def test_a_pause_ends_a_leadership_and_a_campaign_names_it(election: quorate.Election, operator: Operator) -> None:
     with election.campaign() as leadership:
         pause = operator("pause", "--for=1h", "--reason=upgrade")
-        assert leadership.wait(PATIENCE) == "released"
+        assert leadership.wait(WAIT_TIMEOUT) == "released"
         assert not leadership
-    assert pause.wait(PATIENCE) == 0
+    assert pause.wait(WAIT_TIMEOUT) == 0
     with pytest.raises(quorate.PausedError, match="upgrade; wait until then"):
         election.campaign(wait=0.1)
     resume = operator("resume")
-    with election.campaign(wait=PATIENCE):
-        assert resume.wait(PATIENCE) == 0
+    with election.campaign(wait=WAIT_TIMEOUT):
+        assert resume.wait(WAIT_TIMEOUT) == 0
 
 
 def test_a_leadership_that_is_dropped_after_its_end_is_released(election: quorate.Election, operator: Operator) -> None:
     leadership = election.campaign()
     pause = operator("pause", "--for=1h")
-    assert leadership.wait(PATIENCE) == "released"
+    assert leadership.wait(WAIT_TIMEOUT) == "released"
     del leadership
-    assert pause.wait(PATIENCE) == 0
+    assert pause.wait(WAIT_TIMEOUT) == 0
 
 
 def test_a_pause_ends_a_leadership_that_nothing_refers_to(election: quorate.Election, operator: Operator) -> None:
     assert election.campaign()
-    assert operator("pause", "--for=1h").wait(PATIENCE) == 0
+    assert operator("pause", "--for=1h").wait(WAIT_TIMEOUT) == 0
 
 
 def test_the_background_does_not_lead_in_a_pause(election: quorate.Election, operator: Operator) -> None:
     with election:
         eventually("it leads", lambda: election.leadership)
-        assert operator("pause", "--for=1h").wait(PATIENCE) == 0
+        assert operator("pause", "--for=1h").wait(WAIT_TIMEOUT) == 0
         assert election.leadership is None
-        assert operator("resume").wait(PATIENCE) == 0
+        assert operator("resume").wait(WAIT_TIMEOUT) == 0
         eventually("it leads again", lambda: election.leadership)

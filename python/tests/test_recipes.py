@@ -14,7 +14,7 @@ from typing import Any
 import celery
 import pytest
 import quorate
-from conftest import PATIENCE, Program, Servers, eventually
+from conftest import WAIT_TIMEOUT, Program, Servers, eventually
 
 EXAMPLES = Path(__file__).parents[1] / "examples"
 
@@ -156,7 +156,7 @@ def app(environ, start_response):
     )
     yield server
     server.terminate()
-    server.communicate(timeout=PATIENCE)
+    server.communicate(timeout=WAIT_TIMEOUT)
 
 
 def test_gunicorn_s_workers_do_not_lead_because_their_master_does(gunicorn: subprocess.Popen[str]) -> None:
@@ -169,7 +169,7 @@ def test_gunicorn_s_workers_do_not_lead_because_their_master_does(gunicorn: subp
     answers = set()
 
     def everybody_has_answered() -> bool:
-        with urllib.request.urlopen(address, timeout=PATIENCE) as answer:
+        with urllib.request.urlopen(address, timeout=WAIT_TIMEOUT) as answer:
             answers.add(answer.read().decode())
         return len(answers) == 3
 

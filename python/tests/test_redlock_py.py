@@ -14,7 +14,7 @@ import quorate.compat
 import redis
 import redis.sentinel
 import redlock
-from conftest import PATIENCE, Program, Server, Servers, connections, eventually, shows
+from conftest import WAIT_TIMEOUT, Program, Server, Servers, connections, eventually, shows
 
 
 @shows("ttl", "names")
@@ -90,7 +90,7 @@ def test_what_a_crashed_program_had_is_free_to_the_next_one_that_tries_later(
     program.kill()
     begun = time.monotonic()
     while not module.Redlock(connections(one), retry_count=1).lock(f"crashed {module.__name__}", 2000):
-        assert time.monotonic() - begun < PATIENCE
+        assert time.monotonic() - begun < WAIT_TIMEOUT
 
 
 @shows("servers that have just been started or have lost their data")

@@ -18,7 +18,7 @@ import redis
 import redis.asyncio
 import valkey
 import valkey.asyncio
-from conftest import PATIENCE, Certificate, Server, eventually, free_port
+from conftest import WAIT_TIMEOUT, Certificate, Server, eventually, free_port
 from django.conf import settings  # type: ignore[import-untyped]
 
 PASSWORD, OF_SENTINELS = "s3cret/?#@:&+%,", "0ther/?#@:&+%,"
@@ -83,7 +83,7 @@ def watched(group: Group) -> tuple[list[Node], list[Node]]:
 def gets_locks(server: object, exists: Callable[[str], object]) -> None:
     voters, name = quorate.Voters(server), uuid.uuid4().hex
     assert repr(voters) == "<Voters a>"
-    with pickle.loads(pickle.dumps(voters)).lock(name, wait=PATIENCE, ttl=3):
+    with pickle.loads(pickle.dumps(voters)).lock(name, wait=WAIT_TIMEOUT, ttl=3):
         assert exists(f"{{{name}}}:lease")
 
 
@@ -125,11 +125,11 @@ def test_a_failover_ends_a_lock_before_the_next_one_begins(group: Group) -> None
         return str(replica.tls_port) in str(sentinel.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "shop"))
 
     # The old primary takes writes for ten seconds more, so only the Sentinels can tell the holder in time.
-    first = voters(sentinels).lock("invoice", wait=PATIENCE, ttl=3).acquire()
+    first = voters(sentinels).lock("invoice", wait=WAIT_TIMEOUT, ttl=3).acquire()
     eventually("the failover begins", fails_over)
     for one in sentinels:
         eventually("it names the replica", partial(names_replica, one))
-    with voters(sentinels[::-1]).lock("invoice", wait=PATIENCE, ttl=3) as second:
+    with voters(sentinels[::-1]).lock("invoice", wait=WAIT_TIMEOUT, ttl=3) as second:
         assert not first and second.term > first.term
         assert replica.client.exists("quorate:{invoice}:lease")
 

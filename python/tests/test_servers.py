@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import pytest
-from conftest import PATIENCE, Program, Servers
+from conftest import WAIT_TIMEOUT, Program, Servers
 
 GEVENT = "from gevent import sleep, spawn; join = lambda one: one.get()"
 EVENTLET = "from eventlet import sleep, spawn; join = lambda one: one.wait()"
@@ -118,7 +118,7 @@ def test_uwsgi_stops_without_a_panic_and_releases(
         )
         url = f"http://127.0.0.1:{listener.getsockname()[1]}"
     try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=PATIENCE) as response:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url, timeout=WAIT_TIMEOUT) as response:
             assert response.read() == b"locked"
         server.terminate()
         code, output = server.ended()

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 import quorate
-from conftest import PATIENCE, Operator, Program, Servers, eventually
+from conftest import WAIT_TIMEOUT, Operator, Program, Servers, eventually
 
 TTL = 5
 NAMES = [f"shard-{number}" for number in range(6)]
@@ -64,7 +64,7 @@ def test_a_set_is_shared_by_weight_and_handed_over_at_its_end(join: Callable[...
     eventually("the other sees it", lambda: (seen := first.elections.leader(name)) and seen.identity == "second")
     second.elections.stop()
     assert not second.working
-    second.loop.join(PATIENCE)
+    second.loop.join(WAIT_TIMEOUT)
     assert not second.loop.is_alive()
     lead((first, 6))
 
@@ -123,7 +123,7 @@ def test_a_set_cancels_its_tasks_and_has_events_and_metrics(three: Servers, pref
 
     async def work(leadership: quorate.AsyncLease) -> None:
         async with leadership:
-            await asyncio.sleep(PATIENCE)
+            await asyncio.sleep(WAIT_TIMEOUT)
             pytest.fail("the work goes on")
         cancelled.append(leadership.name)
 

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import quorate
-from conftest import PATIENCE
+from conftest import WAIT_TIMEOUT
 from quorate.compat import Redlock
 from quorate.testing import Voters
 
@@ -44,15 +44,15 @@ def test_waits_end_by_a_release_a_limit_or_a_cancellation() -> None:
             await voters.lock("waited", wait=0.05)
         with pytest.raises(quorate.TakenError):
             await voters.lock("waited", only_if_free=True)
-        cancelled, patient = (asyncio.ensure_future(voters.lock("waited")) for _ in range(2))
+        cancelled, still_waiting = (asyncio.ensure_future(voters.lock("waited")) for _ in range(2))
         await asyncio.sleep(0.01)
         releasing = lease._native.release()
         # It has the lock by now, and does not know.
         cancelled.cancel()
         with pytest.raises(quorate.LeaseLostError):
-            async with await asyncio.wait_for(patient, PATIENCE):
+            async with await asyncio.wait_for(still_waiting, WAIT_TIMEOUT):
                 voters.lose("waited")
-                await asyncio.sleep(PATIENCE)
+                await asyncio.sleep(WAIT_TIMEOUT)
         assert releasing.result() is None
 
     asyncio.run(main())
@@ -105,5 +105,5 @@ def test_a_set_gives_each_leadership_again_after_a_loss() -> None:
         shards.set_names([0])
         assert again and not second
         second.release()
-        threads.submit(again.wait, PATIENCE).add_done_callback(lambda _: again.release())
+        threads.submit(again.wait, WAIT_TIMEOUT).add_done_callback(lambda _: again.release())
     assert list(shards) == [] and not voters.lock(0).locked()

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 import quorate
-from conftest import PATIENCE, Server
+from conftest import WAIT_TIMEOUT, Server
 
 
 @pytest.fixture
@@ -23,7 +23,7 @@ def test_all_locks_at_once_on_a_new_or_flushed_server_also_after_pickling(server
     voters = pickle.loads(pickle.dumps(quorate.Voters(server.url, trust_servers="all")))
     terms = []
     for _ in range(2):
-        with voters.lock("invoice", ttl=600, wait=PATIENCE) as lease:
+        with voters.lock("invoice", ttl=600, wait=WAIT_TIMEOUT) as lease:
             terms.append(lease.term)
         server.client.flushall()
     assert terms[0] < terms[1]
@@ -32,9 +32,9 @@ def test_all_locks_at_once_on_a_new_or_flushed_server_also_after_pickling(server
 def test_the_refusal_names_data_which_works_and_keeps_other_modes_out(server: Server) -> None:
     with pytest.raises(quorate.QuorateError, match="trustServers: data"), quorate.Voters(server.url).lock("a", wait=1):
         pass
-    with quorate.Voters(server.url, trust_servers="data").lock("a", ttl=3, wait=PATIENCE):
+    with quorate.Voters(server.url, trust_servers="data").lock("a", ttl=3, wait=WAIT_TIMEOUT):
         assert server.client.hget("quorate:memory", ":format") == b"2-data"
-    other = quorate.Voters(server.url, trust_servers="all").lock("a", wait=PATIENCE)
+    other = quorate.Voters(server.url, trust_servers="all").lock("a", wait=WAIT_TIMEOUT)
     with pytest.raises(quorate.OtherVotersError, match="trustServers: data, and this program has all"), other:
         pass
 

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import quorate
-from conftest import PATIENCE, Program, Servers, eventually
+from conftest import WAIT_TIMEOUT, Program, Servers, eventually
 
 
 def in_an_if(voters: quorate.Voters, name: str) -> None:
@@ -84,14 +84,14 @@ def test_it_is_free_again_once_it_is_lost(new_servers: Callable[..., Servers]) -
         assert witness.wait() == "lapsed"
         servers[0].process.send_signal(signal.SIGCONT)
         witness.release()
-    voters.lock("lost", ttl=2, wait=PATIENCE).acquire().release()
+    voters.lock("lost", ttl=2, wait=WAIT_TIMEOUT).acquire().release()
 
 
 def test_the_next_campaign_of_the_same_election_releases_it(one: Servers) -> None:
     election = one.voters().election("turns without release")
-    terms = [election.campaign(wait=PATIENCE).term for _ in range(3)]
+    terms = [election.campaign(wait=WAIT_TIMEOUT).term for _ in range(3)]
     assert terms == sorted(set(terms))
-    with election.campaign(wait=PATIENCE) as leadership:
+    with election.campaign(wait=WAIT_TIMEOUT) as leadership:
         with pytest.raises(quorate.StillHeldError):
             election.campaign(wait=1)
         assert leadership

@@ -8,7 +8,7 @@ use quorate_local::LocalServer;
 
 use quorate_testkit::candidate::{Launch, Voters, boot, count, eventually, lines, since};
 use quorate_testkit::process::{self, Process, said};
-use quorate_testkit::{PATIENT, TTL, poll_interval};
+use quorate_testkit::{TEST_TIMEOUT, TTL, poll_interval};
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
@@ -66,7 +66,7 @@ fn assert_log_explains(heading: &str, urls: Vec<(&str, String)>) {
         assert!(!log.contains(PASSWORD), "{log}");
         let logged = without_numbers(&log.replace('\n', " \n"));
         missing.retain(|line| !logged.contains(without_numbers(line).trim_end_matches('…')));
-        assert!(missing.is_empty() || since(begun) < 2 * PATIENT, "{missing:#?} are not in\n{log}");
+        assert!(missing.is_empty() || since(begun) < 2 * TEST_TIMEOUT, "{missing:#?} are not in\n{log}");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Launch, NOWHERE, Voters, boot, count, since};
-use quorate_testkit::{PATIENT, TTL};
+use quorate_testkit::{TEST_TIMEOUT, TTL};
 
 const ROUNDS: usize = 20;
 
@@ -14,7 +14,7 @@ fn the_log_has_the_line_of_a_state_that_was_seen() {
         let begun = boot();
         // The pauses of `eventually` would give the line time to arrive.
         while !agent.leads() {
-            assert!(since(begun) < 2 * PATIENT, "it never leads");
+            assert!(since(begun) < 2 * TEST_TIMEOUT, "it never leads");
         }
         assert_eq!(count(&agent.log(), "elected"), 1);
         agent.end();

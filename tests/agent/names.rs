@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 /// Long enough for a busy machine to renew in.
 const TTL: Duration = Duration::from_secs(3);
-const PATIENCE: Duration = Duration::from_mins(1);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// A name, and what stands for it in the keys.
 const NAMES: [(&str, &str); 8] = [
@@ -67,7 +67,7 @@ async fn campaign(name: &str, servers: &Servers) {
     let voters = Voters::new(servers.urls()).unwrap();
     let builder = Election::builder(name).ttl(TTL).voter_timeout(voter_timeout(TTL));
     let mut election = builder.identity("library").start(&voters).unwrap();
-    let leadership = tokio::time::timeout(PATIENCE, election.campaign()).await.unwrap().unwrap();
+    let leadership = tokio::time::timeout(WAIT_TIMEOUT, election.campaign()).await.unwrap().unwrap();
     assert_eq!(election.leader().unwrap().identity.as_deref(), Some("library"));
     eventually("the voters say so", || status(name, servers)["leader"]["identity"] == "library");
     leadership.resign().await;

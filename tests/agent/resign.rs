@@ -6,7 +6,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use quorate_local::ReservedPort;
-use quorate_testkit::PATIENT;
+use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{
     Agent, Launch, Voters, boot, count, eventually, leader_and_standby, response, since, throughout,
 };
@@ -43,7 +43,7 @@ fn ask(address: SocketAddr, request: &str, headers: &[&str]) -> (u16, String) {
 }
 
 fn ask_over(mut stream: TcpStream, request: &str, headers: &[&str]) -> (u16, String) {
-    stream.set_read_timeout(Some(PATIENT * 2)).unwrap();
+    stream.set_read_timeout(Some(TEST_TIMEOUT * 2)).unwrap();
     let headers: String = headers.iter().flat_map(|header| [*header, "\r\n"]).collect();
     write!(stream, "{request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n{headers}\r\n").unwrap();
     response(stream).unwrap()
@@ -319,7 +319,7 @@ fn what_cannot_be_asked_gets_a_sentence() {
     let (asked, place) = (boot(), silent.local_addr().unwrap().to_string());
     let (code, _, err) = resign(&["--address", &place]);
     assert!(code == Some(1) && err.contains(&format!("no agent answers at {place} (not in time)")), "{err}");
-    assert!(since(asked) < PATIENT * 2, "{:?}", since(asked));
+    assert!(since(asked) < TEST_TIMEOUT * 2, "{:?}", since(asked));
 
     // Without an address, the configuration tells where the own agent is; nothing else of it is looked at.
     let directory = tempfile::tempdir().unwrap();

@@ -31,7 +31,7 @@ fn candidate(identity: &str, voters: &Voters) -> Agent {
 }
 
 /// It polls and renews often, and bears a stall of seconds, its own or a voter's.
-fn patient(identity: &str, urls: impl IntoIterator<Item = (&'static str, impl Display)>) -> Launch {
+fn tolerant_agent(identity: &str, urls: impl IntoIterator<Item = (&'static str, impl Display)>) -> Launch {
     Launch::new(identity, urls, LONG_TTL)
         .environment("QUORATE_TIMING_OBSERVE_INTERVAL", "200ms")
         .environment("QUORATE_TIMING_RENEW_INTERVAL", "400ms")
@@ -65,7 +65,7 @@ fn whoever_comes_after_a_crash_says_whose_lease_it_waits_for_and_until_when() {
 #[test]
 fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
     let voters = Voters::experienced(5, LONG_TTL);
-    let agent = patient("one", voters.urls()).start();
+    let agent = tolerant_agent("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     let (_, response) = agent.ask("/leaderz");
     let status = agent.status();
@@ -101,10 +101,10 @@ fn a_candidate_is_elected_tells_so_everywhere_and_releases_at_sigterm() {
 #[test]
 fn a_clean_hand_over_takes_far_less_than_the_ttl_and_raises_the_term() {
     let voters = Voters::experienced(5, LONG_TTL);
-    let first = patient("first", voters.urls()).start();
+    let first = tolerant_agent("first", voters.urls()).start();
     eventually("a leader", || first.leads());
     let term = first.status()["term"].as_u64().unwrap();
-    let second = patient("second", voters.urls()).start();
+    let second = tolerant_agent("second", voters.urls()).start();
     eventually("the standby sees the leader", || second.status()["leader"]["identity"] == "first");
     eventually("the standby is ready", || second.code("/readyz?role=standby") == 200);
     let asked = boot();
@@ -120,7 +120,7 @@ fn a_clean_hand_over_takes_far_less_than_the_ttl_and_raises_the_term() {
 #[test]
 fn a_second_signal_ends_at_once() {
     let voters = Voters::experienced(5, LONG_TTL);
-    let agent = patient("one", voters.urls()).start();
+    let agent = tolerant_agent("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     // With all voters stopped the release waits for its answers, long enough for the second signal.
     voters.stop(0..5);
@@ -240,7 +240,8 @@ fn a_standby_leaves_at_once_and_a_leader_without_voters_within_the_voter_timeout
 #[test]
 fn a_release_that_some_voters_did_not_hear_names_them() {
     let voters = Voters::experienced(3, LONG_TTL);
-    let agent = patient("one", voters.urls()).environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
+    let agent =
+        tolerant_agent("one", voters.urls()).environment("QUORATE_TIMING_VOTER_TIMEOUT", "2s").start();
     eventually("all three held", || agent.holds(3));
     voters.stop(1..2);
     let (code, log) = agent.end();
@@ -259,7 +260,7 @@ fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
     let voters = Voters { servers: versions.into_iter().map(|version| start(user(version))).collect() };
     voters.educate(LONG_TTL);
     let urls = voters.urls().into_iter().map(|(name, url)| (name, url.replace("://", "://quorate:secret@")));
-    let agent = patient("one", urls).start();
+    let agent = tolerant_agent("one", urls).start();
     eventually("all three held", || agent.holds(3));
     let (code, log) = agent.end();
     assert_eq!((code, count(&log, "released"), count(&log, "releasing")), (Some(0), 1, 1), "{log}");
@@ -272,7 +273,7 @@ fn a_leader_that_may_not_tell_of_its_release_has_released_all_the_same() {
 #[test]
 fn a_replica_has_not_heard_the_release() {
     let voters = Voters::experienced(3, LONG_TTL);
-    let agent = patient("one", voters.urls()).start();
+    let agent = tolerant_agent("one", voters.urls()).start();
     eventually("all three held", || agent.holds(3));
     voters.servers[2].command(&["REPLICAOF", "127.0.0.1", "1"]).unwrap();
     let (_, log) = agent.end();
@@ -319,7 +320,7 @@ fn a_password_on_the_command_line_is_worth_a_warning_that_does_not_show_it() {
 fn hints_that_cannot_be_heard_are_told_and_counted_once() {
     let voters = Voters::experienced(3, LONG_TTL);
     voters.servers[1].command(&["ACL", "SETUSER", "default", "-subscribe"]).unwrap();
-    let agent = patient("one", voters.urls()).start();
+    let agent = tolerant_agent("one", voters.urls()).start();
     eventually("a leader of all", || agent.holds(3));
     let told = |agent: &Agent| lines(&agent.log(), "cannot subscribe to release notifications of this voter");
     eventually("it says so", || !told(&agent).is_empty());
@@ -431,7 +432,7 @@ fn a_log_that_nobody_reads_stops_neither_the_election_nor_the_end() {
 #[test]
 fn a_forged_name_cannot_move_the_cursor_of_whoever_reads_it() {
     let voters = Voters::experienced(3, LONG_TTL);
-    let [_leader, standby] = leader_and_standby(|name| patient(name, voters.urls()));
+    let [_leader, standby] = leader_and_standby(|name| tolerant_agent(name, voters.urls()));
     for server in &voters.servers {
         // In one step: the leader renews, and the version must not go back.
         let script = "local text = redis.call('HGET', KEYS[1], '=orders') \
@@ -450,7 +451,7 @@ fn a_forged_name_cannot_move_the_cursor_of_whoever_reads_it() {
 #[test]
 fn a_hang_up_of_the_terminal_is_a_clean_end() {
     let voters = Voters::experienced(3, LONG_TTL);
-    let agent = patient("one", voters.urls()).start();
+    let agent = tolerant_agent("one", voters.urls()).start();
     eventually("a leader", || agent.leads());
     agent.signal(Signal::SIGHUP);
     let (code, log) = agent.ended();

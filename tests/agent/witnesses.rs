@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use quorate_testkit::candidate::{Agent, Launch, Voters, boot, eventually, throughout};
 use quorate_testkit::onlookers::Onlookers;
-use quorate_testkit::{Cluster, PATIENT, Sentinels, Version};
+use quorate_testkit::{Cluster, Sentinels, TEST_TIMEOUT, Version};
 use tracing::instrument::WithSubscriber;
 
 const TTL: Duration = Duration::from_secs(2);
@@ -182,8 +182,9 @@ fn log_of_a_lock(url: &str) -> String {
     let file = tempfile::NamedTempFile::new().unwrap();
     let logger = tracing_subscriber::fmt().with_writer(Arc::new(file.reopen().unwrap())).finish();
     let voters = quorate::Voters::builder().voter("a", url).allow_single_voter().build().unwrap();
-    let locking =
-        async { voters.lock("job").ttl(TTL * 2).wait(2 * PATIENT).take().await.unwrap().release().await };
+    let locking = async {
+        voters.lock("job").ttl(TTL * 2).wait(2 * TEST_TIMEOUT).take().await.unwrap().release().await;
+    };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(locking.with_subscriber(logger));
     std::fs::read_to_string(file.path()).unwrap()

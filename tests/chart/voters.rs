@@ -361,11 +361,11 @@ fn a_voter_stops_when_the_others_can_do_without_it() {
         write(voter, &[":instance", &instance, ":floor", "7", ":waited", "700000", ":told", "600000"]);
     }
     let addresses = voters.each_ref().map(|voter| format!("127.0.0.1:{}", voter.port));
-    let stop = |patience: u64| {
+    let stop = |timeout: u64| {
         let [Boxed { folder, port, program, .. }, ..] = &voters;
         let mut hook = script(folder, *port, program, "voter-before-stop.sh");
         hook.env("VOTERS", addresses.join(" ")).env("SELF", &addresses[0]);
-        hook.env("FORGOTTEN_AFTER", "3600").env("PATIENCE", patience.to_string());
+        hook.env("FORGOTTEN_AFTER", "3600").env("PATIENCE", timeout.to_string());
         Running(hook.spawn().unwrap())
     };
     let is_over = |hook: &mut Running| hook.0.try_wait().unwrap().is_some_and(|status| status.success());
@@ -391,7 +391,7 @@ fn a_voter_stops_when_the_others_can_do_without_it() {
 /// An update by the `StatefulSet` asks for the next voter whatever the state of those with lower numbers.
 #[test]
 fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
-    for (ttl, patience) in [("10s", 24), ("5m", 614)] {
+    for (ttl, timeout) in [("10s", 24), ("5m", 614)] {
         let ttl = format!("timing.ttl={ttl}");
         let more = ["--set", &ttl, "--set", "bundledVoters.replicas=5"];
         let all = in_the_box("helm-4", &more);
@@ -405,8 +405,8 @@ fn each_voter_knows_the_others_and_has_the_time_to_wait_for_them() {
             pod["shareProcessNamespace"], true,
             "so that orphans of the hook and the probe are reaped"
         );
-        assert_eq!(value("PATIENCE"), patience.to_string());
-        assert!(pod["terminationGracePeriodSeconds"].as_u64().unwrap() > patience + 5, "and then it ends");
+        assert_eq!(value("PATIENCE"), timeout.to_string());
+        assert!(pod["terminationGracePeriodSeconds"].as_u64().unwrap() > timeout + 5, "and then it ends");
         let voters: Vec<_> = value("VOTERS").split(' ').collect();
         assert_eq!(voters.len(), 5);
         for (number, known) in voters.iter().enumerate() {

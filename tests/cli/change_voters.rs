@@ -121,13 +121,13 @@ fn without_any_candidate_terms_and_a_pause_move_to_the_new_voters_and_back() {
     drop((standby.end(), leader.end()));
     servers.get("b").command(&["HSET", MEMORY, ":highest", &FAR_AHEAD.to_string()]).unwrap();
     let pause = ["pause", "--election=paused", "--for=1h", "--reason=moving"];
-    servers.lists("", "abc").patient().succeeds(&pause);
+    servers.lists("", "abc").with_long_timeouts().succeeds(&pause);
 
     let begun = boot();
     says(&there.changed(&[]), &["no holder was found", "for leases of the old list to end"]);
     assert!(since(begun) > TTL);
     let new = servers.lists("", "def");
-    says(&new.clone().patient().output(&["status", "--election=paused"]).1, &["moving"]);
+    says(&new.clone().with_long_timeouts().output(&["status", "--election=paused"]).1, &["moving"]);
     let lead = |launch: Launch| {
         let leader = launch.start();
         let mut term = None;

@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, count, ev
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
 use quorate_testkit::process::quorate;
-use quorate_testkit::{FORMER_RIGHTS, PATIENT, RIGHTS, Version};
+use quorate_testkit::{FORMER_RIGHTS, RIGHTS, TEST_TIMEOUT, Version};
 
 const TTL: Duration = Duration::from_secs(1);
 /// For a leader that must not lapse, and for a watch that a change will end.
@@ -266,7 +266,7 @@ fn a_ttl_that_nobody_writes_is_logged_counted_and_removed_without_waiting_for_so
     let (code, said) = reset(&voters.urls(), &["--yes"]);
     says(&said, &["not released  orders", "removed from a, b and c"]);
     assert_eq!(code, Some(0), "{said}");
-    assert!(since(begun) < PATIENT, "{:?}", since(begun));
+    assert!(since(begun) < TEST_TIMEOUT, "{:?}", since(begun));
     let next = candidate("next", &voters.urls());
     eventually("it leads", || next.leads());
 }

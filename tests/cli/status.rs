@@ -8,7 +8,7 @@ use quorate_local::{LocalServer, RestartData};
 use quorate_proto::{Ballot, GrantTerm, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Scope, Voter};
 use quorate_testkit::process::{Process, quorate};
-use quorate_testkit::{PATIENT, TTL, Version, eventually, observation, settings};
+use quorate_testkit::{TEST_TIMEOUT, TTL, Version, eventually, observation, settings};
 use serde_json::{Value, json};
 
 const VOTERS: [&str; 3] = ["a", "b", "c"];
@@ -40,7 +40,7 @@ impl Trio {
     async fn ask(&self, index: usize, operation: Operation) -> VoterResponse {
         let scope = Scope::new("quorate", "orders", VOTERS, VOTERS[index]);
         let request = VoterRequest::from(operation);
-        Voter::new(settings(&self.urls[index])).ask(&scope, &request, WHO, PATIENT).await.response
+        Voter::new(settings(&self.urls[index])).ask(&scope, &request, WHO, TEST_TIMEOUT).await.response
     }
 
     async fn propose(&self, index: usize) -> quorate_proto::Observation {
@@ -252,7 +252,7 @@ async fn a_watch_tells_each_change_once_and_ends_when_told_to() {
     let mut trio = Trio::led().await;
     let mut watching = trio.watch(&["-o", "json"]);
     let documents = watching.lines();
-    let next = || serde_json::from_str::<Value>(&documents.recv_timeout(PATIENT * 4).unwrap()).unwrap();
+    let next = || serde_json::from_str::<Value>(&documents.recv_timeout(TEST_TIMEOUT * 4).unwrap()).unwrap();
     assert_eq!(next()["state"], "leading");
     trio.servers[2].kill();
     let changed = next();

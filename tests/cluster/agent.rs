@@ -2,7 +2,7 @@
 
 use super::documented::Terminal;
 use super::injected::OWN_VOTERS;
-use super::kubernetes::{PATIENT, eventually};
+use super::kubernetes::{TEST_TIMEOUT, eventually};
 use super::work::Team;
 
 #[test]
@@ -25,7 +25,7 @@ fn two_pods_ask_their_agents_for_one_name() {
 
     team.space.said(&["delete", "pod", &first.pod, "--timeout=3m"]);
     assert_eq!(in_sink(&["redis-cli", "get", &format!("outlived-{}", first.pod)]).trim(), "yes");
-    eventually("another pod holds the name", PATIENT, || {
+    eventually("another pod holds the name", TEST_TIMEOUT, || {
         team.last().is_some_and(|act| act.pod != first.pod && act.term > first.term)
     });
     assert_eq!(team.late(), []);

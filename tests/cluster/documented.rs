@@ -9,7 +9,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use super::kubernetes::{PATIENT, Space, eventually, kubectl, package, said};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, kubectl, package, said};
 
 /// A shell that finds helm, kubectl and quorate, and whose namespace is that of the test.
 pub struct Terminal(TempDir);
@@ -49,7 +49,7 @@ impl Terminal {
         for line in block_with(words).replace("\\\n", "").lines() {
             if line.ends_with("quorate status") {
                 // It asks each voter once, and on a busy machine a response may be late.
-                eventually(line, PATIENT, || self.command(line).status().unwrap().success());
+                eventually(line, TEST_TIMEOUT, || self.command(line).status().unwrap().success());
             } else {
                 self.run(line);
             }

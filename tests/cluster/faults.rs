@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::kubernetes::{PATIENT, Space, eventually, kubectl, name, said};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, kubectl, name, said};
 use super::onlookers::{Leadership, Onlookers};
 use super::ours::Ours;
 use super::release::{HELMS, Release};
@@ -48,18 +48,18 @@ fn an_api_server_that_is_stopped_is_not_noticed() {
             && leases["items"][0]["spec"]["holderIdentity"] == leader.as_str()
             && events["items"].as_array().unwrap().iter().any(told)
     };
-    eventually("label, mirror and Event show it", PATIENT, is_shown);
+    eventually("label, mirror and Event show it", TEST_TIMEOUT, is_shown);
     let onlookers = Onlookers::of(&ours, &space, CANDIDATES);
-    eventually("they see who leads", PATIENT, || onlookers.newest().is_some());
+    eventually("they see who leads", TEST_TIMEOUT, || onlookers.newest().is_some());
     let undo = Undo(&ours, ["start", "apiserver"]);
     ours.run(&["stop", "apiserver"]);
     std::thread::sleep(3 * TTL);
     drop(undo);
-    eventually("an API server again", PATIENT, || {
+    eventually("an API server again", TEST_TIMEOUT, || {
         kubectl().args(["get", "--raw", "/readyz"]).output().unwrap().status.success()
     });
     never_noticed(&onlookers.end());
-    eventually("it is shown as before", PATIENT, is_shown);
+    eventually("it is shown as before", TEST_TIMEOUT, is_shown);
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn a_kubelet_that_is_stopped_is_not_noticed() {
     let release = Release::install(&space, HELMS[1], &[]);
     let node = release.node_of(&release.await_leader());
     let onlookers = Onlookers::of(&ours, &space, CANDIDATES);
-    eventually("they see who leads", PATIENT, || onlookers.newest().is_some());
+    eventually("they see who leads", TEST_TIMEOUT, || onlookers.newest().is_some());
     let part = format!("kubelet-{}", number_of(&node));
     let undo = Undo(&ours, ["start", &part]);
     ours.run(&["stop", &part]);
@@ -86,7 +86,7 @@ fn the_leader_of_a_node_that_is_cut_off_stops_before_the_next_one_leads() {
     let space = Space::new("cut");
     let on_the_first = r"--set=bundledVoters.nodeSelector.kubernetes\.io/hostname=node-1";
     let release = Release::install(&space, HELMS[1], &[on_the_first]);
-    eventually("it leads on the second node", PATIENT, || {
+    eventually("it leads on the second node", TEST_TIMEOUT, || {
         let Some(leader) = release.leader() else { return false };
         let is_there = release.node_of(&leader) == "node-2";
         if !is_there {
@@ -95,11 +95,11 @@ fn the_leader_of_a_node_that_is_cut_off_stops_before_the_next_one_leads() {
         is_there
     });
     let onlookers = Onlookers::of(&ours, &space, CANDIDATES);
-    eventually("they see who leads", PATIENT, || onlookers.newest().is_some());
+    eventually("they see who leads", TEST_TIMEOUT, || onlookers.newest().is_some());
     let former = onlookers.newest().unwrap();
     let undo = Undo(&ours, ["mend", "2"]);
     ours.run(&["cut", "2"]);
-    eventually("somebody leads on the other side", PATIENT, || {
+    eventually("somebody leads on the other side", TEST_TIMEOUT, || {
         onlookers.newest().unwrap().term > former.term
     });
     std::thread::sleep(TTL);

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::kubernetes::{PATIENT, Space, eventually, name};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
 use super::release::{HELMS, Release};
 
 /// Whom the endpoints of the leader's Service name, with their addresses.
@@ -26,7 +26,7 @@ fn the_leader_alone_wears_the_label_and_stays_when_its_deployment_shrinks() {
     let gates = "--set=gates.podLabel.enabled=true,gates.podDeletionCost.enabled=true";
     let release = Release::install(&space, HELMS[1], &[gates]);
     let leader = release.await_leader();
-    eventually("it wears the label and is routed to", PATIENT, || {
+    eventually("it wears the label and is routed to", TEST_TIMEOUT, || {
         let targets: Vec<_> = routed(&space).into_iter().map(|(pod, _)| pod).collect();
         [labelled(&space), targets].iter().all(|pods| *pods == *std::slice::from_ref(&leader))
     });
@@ -34,9 +34,9 @@ fn the_leader_alone_wears_the_label_and_stays_when_its_deployment_shrinks() {
         let pod = space.get(&["pod", &leader]);
         pod["metadata"]["annotations"]["controller.kubernetes.io/pod-deletion-cost"].clone()
     };
-    eventually("it is dear", PATIENT, || cost() == "1");
+    eventually("it is dear", TEST_TIMEOUT, || cost() == "1");
     space.said(&["scale", "deployment/elector-quorate", "--replicas=1"]);
-    eventually("one is left", PATIENT, || release.candidates().len() == 1);
+    eventually("one is left", TEST_TIMEOUT, || release.candidates().len() == 1);
     assert!(release.candidates().iter().all(|pod| name(pod) == leader));
     assert_eq!((release.await_leader(), labelled(&space)), (leader.clone(), vec![leader]));
 }
@@ -47,9 +47,11 @@ fn endpoints_go_to_the_leader_alone_and_to_the_next_one_when_its_pod_is_deleted(
     let release = Release::install(&space, HELMS[0], &["--set=gates.endpointSlice.enabled=true"]);
     let leader = release.await_leader();
     let address = space.get(&["pod", &leader])["status"]["podIP"].as_str().unwrap().to_owned();
-    eventually("the leader is routed to", PATIENT, || routed(&space) == [(leader.clone(), address.clone())]);
+    eventually("the leader is routed to", TEST_TIMEOUT, || {
+        routed(&space) == [(leader.clone(), address.clone())]
+    });
     space.said(&["delete", "pod", &leader, "--wait=false"]);
-    eventually("the next one is", PATIENT, || {
+    eventually("the next one is", TEST_TIMEOUT, || {
         let routed = routed(&space);
         routed.len() == 1 && routed[0].0 != leader && release.leader().as_ref() == Some(&routed[0].0)
     });
@@ -65,16 +67,16 @@ fn no_former_endpoint_is_left_when_the_way_to_the_leader_changes() {
         let routed: Vec<_> = routed(&space).into_iter().map(|(pod, _)| pod).collect();
         routed.len() == 1 && release.leader().as_ref() == routed.first()
     };
-    eventually("it is routed to by its label", PATIENT, leads_there);
+    eventually("it is routed to by its label", TEST_TIMEOUT, leads_there);
     release.upgrade(&format!("{label}=false,{slice}=true"));
-    eventually("it is routed to by its own endpoints", PATIENT, leads_there);
+    eventually("it is routed to by its own endpoints", TEST_TIMEOUT, leads_there);
     release.upgrade(&format!("{label}=true,{slice}=false"));
-    eventually("it is routed to by its label again", PATIENT, leads_there);
+    eventually("it is routed to by its label again", TEST_TIMEOUT, leads_there);
 
     release.upgrade(&format!("{slice}=true,gates.leaseMirror.enabled=true"));
-    eventually("it has written endpoints", PATIENT, leads_there);
+    eventually("it has written endpoints", TEST_TIMEOUT, leads_there);
     let written = || space.get(&["endpointslices,leases"])["items"].as_array().unwrap().len();
-    eventually("and the Lease", PATIENT, || !space.said(&["get", "leases", "--output=name"]).is_empty());
+    eventually("and the Lease", TEST_TIMEOUT, || !space.said(&["get", "leases", "--output=name"]).is_empty());
     release.helm(&["uninstall", "elector", "--wait", "--timeout=5m"]);
-    eventually("Kubernetes has removed both", PATIENT, || written() == 0);
+    eventually("Kubernetes has removed both", TEST_TIMEOUT, || written() == 0);
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use super::documented::{Terminal, block_with};
-use super::kubernetes::{PATIENT, Space, eventually, is_ready, name};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name};
 use super::prometheus::{self, Listening, Prometheus};
 use super::work::with_voters;
 
@@ -35,7 +35,7 @@ impl Acts<'_> {
     }
 
     fn until_three_act_without_a_term(&self) {
-        eventually("all three pods work", PATIENT, || {
+        eventually("all three pods work", TEST_TIMEOUT, || {
             self.all().into_iter().filter(|(term, _)| *term == 0).collect::<BTreeSet<_>>().len() == 3
         });
     }
@@ -43,7 +43,7 @@ impl Acts<'_> {
     /// The latest one, once its term is above this one.
     fn after(&self, former: u64) -> (u64, String) {
         let mut last = None;
-        eventually("the next leader acts", PATIENT, || {
+        eventually("the next leader acts", TEST_TIMEOUT, || {
             last = self.all().pop().filter(|(term, _)| *term > former);
             last.is_some()
         });
@@ -63,7 +63,7 @@ impl Acts<'_> {
 }
 
 fn until_old_pods_are_gone(space: &Space, selector: &str) {
-    eventually("the old pods are gone", PATIENT, || {
+    eventually("the old pods are gone", TEST_TIMEOUT, || {
         let pods = space.get(&["pods", "--selector", selector]);
         pods["items"].as_array().unwrap().iter().all(|pod| pod["metadata"]["deletionTimestamp"].is_null())
     });
@@ -78,7 +78,7 @@ fn start_crash_loop(terminal: &Terminal, space: &Space) {
     pod["containers"][0]["securityContext"] = restricted["containers"][0]["securityContext"].clone();
     pod["containers"][0]["command"] = json!(["sh", "-c", "exit 3"]);
     terminal.run(&format!("echo '{crashing}' | quorate inject --release leader | kubectl apply -f -"));
-    eventually("its pods exist", PATIENT, || space.pods("app=crashing").len() == 2);
+    eventually("its pods exist", TEST_TIMEOUT, || space.pods("app=crashing").len() == 2);
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
     let prometheus = Prometheus::start(&space, "leader-quorate", "leader-quorate-injected");
     let until_scraped = || {
         let pods: BTreeSet<String> = space.pods(BILLING).iter().map(name).collect();
-        eventually("the pods are scraped", PATIENT, || {
+        eventually("the pods are scraped", TEST_TIMEOUT, || {
             let series = prometheus.query("quorate_is_leader");
             pods == series.iter().map(|one| one["metric"]["pod"].as_str().unwrap().to_owned()).collect()
         });
@@ -136,7 +136,7 @@ fn by_the_page_a_deployment_becomes_a_singleton_and_its_churn_is_an_alert() {
         assert!(kills <= 15, "no alert: {:?}", prometheus.query("quorate:lease_churn"));
         acts.kill("parent");
     }
-    eventually("the alert fires for the crash loop", 2 * PATIENT, || has_churn("crashing"));
+    eventually("the alert fires for the crash loop", 2 * TEST_TIMEOUT, || has_churn("crashing"));
 
     let mut turns = acts.all();
     turns.dedup();
@@ -187,7 +187,7 @@ fn jobs_complete_and_with_one_ready_pod_rollouts_of_all_kinds_end() {
     inject(&format!("echo '{deployment} {daemons} {set}'"), "--readiness leader");
     let until_one_is_ready = |is_sidecar: bool| {
         for app in ["deployment", "daemonset", "statefulset"] {
-            eventually(&format!("{app}: two new pods, of which one is Ready"), PATIENT, || {
+            eventually(&format!("{app}: two new pods, of which one is Ready"), TEST_TIMEOUT, || {
                 let pods = space.pods(&format!("app={app}"));
                 let is_new = |pod: &Value| {
                     (pod["spec"]["initContainers"][0]["restartPolicy"] == "Always") == is_sidecar

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_testkit::alone::Alone;
 
-use super::kubernetes::{PATIENT, Space, eventually, is_ready, name, package};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name, package};
 use super::release::{HELMS, Release, VALUES};
 use super::watch::Watch;
 
@@ -13,7 +13,7 @@ const LOOK: Duration = Duration::from_secs(3);
 
 /// Helm 3 already returns when all but `maxUnavailable` of them are.
 fn all_are_ready(release: &Release) {
-    eventually("three candidates, all Ready", PATIENT, || {
+    eventually("three candidates, all Ready", TEST_TIMEOUT, || {
         let candidates = release.candidates();
         candidates.len() == 3 && candidates.iter().all(is_ready)
     });
@@ -51,7 +51,7 @@ fn it_is_installed_tested_upgraded_rolled_back_and_removed() {
             left["items"].as_array().unwrap().iter().map(name).collect::<Vec<_>>()
         };
         let stays = ["elector-quorate-check", "elector-quorate-voters"];
-        eventually("all is gone but the Secret and the test", PATIENT, || left() == stays);
+        eventually("all is gone but the Secret and the test", TEST_TIMEOUT, || left() == stays);
     }
 }
 
@@ -65,7 +65,7 @@ fn other_timings_fewer_candidates_and_a_new_password_only_hand_over() {
     let first = password();
     let watched = |changes: &[&str]| {
         let watch = Watch::over(&space);
-        eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+        eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
         for change in changes {
             release.upgrade(change);
             space.said(&["rollout", "status", "statefulset/elector-quorate-voter", "--timeout=5m"]);
@@ -90,10 +90,10 @@ fn a_first_installation_with_a_wrong_image_of_the_voters_is_repaired_by_an_upgra
     let chart = package().join("charts/quorate");
     let wrong = ["install", "elector", chart.to_str().unwrap(), "--set-string=bundledVoters.image.tag=none"];
     release.helm(&[&wrong, &VALUES[..2], &VALUES[3..]].concat());
-    eventually("the image is not found", PATIENT, || {
+    eventually("the image is not found", TEST_TIMEOUT, || {
         let voters = space.pods("app.kubernetes.io/component=voter");
         voters.len() == 3 && voters.iter().all(|pod| pod.to_string().contains("ImagePull"))
     });
     release.become_version(&chart, "");
-    eventually("a leader", PATIENT, || release.leader().is_some());
+    eventually("a leader", TEST_TIMEOUT, || release.leader().is_some());
 }

@@ -17,7 +17,7 @@ use quorate_testkit::candidate::{boot, since};
 pub use quorate_testkit::process::said;
 
 /// For what takes a cluster a moment: a pod that starts, a name that spreads.
-pub const PATIENT: Duration = Duration::from_mins(3);
+pub const TEST_TIMEOUT: Duration = Duration::from_mins(3);
 
 pub fn package() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))

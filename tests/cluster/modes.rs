@@ -3,7 +3,7 @@
 use quorate_testkit::candidate::{boot, since};
 use serde_json::Value;
 
-use super::kubernetes::{PATIENT, Space, eventually, is_ready, name, package, words};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name, package, words};
 use super::release::{HELMS, Release, VALUES};
 use super::watch::CANDIDATES;
 use super::work::{Team, with_voters};
@@ -20,7 +20,7 @@ fn wrapped_work_of_an_old_pod_ends_before_that_of_a_new_one_begins() {
     team.space.said(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
     println!("measured: rollout of the chart's mode exec: {:.1?}", since(asked));
     let now = || team.space.pods(CANDIDATES).iter().map(name).collect::<Vec<_>>();
-    eventually("one of the new ones acts", PATIENT, || {
+    eventually("one of the new ones acts", TEST_TIMEOUT, || {
         team.last().is_some_and(|act| act.pod != former.pod && now().contains(&act.pod))
     });
     assert_eq!(team.late(), []);
@@ -33,7 +33,7 @@ fn a_worker_that_asks_the_service_is_told_which_candidate_leads() {
     let release = Release::install(&space, HELMS[0], &[]);
     let ask = r"exec 3<>/dev/tcp/elector-quorate/9797; printf 'GET /leaderz HTTP/1.0\r\n\r\n' >&3; cat <&3";
     for _ in 0..10 {
-        eventually("the response names the leader", PATIENT, || {
+        eventually("the response names the leader", TEST_TIMEOUT, || {
             let asked = ["exec", "elector-quorate-voter-0", "--", "bash", "-c", ask];
             let told = words(&space.kubectl(&asked).output().unwrap());
             release.leader().is_some_and(|leader| told.contains(&format!("the leader is {leader}")))
@@ -53,13 +53,17 @@ fn pods_whose_command_fails_are_not_ready_and_helm_waits_for_them_in_vain() {
     assert!(told.contains("deadline exceeded"), "{told}");
     let was_restarted =
         |pod: &Value| pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3;
-    eventually("each container was restarted with the command's code, and none is Ready", PATIENT, || {
-        let pods = release.candidates();
-        pods.len() == 3 && pods.iter().all(|pod| !is_ready(pod) && was_restarted(pod))
-    });
+    eventually(
+        "each container was restarted with the command's code, and none is Ready",
+        TEST_TIMEOUT,
+        || {
+            let pods = release.candidates();
+            pods.len() == 3 && pods.iter().all(|pod| !is_ready(pod) && was_restarted(pod))
+        },
+    );
     let told = release.failed(&["--wait", "--timeout=20s"]);
     assert!(told.contains("deadline exceeded"), "{told}");
-    eventually("a container waits for its next start", PATIENT, || {
+    eventually("a container waits for its next start", TEST_TIMEOUT, || {
         let waits = |pod: &Value| {
             pod["status"]["containerStatuses"][0]["state"]["waiting"]["reason"] == "CrashLoopBackOff"
         };
@@ -86,7 +90,7 @@ fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_roll
         let before = team.last().unwrap();
         let told = release.failed(&[&crashes, "--wait", "--timeout=20s"]);
         assert!(told.contains("deadline exceeded"), "{told}");
-        eventually("the trial has failed, and the old pod works again", PATIENT, || {
+        eventually("the trial has failed, and the old pod works again", TEST_TIMEOUT, || {
             team.last().is_some_and(|act| act.term > before.term)
                 && pods().iter().any(|pod| {
                     pod["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"] == 3
@@ -95,7 +99,7 @@ fn an_upgrade_to_work_that_crashes_fails_and_the_old_pod_works_on_until_the_roll
         release.helm(&["rollback", "elector", "1", "--wait", "--timeout=5m"]);
         eventually(
             "only the old pod is left, and Ready",
-            PATIENT,
+            TEST_TIMEOUT,
             || matches!(&pods()[..], [pod] if name(pod) == good.pod && is_ready(pod)),
         );
     }
@@ -111,5 +115,5 @@ fn orphans_in_a_voter_do_not_stay_as_zombies() {
     let run = |line: &str| space.said(&["exec", "elector-quorate-voter-0", "--", "sh", "-c", line]);
     let orphan = run("sleep 1 >/dev/null 2>&1 & echo $!");
     let state = format!("cat /proc/{}/stat 2>/dev/null || echo gone", orphan.trim());
-    eventually("it is reaped", PATIENT, || run(&state).trim() == "gone");
+    eventually("it is reaped", TEST_TIMEOUT, || run(&state).trim() == "gone");
 }

@@ -2,7 +2,7 @@
 
 use quorate_testkit::alone::Share;
 
-use super::kubernetes::{PATIENT, Space, eventually, name, said};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, said};
 
 /// Servers on both nodes behind a Service, and a pod that asks it by its name.
 const SERVERS: &str = r#"
@@ -55,7 +55,7 @@ fn pods_run_on_every_node_and_find_a_service_by_its_name() {
         info.lines().find_map(|line| line.strip_prefix("run_id:")).map(str::to_owned)
     };
     let mut seen = std::collections::BTreeSet::new();
-    eventually("both servers answer behind one name", PATIENT, || {
+    eventually("both servers answer behind one name", TEST_TIMEOUT, || {
         seen.extend(run_id());
         seen.len() == 2
     });

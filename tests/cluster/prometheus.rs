@@ -12,7 +12,7 @@ use quorate_testkit::process::Process;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::kubernetes::{PATIENT, Space, eventually, name, package};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, package};
 
 /// Lets the cluster take the operator's objects.
 pub fn define_kinds(space: &Space) {
@@ -32,7 +32,7 @@ pub fn define_kinds(space: &Space) {
         if space.said(&["get", "crd", &full, "--ignore-not-found"]).is_empty() {
             space.apply(&definition.to_string());
         }
-        eventually("the kind is served", PATIENT, || {
+        eventually("the kind is served", TEST_TIMEOUT, || {
             space.kubectl(&["get", &full]).output().unwrap().status.success()
         });
     }
@@ -51,7 +51,7 @@ impl Listening {
         let mut process = Process(command.stdout(Stdio::piped()).spawn().unwrap());
         let lines = process.lines();
         let address = loop {
-            let line = lines.recv_timeout(PATIENT).unwrap();
+            let line = lines.recv_timeout(TEST_TIMEOUT).unwrap();
             let found =
                 line.split([' ', '=']).find(|word| word.starts_with("127.0.0.1:") && !word.ends_with(":0"));
             if let Some(address) = found {

@@ -5,7 +5,7 @@ use std::process::Command;
 
 use quorate_testkit::candidate::{boot, since};
 
-use super::kubernetes::{PATIENT, Space, eventually, package, said, words};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, package, said, words};
 use super::watch::CANDIDATES;
 
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
@@ -97,7 +97,7 @@ impl<'a> Release<'a> {
     /// Asks until a leader is named. On a busy machine one `quorate status` may time out at the voters.
     pub fn await_leader(&self) -> String {
         let mut leader = None;
-        eventually("a leader", PATIENT, || {
+        eventually("a leader", TEST_TIMEOUT, || {
             leader = self.leader();
             leader.is_some()
         });

@@ -6,7 +6,7 @@ use quorate_testkit::alone::Alone;
 use quorate_testkit::candidate::{boot, since};
 use tempfile::TempDir;
 
-use super::kubernetes::{PATIENT, Space, eventually, is_ready, kubectl, name, package, said, words};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, kubectl, name, package, said, words};
 use super::release::{HELMS, Release};
 use super::watch::Watch;
 
@@ -20,10 +20,10 @@ fn a_rollout_returns_and_with_the_deletion_cost_leadership_is_handed_over_once()
     let release = Release::install(&space, HELMS[1], &["--set=gates.podDeletionCost.enabled=true"]);
     let before: Vec<_> = release.candidates().iter().map(name).collect();
     let watch = Watch::over(&space);
-    eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+    eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     space.said(&["rollout", "restart", "deployment/elector-quorate"]);
     space.said(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
-    eventually("one of the new ones leads", PATIENT, || {
+    eventually("one of the new ones leads", TEST_TIMEOUT, || {
         watch.leader().is_some_and(|it| !before.contains(&it))
     });
     let watched = watch.end();
@@ -40,7 +40,7 @@ fn voters_restart_one_by_one_and_the_leader_stays() {
     let space = Space::new("voters");
     let _release = installed(&space);
     let watch = Watch::over(&space);
-    eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+    eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     space.said(&["rollout", "restart", "statefulset/elector-quorate-voter"]);
     space.said(&["rollout", "status", "statefulset/elector-quorate-voter", "--timeout=5m"]);
     let watched = watch.end();
@@ -59,7 +59,7 @@ fn an_update_of_the_voters_waits_for_one_that_is_rejoining() {
     let space = Space::new("rejoining");
     let _release = installed(&space);
     let watch = Watch::over(&space);
-    eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+    eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     space.said(&["delete", "pod", "elector-quorate-voter-0"]);
     space.said(&["rollout", "restart", "statefulset/elector-quorate-voter"]);
     space.said(&["rollout", "status", "statefulset/elector-quorate-voter", "--timeout=5m"]);
@@ -92,7 +92,7 @@ fn an_upgrade_from_the_released_chart_and_its_rollback_only_hand_over() {
     let release = Release::of(&space, HELMS[1]);
     release.become_version(&released.path().join("charts/quorate"), "8712a15");
     let watch = Watch::over(&space);
-    eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+    eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     release.become_version(&package().join("charts/quorate"), "");
     release.helm(&["rollback", "elector", "1", "--wait", "--timeout=5m"]);
     release.helm(&["rollback", "elector", "2", "--wait", "--timeout=5m"]);
@@ -127,19 +127,19 @@ fn a_drain_of_the_leaders_node_only_hands_over_and_of_the_other_one_not_even_tha
     let release = installed(&space);
     let drain = |node: &str| {
         let _drained = Drained::new(node.to_owned());
-        eventually("everything is on the other node", PATIENT, || {
+        eventually("everything is on the other node", TEST_TIMEOUT, || {
             let pods = space.pods("app.kubernetes.io/instance=elector");
             pods.len() == 6 && pods.iter().all(|pod| is_ready(pod) && pod["spec"]["nodeName"] != node)
         });
     };
     let watch = Watch::over(&space);
-    eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+    eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     let node = release.node_of(&watch.leader().unwrap());
     drain(if node == "node-1" { "node-2" } else { "node-1" });
     watch.end().was_only_handed_over(0..=0);
 
     let watch = Watch::over(&space);
-    eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+    eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
     drain(&node);
     let watched = watch.end();
     println!("measured: without a leader, drain: {:.0?} at most", watched.longest_without());
@@ -155,7 +155,7 @@ fn with_readiness_leader_a_rollout_ends_with_one_ready_leader() {
     let before: Vec<_> = release.candidates().iter().map(name).collect();
     space.said(&["rollout", "restart", "deployment/elector-quorate"]);
     let begun = boot();
-    eventually("only new ones, and the leader alone is Ready", PATIENT, || {
+    eventually("only new ones, and the leader alone is Ready", TEST_TIMEOUT, || {
         let candidates = release.candidates();
         let ready: Vec<_> = candidates.iter().filter(|pod| is_ready(pod)).map(name).collect();
         candidates.len() == 3

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::kubernetes::{PATIENT, Space, eventually, name, package};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, package};
 use super::release::{HELMS, Release, VALUES};
 
 /// How many elections each Pod leads, as the voters say.
@@ -28,14 +28,14 @@ fn pods_lead_a_share_each_and_take_over_that_of_one_that_goes() {
         let shares = shares(&space);
         shares.len() == pods.len() && pods.iter().all(|pod| shares.get(pod) == Some(&share))
     };
-    eventually("each of three leads two", PATIENT, || each_leads(2));
+    eventually("each of three leads two", TEST_TIMEOUT, || each_leads(2));
 
     let gone = name(&release.candidates()[0]);
     space.said(&["delete", "pod", &gone]);
-    eventually("its successor has its share", PATIENT, || {
+    eventually("its successor has its share", TEST_TIMEOUT, || {
         !shares(&space).contains_key(&gone) && each_leads(2)
     });
 
     space.said(&["scale", "deployment/elector-quorate", "--replicas=2"]);
-    eventually("each of two leads three", PATIENT, || each_leads(3));
+    eventually("each of two leads three", TEST_TIMEOUT, || each_leads(3));
 }

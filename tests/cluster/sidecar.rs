@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::kubernetes::{PATIENT, Space, eventually, is_ready, name, package, said};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, is_ready, name, package, said};
 use super::release::{HELMS, Release};
 use super::work::with_voters;
 
@@ -48,7 +48,7 @@ fn working(space: &Space) -> Option<String> {
 /// Waits until a pod other than this one works.
 fn successor(space: &Space, former: &str) -> String {
     let mut next = None;
-    eventually("another pod leads and works", PATIENT, || {
+    eventually("another pod leads and works", TEST_TIMEOUT, || {
         next = working(space).filter(|pod| pod != former);
         next.is_some()
     });
@@ -75,7 +75,7 @@ fn with_only_the_leader_ready_a_rollout_ends_and_a_crashing_worker_loses_the_lea
     successor(&space, "");
     let old: Vec<_> = space.pods(WORKERS).iter().map(name).collect();
     space.said(&["rollout", "restart", "deployment/elector-orders"]);
-    eventually("all pods are new, and the leader alone is Ready", PATIENT, || {
+    eventually("all pods are new, and the leader alone is Ready", TEST_TIMEOUT, || {
         let pods = space.pods(WORKERS);
         pods.len() == 2
             && pods.iter().all(|pod| !old.contains(&name(pod)))
@@ -86,7 +86,7 @@ fn with_only_the_leader_ready_a_rollout_ends_and_a_crashing_worker_loses_the_lea
     let crashing = successor(&space, "");
     space.said(&["set", "image", &format!("pod/{crashing}"), "orders=quorate:0.2.0"]);
     successor(&space, &crashing);
-    eventually("the next leader alone is Ready", PATIENT, || {
+    eventually("the next leader alone is Ready", TEST_TIMEOUT, || {
         working(&space).is_some_and(|leader| leader != crashing && is_alone_ready(&leader))
     });
     assert_eq!(space.get(&["pod", &crashing])["status"]["initContainerStatuses"][1]["restartCount"], 0);

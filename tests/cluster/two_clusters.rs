@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{LETTERS, Voters, boot, since};
 
 use super::gates::routed;
-use super::kubernetes::{PATIENT, Space, eventually};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
 use super::onlookers::Onlookers;
 use super::ours::{Beside, Ours, Reached};
 use super::release::{HELMS, Release};
@@ -59,22 +59,24 @@ fn the_passive_cluster_takes_over_when_the_active_one_is_cut_off_and_its_service
         .map(|cluster| voters.servers.iter().map(|server| cluster.reach(server.port())).collect::<Vec<_>>());
     let first = install(&spaces[0], &ways[0]);
     let former = first.await_leader();
-    eventually("its Service leads to it", PATIENT, || routed_pods(&spaces[0]) == [former.clone()]);
+    eventually("its Service leads to it", TEST_TIMEOUT, || routed_pods(&spaces[0]) == [former.clone()]);
     let second = install(&spaces[1], &ways[1]);
     assert_eq!(second.await_leader(), former, "a second cluster takes nothing from the first");
     assert!(routed_pods(&spaces[1]).is_empty());
 
     let onlookers = Onlookers::over(&[(&active, &spaces[0]), (passive, &spaces[1])], CANDIDATES);
-    eventually("they see who leads", PATIENT, || onlookers.newest().is_some());
+    eventually("they see who leads", TEST_TIMEOUT, || onlookers.newest().is_some());
     let term = onlookers.newest().unwrap().term;
     let begun = boot();
     let cut_off = CutOff::new(&active);
-    eventually("somebody leads in the other cluster", PATIENT, || onlookers.newest().unwrap().term > term);
+    eventually("somebody leads in the other cluster", TEST_TIMEOUT, || {
+        onlookers.newest().unwrap().term > term
+    });
     let next = onlookers.newest().unwrap().pod;
     println!("measured: active cluster cut off: the passive one led after {:.1?}", since(begun));
-    eventually("its Service leads there", PATIENT, || routed_pods(&spaces[1]) == [next.clone()]);
+    eventually("its Service leads there", TEST_TIMEOUT, || routed_pods(&spaces[1]) == [next.clone()]);
     drop(cut_off);
-    eventually("the one that was cut off leads nowhere", PATIENT, || routed_pods(&spaces[0]).is_empty());
+    eventually("the one that was cut off leads nowhere", TEST_TIMEOUT, || routed_pods(&spaces[0]).is_empty());
     assert_eq!(second.await_leader(), next, "a cluster that comes back takes nothing");
     let pods: Vec<_> = onlookers.end().into_iter().map(|leadership| leadership.pod).collect();
     assert_eq!(pods, [former, next]);

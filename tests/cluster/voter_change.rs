@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_testkit::alone::Alone;
 
 use super::documented::Terminal;
-use super::kubernetes::{PATIENT, Space, eventually, name, package};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name, package};
 use super::release::{HELMS, Release, VALUES};
 use super::watch::Watch;
 use super::work::Team;
@@ -39,11 +39,11 @@ fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over()
     let space = &team.space;
     let upgrade = |helm: &'static str, values: &[&str]| {
         let watch = Watch::over(space);
-        eventually("the watch sees who leads", PATIENT, || watch.leader().is_some());
+        eventually("the watch sees who leads", TEST_TIMEOUT, || watch.leader().is_some());
         let words = ["upgrade", "elector", chart.to_str().unwrap(), "--reuse-values"];
         Release::of(space, helm).helm(&[&words[..], values].concat());
         space.said(&["rollout", "status", "deployment/elector-quorate", "--timeout=5m"]);
-        eventually("a pod that stays leads and works", PATIENT, || {
+        eventually("a pod that stays leads and works", TEST_TIMEOUT, || {
             let leader = watch.leader().unwrap();
             Release::of(space, helm).candidates().iter().any(|pod| name(pod) == leader)
                 && team.last().is_some_and(|act| act.pod == leader)
@@ -66,7 +66,7 @@ fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over()
     upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=5,bundledVoters.replicas=3"]);
     assert_eq!((&*stored(space, "elector"), bundled()), ("5 voter-0,voter-1,voter-2", 5));
     upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=0"]);
-    eventually("the retired voters are gone", PATIENT, || bundled() <= 3);
+    eventually("the retired voters are gone", TEST_TIMEOUT, || bundled() <= 3);
 
     // The other three are still restarting, one by one.
     upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=3,bundledVoters.enabled=false", OWN]);
@@ -75,7 +75,7 @@ fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over()
         "7 a,b,c"
     );
     upgrade(HELMS[1], &["--set=bundledVoters.formerReplicas=0"]);
-    eventually("the bundled voters are gone", PATIENT, || bundled() == 0);
+    eventually("the bundled voters are gone", TEST_TIMEOUT, || bundled() == 0);
     assert_eq!(team.late(), []);
 }
 
@@ -150,8 +150,8 @@ fn the_commands_of_the_page_stop_reset_and_start_with_other_voters() {
         let status = terminal.command(status).output().unwrap().stdout;
         serde_json::from_slice::<serde_json::Value>(&status).is_ok_and(|it| it["leader"].is_object())
     };
-    eventually("a leader", PATIENT, leads);
+    eventually("a leader", TEST_TIMEOUT, leads);
     terminal.follow("resetVoters");
-    eventually("a leader of the new voters", PATIENT, leads);
-    eventually("they have the new list", PATIENT, || stored(&space, "leader").ends_with("voter-4"));
+    eventually("a leader of the new voters", TEST_TIMEOUT, leads);
+    eventually("they have the new list", TEST_TIMEOUT, || stored(&space, "leader").ends_with("voter-4"));
 }

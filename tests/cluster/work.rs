@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use quorate_testkit::candidate::{boot, since};
 
-use super::kubernetes::{PATIENT, Space, eventually, name};
+use super::kubernetes::{Space, TEST_TIMEOUT, eventually, name};
 use super::ours::Ours;
 use super::watch::elected_for;
 
@@ -45,7 +45,7 @@ impl Team {
     pub fn of(test: &str, workers: impl FnOnce(&Space)) -> Self {
         let team = Self { space: with_voters(test) };
         workers(&team.space);
-        eventually("somebody acts", PATIENT, || team.last().is_some());
+        eventually("somebody acts", TEST_TIMEOUT, || team.last().is_some());
         team
     }
 
@@ -69,7 +69,9 @@ impl Team {
 
     /// Waits for an act of a later term than this, and tells how long it took.
     fn succeeded(&self, former: &Act, struck: Duration) -> Duration {
-        eventually("the next one acts", PATIENT, || self.last().is_some_and(|act| act.term > former.term));
+        eventually("the next one acts", TEST_TIMEOUT, || {
+            self.last().is_some_and(|act| act.term > former.term)
+        });
         since(struck)
     }
 

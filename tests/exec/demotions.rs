@@ -27,7 +27,7 @@ fn start(stage: &Stage, identity: &str, options: &[&str], first: &str) -> Agent 
 }
 
 /// The candidate `one`, whose demotion is not killed while the test holds it up.
-fn patient(stage: &Stage, first: &str) -> Agent {
+fn tolerant_agent(stage: &Stage, first: &str) -> Agent {
     launch(stage, "one", &[], first).environment("QUORATE_TIMING_DRAIN_TIMEOUT", "10m").start()
 }
 
@@ -137,7 +137,7 @@ fn an_exec_that_was_killed_demotes_when_it_starts_again_before_its_command_runs(
 #[test]
 fn a_candidate_campaigns_only_after_the_demotion_at_its_start_even_if_that_fails() {
     let stage = Stage::new(STEADY);
-    let one = patient(&stage, "until test -e go; do sleep 0.05; done; exit 3");
+    let one = tolerant_agent(&stage, "until test -e go; do sleep 0.05; done; exit 3");
     let two = start(&stage, "two", &[], "true");
     step(&stage, "two promoted");
     two.end();
@@ -152,7 +152,7 @@ fn a_candidate_does_not_campaign_while_it_repeats_a_demotion_that_failed() {
     let stage = Stage::new(STEADY);
     let wait = "touch repeats; until test -e go; do sleep 0.05; done";
     let first = format!("test $QUORATE_TERM = 0 || {{ mkdir failed 2>/dev/null && exit 1; {wait}; }}");
-    let one = patient(&stage, &first);
+    let one = tolerant_agent(&stage, &first);
     // A promotion that has noted its step may still run, and a handover would end it.
     one.logged("command promoted");
     one.resign(&["--for", "1s"]);

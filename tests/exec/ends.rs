@@ -10,7 +10,7 @@ use quorate_testkit::candidate::{
 use quorate_testkit::process::quorate;
 use quorate_testkit::wall_clock::write_program;
 
-use crate::harness::{Stage, patient_quorate, shelters};
+use crate::harness::{Stage, shelters, tolerant_quorate};
 use crate::{ENDLESS, STEADY, TTL};
 
 #[test]
@@ -389,7 +389,7 @@ fn a_configuration_from_a_pipe_counts_wherever_it_is_named() {
         for server in &stage.voters.servers {
             assert_eq!(server.command(&["COPY", "quorate:memory", &memory]).unwrap(), "1");
         }
-        let mut command = patient_quorate(&JOB, &stage.voters);
+        let mut command = tolerant_quorate(&JOB, &stage.voters);
         match named {
             "flag" => command.args(["--config", "/dev/stdin"]),
             _ => command.env("QUORATE_CONFIG", "/dev/stdin"),
@@ -413,7 +413,7 @@ fn a_command_is_looked_for_where_the_system_will_look() {
     }
     let path = format!("{}:{}:/usr/bin:/bin", stage.file("first"), stage.file("second"));
     for (path, job) in [(Some(path), "job".to_owned()), (None, stage.file("second/job"))] {
-        let mut command = patient_quorate(&JOB, &stage.voters);
+        let mut command = tolerant_quorate(&JOB, &stage.voters);
         command.envs(path.map(|path| ("PATH", path)));
         let output = command.args(["--", &job]).output().unwrap();
         let told = String::from_utf8_lossy(&output.stderr);

@@ -229,7 +229,7 @@ impl Drop for Stage {
 }
 
 /// A command line of `quorate` that waits long for these voters. Its ttl must be at least 8 s, as the default is.
-pub fn patient_quorate(arguments: &[&str], voters: &Voters) -> Command {
+pub fn tolerant_quorate(arguments: &[&str], voters: &Voters) -> Command {
     let mut command = quorate(arguments, voters.urls());
     command.env("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
     command

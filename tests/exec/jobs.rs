@@ -9,7 +9,7 @@ use quorate_testkit::candidate::{Agent, Voters, count, eventually};
 use quorate_testkit::process::said;
 use serde_json::Value;
 
-use crate::harness::{Stage, patient_quorate};
+use crate::harness::{Stage, tolerant_quorate};
 use crate::{ENDLESS, STEADY, TTL};
 
 const CRONTAB: [&str; 6] = ["--acquire-timeout", "0", "--on-exit", "exit", "--hold-at-least", "5s"];
@@ -142,7 +142,7 @@ fn a_job_begins_again_after_a_loss_if_that_was_chosen() {
 
 /// A command of `quorate` for the election of this stage, and what it prints.
 fn operate(stage: &Stage, arguments: &[&str]) -> String {
-    said(patient_quorate(arguments, &stage.voters).arg("--election=orders"))
+    said(tolerant_quorate(arguments, &stage.voters).arg("--election=orders"))
 }
 
 /// Why each leadership ended, by `quorate history`.

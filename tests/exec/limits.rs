@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, count, eventually, lines, throughout};
 use quorate_testkit::process::quorate;
 
-use crate::harness::{Stage, patient_quorate};
+use crate::harness::{Stage, tolerant_quorate};
 use crate::{ENDLESS, STEADY};
 
 /// Notes its slot, and runs until the test creates `end.IDENTITY` with an exit code.
@@ -87,7 +87,7 @@ fn a_pause_a_resignation_and_a_backoff_apply_to_all_slots() {
     let stage = Stage::new(STEADY);
     let operate = |words: &[&str]| {
         let output =
-            patient_quorate(&[words, &["--election=orders"]].concat(), &stage.voters).output().unwrap();
+            tolerant_quorate(&[words, &["--election=orders"]].concat(), &stage.voters).output().unwrap();
         assert!(output.status.success(), "{output:?}");
     };
     let check = format!("--health-cmd=test ! -e {}.$QUORATE_IDENTITY", stage.file("sick"));

@@ -8,7 +8,7 @@ use quorate_testkit::candidate::{Agent, eventually, throughout};
 use quorate_testkit::process::{Process, said};
 
 use crate::STEADY;
-use crate::harness::{Stage, patient_quorate};
+use crate::harness::{Stage, tolerant_quorate};
 
 /// Work that takes this long to stop. Its file `works.IDENTITY.ELECTION` has text until it has stopped.
 fn work(seconds: u32) -> String {
@@ -31,7 +31,7 @@ fn working(stage: &Stage, identity: &str, options: &[&str], line: &str) -> Agent
 }
 
 fn pause(stage: &Stage, subject: &str) -> Command {
-    patient_quorate(&["pause", "--for=1h", subject], &stage.voters)
+    tolerant_quorate(&["pause", "--for=1h", subject], &stage.voters)
 }
 
 #[test]

@@ -12,7 +12,7 @@ use quorate_testkit::candidate::{Agent, boot, children, count, eventually, lines
 use quorate_testkit::process::{Process, said};
 use serde_json::Value;
 
-use crate::harness::{GROUP, Stage, elector, patient_quorate, replace, send};
+use crate::harness::{GROUP, Stage, elector, replace, send, tolerant_quorate};
 use crate::{STEADY, TTL};
 
 const SET: &str = "shard-{0..1}";
@@ -76,7 +76,7 @@ fn the_pause_after_a_crash_doubles_for_each_name_and_the_failure_is_shown() {
     eventually("the process is not ready", || agent.ask("/readyz").1.contains("the command failed here"));
     eventually("the history says why", || {
         let history =
-            said(&mut patient_quorate(&["history", "--election=shard-0", "--output=json"], &stage.voters));
+            said(&mut tolerant_quorate(&["history", "--election=shard-0", "--output=json"], &stage.voters));
         serde_json::from_str::<Value>(&history).unwrap()[0]["ended"] == "failed"
     });
     assert_eq!(agent.end().0, Some(0));
@@ -173,7 +173,7 @@ fn a_command_starts_although_the_configuration_cannot_be_read_again() {
     fs::write(stage.path("names"), "shard-0\n").unwrap();
     let line = format!("cd {}; cat >> input; {WORK}", stage.file(""));
     let mut command =
-        patient_quorate(&["exec", "--config=/dev/stdin", "--listen=127.0.0.1:0"], &stage.voters);
+        tolerant_quorate(&["exec", "--config=/dev/stdin", "--listen=127.0.0.1:0"], &stage.voters);
     command.args(["--", "/bin/sh", "-c", &line]).env("PATH", "/usr/bin:/bin");
     let mut exec =
         Process(command.stdin(std::process::Stdio::piped()).stderr(stage.errors()).spawn().unwrap());

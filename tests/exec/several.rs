@@ -11,7 +11,7 @@ use quorate_testkit::candidate::{Launch, Voters, boot, children, eventually, sin
 use quorate_testkit::process::{Process, said};
 use tempfile::TempDir;
 
-use crate::harness::{GRACE, MARGIN, patient_quorate, replace};
+use crate::harness::{GRACE, MARGIN, replace, tolerant_quorate};
 
 /// Longer than in the other tests: each election has two more processes, which get the deadline from the one that renews.
 const TTL: Duration = Duration::from_secs(4);
@@ -196,7 +196,7 @@ fn a_pause_of_all_elections_stops_every_command_and_resume_brings_them_back() {
     let exec = stage.start("one", "shard-{0..2}", WORK);
     eventually("all run", || stage.served("one").len() == 3);
     let all = |command: &str, more: &[&str]| {
-        said(patient_quorate(&[command, "--all", "--election=shard-{0..2}"], &stage.voters).args(more));
+        said(tolerant_quorate(&[command, "--all", "--election=shard-{0..2}"], &stage.voters).args(more));
     };
     all("pause", &["--for=1h"]);
     eventually("none runs", || stage.served("one").is_empty());

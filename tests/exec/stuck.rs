@@ -113,7 +113,7 @@ fn a_hung_status_file_lets_the_leases_of_a_set_expire_and_does_not_keep_the_proc
 }
 
 /// A leader with a drain timeout so long that waiting for it would be seen.
-fn patient(launch: Launch) -> Agent {
+fn with_long_timeouts(launch: Launch) -> Agent {
     launch.environment("LD_PRELOAD", HUNG_FILES.to_str().unwrap()).environment(DRAIN_TIMEOUT, "10m").start()
 }
 
@@ -121,7 +121,7 @@ fn patient(launch: Launch) -> Agent {
 fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_again() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let stage = Stage::new(TTL);
-        let one = patient(run(&stage, "one"));
+        let one = with_long_timeouts(run(&stage, "one"));
         eventually("the file says that it leads", || stage.until("one").is_some());
         let two = run(&stage, "two").start();
         fs::write(stage.path(fault), "").unwrap();
@@ -141,7 +141,7 @@ fn a_leader_whose_status_file_lapses_hands_over_and_returns_when_it_can_write_ag
 fn a_set_whose_status_file_lapses_hands_over_all_elections() {
     for fault in ["status.one.hangs", "status.one.full"] {
         let stage = Stage::new(TTL);
-        let one = patient(run(&stage, "one").election(SET));
+        let one = with_long_timeouts(run(&stage, "one").election(SET));
         eventually("it leads both", || stage.text("status.one").matches(r#""role":"leader""#).count() == 2);
         fs::write(stage.path(fault), "").unwrap();
         is_stuck(&one, "statusFile hangs or fails");
@@ -156,7 +156,7 @@ fn a_new_leader_that_cannot_write_its_status_file_stops_its_command_and_can_be_e
     let stage = Stage::new(TTL);
     let two = run(&stage, "two").start();
     eventually("the other leads", || two.leads());
-    let one = patient(stage.launch("one", &[], WORK));
+    let one = with_long_timeouts(stage.launch("one", &[], WORK));
     eventually("it is seen", || one.sees("two") && !stage.text("status.one").is_empty());
     fs::write(stage.path("status.one.full"), "").unwrap();
     two.end();

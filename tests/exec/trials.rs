@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Agent, Launch, eventually, throughout};
 
 use crate::STEADY;
-use crate::harness::{Stage, patient_quorate};
+use crate::harness::{Stage, tolerant_quorate};
 use crate::lifecycle::{needs, serves};
 use crate::work_state::switch_over;
 
@@ -93,7 +93,7 @@ fn a_pause_warns_that_releases_get_no_trial() {
     let stage = Stage::new(STEADY);
     let _old = ready(pod(&stage, "old", &[QUICK], STAYS));
     let output =
-        patient_quorate(&["pause", "--election=orders", "--for=1h"], &stage.voters).output().unwrap();
+        tolerant_quorate(&["pause", "--election=orders", "--for=1h"], &stage.voters).output().unwrap();
     let warning = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.success() && warning.contains("gets no trial"), "{warning}");
 }

@@ -9,10 +9,10 @@ use std::time::Duration;
 use quorate_testkit::candidate::{Launch, Voters, boot, eventually, since};
 
 use crate::STEADY;
-use crate::harness::patient_quorate;
+use crate::harness::tolerant_quorate;
 
 fn wait(voters: &Voters, arguments: &[&str]) -> Command {
-    let mut command = patient_quorate(&["wait", "--election=orders", "--identity=me"], voters);
+    let mut command = tolerant_quorate(&["wait", "--election=orders", "--identity=me"], voters);
     command.args(arguments).env("QUORATE_TIMING_OBSERVE_INTERVAL", "150ms");
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command

@@ -9,18 +9,18 @@ use quorate_testkit::candidate::{eventually, leader_and_standby, throughout};
 use quorate_testkit::process::outcome;
 
 use crate::STEADY;
-use crate::harness::{Stage, patient_quorate};
+use crate::harness::{Stage, tolerant_quorate};
 use crate::lifecycle::{WORK, needs, serves};
 
 fn await_ability(stage: &Stage, to: &str) {
     let mut rehearsal =
-        patient_quorate(&["switchover", "--election=orders", "--dry-run", "--to", to], &stage.voters);
+        tolerant_quorate(&["switchover", "--election=orders", "--dry-run", "--to", to], &stage.voters);
     eventually("it could lead", || rehearsal.output().unwrap().status.success());
 }
 
 /// Waits until the candidate is able to lead. Returns the exit code of a switchover to it, and all that this printed.
 pub fn switch_over(stage: &Stage, to: &str, more: &[&str]) -> (Option<i32>, String) {
-    let mut command = patient_quorate(&["switchover", "--election=orders", "--to", to], &stage.voters);
+    let mut command = tolerant_quorate(&["switchover", "--election=orders", "--to", to], &stage.voters);
     await_ability(stage, to);
     let output = command.args(more).output().unwrap();
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
@@ -38,7 +38,7 @@ fn status_and_metrics_show_the_state_of_the_work() {
     let stage = Stage::new(STEADY);
     let agent = stage.exec("one", &["--readiness-probe", &needs(&stage, "ready", 1)], WORK);
     let status = |format| {
-        let mut command = patient_quorate(&["status", "--election=orders", "-o", format], &stage.voters);
+        let mut command = tolerant_quorate(&["status", "--election=orders", "-o", format], &stage.voters);
         outcome(command.output().unwrap()).unwrap_or_else(|text| text).replace(' ', "")
     };
     let shows = |state: &str| {

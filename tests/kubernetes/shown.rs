@@ -6,7 +6,7 @@ use futures_util::StreamExt;
 use k8s_openapi::api::core::v1::{Pod, Service};
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use kube::api::{WatchEvent, WatchParams};
-use quorate_testkit::PATIENT;
+use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Voters, eventually};
 use serde_json::json;
 use tokio::time::timeout;
@@ -85,8 +85,8 @@ fn a_set_writes_events_that_the_api_server_accepts() {
 }
 
 /// How long to wait for another event: after the last one that is expected, only to see that none comes.
-fn patience(is_last: bool) -> Duration {
-    if is_last { Duration::from_millis(500) } else { PATIENT }
+fn time_limit(is_last: bool) -> Duration {
+    if is_last { Duration::from_millis(500) } else { TEST_TIMEOUT }
 }
 
 /// Watched by the API server's own order of events.
@@ -104,7 +104,7 @@ fn a_hand_over_never_shows_two_and_the_old_one_is_gone_before_the_new_one_comes(
     let shown = space.wait(async {
         let mut events = space.api::<Pod>().watch(&WatchParams::default(), &version).await.unwrap().boxed();
         let (mut labels, mut shown) = (vec!["a".to_owned()], Vec::new());
-        while let Ok(Some(Ok(event))) = timeout(patience(labels == ["b"]), events.next()).await {
+        while let Ok(Some(Ok(event))) = timeout(time_limit(labels == ["b"]), events.next()).await {
             let WatchEvent::Modified(pod) = event else { continue };
             let name = pod.metadata.name.clone().unwrap();
             labels.retain(|other| *other != name);
@@ -119,7 +119,7 @@ fn a_hand_over_never_shows_two_and_the_old_one_is_gone_before_the_new_one_comes(
             space.api::<EndpointSlice>().watch(&WatchParams::default(), &slices).await.unwrap().boxed();
         let mut routed = Vec::new();
         let is_last = |routed: &[Option<String>]| routed.last().is_some_and(Option::is_some);
-        while let Ok(Some(Ok(event))) = timeout(patience(is_last(&routed)), events.next()).await {
+        while let Ok(Some(Ok(event))) = timeout(time_limit(is_last(&routed)), events.next()).await {
             if let WatchEvent::Modified(slice) = event {
                 routed.push(named(&slice));
             }

@@ -8,7 +8,7 @@ use k8s_openapi::api::core::v1::Pod;
 use k8s_openapi::api::discovery::v1::EndpointSlice;
 use k8s_openapi::jiff::Timestamp;
 use kube::api::{WatchEvent, WatchParams};
-use quorate_testkit::PATIENT;
+use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Voters, boot, eventually, lines, since};
 
 use crate::space::{ALL, Space, TTL, label, named};
@@ -65,7 +65,7 @@ fn elected(agent: &Agent) -> (usize, SystemTime) {
 
 fn seen(what: &mpsc::Receiver<Sight>, who: &str) -> SystemTime {
     loop {
-        let (at, name) = what.recv_timeout(PATIENT).unwrap();
+        let (at, name) = what.recv_timeout(TEST_TIMEOUT).unwrap();
         if name == who {
             return at;
         }

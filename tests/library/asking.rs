@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate::{EndReason, Error};
 use quorate_testkit::candidate::{Voters as Servers, eventually};
 
-use crate::{LONG_TTL, TTL, block_on, candidate, connect, elected, patient, soon};
+use crate::{LONG_TTL, TTL, block_on, candidate, connect, elected, soon, with_long_timeouts};
 
 #[test]
 fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
@@ -28,9 +28,9 @@ fn work_that_asks_before_each_act_is_told_in_time_and_for_good() {
 fn a_campaign_that_ends_at_its_limit_says_who_leads_and_the_next_one_shows_it_meanwhile() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let mut first = patient(candidate("first")).start(&connect(&servers)).unwrap();
+        let mut first = with_long_timeouts(candidate("first")).start(&connect(&servers)).unwrap();
         let leadership = elected(&mut first).await;
-        let mut second = patient(candidate("second")).start(&connect(&servers)).unwrap();
+        let mut second = with_long_timeouts(candidate("second")).start(&connect(&servers)).unwrap();
         eventually("it has read the voters", || second.leader().is_some());
         let Error::Locked { lock, holder } = soon(second.campaign_within(TTL / 3)).await.unwrap_err() else {
             panic!("somebody leads");
@@ -52,9 +52,9 @@ fn a_campaign_that_ends_at_its_limit_says_who_leads_and_the_next_one_shows_it_me
 fn a_campaign_without_time_is_one_try() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let mut first = patient(candidate("first")).start(&connect(&servers)).unwrap();
+        let mut first = with_long_timeouts(candidate("first")).start(&connect(&servers)).unwrap();
         let leadership = soon(first.campaign_within(Duration::ZERO)).await.unwrap();
-        let mut second = patient(candidate("second")).start(&connect(&servers)).unwrap();
+        let mut second = with_long_timeouts(candidate("second")).start(&connect(&servers)).unwrap();
         let refused = soon(second.campaign_within(Duration::ZERO)).await.unwrap_err();
         assert!(matches!(refused, Error::Locked { .. }), "{refused}");
         leadership.resign().await;

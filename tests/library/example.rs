@@ -10,7 +10,7 @@ use nix::sys::signal::Signal;
 use quorate_testkit::candidate::{Voters as Servers, eventually, has_lease};
 use quorate_testkit::process::Process;
 
-use crate::{PATIENCE, TTL};
+use crate::{TTL, WAIT_TIMEOUT};
 
 /// Built with the tests by `cargo test`; a test that is run alone does not build it.
 fn program(name: &str) -> PathBuf {
@@ -42,7 +42,7 @@ impl Program {
     /// The next line that begins so, whatever comes before.
     pub fn line(&self, beginning: &str) -> String {
         loop {
-            let line = self.lines.recv_timeout(PATIENCE).unwrap();
+            let line = self.lines.recv_timeout(WAIT_TIMEOUT).unwrap();
             if let Some(rest) = line.strip_prefix(beginning) {
                 return rest.to_owned();
             }

@@ -3,7 +3,7 @@
 use quorate::{Error, Voters};
 use quorate_testkit::candidate::{Voters as Servers, eventually, field};
 
-use crate::{PATIENCE, TTL, block_on, soon};
+use crate::{TTL, WAIT_TIMEOUT, block_on, soon};
 
 #[test]
 fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
@@ -16,7 +16,7 @@ fn locks_exclude_the_former_list_and_go_on_when_its_servers_are_off() {
     let former = Voters::builder().voter("a", &url).allow_single_voter().build().unwrap();
     block_on(async {
         let first = soon(both.lock("invoice").ttl(TTL).take()).await.unwrap();
-        let refused = soon(former.lock("invoice").ttl(TTL).wait(PATIENCE).try_take()).await;
+        let refused = soon(former.lock("invoice").ttl(TTL).wait(WAIT_TIMEOUT).try_take()).await;
         assert!(matches!(refused, Err(Error::Locked { .. })), "{refused:?}");
         eventually("new voters have a floor", || {
             new.servers.iter().all(|one| !field(one, ":floor").is_empty())

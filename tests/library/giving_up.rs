@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate::{ElectionBuilder, EndReason, Error, Leadership, Phase};
 use quorate_testkit::candidate::{Voters as Servers, boot, eventually, is_held, since};
 
-use crate::{TTL, block_on, candidate, connect, elected, patient, soon};
+use crate::{TTL, block_on, candidate, connect, elected, soon, with_long_timeouts};
 
 /// Two programs, the first of which leads, and the campaign of the second.
 struct Pair {
@@ -79,7 +79,7 @@ fn a_leadership_that_was_only_dropped_is_kept_until_what_it_promised_has_passed(
 fn while_it_is_held_nobody_campaigns_again_and_then_the_next_term_is_larger() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let mut election = patient(candidate("alone")).start(&connect(&servers)).unwrap();
+        let mut election = with_long_timeouts(candidate("alone")).start(&connect(&servers)).unwrap();
         let leadership = elected(&mut election).await;
         let term = leadership.term();
         assert_eq!(election.campaign().await.unwrap_err(), Error::StillHeld { term });
@@ -164,8 +164,8 @@ fn a_campaign_that_nobody_waits_for_is_given_up_at_whatever_point() {
         let mut fickle = candidate("fickle").start(&connect(&servers)).unwrap();
         let mut won = 0;
         // Down to a patience that nobody is elected in, so that the last thing is to give up.
-        for patience in (0..40).rev().map(|step| Duration::from_micros(step * 150)) {
-            if let Ok(leadership) = tokio::time::timeout(patience, fickle.campaign()).await {
+        for timeout in (0..40).rev().map(|step| Duration::from_micros(step * 150)) {
+            if let Ok(leadership) = tokio::time::timeout(timeout, fickle.campaign()).await {
                 won += 1;
                 leadership.unwrap().resign().await;
             }
@@ -184,7 +184,8 @@ fn a_campaign_that_nobody_waits_for_is_given_up_at_whatever_point() {
 fn an_election_that_nobody_has_any_more_hands_over_and_ends() {
     let servers = Servers::experienced(3, TTL);
     block_on(async {
-        let Pair { servers: _servers, leadership, second, first } = Pair::with(servers, patient).await;
+        let Pair { servers: _servers, leadership, second, first } =
+            Pair::with(servers, with_long_timeouts).await;
         drop(first);
         assert!(leadership.holds() && leadership.verify().await, "what is held goes on");
         let begun = boot();

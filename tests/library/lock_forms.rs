@@ -8,7 +8,7 @@ use quorate::{EndReason, Error, LockBuilder, LocksBuilder, Voters};
 use quorate_testkit::candidate::{NOWHERE, Voters as Servers, boot, since};
 use tracing::instrument::WithSubscriber;
 
-use crate::{LONG_TTL, PATIENCE, TTL, block_on, connect, soon};
+use crate::{LONG_TTL, TTL, WAIT_TIMEOUT, block_on, connect, soon};
 
 fn lock(voters: &Voters, name: &str, who: &str) -> LockBuilder {
     voters.lock(name).ttl(LONG_TTL).identity(who)
@@ -244,7 +244,7 @@ fn a_task_that_waits_for_its_own_lock_is_warned_and_not_refused() {
         tokio::spawn(other_task).await.unwrap().unwrap_err();
         assert_eq!(warnings(), 0);
 
-        let (second, ()) = tokio::join!(job().wait(PATIENCE).take().with_subscriber(logger), async {
+        let (second, ()) = tokio::join!(job().wait(WAIT_TIMEOUT).take().with_subscriber(logger), async {
             until(async || warnings() == 1).await;
             first.release().await;
         });

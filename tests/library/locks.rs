@@ -8,7 +8,7 @@ use quorate_proto::LONGEST_TTL;
 use quorate_testkit::candidate::{LETTERS, Launch, NOWHERE, Voters as Servers, boot, eventually, since};
 use quorate_testkit::forwarder::Forwarder;
 
-use crate::{LONG_TTL, PATIENCE, TTL, block_on, connect, soon};
+use crate::{LONG_TTL, TTL, WAIT_TIMEOUT, block_on, connect, soon};
 
 const NAME: &str = "Rechnung 42/März";
 
@@ -17,7 +17,7 @@ fn lock(voters: &Voters, who: &str) -> LockBuilder {
 }
 
 async fn taken(lock: LockBuilder) -> Lock {
-    soon(lock.wait(PATIENCE).take()).await.unwrap()
+    soon(lock.wait(WAIT_TIMEOUT).take()).await.unwrap()
 }
 
 fn holder(error: Error) -> Option<String> {
@@ -161,9 +161,9 @@ fn a_lock_that_nobody_waits_for_any_more_is_free() {
         let (one, another) = (connect(&servers), connect(&servers));
         drop(taken(lock(&one, "first")).await);
         let mut has_given_up = false;
-        for patience in (0..20).map(|step| Duration::from_micros(step * 150)) {
+        for timeout in (0..20).map(|step| Duration::from_micros(step * 150)) {
             let taking = lock(&one, "first").take();
-            has_given_up |= tokio::time::timeout(patience, taking).await.is_err();
+            has_given_up |= tokio::time::timeout(timeout, taking).await.is_err();
             let begun = boot();
             taken(lock(&another, "second")).await.release().await;
             assert!(since(begun) < TTL / 2, "{:?}", since(begun));
@@ -217,7 +217,7 @@ fn new_voters_are_an_error_of_their_own_and_are_waited_for() {
         let refused = soon(lock(&voters, "first").ttl(LONGEST_TTL).try_take_explained()).await.unwrap_err();
         assert!(since(begun) < LONGEST_TTL / 40, "it waits for no poll and no timeout");
         assert_eq!(refused.error, Error::VotersStarted { lock: NAME.to_owned() });
-        assert!(refused.retry_in.unwrap() + PATIENCE > LONGEST_TTL, "{refused}");
+        assert!(refused.retry_in.unwrap() + WAIT_TIMEOUT > LONGEST_TTL, "{refused}");
         assert!(refused.to_string().contains("their data: a try can succeed in "), "{refused}");
         taken(lock(&voters, "first")).await.release().await;
     });
@@ -233,13 +233,13 @@ fn take_what_a_crashed_holder_left(is_one_process: bool) {
     if is_one_process {
         let voters = connect(&servers);
         while let Err(error) = next(&voters) {
-            assert!(since(begun) < PATIENCE, "{error}");
+            assert!(since(begun) < WAIT_TIMEOUT, "{error}");
         }
     } else {
         // As many processes one after the other, which know nothing of each other. On a busy machine one may end
         // between its grants and its election, like another holder that crashes.
         while let Err(error) = next(&connect(&servers)) {
-            assert!(since(begun) < 4 * PATIENCE, "{error}");
+            assert!(since(begun) < 4 * WAIT_TIMEOUT, "{error}");
         }
     }
 }

@@ -33,7 +33,7 @@ const LONG_TTL: Duration = Duration::from_mins(2);
 /// More than a voter on a busy machine takes, which is what is not tested here.
 const VOTER_TIMEOUT: Duration = Duration::from_millis(500);
 /// Longer than anything that is waited for here.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A set of connections of its own, as another program would have.
 fn connect(servers: &Servers) -> Voters {
@@ -45,7 +45,7 @@ fn candidate(identity: &str) -> ElectionBuilder {
 }
 
 /// Keeps its lease and its voters on a machine that stands still for seconds, and still polls each second.
-fn patient(election: ElectionBuilder) -> ElectionBuilder {
+fn with_long_timeouts(election: ElectionBuilder) -> ElectionBuilder {
     election.ttl(Duration::from_secs(20)).voter_timeout(Duration::from_secs(4))
 }
 
@@ -55,7 +55,7 @@ async fn elected(election: &mut Election) -> Leadership {
 
 /// The outcome, or the end of the test.
 async fn soon<T>(outcome: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, outcome).await.unwrap()
+    tokio::time::timeout(WAIT_TIMEOUT, outcome).await.unwrap()
 }
 
 /// As a program's `main` would: several threads, everything enabled.

@@ -7,7 +7,7 @@ use quorate::{Election, ElectionBuilder, Leadership, Voters};
 use quorate_local::{LocalServer, RestartData};
 use quorate_testkit::candidate::{Voters as Servers, boot, eventually, field};
 
-use crate::{TTL, block_on, candidate, connect, elected, patient, soon};
+use crate::{TTL, block_on, candidate, connect, elected, soon, with_long_timeouts};
 
 const ELECTIONS: usize = 12;
 
@@ -99,7 +99,7 @@ fn candidates_of_one_election_in_one_process_take_turns_and_never_lead_together(
     block_on(async {
         let voters = connect(&servers);
         let one = |identity| {
-            let mut election = patient(candidate(identity)).start(&voters).unwrap();
+            let mut election = with_long_timeouts(candidate(identity)).start(&voters).unwrap();
             tokio::spawn(async move {
                 let mut said: Vec<Yes> = Vec::new();
                 for _ in 0..6 {

@@ -10,7 +10,7 @@ use quorate_proto::{
 };
 use quorate_redis::{Scope, Voter};
 use quorate_testkit::candidate::{Launch, Voters as Servers, boot, eventually};
-use quorate_testkit::{PATIENT, Version, WHO, grant, observation, ripen, settings};
+use quorate_testkit::{TEST_TIMEOUT, Version, WHO, grant, observation, ripen, settings};
 use tokio::task::JoinSet;
 
 use crate::{TTL, VOTER_TIMEOUT, block_on, candidate, connect, elected, soon};
@@ -146,7 +146,7 @@ fn scope(name: &str) -> Scope {
 }
 
 async fn ask(voter: &Voter, scope: &Scope, operation: Operation) -> VoterResponse {
-    voter.ask(scope, &VoterRequest::from(operation), WHO, PATIENT).await.response
+    voter.ask(scope, &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await.response
 }
 
 /// Makes a memory that is older than any ttl.

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use quorate::{Assignment, Elections, Error, Event, EventKind, Events, Leadership, Metrics, Voters};
 use quorate_testkit::candidate::{Launch, Voters as Servers, eventually};
 
-use crate::{TTL, block_on, candidate, connect, elected, patient, soon};
+use crate::{TTL, block_on, candidate, connect, elected, soon, with_long_timeouts};
 
 fn set(name: &str, names: &[&str], metrics: &Metrics, voters: &Voters) -> Elections {
     let set = Elections::builder(names.iter().copied()).name(name);
-    set.each(|each| patient(each).metrics(metrics)).start(voters).unwrap()
+    set.each(|each| with_long_timeouts(each).metrics(metrics)).start(voters).unwrap()
 }
 
 async fn lead(set: &mut Elections) -> Leadership {
@@ -61,8 +61,8 @@ fn elections_and_sets_share_metrics_that_have_each_series_once_and_none_of_what_
     let servers = Servers::experienced(3, TTL);
     block_on(async {
         let (metrics, voters) = (Metrics::new(), connect(&servers));
-        let mut election = patient(candidate("first")).metrics(&metrics).start(&voters).unwrap();
-        let standby = patient(candidate("second")).metrics(&metrics).start(&voters).unwrap();
+        let mut election = with_long_timeouts(candidate("first")).metrics(&metrics).start(&voters).unwrap();
+        let standby = with_long_timeouts(candidate("second")).metrics(&metrics).start(&voters).unwrap();
         let leadership = elected(&mut election).await;
         let mut shards = set("shards", &["a", "b"], &metrics, &voters);
         let mut others = set("others", &["c", "orders"], &metrics, &voters);

@@ -4,7 +4,7 @@ use quorate::{Assignment, Elections, Error};
 use quorate_local::LocalServer;
 use quorate_testkit::candidate::{Launch, Voters as Servers, count, eventually, lines};
 
-use crate::{LONG_TTL, PATIENCE, TTL, VOTER_TIMEOUT, block_on, candidate, connect, soon};
+use crate::{LONG_TTL, TTL, VOTER_TIMEOUT, WAIT_TIMEOUT, block_on, candidate, connect, soon};
 
 fn store_list(server: &LocalServer, list: &str) {
     server.command(&["HSET", "quorate:memory", ":voters", list]).unwrap();
@@ -73,7 +73,7 @@ fn agents_elections_and_sets_take_part_again_once_the_voters_are_repaired() {
 
         store("1 a,b,c");
         soon(async {
-            while election.campaign_within(PATIENCE).await.is_err() {
+            while election.campaign_within(WAIT_TIMEOUT).await.is_err() {
                 tokio::time::sleep(TTL / 20).await;
             }
             while !matches!(set.next().await, Ok(Assignment::Lead(_))) {}

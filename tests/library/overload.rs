@@ -124,8 +124,8 @@ fn a_wait_that_ends_in_the_queue_blames_this_process_unless_the_voters_are_silen
     block_on(async {
         let voters = connect(&servers);
         let (metrics, _held) = (watched(&voters), in_the_end(voters.lock("held").take()).await.unwrap());
-        let impatient = |number| voters.lock(format!("a-{number}")).wait(Duration::from_millis(5)).take();
-        let refusals: Vec<_> = at_once(BURST, impatient).await.into_iter().filter_map(Result::err).collect();
+        let short_wait = |number| voters.lock(format!("a-{number}")).wait(Duration::from_millis(5)).take();
+        let refusals: Vec<_> = at_once(BURST, short_wait).await.into_iter().filter_map(Result::err).collect();
         let overloaded: Vec<_> =
             refusals.iter().filter(|error| matches!(error, Error::Overloaded { .. })).collect();
         let text = overloaded[0].to_string();

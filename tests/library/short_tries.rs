@@ -15,7 +15,7 @@ use quorate_testkit::candidate::{
 use quorate_testkit::process::quorate;
 use quorate_testkit::{RIGHTS, Version, start};
 
-use crate::{PATIENCE, TTL, block_on, connect, soon};
+use crate::{TTL, WAIT_TIMEOUT, block_on, connect, soon};
 
 const OTHER_HOST: [&str; 7] =
     ["--user", "--map-root-user", "--time", "--boottime=1000", "--monotonic=1000", "--fork", "--kill-child"];
@@ -51,7 +51,7 @@ fn try_once(servers: &Servers, name: &str, ttl: Duration) -> Result<(), NotAcqui
             }
             _ => false,
         };
-        if !has_timed_out || since(begun) >= PATIENCE {
+        if !has_timed_out || since(begun) >= WAIT_TIMEOUT {
             return tried;
         }
     }
@@ -132,7 +132,8 @@ fn watched_for(servers: &Servers) -> Vec<Option<Duration>> {
         let request = VoterRequest { sent, ..Operation::Observe { proposal: Some(1), options }.into() };
         let voter = &voter;
         async move {
-            quorate_testkit::observation(voter.ask(&scope, &request, "", PATIENCE).await.response).unchanged
+            quorate_testkit::observation(voter.ask(&scope, &request, "", WAIT_TIMEOUT).await.response)
+                .unchanged
         }
     };
     block_on(join_all(ACCOUNTS[1..].iter().map(ask)))

@@ -11,13 +11,13 @@ use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters as Servers, chil
 use quorate_testkit::forwarder::Forwarder;
 use tokio::task::JoinHandle;
 
-use crate::{PATIENCE, block_on, connect, soon};
+use crate::{WAIT_TIMEOUT, block_on, connect, soon};
 
 /// So long that neither a poll nor the end of a lease comes in time to hide a turn that is lost.
 const TTL: Duration = Duration::from_mins(10);
 
 fn lock(voters: &Voters) -> LockBuilder {
-    voters.lock("orders").ttl(TTL).wait(PATIENCE)
+    voters.lock("orders").ttl(TTL).wait(WAIT_TIMEOUT)
 }
 
 /// How many are in the queues at these voters. On a busy machine a waiter may have gone on to the second one.

@@ -4,7 +4,7 @@ use quorate_local::RestartData;
 use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Inspection, Removal, Scope, Survey, SurveyedKey, Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, Version, WHO, settings, start};
+use quorate_testkit::{FORMER_RIGHTS, NAMES, RIGHTS, Rig, TEST_TIMEOUT, TTL, Version, WHO, settings, start};
 
 trait Administer {
     async fn survey(&self) -> Survey;
@@ -16,12 +16,12 @@ trait Administer {
 
 impl Administer for Rig {
     async fn survey(&self) -> Survey {
-        let old = self.voter.elections_of_format_1(&self.scope, PATIENT).await.ok();
-        self.voter.survey(&self.scope, old.as_ref(), PATIENT).await.unwrap()
+        let old = self.voter.elections_of_format_1(&self.scope, TEST_TIMEOUT).await.ok();
+        self.voter.survey(&self.scope, old.as_ref(), TEST_TIMEOUT).await.unwrap()
     }
 
     async fn remove(&self, survey: &Survey) -> Removal {
-        self.voter.remove(&self.scope, survey.stamp(), PATIENT).await.unwrap()
+        self.voter.remove(&self.scope, survey.stamp(), TEST_TIMEOUT).await.unwrap()
     }
 
     fn exists(&self, key: &str) -> bool {
@@ -85,7 +85,7 @@ on_every_server! {
         assert!(matches!(rig.confirm(2, 102).await, VoterResponse::Confirmed { .. }));
         let survey = rig.survey().await;
         rig.server.restart(RestartData::Saved).unwrap();
-        let _broken = rig.voter.survey(&rig.scope, None, PATIENT).await;
+        let _broken = rig.voter.survey(&rig.scope, None, TEST_TIMEOUT).await;
         assert_eq!(rig.remove(&survey).await, Removal::Changed, "another life of the server");
         let survey = rig.survey().await;
         rig.redis(&["HSET", &old, "version", "4"]);
@@ -117,7 +117,7 @@ on_every_server! {
         let confirm = Operation::Confirm { ballot: Ballot(2), term: 102, ttl: TTL };
         let request = VoterRequest::from(confirm);
         let billing = Scope::new("quorate", "billing", NAMES, "a");
-        candidate.ask(&billing, &request, WHO, PATIENT).await;
+        candidate.ask(&billing, &request, WHO, TEST_TIMEOUT).await;
         assert_ne!(rig.survey().await.stamp(), survey.stamp());
         assert_eq!(rig.remove(&survey).await, Removal::Changed);
         let survey = rig.survey().await;
@@ -172,9 +172,9 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         let survey = rig.survey().await;
         rig.server.replicate(Some(&primary.server)).unwrap();
-        let error = rig.voter.survey(&rig.scope, None, PATIENT).await.unwrap_err();
+        let error = rig.voter.survey(&rig.scope, None, TEST_TIMEOUT).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
-        let error = rig.voter.remove(&rig.scope, survey.stamp(), PATIENT).await.unwrap_err();
+        let error = rig.voter.remove(&rig.scope, survey.stamp(), TEST_TIMEOUT).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
         assert!(primary.exists(primary.scope.memory_key()));
     }
@@ -198,14 +198,14 @@ on_every_server! {
     async fn whoever_listens_to_hints_is_counted(version) {
         let rig = Rig::new(version);
         let (tell, _hints) = tokio::sync::mpsc::channel(1);
-        assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap().own, 0);
+        assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own, 0);
         let other = Voter::new(settings(&rig.server.url()));
         other.listen(&Scope::new("quorate", "orders", NAMES, "a"), tell);
         let request = VoterRequest::from(Operation::observe(None));
-        other.ask(&rig.scope, &request, WHO, PATIENT).await;
+        other.ask(&rig.scope, &request, WHO, TEST_TIMEOUT).await;
         let mut count = 0;
         for _ in 0..200 {
-            count = rig.voter.listeners(&rig.scope, ["billing", "orders"], PATIENT).await.unwrap().own;
+            count = rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own;
             if count > 0 {
                 break;
             }
@@ -218,7 +218,7 @@ on_every_server! {
 async fn inspected(version: Version, rights: &str) -> Inspection {
     let server = start(version.options().line(format!("user quorate on >secret {rights}")));
     let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
-    voter.inspect(&quorate_testkit::scope(), PATIENT).await.unwrap()
+    voter.inspect(&quorate_testkit::scope(), TEST_TIMEOUT).await.unwrap()
 }
 
 on_every_server! {
@@ -233,7 +233,7 @@ on_every_server! {
             line.unwrap().trim().to_owned()
         };
         let before = (rig.everything(), changes(&rig));
-        let inspection = rig.voter.inspect(&rig.scope, PATIENT).await.unwrap();
+        let inspection = rig.voter.inspect(&rig.scope, TEST_TIMEOUT).await.unwrap();
         assert_eq!((rig.everything(), changes(&rig)), before);
         assert_eq!(inspection.lacking, Vec::<String>::new());
         assert!(inspection.failing.is_empty() && inspection.subscription_error.is_none(), "{inspection:?}");

@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 
 use quorate_proto::{Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Reply, Voter, VoterError, VoterErrorKind};
-use quorate_testkit::{PATIENT, WHO};
+use quorate_testkit::{TEST_TIMEOUT, WHO};
 
 const SHORT: Duration = Duration::from_millis(200);
 
@@ -30,7 +30,7 @@ async fn look(voter: &Voter, timeout: Duration) -> Reply {
 }
 
 async fn error(voter: &Voter) -> VoterError {
-    let reply = look(voter, PATIENT).await;
+    let reply = look(voter, TEST_TIMEOUT).await;
     assert_eq!(reply.response, VoterResponse::Silent);
     reply.error.unwrap()
 }
@@ -49,7 +49,7 @@ const BETWEEN_REQUESTS: Duration = Duration::from_millis(20);
 async fn repeat_until(what: &str, is_done: impl AsyncFn() -> bool) {
     let begun = Instant::now();
     while !is_done().await {
-        assert!(begun.elapsed() < PATIENT * 2, "never: {what}");
+        assert!(begun.elapsed() < TEST_TIMEOUT * 2, "never: {what}");
         tokio::time::sleep(BETWEEN_REQUESTS).await;
     }
 }

@@ -22,7 +22,7 @@ use quorate_proto::{
 };
 use quorate_redis::{Scope, Voter, VoterSettings};
 use quorate_testkit::wall_clock::WallClock;
-use quorate_testkit::{PATIENT, Rig, Version, WHO};
+use quorate_testkit::{Rig, TEST_TIMEOUT, Version, WHO};
 
 /// So long that no key ends during a test.
 const TTLS: [Duration; 3] = [Duration::from_secs(200), Duration::from_mins(5), Duration::from_mins(10)];
@@ -244,7 +244,7 @@ impl Pair {
         };
         let requests: Vec<_> = (0..12).map(request).collect();
         let voter = &self.rig.voter;
-        let asked = requests.iter().map(|(scope, request)| voter.ask(scope, request, WHO, PATIENT));
+        let asked = requests.iter().map(|(scope, request)| voter.ask(scope, request, WHO, TEST_TIMEOUT));
         let replies = futures_util::future::join_all(asked).await;
         for ((scope, request), reply) in requests.iter().zip(replies) {
             let caller = Caller { lists: scope.lists().text(), voter: self.name, election: scope.election() };
@@ -256,7 +256,7 @@ impl Pair {
     async fn ask(&mut self, scope: &Scope, request: VoterRequest, may_fail: bool) -> VoterResponse {
         let request = VoterRequest { list: self.list.filter(|_| *scope != self.others), ..request };
         self.time_us = time_of(&self.rig);
-        let reply = self.rig.voter.ask(scope, &request, WHO, PATIENT).await;
+        let reply = self.rig.voter.ask(scope, &request, WHO, TEST_TIMEOUT).await;
         if may_fail && reply.response == VoterResponse::Silent {
             return reply.response;
         }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_redis::{LONGEST_MEMBER, LONGEST_NOTE, MOST_NOTES, Note, NotesAbout, VoterError, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{PATIENT, Rig, eventually};
+use quorate_testkit::{Rig, TEST_TIMEOUT, eventually};
 
 fn note(name: &str, text: &str, left: Duration) -> Note {
     Note { name: name.to_owned(), text: text.to_owned(), left }
@@ -16,7 +16,7 @@ async fn try_to_write(
     note: Option<&Note>,
 ) -> Result<Vec<Vec<Note>>, VoterError> {
     let notes = note.map_or(&[][..], std::slice::from_ref);
-    rig.voter.notes(&[rig.scope.notes(info, "present")], notes, None, PATIENT).await
+    rig.voter.notes(&[rig.scope.notes(info, "present")], notes, None, TEST_TIMEOUT).await
 }
 
 async fn write(rig: &Rig, info: NotesAbout, note: Option<&Note>) -> Vec<(String, String)> {
@@ -63,7 +63,7 @@ on_every_server! {
     async fn a_group_may_have_a_thousand_members_and_those_that_leave_are_gone(version) {
         let rig = Rig::new(version);
         let member = |number: usize, text: &str| note(&format!("{number:016x}"), text, Duration::from_hours(1));
-        let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, PATIENT).await;
+        let members = async |note: Option<&Note>| rig.voter.members(&rig.scope, "shards", note, TEST_TIMEOUT).await;
         // Each request reads and returns all members, so most of them are put there directly: name, text and end in ms.
         let end_ms = quorate_host::clock::now().wall_us / 1000 + 3_600_000;
         let earlier: Vec<_> = (10..1000).map(|number| (member(number, "1").name, "1", end_ms)).collect();
@@ -87,17 +87,17 @@ on_every_server! {
         let minute = Duration::from_mins(1);
         let (listener, mut heard) = tokio::sync::mpsc::channel(4);
         let other = [rig.scope.notes(NotesAbout::Prefix, "other")];
-        rig.voter.notes(&other, &[note("x", "1", minute)], None, PATIENT).await.unwrap();
+        rig.voter.notes(&other, &[note("x", "1", minute)], None, TEST_TIMEOUT).await.unwrap();
         let changes = rig.scope.of_prefix();
         rig.voter.listen(&changes, listener).unwrap().await;
         let kinds = [rig.scope.notes(NotesAbout::Election, "present"), rig.scope.notes(NotesAbout::Prefix, "other")];
         let written = [note("a", "one", minute), note("b", "two", minute), note("a", "three", minute)];
-        let read = rig.voter.notes(&kinds, &written, Some(&changes), PATIENT).await.unwrap();
+        let read = rig.voter.notes(&kinds, &written, Some(&changes), TEST_TIMEOUT).await.unwrap();
         let read: Vec<_> = read
             .iter()
             .map(|notes| notes.iter().map(|note| (note.name.as_str(), note.text.as_str())).collect::<Vec<_>>())
             .collect();
         assert_eq!(read, [vec![("a", "three"), ("b", "two")], vec![("x", "1")]]);
-        assert_eq!(tokio::time::timeout(PATIENT, heard.recv()).await.unwrap().unwrap().released, None);
+        assert_eq!(tokio::time::timeout(TEST_TIMEOUT, heard.recv()).await.unwrap().unwrap().released, None);
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use quorate_redis::{QueuePlace, QueueVisit, Ticket};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{PATIENT, Rig};
+use quorate_testkit::{Rig, TEST_TIMEOUT};
 
 const KEY: &str = "quorate:{orders}:queue";
 
@@ -14,7 +14,7 @@ fn tickets<const N: usize>(rig: &Rig) -> [Ticket; N] {
 }
 
 async fn visit(ticket: &Ticket, visit: QueueVisit) -> QueuePlace {
-    ticket.visit(visit, PATIENT).await.unwrap().unwrap()
+    ticket.visit(visit, TEST_TIMEOUT).await.unwrap().unwrap()
 }
 
 async fn is_called(ticket: &Ticket) -> bool {
@@ -26,7 +26,7 @@ on_every_server! {
     async fn only_the_next_waiter_is_called_and_nothing_is_left(version) {
         let rig = Rig::joined(version).await;
         let [a, b, c, d] = &tickets(&rig);
-        assert_eq!(a.visit(QueueVisit::Look, PATIENT).await.unwrap(), None, "nothing to wait for");
+        assert_eq!(a.visit(QueueVisit::Look, TEST_TIMEOUT).await.unwrap(), None, "nothing to wait for");
         assert_eq!(rig.redis(&["EXISTS", KEY]), "0");
         rig.taken_by(1).await;
         for (ticket, ahead) in [(a, 0), (b, 1), (c, 2), (d, 3), (b, 1)] {

@@ -32,7 +32,7 @@ const VOTERS: usize = 3;
 const LOOK: Duration = Duration::from_millis(2);
 /// A command that has not acted for this long no longer acts.
 const SILENCE: Duration = Duration::from_secs(1);
-const PATIENCE: Duration = Duration::from_mins(1);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// In milliseconds; positive is safe.
 struct Trial {
@@ -147,7 +147,7 @@ impl Group {
                 Line::Note(format!("exec, quorum lost: an agent ended, {how}")).print()?;
                 break None;
             }
-            if began.elapsed() > PATIENCE {
+            if began.elapsed() > WAIT_TIMEOUT {
                 bail!("no end of the command of term {term} is logged: {}", self.activity(term, until)?);
             }
             thread::sleep(LOOK);
@@ -205,7 +205,7 @@ impl Group {
                     return Ok((term, until));
                 }
             }
-            if began.elapsed() > PATIENCE {
+            if began.elapsed() > WAIT_TIMEOUT {
                 bail!("nobody leads");
             }
             thread::sleep(LOOK);

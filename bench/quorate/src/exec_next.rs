@@ -22,7 +22,7 @@ const CANDIDATES: usize = 3;
 const SPREAD: Duration = Duration::from_millis(100);
 /// What may be added to the time that the command itself takes to stop.
 const ALLOWANCE_MS: f64 = 40.0;
-const PATIENCE: Duration = Duration::from_mins(1);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 const LOOK: Duration = Duration::from_millis(2);
 
 pub fn measure(urls: &[String]) -> Result<()> {
@@ -55,7 +55,7 @@ fn start(file: &std::path::Path, number: usize) -> Result<Duration> {
         if let Some(start) = work::starts(file).get(number) {
             return Ok(*start);
         }
-        if began.elapsed() > PATIENCE {
+        if began.elapsed() > WAIT_TIMEOUT {
             bail!("no worker starts");
         }
         thread::sleep(LOOK);

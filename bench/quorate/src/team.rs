@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use crate::agent::{Agent, Spec, Told, Work};
 
 /// How long anything may take before the run fails: several times the protocol's longest wait with default settings.
-const PATIENCE: Duration = Duration::from_mins(1);
+const WAIT_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time between two polls.
 const LOOK: Duration = Duration::from_millis(5);
 
@@ -75,9 +75,9 @@ impl Team {
             if let Some(leader) = self.leader_known_to_all()? {
                 return Ok(leader);
             }
-            if began.elapsed() > PATIENCE {
+            if began.elapsed() > WAIT_TIMEOUT {
                 let seen: Result<Vec<_>> = self.agents.iter().map(Agent::status).collect();
-                bail!("{}: no settled leader after {PATIENCE:?}: {:?}", self.election, seen?);
+                bail!("{}: no settled leader after {WAIT_TIMEOUT:?}: {:?}", self.election, seen?);
             }
             thread::sleep(LOOK);
         }
@@ -100,7 +100,7 @@ impl Team {
     /// Waits for the first member that reports its election after `since`.
     pub fn elected(&self, since: Instant) -> Result<(usize, Instant)> {
         loop {
-            let told = self.told.recv_timeout(PATIENCE).context("nobody is elected")?;
+            let told = self.told.recv_timeout(WAIT_TIMEOUT).context("nobody is elected")?;
             if told.event == "elected" && told.at > since {
                 return Ok((told.by, told.at));
             }

@@ -20,7 +20,7 @@ const STOP_LIMIT: Duration = Duration::from_mins(70);
 /// After so many ttls without a leader, there is no other candidate.
 const TTLS_WITHOUT_LEADER: u32 = 2;
 /// How long to wait until the next leader has recorded for how long nobody led.
-const GAP_PATIENCE: Duration = Duration::from_secs(2);
+const GAP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The switchover that an operator asks for.
 #[derive(Clone, Copy, Debug)]
@@ -254,7 +254,7 @@ async fn settled_history(client: &AdminClient, next: &Leader, work: WorkOutcome)
         } else {
             gap_before(&history, &client.election, next.term).is_some()
         };
-        if is_reported || clock::now().at.observer_elapsed(begun) >= GAP_PATIENCE {
+        if is_reported || clock::now().at.observer_elapsed(begun) >= GAP_TIMEOUT {
             return history;
         }
         tokio::time::sleep(LOOK_INTERVAL).await;

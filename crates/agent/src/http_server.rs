@@ -18,7 +18,7 @@ use crate::agent_discovery;
 use crate::http::{self, Endpoints, LeaseRoutes};
 
 /// How long to wait for the end of HTTP. Its own limit is shorter, unless a token file is on a file system that hangs.
-const HTTP_PATIENCE: Duration = Duration::from_secs(2);
+const HTTP_TIMEOUT: Duration = Duration::from_secs(2);
 /// The port of `http.listen`, if none is configured.
 pub(crate) const DEFAULT_PORT: u16 = 9797;
 
@@ -131,7 +131,7 @@ impl RunningHttpServer {
     /// Answers the open requests, within a limit, and ends the server.
     pub(crate) async fn end(self) -> anyhow::Result<()> {
         self.closing.cancel();
-        match tokio::time::timeout(HTTP_PATIENCE, self.ended).await {
+        match tokio::time::timeout(HTTP_TIMEOUT, self.ended).await {
             Ok(Ok(ended)) => Ok(ended?),
             Ok(Err(_)) => bail!("the HTTP thread failed"),
             Err(_) => Ok(()),

@@ -11,7 +11,7 @@ use tokio::sync::oneshot;
 use crate::status_file::StatusFile;
 
 /// How long to wait for the removal of the status file.
-const FILE_PATIENCE: Duration = Duration::from_secs(1);
+const FILE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The status file, if one is configured.
 pub(crate) struct StatusFileHandle(Option<(StatusFile, oneshot::Receiver<()>)>);
@@ -50,7 +50,7 @@ impl StatusFileHandle {
         async move {
             if let Some(removed) = removed {
                 // A file system that hangs must not delay the exit.
-                let _ = tokio::time::timeout(FILE_PATIENCE, removed).await;
+                let _ = tokio::time::timeout(FILE_TIMEOUT, removed).await;
             }
         }
     }

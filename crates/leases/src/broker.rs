@@ -179,13 +179,13 @@ impl Shared {
             }
             won.leadership.resign().await;
             let left = || wanted.wait.map(|limit| limit.saturating_sub(elapsed()));
-            let patience = left().unwrap_or(if wanted.only_if_free { Duration::ZERO } else { Duration::MAX });
+            let timeout = left().unwrap_or(if wanted.only_if_free { Duration::ZERO } else { Duration::MAX });
             let lock = wanted.name.clone();
             match earlier {
-                Some(earlier) => tokio::time::timeout(patience, earlier.released())
+                Some(earlier) => tokio::time::timeout(timeout, earlier.released())
                     .await
                     .map_err(|_| Error::Locked { lock, holder: None })?,
-                None if patience.is_zero() => return Err(Error::Undecided { lock, waited: elapsed() }.into()),
+                None if timeout.is_zero() => return Err(Error::Undecided { lock, waited: elapsed() }.into()),
                 None => {}
             }
             wait = left();

@@ -82,8 +82,8 @@ impl Held {
         self.decide(|lease, now, claim| lease.keep(received, now, claim))
     }
 
-    /// The same, as soon as there is news, or a newer `keep`, or after `patience`.
-    pub(super) async fn keep(&self, received: Moment, patience: Duration) -> Option<Promise> {
+    /// The same, as soon as there is news, or a newer `keep`, or after `timeout`.
+    pub(super) async fn keep(&self, received: Moment, timeout: Duration) -> Option<Promise> {
         let mut own = 0;
         self.keeps.send_modify(|latest| {
             *latest += 1;
@@ -98,8 +98,8 @@ impl Held {
                 let _ = keeps.changed().await;
             }
         };
-        if !patience.is_zero() {
-            let _ = tokio::time::timeout(patience.min(self.ttl / 2), news).await;
+        if !timeout.is_zero() {
+            let _ = tokio::time::timeout(timeout.min(self.ttl / 2), news).await;
         }
         self.promise(received)
     }

@@ -104,7 +104,7 @@ impl Fields {
     }
 
     /// The body of a `keep`: how long it may be held open.
-    pub(super) fn patience(self) -> Result<Duration, Refusal> {
+    pub(super) fn timeout(self) -> Result<Duration, Refusal> {
         self.check_known(&["waitMs"])?;
         Ok(Duration::from_millis(self.number("waitMs", WAIT_MS)?.unwrap_or(0)))
     }

@@ -81,13 +81,13 @@ async fn take(State(leases): State<Leases>, request: Request) -> Result<Response
 
 async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> Result<Response, Refusal> {
     let received = clock::now().at;
-    let patience = Fields::read(request).await?.patience()?;
+    let timeout = Fields::read(request).await?.timeout()?;
     let over = || {
         let sentence = "this lease is over, or was not granted by this run of the agent: stop the work";
         Refusal::new(StatusCode::GONE, "over", sentence)
     };
     let held = parse(id).and_then(|id| leases.find(id)).ok_or_else(over)?;
-    Ok(json(Times::from(held.keep(received, patience).await.ok_or_else(over)?)))
+    Ok(json(Times::from(held.keep(received, timeout).await.ok_or_else(over)?)))
 }
 
 async fn release(State(leases): State<Leases>, id: IdInPath) -> StatusCode {

@@ -21,7 +21,7 @@ use super::onlooker::Onlooker;
 use super::overload::name_overload;
 
 /// How long a lock is waited for before the log says that voters are missing.
-const PATIENCE: Duration = Duration::from_secs(5);
+const WARN_AFTER: Duration = Duration::from_secs(5);
 
 /// Why a voter is missing that has neither responded nor failed.
 pub(super) const NO_ANSWER_YET: &str = "no answer yet";
@@ -139,13 +139,13 @@ impl Election {
     }
 
     /// Campaigns, and logs if there are too few voters for it.
-    pub(super) async fn campaign_patiently(&mut self) -> Result<Leadership, Error> {
+    pub(super) async fn campaign_with_warning(&mut self) -> Result<Leadership, Error> {
         let inner = Arc::clone(&self.inner);
         let mut campaign = pin!(self.campaign());
-        if let Ok(ended) = tokio::time::timeout(PATIENCE, &mut campaign).await {
+        if let Ok(ended) = tokio::time::timeout(WARN_AFTER, &mut campaign).await {
             return ended;
         }
-        if let error @ Error::VotersMissing { .. } = inner.why_not(PATIENCE).error {
+        if let error @ Error::VotersMissing { .. } = inner.why_not(WARN_AFTER).error {
             warn!(%error, "still waiting for a lock");
         }
         campaign.await

@@ -62,17 +62,17 @@ impl Voter {
         Ok(survey)
     }
 
-    /// Like [`Self::survey`], with all elections, for at most about `patience`.
+    /// Like [`Self::survey`], with all elections, for at most about `timeout`.
     ///
     /// # Errors
     ///
     /// As [`Self::survey`], and if the user may not list all elections.
-    pub async fn survey_all(&self, scope: &Scope, patience: Duration) -> Result<Survey, VoterError> {
+    pub async fn survey_all(&self, scope: &Scope, timeout: Duration) -> Result<Survey, VoterError> {
         let surveying = async {
-            let old = self.elections_of_format_1(scope, patience).await?;
-            self.survey(scope, Some(&old), patience).await
+            let old = self.elections_of_format_1(scope, timeout).await?;
+            self.survey(scope, Some(&old), timeout).await
         };
-        let surveyed = tokio::time::timeout(patience, surveying).await;
+        let surveyed = tokio::time::timeout(timeout, surveying).await;
         surveyed.unwrap_or_else(|_| Err(VoterError::new(VoterErrorKind::Timeout)))
     }
 

@@ -67,15 +67,15 @@ impl Inspection {
 }
 
 impl Voter {
-    /// Inspects the server, for at most about `patience`. Only the first call on a voter measures how long connecting
+    /// Inspects the server, for at most about `timeout`. Only the first call on a voter measures how long connecting
     /// takes.
     ///
     /// # Errors
     ///
     /// Why the server cannot be inspected.
-    pub async fn inspect(&self, scope: &Scope, patience: Duration) -> Result<Inspection, VoterError> {
-        let mut inspecting = pin!(self.inspect_connection(scope, patience));
-        let probing = diagnosis::peer(self.address(), patience.saturating_sub(HEAD_START));
+    pub async fn inspect(&self, scope: &Scope, timeout: Duration) -> Result<Inspection, VoterError> {
+        let mut inspecting = pin!(self.inspect_connection(scope, timeout));
+        let probing = diagnosis::peer(self.address(), timeout.saturating_sub(HEAD_START));
         let (inspection, peer) = match tokio::time::timeout(HEAD_START, &mut inspecting).await {
             Ok(Err(error)) if diagnosis::is_vague(&error) => (Err(error), Some(probing.await)),
             Ok(inspection) => (inspection, None),
@@ -86,15 +86,15 @@ impl Voter {
                 Err(diagnosis::explained(error, self.address(), peer))
             }
             (Err(error), _) if error.kind == VoterErrorKind::Cluster => {
-                Err(self.with_url_of_sentinels(error, patience).await)
+                Err(self.with_url_of_sentinels(error, timeout).await)
             }
             (inspection, _) => inspection,
         }
     }
 
-    async fn inspect_connection(&self, scope: &Scope, patience: Duration) -> Result<Inspection, VoterError> {
+    async fn inspect_connection(&self, scope: &Scope, timeout: Duration) -> Result<Inspection, VoterError> {
         let begun = clock::now().at;
-        self.with_connection(patience, async |connection| {
+        self.with_connection(timeout, async |connection| {
             let connect = clock::now().at.leader_elapsed(begun);
             let mut lacking = Vec::new();
             let asked = clock::now();

@@ -90,10 +90,10 @@ impl ConnectedVoter {
     pub(super) async fn connect(
         self: &Arc<Self>,
         timeout: Duration,
-        patience: Duration,
+        command_timeout: Duration,
     ) -> Result<Arc<VoterConnection>, VoterError> {
         let Some(members) = self.kind.members() else {
-            return self.open(&self.settings.endpoint.address, Naming::default(), patience).await;
+            return self.open(&self.settings.endpoint.address, Naming::default(), command_timeout).await;
         };
         let named = members.find(timeout).await.inspect_err(|error| {
             if *error == no_node() && !matches!(self.settings.endpoint.address, Address::Group(_)) {
@@ -104,9 +104,9 @@ impl ConnectedVoter {
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
         let naming = Naming { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
-        let opened = match (self.open(&named.address, naming.clone(), patience).await, &named.by_ip) {
+        let opened = match (self.open(&named.address, naming.clone(), command_timeout).await, &named.by_ip) {
             (Err(error), Some(address)) if error.kind == VoterErrorKind::Dns => {
-                self.open(address, naming, patience).await
+                self.open(address, naming, command_timeout).await
             }
             (opened, _) => opened,
         };
@@ -117,9 +117,9 @@ impl ConnectedVoter {
         self: &Arc<Self>,
         address: &Address,
         naming: Naming,
-        patience: Duration,
+        command_timeout: Duration,
     ) -> Result<Arc<VoterConnection>, VoterError> {
-        let (mut connection, password) = self.log_in(address, patience).await?;
+        let (mut connection, password) = self.log_in(address, command_timeout).await?;
         let mode = connection.greet().await?;
         if mode != self.kind.mode() {
             if matches!(self.kind, Kind::Standalone) && mode == "cluster" {
@@ -141,7 +141,7 @@ impl ConnectedVoter {
             connection.get_ready(&self.settings.endpoint, naming).await?;
         }
         let connection = Arc::new(connection);
-        self.keep_logged_in(&connection, password, patience);
+        self.keep_logged_in(&connection, password, command_timeout);
         Ok(connection)
     }
 

@@ -20,7 +20,7 @@ impl ConnectedVoter {
     pub(super) async fn log_in(
         self: &Arc<Self>,
         address: &Address,
-        patience: Duration,
+        command_timeout: Duration,
     ) -> Result<(VoterConnection, Option<Secret>), VoterError> {
         let credentials = &self.settings.credentials;
         let last = lock(&self.password).clone();
@@ -36,7 +36,7 @@ impl ConnectedVoter {
                 password: password.as_ref(),
                 trust: self.settings.trust,
             };
-            match VoterConnection::open(stream, login, patience, self.push_handler()).await {
+            match VoterConnection::open(stream, login, command_timeout, self.push_handler()).await {
                 Err(error) if error.kind == VoterErrorKind::WrongPass => match passwords.next() {
                     Some(previous) => password = Some(previous),
                     None if password.as_ref().is_some_and(Secret::has_blank_at_an_end) => {
@@ -56,7 +56,7 @@ impl ConnectedVoter {
         &self,
         connection: &Arc<VoterConnection>,
         sent: Option<Secret>,
-        patience: Duration,
+        command_timeout: Duration,
     ) {
         if let (Some(PasswordSource::File(file)), Some(sent)) = (&self.settings.credentials.password, sent) {
             let follower = PasswordFollower {
@@ -64,7 +64,7 @@ impl ConnectedVoter {
                 user: self.settings.username().to_owned(),
                 file: file.clone(),
                 last_read: Arc::clone(&self.password),
-                patience,
+                command_timeout,
             };
             tokio::spawn(follower.follow(Arc::downgrade(connection), sent));
         }
@@ -77,7 +77,7 @@ struct PasswordFollower {
     user: String,
     file: PathBuf,
     last_read: Arc<Mutex<Option<Secret>>>,
-    patience: Duration,
+    command_timeout: Duration,
 }
 
 impl PasswordFollower {
@@ -92,7 +92,9 @@ impl PasswordFollower {
             *lock(&self.last_read) = Some(password.clone());
             let Some(connection) = connection.upgrade() else { return };
             let (voter, file) = (&self.voter, self.file.display());
-            match tokio::time::timeout(self.patience, connection.log_in_again(&self.user, &password)).await {
+            match tokio::time::timeout(self.command_timeout, connection.log_in_again(&self.user, &password))
+                .await
+            {
                 Ok(Ok(())) => {
                     tracing::info!(%voter, %file, "logged in with the new password");
                     sent = password;

@@ -65,7 +65,7 @@ pub(super) struct VoterConnection {
     /// Whether it has tried the channels that had listeners when it was opened.
     pub(super) has_subscribed: AtomicBool,
     /// The limit for confirming a subscription.
-    patience: Duration,
+    command_timeout: Duration,
     /// The last memory for which the marker was loaded. Behind a proxy a connection may outlive its server.
     marked: tokio::sync::Mutex<Option<Instance>>,
     /// The channels on which queues call this process: one for each key prefix.
@@ -81,7 +81,7 @@ impl VoterConnection {
     pub(super) async fn open(
         stream: Stream,
         login: Login<'_>,
-        patience: Duration,
+        command_timeout: Duration,
         hear: impl Fn(&[u8], &[u8]) + Send + Sync + 'static,
     ) -> Result<Self, VoterError> {
         let is_broken = Arc::new(AtomicBool::new(false));
@@ -114,7 +114,7 @@ impl VoterConnection {
             is_broken,
             liveness: Arc::default(),
             has_subscribed: AtomicBool::new(false),
-            patience,
+            command_timeout,
             marked: tokio::sync::Mutex::default(),
             turn_channels: tokio::sync::Mutex::default(),
             batches: Batches::default(),
@@ -219,7 +219,7 @@ impl VoterConnection {
 
     /// Waits with a limit, because a call that waits keeps the connection open.
     async fn confirmed(&self, response: impl Future<Output = RedisResult<()>>) -> Result<(), VoterError> {
-        let Ok(response) = tokio::time::timeout(self.patience, response).await else {
+        let Ok(response) = tokio::time::timeout(self.command_timeout, response).await else {
             return Err(VoterError::new(VoterErrorKind::Timeout));
         };
         response.map_err(|error| self.noted(trouble_of(&error), &error))

@@ -28,7 +28,7 @@ use super::{ConnectedVoter, Voter, lock};
 /// room for a new one.
 const ATTEMPT_PER_QUESTION: u32 = 2;
 /// The least time for a subscription to be confirmed, whichever user has opened the connection: that of the default ttl.
-const LEAST_PATIENCE: Duration = Duration::from_secs(1);
+const MIN_COMMAND_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The least time between an attempt to connect and the next, if the server refuses to vote. Not more than the shortest
 /// ttl, which a promoted replica has to wait anyway.
@@ -170,11 +170,12 @@ impl ConnectedVoter {
         }
         let ((outcome_sender, attempt), limit) = (watch::channel(None), own.limit);
         own.attempt = Some(attempt.clone());
-        let patience = state.lanes.iter().map(|lane| lane.limit).fold(LEAST_PATIENCE, Duration::max);
+        let command_timeout =
+            state.lanes.iter().map(|lane| lane.limit).fold(MIN_COMMAND_TIMEOUT, Duration::max);
         let (shared, mut opened) = (Arc::clone(self), state.opened.subscribe());
         tokio::spawn(async move {
             let outcome = tokio::select! {
-                outcome = tokio::time::timeout(limit, shared.connect(limit / ATTEMPT_PER_QUESTION, patience)) => outcome.ok(),
+                outcome = tokio::time::timeout(limit, shared.connect(limit / ATTEMPT_PER_QUESTION, command_timeout)) => outcome.ok(),
                 _ = opened.changed() => None,
             };
             let outcome = outcome.map(|outcome| outcome.inspect(|_| shared.route.mark_known()));

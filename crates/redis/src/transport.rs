@@ -252,8 +252,8 @@ mod tests {
         *route.resolver.running.lock().await =
             Some(Lookup { name: ("redis.example".to_owned(), 6379), task, found: None });
         let url = Address::Tcp { host: "redis.example".to_owned(), port: 6379 };
-        let impatient = tokio::time::timeout(Duration::from_millis(5), route.look_up(&url)).await;
-        assert!(impatient.is_err());
+        let short_wait = tokio::time::timeout(Duration::from_millis(5), route.look_up(&url)).await;
+        assert!(short_wait.is_err());
         let error = route.refine_error(VoterError::new(VoterErrorKind::Timeout));
         assert!(error.kind == VoterErrorKind::Dns && error.to_string().contains("name service"), "{error}");
         assert_eq!(response.send(()), Ok(()));

@@ -22,7 +22,7 @@ const WIDE_TTL: Duration = Duration::from_secs(6);
 /// For tests that wait for no part of a ttl.
 const LONG_TTL: Duration = Duration::from_mins(1);
 /// Longer than everything that is waited for here.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn margins(ttl: Duration) -> Margins {
     Margins { stop_grace: ttl * 3 / 10, fence_margin: ttl / 20 }
@@ -96,7 +96,7 @@ impl Candidate {
         let (current, mut events) = self.handle.watch(clock::now().at);
         let mut logged = vec![current];
         while logged.last().unwrap().kind != kind {
-            logged.push(timeout(PATIENCE, events.recv()).await.unwrap().unwrap());
+            logged.push(timeout(WAIT_TIMEOUT, events.recv()).await.unwrap().unwrap());
         }
         logged
     }
@@ -109,7 +109,7 @@ impl Candidate {
 
     async fn end(self) {
         self.shutdown.cancel();
-        timeout(PATIENCE, self.task).await.unwrap().unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, self.task).await.unwrap().unwrap().unwrap();
     }
 }
 
@@ -122,7 +122,7 @@ async fn a_leader_renews_and_is_verified_and_hands_over_at_its_end() {
     let until = first.handle.until().unwrap();
     let second = Candidate::start("second", &voters, LONG_TTL);
     let (_, mut events) = second.handle.watch(clock::now().at);
-    let seen = timeout(PATIENCE, events.recv()).await.unwrap().unwrap();
+    let seen = timeout(WAIT_TIMEOUT, events.recv()).await.unwrap().unwrap();
     assert_eq!(seen.kind, ElectionEventKind::LeaderChanged);
     assert_eq!(seen.leader.unwrap().identity.as_deref(), Some("first"));
     assert_eq!((first.verifier.confirms(term).await, second.verifier.confirms(term).await), (true, false));
@@ -185,7 +185,7 @@ async fn whoever_resigns_and_campaigns_on_is_told_of_its_release_also_while_it_l
     let mut progress = candidate.control.progress();
     candidate.control.end(term);
     candidate.control.campaign();
-    timeout(PATIENCE, progress.wait_for(|progress| progress.settled >= term)).await.unwrap().unwrap();
+    timeout(WAIT_TIMEOUT, progress.wait_for(|progress| progress.settled >= term)).await.unwrap().unwrap();
     candidate.end().await;
 }
 
@@ -197,7 +197,7 @@ async fn a_standby_ends_at_once() {
     // A standby that waited for a voter would exceed the limit of this test.
     let timing = Timing { voter_timeout: Duration::from_hours(1), ..Timing::of_ttl(LONG_TTL) };
     let standby = Candidate::start_with("standby", &voters, NoWork, timing);
-    timeout(PATIENCE, async {
+    timeout(WAIT_TIMEOUT, async {
         while !standby.handle.is_able() {
             tokio::task::yield_now().await;
         }
@@ -284,7 +284,10 @@ async fn nobody_else_leads_before_the_work_has_stopped() {
     let handle = first.handle.clone();
     let ending = tokio::spawn(first.end());
     let (_, mut events) = handle.watch(clock::now().at);
-    assert_eq!(timeout(PATIENCE, events.recv()).await.unwrap().unwrap().kind, ElectionEventKind::Jeopardy);
+    assert_eq!(
+        timeout(WAIT_TIMEOUT, events.recv()).await.unwrap().unwrap().kind,
+        ElectionEventKind::Jeopardy
+    );
     let now = clock::now().at;
     assert_eq!(handle.phase(now), Phase::Stopping);
     assert!(handle.holds(now) && !handle.leads_before_soft(now));

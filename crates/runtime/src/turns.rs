@@ -26,7 +26,7 @@ const CHECK_EVERY_PER_PLACE: Duration = Duration::from_millis(4);
 /// The longest time between two visits, well within the time that a queue lasts.
 const VISIT_EVERY: Duration = Duration::from_secs(2);
 /// How long to wait for the queue's voter, besides four round trips. A free lock is delayed by this if that voter hangs.
-const PATIENCE: Duration = Duration::from_millis(250);
+const QUEUE_TIMEOUT: Duration = Duration::from_millis(250);
 /// For how long the queues of the next voter are used after a failure.
 const AVOID_FOR: Duration = Duration::from_secs(10);
 /// How many names that it has held a process remembers at most.
@@ -96,7 +96,7 @@ pub(crate) struct Turns {
     /// Until the turn has come.
     news: Option<watch::Receiver<QueueNews>>,
     /// Ends the wait whatever the queue says.
-    impatience: CancellationToken,
+    stop_waiting: CancellationToken,
     /// Since when all polls have shown the lease free, and with which term.
     idle: Option<(Moment, Term)>,
     has_begun: bool,
@@ -111,7 +111,7 @@ impl Turns {
             releases,
             waiter: None,
             news: None,
-            impatience: CancellationToken::new(),
+            stop_waiting: CancellationToken::new(),
             idle: None,
             has_begun: false,
             has_met_others: false,
@@ -146,7 +146,7 @@ impl Turns {
         let unchanged = self.idle.filter(|&(_, before)| Some(before) == term);
         self.idle = unchanged.or(term.map(|term| (now, term)));
         if unchanged.is_some_and(|(since, _)| now.observer_elapsed(since) > limit + CHECK_EVERY) {
-            self.impatience.cancel();
+            self.stop_waiting.cancel();
         }
     }
 
@@ -179,9 +179,9 @@ impl Turns {
     fn enter(&mut self, visit: QueueVisit) -> Event {
         let (left, (news, receiver)) = (CancellationToken::new(), watch::channel(QueueNews::Nothing));
         let (queues, releases) = (Arc::clone(&self.queues), self.releases.clone());
-        (self.impatience, self.idle) = (left.child_token(), None);
-        let impatience = self.impatience.clone();
-        tokio::spawn(Waiter { queues, releases, news, impatience, left: left.clone() }.run(visit));
+        (self.stop_waiting, self.idle) = (left.child_token(), None);
+        let stop_waiting = self.stop_waiting.clone();
+        tokio::spawn(Waiter { queues, releases, news, stop_waiting, left: left.clone() }.run(visit));
         (self.waiter, self.news) = (Some(left.drop_guard()), Some(receiver));
         Event::Queued
     }
@@ -193,7 +193,7 @@ struct Waiter {
     releases: ReleaseListener,
     news: watch::Sender<QueueNews>,
     /// Also cancelled with `left`.
-    impatience: CancellationToken,
+    stop_waiting: CancellationToken,
     left: CancellationToken,
 }
 
@@ -202,16 +202,16 @@ impl Waiter {
         let voters = self.releases.scoped();
         let round_trips =
             voters.iter().filter_map(|ScopedVoter { voter, scope }| Some(voter.known(scope)?.round_trip));
-        let patience = PATIENCE + 4 * round_trips.max().unwrap_or_default();
+        let timeout = QUEUE_TIMEOUT + 4 * round_trips.max().unwrap_or_default();
         for index in self.queues.voters_in_order(voters) {
             let ScopedVoter { voter, scope } = &voters[index];
             let ticket =
                 voter.ticket(scope, self.queues.process, self.queues.tickets.fetch_add(1, Ordering::Relaxed));
-            let Err(error) = self.queue(&ticket, first_visit, patience).await else { return };
+            let Err(error) = self.queue(&ticket, first_visit, timeout).await else { return };
             tracing::debug!(parent: &self.span(), voter = voter.name(), %error, "cannot use the queue of a voter");
             self.queues.note_failure(index);
             // A voter that was merely slow has the ticket. If this fails, too, the next waiter passes over it.
-            tokio::spawn(async move { ticket.visit(QueueVisit::Leave, patience).await });
+            tokio::spawn(async move { ticket.visit(QueueVisit::Leave, timeout).await });
             if self.left.is_cancelled() {
                 return;
             }
@@ -224,9 +224,9 @@ impl Waiter {
         &self,
         ticket: &Ticket,
         first_visit: QueueVisit,
-        patience: Duration,
+        timeout: Duration,
     ) -> Result<(), VoterError> {
-        let mut visited = ticket.visit(first_visit, patience).await?;
+        let mut visited = ticket.visit(first_visit, timeout).await?;
         let mut logged_ahead = 0;
         while let Some(place) = visited {
             if std::mem::replace(&mut logged_ahead, place.ahead) != place.ahead {
@@ -235,7 +235,7 @@ impl Waiter {
             if !self.has_to_check(ticket, place).await {
                 break;
             }
-            visited = ticket.visit(QueueVisit::Wait, patience).await?;
+            visited = ticket.visit(QueueVisit::Wait, timeout).await?;
         }
         if visited.is_none() {
             self.report(QueueNews::NoQueue);
@@ -244,10 +244,10 @@ impl Waiter {
         self.give_turn().await;
         while tokio::time::timeout(VISIT_EVERY, self.left.cancelled()).await.is_err() {
             // If it fails, later waiters may begin a queue of their own.
-            let _ = ticket.visit(QueueVisit::Stay, patience).await;
+            let _ = ticket.visit(QueueVisit::Stay, timeout).await;
         }
         // If it fails, the next waiter passes over this one.
-        let _ = ticket.visit(QueueVisit::Leave, patience).await;
+        let _ = ticket.visit(QueueVisit::Leave, timeout).await;
         Ok(())
     }
 
@@ -267,7 +267,7 @@ impl Waiter {
             }
             tokio::select! {
                 biased;
-                () = self.impatience.cancelled() => return false,
+                () = self.stop_waiting.cancelled() => return false,
                 () = ticket.called() => return false,
                 () = ticket.became_second() => is_second = true,
                 () = &mut check => return true,

@@ -146,9 +146,9 @@ mod tests {
         let mut rounds = Rounds::new(inbox);
         let mut callers = [(7, LONGEST), (6, LONGEST * 2), (7, Duration::ZERO)]
             .map(|(term, at_most)| call_for(&rounds, term, at_most));
-        let impatient = call_for(&rounds, 7, LONGEST * 3);
+        let short_wait = call_for(&rounds, 7, LONGEST * 3);
         assert_eq!(rounds.begin(Moment::default(), LONGEST), Some(1));
-        drop(impatient);
+        drop(short_wait);
         let mut promised = Vec::new();
         rounds.answered(1, Some(7), |_, at_most| {
             promised.push(at_most);

@@ -7,7 +7,7 @@ use quorate_local::{LocalServer, ServerOptions};
 use super::candidate::{boot, since};
 use super::forwarder::Forwarder;
 use super::sentinels::hosts;
-use super::{PATIENT, Version, start};
+use super::{TEST_TIMEOUT, Version, start};
 
 /// A node listens for other nodes so far above its port.
 const BUS: u16 = 10_000;
@@ -179,7 +179,7 @@ impl Cluster {
 fn until(what: &str, mut is_done: impl FnMut() -> bool) {
     let begun = boot();
     while !is_done() {
-        assert!(since(begun) < 4 * PATIENT, "never: {what}");
+        assert!(since(begun) < 4 * TEST_TIMEOUT, "never: {what}");
         std::thread::sleep(Duration::from_millis(100));
     }
 }

@@ -12,7 +12,7 @@ use quorate_proto::lease::{ClientLease, Promise, StopReason};
 use quorate_proto::{Moment, Mutation};
 use serde_json::{Value, json};
 
-use crate::PATIENT;
+use crate::TEST_TIMEOUT;
 
 pub const JSON: &str = "Content-Type: application/json";
 
@@ -67,13 +67,13 @@ impl Client {
         let stream: Box<dyn Read + Send> = match self {
             Self::Socket(path) => {
                 let mut stream = UnixStream::connect(path)?;
-                stream.set_read_timeout(Some(PATIENT * 4))?;
+                stream.set_read_timeout(Some(TEST_TIMEOUT * 4))?;
                 stream.write_all(&request)?;
                 Box::new(stream)
             }
             Self::Tcp(address) => {
                 let mut stream = TcpStream::connect(address)?;
-                stream.set_read_timeout(Some(PATIENT * 4))?;
+                stream.set_read_timeout(Some(TEST_TIMEOUT * 4))?;
                 stream.write_all(&request)?;
                 Box::new(stream)
             }
@@ -171,10 +171,10 @@ impl Lease {
 
     /// Keeps the lease until the agent says stop, and returns why.
     pub fn keep_until_stopped(&mut self) -> String {
-        let limit = clock::now().at.plus(PATIENT * 4);
+        let limit = clock::now().at.plus(TEST_TIMEOUT * 4);
         while self.reason.is_none() {
             assert!(clock::now().at.is_before(limit), "the agent never says stop");
-            assert_eq!(self.keep(PATIENT).code, 200);
+            assert_eq!(self.keep(TEST_TIMEOUT).code, 200);
         }
         self.reason.clone().unwrap()
     }

@@ -41,7 +41,7 @@ pub use self::cluster::Cluster;
 pub use self::sentinels::Sentinels;
 
 /// Longer than anything on loopback takes on a busy machine.
-pub const PATIENT: Duration = Duration::from_secs(15);
+pub const TEST_TIMEOUT: Duration = Duration::from_secs(15);
 pub const TTL: Duration = Duration::from_secs(10);
 pub const WHO: &str = r#"{"identity":"tester"}"#;
 /// As in docs/voters.md. Redis 6.2 refuses it without `resetchannels`, because its users begin with all channels.
@@ -207,7 +207,7 @@ impl Rig {
 
     pub async fn put(&self, operation: Operation, high_water: Option<HighWater>) -> Reply {
         let request = VoterRequest { high_water, ..operation.into() };
-        self.voter.ask(&self.scope, &request, WHO, PATIENT).await
+        self.voter.ask(&self.scope, &request, WHO, TEST_TIMEOUT).await
     }
 
     pub async fn ask(&self, operation: Operation) -> VoterResponse {
@@ -317,12 +317,12 @@ pub fn poll_interval(waited: Duration) -> Duration {
     (waited / 4).clamp(Duration::from_millis(2), Duration::from_millis(40))
 }
 
-/// Waits for a condition, within twice [`PATIENT`].
+/// Waits for a condition, within twice [`TEST_TIMEOUT`].
 #[expect(clippy::disallowed_methods, reason = "how long a test waits")]
 pub async fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let begun = tokio::time::Instant::now();
     while !condition() {
-        assert!(begun.elapsed() < PATIENT * 2, "never: {what}");
+        assert!(begun.elapsed() < TEST_TIMEOUT * 2, "never: {what}");
         tokio::time::sleep(poll_interval(begun.elapsed())).await;
     }
 }

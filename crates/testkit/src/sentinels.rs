@@ -7,7 +7,7 @@ use quorate_local::{LocalServer, ServerOptions};
 use super::candidate::{boot, eventually, since};
 use super::failover::follow;
 use super::forwarder::Forwarder;
-use super::{PATIENT, Version, start};
+use super::{TEST_TIMEOUT, Version, start};
 
 /// The Sentinels never fail over unless a test asks for it.
 pub struct Sentinels {
@@ -116,8 +116,8 @@ impl Sentinels {
 
     fn monitor(&self, sentinel: usize, port: u16) {
         let monitor = ["SENTINEL", "MONITOR", "main", "127.0.0.1", &port.to_string(), "2"];
-        let patient = ["SENTINEL", "SET", "main", "down-after-milliseconds", "600000"];
-        self.sentinels[sentinel].commands(&[&monitor, &patient]).unwrap();
+        let long_timeouts = ["SENTINEL", "SET", "main", "down-after-milliseconds", "600000"];
+        self.sentinels[sentinel].commands(&[&monitor, &long_timeouts]).unwrap();
     }
 
     /// Kills the primary, and returns when all Sentinels name the other server.
@@ -174,7 +174,7 @@ impl Sentinels {
     fn until_they_name(&self, server: usize, urge: impl Fn()) {
         let begun = boot();
         while (0..self.sentinels.len()).any(|sentinel| self.named_by(sentinel) != server) {
-            assert!(since(begun) < 8 * PATIENT, "no failover");
+            assert!(since(begun) < 8 * TEST_TIMEOUT, "no failover");
             urge();
             std::thread::sleep(Duration::from_millis(50));
         }

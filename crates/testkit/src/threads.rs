@@ -8,7 +8,7 @@ use std::time::Duration;
 use nix::unistd::Pid;
 
 use crate::candidate::{boot, eventually, since};
-use crate::{PATIENT, poll_interval};
+use crate::{TEST_TIMEOUT, poll_interval};
 
 /// A thread that never sleeps has finished its step after this much processor time, in ticks of 10 ms.
 const MAX_STEP_TICKS: u64 = 3;
@@ -35,7 +35,7 @@ impl Thread {
 
     fn is_in_step(&self, waited: Duration) -> bool {
         Self::read(&self.path).is_some_and(|now| match now.state {
-            'R' => now.ticks < self.ticks + MAX_STEP_TICKS && waited < PATIENT,
+            'R' => now.ticks < self.ticks + MAX_STEP_TICKS && waited < TEST_TIMEOUT,
             'D' => waited < MAX_BLOCKED,
             _ => false,
         })

@@ -20,7 +20,7 @@ import (
 )
 
 // Patience is how long anything may take that has to happen. No test needs a quiet machine.
-const Patience = 2 * time.Minute
+const WaitTimeout = 2 * time.Minute
 
 // T is the part of testing.T that TestMain can offer too.
 type T interface {
@@ -73,7 +73,7 @@ func Check(t T, err error) {
 func Eventually(t T, what string, holds func() bool) {
 	t.Helper()
 	for began := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(began) > Patience {
+		if time.Since(began) > WaitTimeout {
 			t.Fatalf("waited in vain for %s", what)
 		}
 	}

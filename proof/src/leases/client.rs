@@ -65,7 +65,7 @@ impl LeaseClient {
     }
 
     /// Gives a request up by then at the latest.
-    pub(super) fn lose_patience(&mut self, true_ns: u64) {
+    pub(super) fn give_up_waiting(&mut self, true_ns: u64) {
         if let State::Asking { gives_up_ns, .. } = &mut self.state {
             *gives_up_ns = true_ns;
         }

@@ -144,7 +144,7 @@ impl World {
             self.clients[client].die(u64::MAX);
         }
         let repaired_ns = self.now_ns + 4 * self.ttl_ns;
-        self.clients.iter_mut().for_each(|client| client.lose_patience(repaired_ns));
+        self.clients.iter_mut().for_each(|client| client.give_up_waiting(repaired_ns));
     }
 }
 

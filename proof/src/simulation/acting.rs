@@ -180,8 +180,8 @@ impl Simulation {
         name.has_led_since_healing |= self.healed_ns.is_some();
         let order_is_lost = name.order_is_lost;
         // Responses to earlier confirms may still arrive as long as requests are remembered: 2 ttl.
-        let patience = 4 * self.elections[self.hosts[host].election].base_ttl_ns;
-        if !order_is_lost && refused_since_ns.is_some_and(|since| self.now_ns > since + patience) {
+        let timeout = 4 * self.elections[self.hosts[host].election].base_ttl_ns;
+        if !order_is_lost && refused_since_ns.is_some_and(|since| self.now_ns > since + timeout) {
             self.report_violation(Invariant::NoZombie, || {
                 format!("c{host} keeps a quorum with a refused term")
             });

@@ -56,7 +56,7 @@ impl Simulation {
     /// Each member learns who leads, and acts on it.
     pub(super) fn balance(&mut self) {
         let Some(mut group) = self.group.take().filter(|_| self.healed_ns.is_none()) else { return };
-        let (now, patience) = (Duration::from_nanos(self.now_ns), Duration::from_nanos(self.base_ttl_ns));
+        let (now, grace_period) = (Duration::from_nanos(self.now_ns), Duration::from_nanos(self.base_ttl_ns));
         for member in 0..group.balancers.len() {
             let members = group.members();
             let leader = |name| {
@@ -68,7 +68,8 @@ impl Simulation {
             };
             let leaders: Vec<_> = (0..MOST_ELECTIONS).map(leader).collect();
             let seen: Vec<_> = leaders.iter().map(|&leader| group.seen(leader)).collect();
-            let orders = group.balancers[member].decide(now, patience, member as MemberId, &members, &seen);
+            let orders =
+                group.balancers[member].decide(now, grace_period, member as MemberId, &members, &seen);
             for (name, order) in orders.into_iter().enumerate() {
                 let Some(host) = self.host_of(member, name) else { continue };
                 let leads = leaders[name] == Some(member);

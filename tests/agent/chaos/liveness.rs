@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::observer_wait;
 use quorate_testkit::candidate::{boot, since};
-use quorate_testkit::{PATIENT, poll_interval};
+use quorate_testkit::{TEST_TIMEOUT, poll_interval};
 
 use crate::chaos::stalls::Stalls;
 use crate::chaos::world::{CANDIDATES, TTL, World};
@@ -41,7 +41,7 @@ fn wait(world: &World, stalls: &Stalls, except: Option<usize>, expiry: Duration)
         }
         let undisturbed = stalls.undisturbed(&(begun..asked));
         assert!(
-            undisturbed < expiry + ELECTION && asked < begun + expiry + 2 * PATIENT,
+            undisturbed < expiry + ELECTION && asked < begun + expiry + 2 * TEST_TIMEOUT,
             "{VIOLATION}: for {took:?}, and for {undisturbed:?} without stalls of the machine"
         );
         std::thread::sleep(poll_interval(took));

@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use quorate_testkit::PATIENT;
+use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Launch, Voters, ask, boot, eventually, since};
 
 use crate::hostile::is_unharmed;
@@ -32,8 +32,8 @@ fn allow_many_descriptors() {
 
 fn connect(agent: &Agent) -> TcpStream {
     let stream = TcpStream::connect(agent.address).unwrap();
-    stream.set_read_timeout(Some(PATIENT)).unwrap();
-    stream.set_write_timeout(Some(PATIENT)).unwrap();
+    stream.set_read_timeout(Some(TEST_TIMEOUT)).unwrap();
+    stream.set_write_timeout(Some(TEST_TIMEOUT)).unwrap();
     stream
 }
 

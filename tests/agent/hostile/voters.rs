@@ -11,7 +11,7 @@ use proptest::test_runner::{Config, TestRunner};
 use quorate_proto::{Ballot, Operation, VoterRequest, VoterResponse};
 use quorate_redis::Voter;
 use quorate_testkit::candidate::{LETTERS, Launch, Voters, boot, eventually, since};
-use quorate_testkit::{PATIENT, WHO, scope, settings};
+use quorate_testkit::{TEST_TIMEOUT, WHO, scope, settings};
 
 use crate::hostile::is_unharmed;
 
@@ -123,7 +123,7 @@ async fn is_silent_in_time(voter: &Voter, what: &[u8]) {
         let reply = voter.ask(&scope(), &request, WHO, LIMIT).await;
         let shown = String::from_utf8_lossy(&what[..what.len().min(200)]);
         assert_eq!(reply.response, VoterResponse::Silent, "{shown:?}");
-        assert!(since(begun) < LIMIT + PATIENT, "it waited for {:?}", since(begun));
+        assert!(since(begun) < LIMIT + TEST_TIMEOUT, "it waited for {:?}", since(begun));
     }
 }
 

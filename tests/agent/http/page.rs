@@ -16,7 +16,7 @@ const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
 const LARGEST: u64 = 17 * 1024;
 /// For commands, which ask once.
-const PATIENTLY: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
+const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
 
 fn open(agent: &Agent) -> Browser {
     Browser::open(&format!("http://{}/", agent.address))
@@ -131,7 +131,8 @@ fn the_page_fits_every_window_and_what_others_wrote_stays_text() {
     let name = "<img src=x onerror=document.title=1> orders-7c9f8d6b5-x2x4v";
     let agent = Launch::new(name, voters.urls(), TTL).environment("QUORATE_CLUSTER", ATTACK).start();
     eventually("it leads", || agent.leads());
-    let command = |words: &[&str]| said(quorate(words, voters.urls()).envs([("USER", ATTACK), PATIENTLY]));
+    let command =
+        |words: &[&str]| said(quorate(words, voters.urls()).envs([("USER", ATTACK), LONG_VOTER_TIMEOUT]));
     let reason = format!("--reason={ATTACK}");
     command(&["pause", "--election=orders", "--for=1h", &reason]);
     let mut page = open(&agent);
@@ -291,7 +292,7 @@ fn page_status_and_metric_follow_a_change_of_voters_and_retired_ones_are_not_mis
     // A new process begins with the former list.
     said(
         quorate(&["pause", "--election=orders", "--for=1h"], urls())
-            .envs([("QUORATE_FORMER_VOTERS", &*both), PATIENTLY]),
+            .envs([("QUORATE_FORMER_VOTERS", &*both), LONG_VOTER_TIMEOUT]),
     );
     page.shows("Paused by");
     assert!(page.complaints.is_empty(), "{:?}", page.complaints);

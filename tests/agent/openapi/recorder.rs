@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::sync::Mutex;
 
-use quorate_testkit::PATIENT;
+use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::Agent;
 use serde_json::{Value, json};
 
@@ -30,7 +30,7 @@ impl Recorder {
     /// In HTTP/1.0, so that a stream comes without chunks, and each response ends with its connection.
     pub fn send(&self, agent: &Agent, request: &str, headers: &str, body: &str) -> Pending<'_> {
         let mut stream = TcpStream::connect(agent.address).unwrap();
-        stream.set_read_timeout(Some(2 * PATIENT)).unwrap();
+        stream.set_read_timeout(Some(2 * TEST_TIMEOUT)).unwrap();
         let length =
             if body.is_empty() { String::new() } else { format!("content-length: {}\r\n", body.len()) };
         let text = format!("{request} HTTP/1.0\r\nhost: localhost\r\n{headers}{length}\r\n{body}");

@@ -2,7 +2,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_local::RestartData;
-use quorate_testkit::PATIENT;
+use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{Agent, Voters, eventually};
 
 use super::{ANN, LONG_TTL, TTL, candidate, knows, led_by, quorate};
@@ -53,7 +53,7 @@ fn each_leadership_is_told_with_its_end_and_why_it_ended() {
     let history = quorate("history", &voters, &["--output=json"]).json();
     let history = history.as_array().unwrap();
     assert!(history[2]["by"].as_str().unwrap().starts_with(ANN), "{history:?}");
-    assert!(history[1]["nobodyLedMs"].as_f64().unwrap() < PATIENT.as_secs_f64() * 1e3, "{history:?}");
+    assert!(history[1]["nobodyLedMs"].as_f64().unwrap() < TEST_TIMEOUT.as_secs_f64() * 1e3, "{history:?}");
     for pair in history.windows(2) {
         assert!(pair[0]["term"].as_u64() < pair[1]["term"].as_u64());
         let end = if pair[0]["ended"] == "expired" { "endedBefore" } else { "to" };

@@ -109,7 +109,7 @@ fn post(agent: &Agent, path: &str) -> (u16, String) {
 
 fn posted(agent: &Agent, path: &str) -> TcpStream {
     let mut stream = TcpStream::connect(agent.address).unwrap();
-    stream.set_read_timeout(Some(quorate_testkit::PATIENT * 2)).unwrap();
+    stream.set_read_timeout(Some(quorate_testkit::TEST_TIMEOUT * 2)).unwrap();
     write!(stream, "POST {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").unwrap();
     stream
 }

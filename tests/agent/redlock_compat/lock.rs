@@ -14,7 +14,7 @@ const PACKAGES: &str = ".tools/python";
 /// The key that they must name to see Quorate and to be seen.
 const KEY: &str = "quorate:{orders}:lease";
 /// Longer than three retries and the start of a Python on a busy machine.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Copy, Debug)]
 pub enum Kind {
@@ -64,7 +64,7 @@ impl Lock {
         let mut process = Process(child);
         let (orders, responses) = (process.stdin.take().unwrap(), process.lines());
         let lock = Self { _process: process, orders, responses };
-        assert_eq!(lock.responses.recv_timeout(PATIENCE).unwrap(), "ready");
+        assert_eq!(lock.responses.recv_timeout(WAIT_TIMEOUT).unwrap(), "ready");
         lock
     }
 
@@ -79,7 +79,7 @@ impl Lock {
 
     fn order(&mut self, order: &str) -> bool {
         writeln!(self.orders, "{order}").unwrap();
-        match self.responses.recv_timeout(PATIENCE).unwrap().as_str() {
+        match self.responses.recv_timeout(WAIT_TIMEOUT).unwrap().as_str() {
             "yes" => true,
             "no" => false,
             other => panic!("neither yes nor no: {other}"),

@@ -6,7 +6,7 @@ use quorate_testkit::candidate::{
     Launch, Voters, boot, count, eventually, has_lease, is_held, leader_and_standby, since,
 };
 use quorate_testkit::onlookers::{Asked, Onlookers};
-use quorate_testkit::{PATIENT, poll_interval};
+use quorate_testkit::{TEST_TIMEOUT, poll_interval};
 
 use super::{TTL, candidate};
 
@@ -63,7 +63,7 @@ fn elections_with_a_hung_voter_do_not_wait_for_it() {
         };
         let begun = boot();
         while !knows_the_others() {
-            assert!(since(begun) < PATIENT, "{}\n{}\n{}", next.status(), leader.log(), next.log());
+            assert!(since(begun) < TEST_TIMEOUT, "{}\n{}\n{}", next.status(), leader.log(), next.log());
             std::thread::sleep(poll_interval(since(begun)));
         }
         let asked = boot();

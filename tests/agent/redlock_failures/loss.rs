@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 use quorate_proto::leader_validity;
-use quorate_testkit::PATIENT;
+use quorate_testkit::TEST_TIMEOUT;
 use quorate_testkit::candidate::{
     LETTERS, Launch, Voters, body, boot, eventually, has_lease, is_held, leader_and_standby, response, send,
     since,
@@ -160,7 +160,7 @@ fn a_failing_renewal_never_releases_the_lease_before_it_lapsed() {
         if is_released {
             break boot();
         }
-        assert!(since(cut) < PATIENT, "what lapsed is given back");
+        assert!(since(cut) < TEST_TIMEOUT, "what lapsed is given back");
         assert!(voters.servers[3..].iter().all(has_lease) || since(cut) > TTL / 2);
         unreleased += 1;
         std::thread::sleep(Duration::from_millis(2));

@@ -42,7 +42,7 @@ fn led(agent: &Agent) -> usize {
 
 fn shares_and_pauses_a_set(first: Program) {
     /// A command asks only once. The default ttl has room for this much.
-    const PATIENCE: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
+    const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
     if !Program::are_there() {
         return;
     }
@@ -59,10 +59,10 @@ fn shares_and_pauses_a_set(first: Program) {
     eventually("both have logged it", || elected()[0] >= 4 && elected()[1] >= 2);
     let (before, line) = (elected(), process::quorate(&["pause", "--all", "--for=1h"], voters.urls()));
     let mut pause = Command::new(first.path());
-    pause.args(line.get_args()).arg("--election=shard-0").envs([PATIENCE]);
+    pause.args(line.get_args()).arg("--election=shard-0").envs([LONG_VOTER_TIMEOUT]);
     process::outcome(pause.output().unwrap()).unwrap();
     assert_eq!((both.each_ref().map(led), elected()), ([0, 0], before), "nobody takes over in the pause");
-    process::said(process::quorate(&["resume", "--all"], voters.urls()).envs([PATIENCE]));
+    process::said(process::quorate(&["resume", "--all"], voters.urls()).envs([LONG_VOTER_TIMEOUT]));
     eventually("all are led", || both.iter().map(led).sum::<usize>() == 4);
 
     let [one, two] = both;

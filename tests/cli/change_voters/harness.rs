@@ -8,7 +8,7 @@ use std::time::Duration;
 use quorate_local::{LocalServer, RestartData};
 use quorate_testkit::candidate::{LETTERS, Launch, Voters, field, voter_timeout};
 use quorate_testkit::process::{Process, quorate};
-use quorate_testkit::{PATIENT, Version};
+use quorate_testkit::{TEST_TIMEOUT, Version};
 
 pub const TTL: Duration = Duration::from_secs(1);
 pub const MEMORY: &str = "quorate:memory";
@@ -109,7 +109,7 @@ impl Lists {
     }
 
     /// For a command that waits for no ttl, and gives up at the first voter timeout.
-    pub fn patient(self) -> Self {
+    pub fn with_long_timeouts(self) -> Self {
         self.with_ttl(40 * TTL)
     }
 
@@ -169,7 +169,7 @@ impl Running {
     pub fn says(&mut self, text: &str) {
         let mut said = Vec::new();
         while !said.last().is_some_and(|line: &String| line.contains(text)) {
-            let line = self.lines.recv_timeout(2 * PATIENT);
+            let line = self.lines.recv_timeout(2 * TEST_TIMEOUT);
             said.push(line.unwrap_or_else(|_| panic!("no {text:?} after {said:#?}")));
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use quorate_testkit::process::Process;
 
-use crate::kubernetes::{PATIENT, Space};
+use crate::kubernetes::{Space, TEST_TIMEOUT};
 
 /// One report of work.sh.
 #[derive(Clone, Debug)]
@@ -58,7 +58,7 @@ impl Reports {
         let mut command = space.kubectl(&["exec", "sink", "--", "redis-cli", "monitor"]);
         let mut monitor = Process(command.stdout(Stdio::piped()).spawn().unwrap());
         let lines = monitor.lines();
-        assert_eq!(lines.recv_timeout(PATIENT).unwrap(), "OK");
+        assert_eq!(lines.recv_timeout(TEST_TIMEOUT).unwrap(), "OK");
         let reports = Self { by_workload: Arc::default(), _monitor: monitor };
         let by_workload = Arc::clone(&reports.by_workload);
         std::thread::spawn(move || {

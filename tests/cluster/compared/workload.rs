@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::reports::{Report, Reports};
 use crate::documented::Terminal;
 use crate::injected::OWN_VOTERS;
-use crate::kubernetes::{PATIENT, Space, is_ready, name, words};
+use crate::kubernetes::{Space, TEST_TIMEOUT, is_ready, name, words};
 use crate::prometheus::Listening;
 use crate::work::with_voters;
 
@@ -145,7 +145,7 @@ impl<'a> Workload<'a> {
     pub fn until(&self, what: &str, mut condition: impl FnMut() -> bool) {
         let begun = boot();
         while !condition() {
-            assert!(since(begun) < PATIENT, "not within {PATIENT:?}: {what}; {:?}", self.look());
+            assert!(since(begun) < TEST_TIMEOUT, "not within {TEST_TIMEOUT:?}: {what}; {:?}", self.look());
             sleep(POLL_INTERVAL);
         }
     }

@@ -6,7 +6,7 @@ use quorate_redis::{
     Credentials, PasswordSource, Reply, Scope, Voter, VoterErrorKind, VoterSettings, Warnings,
 };
 use quorate_testkit::on_every_server;
-use quorate_testkit::{FORMER_RIGHTS, PATIENT, RIGHTS, Rig, WHO, eventually, scope, settings, start};
+use quorate_testkit::{FORMER_RIGHTS, RIGHTS, Rig, TEST_TIMEOUT, WHO, eventually, scope, settings, start};
 use tokio::sync::mpsc;
 
 use super::{answered, error, kind, look};
@@ -21,7 +21,7 @@ fn password(source: PasswordSource) -> Credentials {
 
 async fn look_at(voter: &Voter, election: &str) -> Reply {
     let request = VoterRequest::from(Operation::observe(Some(1)));
-    voter.ask(&Scope::new("quorate", election, ["a"], "a"), &request, WHO, PATIENT).await
+    voter.ask(&Scope::new("quorate", election, ["a"], "a"), &request, WHO, TEST_TIMEOUT).await
 }
 
 on_every_server! {
@@ -38,7 +38,7 @@ on_every_server! {
         rig.redis(&["SET", rig.scope.lease_key(), "quorate:stale"]);
         rig.observe().await;
         assert_eq!(rig.redis(&["EXISTS", rig.scope.lease_key()]), "0");
-        tokio::time::timeout(PATIENT, notifications.recv()).await.unwrap().unwrap();
+        tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
         assert_eq!(rig.voter.warnings(&rig.scope), Warnings::default());
     }
 }
@@ -66,8 +66,8 @@ on_every_server! {
             let url = server.url().replace("://", &format!("://{user}:secret@"));
             Voter::new(settings(&format!("{url}/{database}")))
         };
-        assert!(answered(&look(&of("quorate", 1), PATIENT).await));
-        assert!(answered(&look(&of("former", 0), PATIENT).await));
+        assert!(answered(&look(&of("quorate", 1), TEST_TIMEOUT).await));
+        assert!(answered(&look(&of("former", 0), TEST_TIMEOUT).await));
         let error = error(&of("former", 1)).await;
         assert_eq!(error.kind, VoterErrorKind::NoPerm);
         assert!(error.to_string().contains("select"), "{error}");
@@ -88,12 +88,12 @@ on_every_server! {
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
         let (tell, _hints) = mpsc::channel(1);
         voter.listen(&scope(), tell);
-        assert!(answered(&look(&voter, PATIENT).await), "hints are not needed to vote");
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "hints are not needed to vote");
         for _ in 0..100 {
             if voter.warnings(&scope()).subscription.is_some() {
                 break;
             }
-            look(&voter, PATIENT).await;
+            look(&voter, TEST_TIMEOUT).await;
         }
         assert_eq!(voter.warnings(&scope()).subscription.unwrap().kind, VoterErrorKind::NoPerm);
     }
@@ -115,7 +115,7 @@ on_every_server! {
         for scope in [&scopes[0], &scopes[2]] {
             assert_eq!(voter.warnings(scope), Warnings::default());
             server.command(&["PUBLISH", scope.hint_channel(), "released"]).unwrap();
-            let notification = tokio::time::timeout(PATIENT, notifications.recv()).await.unwrap().unwrap();
+            let notification = tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
             assert_eq!(&*notification.election, scope.election());
         }
     }
@@ -131,7 +131,7 @@ on_every_server! {
         assert_eq!(error.kind, VoterErrorKind::WrongPass);
         assert!(!format!("{error} {error:?}").contains("wr0ngone"));
         let voter = Voter::new(settings(&server.url().replace("://", "://:tops3cret@")));
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     }
 }
 
@@ -141,7 +141,7 @@ on_every_server! {
         let in_environment = std::env::var("CARGO_PKG_NAME").unwrap();
         let server = start(version.options().line(format!("requirepass {in_environment}")));
         let voter = with(settings(&server.url()), password(PasswordSource::Env("CARGO_PKG_NAME".to_owned())));
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         let voter = with(settings(&server.url()), password(PasswordSource::Env("QUORATE_NO_SUCH".to_owned())));
         assert_eq!(kind(&voter).await, VoterErrorKind::Credentials);
 
@@ -154,24 +154,24 @@ on_every_server! {
         std::fs::write(&current, "next\n").unwrap();
         assert_eq!(kind(&voter).await, VoterErrorKind::WrongPass);
         std::fs::write(&previous, format!("{in_environment}\n")).unwrap();
-        assert!(answered(&look(&voter, PATIENT).await), "the previous one still opens");
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "the previous one still opens");
         let login = ["AUTH", &in_environment];
         server.commands(&[&login, &["CONFIG", "SET", "requirepass", "next"]]).unwrap();
-        assert!(answered(&look(&voter, PATIENT).await), "a connection outlives the rotation");
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "a connection outlives the rotation");
         server.commands(&[&["AUTH", "next"], &["CLIENT", "KILL", "TYPE", "normal"]]).unwrap();
         std::fs::remove_file(&previous).unwrap();
-        look(&voter, PATIENT).await;
-        assert!(answered(&look(&voter, PATIENT).await), "and the next one uses the current password");
+        look(&voter, TEST_TIMEOUT).await;
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "and the next one uses the current password");
         assert_eq!(voter.warnings(&scope()).password, None);
         std::fs::remove_file(&current).unwrap();
         server.commands(&[&["AUTH", "next"], &["CLIENT", "KILL", "TYPE", "normal"]]).unwrap();
-        look(&voter, PATIENT).await;
-        assert!(answered(&look(&voter, PATIENT).await), "and the last known one where it cannot be read");
+        look(&voter, TEST_TIMEOUT).await;
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "and the last known one where it cannot be read");
         assert_eq!(voter.warnings(&scope()).password.unwrap().kind, VoterErrorKind::Credentials);
         std::fs::write(&current, "next\n").unwrap();
         server.commands(&[&["AUTH", "next"], &["CLIENT", "KILL", "TYPE", "normal"]]).unwrap();
-        look(&voter, PATIENT).await;
-        assert!(answered(&look(&voter, PATIENT).await));
+        look(&voter, TEST_TIMEOUT).await;
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         assert_eq!(voter.warnings(&scope()).password, None);
     }
 }
@@ -202,7 +202,7 @@ on_every_server! {
         assert_eq!(refused.kind, VoterErrorKind::NoPerm);
         assert!(refused.to_string().contains("`ACL SETUSER quorate +select`"), "{refused}");
         server.command(&["ACL", "SETUSER", "quorate", "+select"]).unwrap();
-        assert!(answered(&look(&Voter::new(settings(&url)), PATIENT).await));
+        assert!(answered(&look(&Voter::new(settings(&url)), TEST_TIMEOUT).await));
     }
 }
 

@@ -19,7 +19,7 @@ async fn requests_that_wait_do_not_time_out_and_a_renewal_passes_them_but_no_rel
     let (term, seen) = (rig.taken_by(1).await.term, rig.observe().await.seen);
     let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let free = quorate_proto::RecordVersion { version: 0, holder: None, released: true, ..seen };
     let ask = async |election: String, operation: Operation| {
         voter.ask(&rig.scope.of_election(&election), &operation.into(), WHO, TIMEOUT).await
@@ -46,7 +46,7 @@ async fn a_backlog_that_this_process_sends_late_does_not_count_against_the_voter
     let rig = Rig::joined(Version::Redis70).await;
     let forwarder = Forwarder::slow(rig.server.port(), ONE_WAY);
     let voter = Voter::new(settings(&forwarder.url()));
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let mut polls: Vec<_> = (0..300).map(|_| Box::pin(look(&voter, TIMEOUT))).collect();
     assert!(polls.iter_mut().all(|poll| poll.now_or_never().is_none()));
 

@@ -6,7 +6,7 @@ use std::os::unix::net::UnixStream;
 use quorate_local::{LocalError, LocalServer, RestartData};
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{PATIENT, eventually, settings, start};
+use quorate_testkit::{TEST_TIMEOUT, eventually, settings, start};
 
 use super::{answered, error, look};
 
@@ -22,7 +22,7 @@ on_every_server! {
     async fn a_server_kept_busy_by_a_script_is_told_with_what_ends_it(version) {
         let mut server = start(version.options().line("lua-time-limit 20"));
         let voter = Voter::new(settings(&server.url()));
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         let busy = async |voter: &Voter, remedies: &[&str]| {
             let error = error(voter).await;
             assert_eq!(error.kind, VoterErrorKind::Busy);
@@ -34,7 +34,7 @@ on_every_server! {
         busy(&Voter::new(settings(&server.url())), &["SCRIPT KILL"]).await;
         server.command(&["SCRIPT", "KILL"]).unwrap();
         eventually("the script has ended", || server.command(&["PING"]).is_ok()).await;
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
 
         if version.knows_flags() {
             let function = "#!lua name=l\nredis.register_function('f', function() while true do end end)";
@@ -54,7 +54,7 @@ on_every_server! {
         eventually("it has ended", || matches!(server.command(&["PING"]), Err(LocalError::System { .. }))).await;
         server.restart(RestartData::Empty).unwrap();
         // On the connection that the server closed.
-        look(&voter, PATIENT).await;
-        assert!(answered(&look(&voter, PATIENT).await));
+        look(&voter, TEST_TIMEOUT).await;
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     }
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Operation, PollOptions, ServerUse, VoterRequest, VoterResponse};
 use quorate_redis::{Note, NotesAbout, Removal, Scope, Voter, VoterErrorKind};
-use quorate_testkit::{Cluster, NAMES, PATIENT, RIGHTS, WHO, on_every_server, scope, settings};
+use quorate_testkit::{Cluster, NAMES, RIGHTS, TEST_TIMEOUT, WHO, on_every_server, scope, settings};
 
 use super::sentinels::{instance, trusting_data};
 use super::{answered, kind, look, repeat_until};
@@ -19,11 +19,11 @@ on_every_server! {
         }
         let voter = Voter::new(settings(&cluster.nodes[0].url().replace("://", "://quorate:secret@")));
         let (other, request) = (Scope::new("other", "orders", NAMES, "a"), VoterRequest::from(Operation::observe(Some(1))));
-        let refused = voter.for_prefix("other").ask(&other, &request, WHO, PATIENT).await.error.unwrap();
+        let refused = voter.for_prefix("other").ask(&other, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
         assert!(refused.to_string().contains("~{other}:*"), "{refused}");
         let witnessed = Voter::new(settings(&cluster.url()));
         for voter in [&voter, &witnessed] {
-            repeat_until("an answer", async || answered(&look(voter, PATIENT).await)).await;
+            repeat_until("an answer", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
         }
         let has = |node: usize, key: &str| cluster.nodes[node].command(&["EXISTS", key]).is_ok_and(|count| count == "1");
         assert!(has(0, "{quorate}:memory"));
@@ -32,22 +32,22 @@ on_every_server! {
         let of_replica = Voter::new(settings(&cluster.nodes[3].url()));
         for prefix in ["a", "b", "c", "quorate:a/b"] {
             let (scope, request) = (Scope::new(prefix, "orders", NAMES, "a"), VoterRequest::from(Operation::observe(Some(1))));
-            let reply = of_replica.for_prefix(prefix).ask(&scope, &request, WHO, PATIENT).await;
+            let reply = of_replica.for_prefix(prefix).ask(&scope, &request, WHO, TEST_TIMEOUT).await;
             assert!(answered(&reply), "{prefix}: {:?}", reply.error);
             assert!((0..3).any(|node| has(node, &format!("{{{prefix}}}:memory"))));
         }
 
         let note = Note { name: "n".to_owned(), text: "t".to_owned(), left: Duration::from_mins(10) };
         let kinds = [scope().notes(NotesAbout::Prefix, "wishes"), scope().notes(NotesAbout::Election, "history")];
-        assert_eq!(voter.notes(&kinds, &[note], None, PATIENT).await.unwrap()[0].len(), 1);
-        let survey = witnessed.survey_all(&scope(), PATIENT).await.unwrap();
-        assert_eq!(witnessed.remove(&scope(), survey.stamp(), PATIENT).await, Ok(Removal::Removed));
+        assert_eq!(voter.notes(&kinds, &[note], None, TEST_TIMEOUT).await.unwrap()[0].len(), 1);
+        let survey = witnessed.survey_all(&scope(), TEST_TIMEOUT).await.unwrap();
+        assert_eq!(witnessed.remove(&scope(), survey.stamp(), TEST_TIMEOUT).await, Ok(Removal::Removed));
         assert!(!has(0, "{quorate}:memory") && !has(0, "{quorate}:memory:notes:wishes"));
 
         // The only node that the URL names goes away.
         cluster.lose_primary();
         for voter in [&voter, &witnessed] {
-            repeat_until("an answer of the replica", async || answered(&look(voter, PATIENT).await)).await;
+            repeat_until("an answer of the replica", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
         }
         cluster.nodes[1].kill();
         assert_eq!(kind(&witnessed).await, VoterErrorKind::Witnesses);
@@ -62,7 +62,7 @@ async fn a_node_to_which_the_slot_has_moved_never_counts_as_unused() {
     let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
     let request = VoterRequest::from(Operation::Observe { proposal: Some(1), options });
     let voter = Voter::new(settings(&cluster.nodes[1].url()));
-    let response = voter.ask(&scope(), &request, WHO, PATIENT).await.response;
+    let response = voter.ask(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
     let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
     assert_eq!(shown.server_use, Some(ServerUse::Used));
 }
@@ -74,7 +74,7 @@ async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_s
     let (cluster, standalone) = (Cluster::new(version), version.start());
     let address = quorate_testkit::forwarder::Forwarder::to(cluster.nodes[0].port());
     let (voter, witnessed) = (Voter::new(settings(&address.url())), Voter::new(settings(&cluster.url())));
-    repeat_until("an answer", async || answered(&look(&voter, PATIENT).await)).await;
+    repeat_until("an answer", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
 
     // It keeps its id, and has all slots under a higher epoch.
     let (stray, slots): (_, Vec<_>) = (&cluster.nodes[2], (0..16384).map(|slot| slot.to_string()).collect());
@@ -95,14 +95,14 @@ async fn a_node_of_another_cluster_misleads_nobody_and_an_address_may_become_a_s
         .await;
     cluster.nodes[0].command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
     for voter in [&voter, &witnessed, &witnessed] {
-        repeat_until("an answer", async || answered(&look(voter, PATIENT).await)).await;
+        repeat_until("an answer", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
     }
     assert_eq!(stray.command(&["DBSIZE"]).unwrap(), "0");
 
     address.redirect(standalone.port());
     repeat_until("the standalone server is used", async || {
         cluster.nodes[0].command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
-        look(&voter, PATIENT).await;
+        look(&voter, TEST_TIMEOUT).await;
         standalone.command(&["EXISTS", "quorate:memory"]).unwrap() == "1"
     })
     .await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_local::RestartData;
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{PATIENT, Sentinels, Version, on_every_server, scope, settings};
+use quorate_testkit::{Sentinels, TEST_TIMEOUT, Version, on_every_server, scope, settings};
 
 use super::{answered, look, repeat_until};
 
@@ -28,7 +28,7 @@ async fn is_silent(voter: &Voter) -> bool {
 /// Waits until all Sentinels have been asked at their own addresses.
 async fn reaches_all(voter: &Voter) {
     repeat_until("three Sentinels answer", async || {
-        let survey = voter.survey_group(PATIENT).await.unwrap();
+        let survey = voter.survey_group(TEST_TIMEOUT).await.unwrap();
         survey.answers.iter().filter(|(_, answer)| answer.is_ok()).count() == 3 && survey.verdict.is_ok()
     })
     .await;
@@ -75,7 +75,7 @@ async fn an_address_that_leads_to_a_sentinel_that_disagrees_is_connected_anew() 
     reaches_all(&voter).await;
     let stranger = Version::Redis70.start();
     group.point(0, stranger.port());
-    let error = look(&voter, PATIENT).await.error.unwrap();
+    let error = look(&voter, TEST_TIMEOUT).await.error.unwrap();
     assert_eq!(error.kind, VoterErrorKind::Witnesses, "{error}");
     service.redirect_new_connections(group.sentinels[1].port());
     answers(&voter).await;

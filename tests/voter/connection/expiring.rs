@@ -1,7 +1,7 @@
 //! A password file that changes while a connection is open, as it does for the tokens of managed services.
 
 use quorate_redis::{Credentials, PasswordSource, Voter, VoterSettings};
-use quorate_testkit::{PATIENT, on_every_server, settings};
+use quorate_testkit::{TEST_TIMEOUT, on_every_server, settings};
 
 use super::{answered, look, repeat_until};
 
@@ -19,7 +19,7 @@ on_every_server! {
         let password = Some(PasswordSource::File(file.clone()));
         let credentials = Credentials { username: Some("app".to_owned()), password, ..Credentials::default() };
         let voter = Voter::new(VoterSettings { credentials, ..settings(&server.url()) });
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         let connection = || {
             let clients = server.command(&["CLIENT", "LIST"]).unwrap();
             clients.lines().find(|line| line.contains("user=app")).unwrap().split(' ').next().unwrap().to_owned()
@@ -36,11 +36,11 @@ on_every_server! {
         assert_eq!(connection(), first);
         std::fs::remove_file(&file).unwrap();
         server.command(&["CLIENT", "KILL", "USER", "app"]).unwrap();
-        repeat_until("a new connection", async || answered(&look(&voter, PATIENT).await)).await;
+        repeat_until("a new connection", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
         let first = connection();
         write("not yet known to the server");
         repeat_until("a refusal", async || server.command(&["ACL", "LOG"]).unwrap().contains("auth")).await;
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         assert_eq!(connection(), first);
     }
 }

@@ -8,7 +8,7 @@ use quorate_proto::{
 };
 use quorate_redis::{Reply, Scope, Voter, VoterErrorKind, Warnings};
 use quorate_testkit::mock::{Mock, bulk, like_redis};
-use quorate_testkit::{PATIENT, WHO, eventually, grant, scope, settings};
+use quorate_testkit::{TEST_TIMEOUT, WHO, eventually, grant, scope, settings};
 use tokio::sync::mpsc;
 
 use super::{SHORT, error, look, repeat_until};
@@ -101,7 +101,7 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
     eventually("it hangs", || hanging.get().is_some()).await;
     subscribed.lock().unwrap().clear();
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
-    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Amnesia);
+    assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
     eventually("the other one is subscribed again", || is_subscribed(&stays)).await;
     eventually("nobody waits for the first connection any more", || mock.open() == 1).await;
     assert!(!is_subscribed(&ends));
@@ -139,11 +139,11 @@ async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
         }
     });
     let voter = Voter::new(settings(&mock.url()));
-    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Amnesia);
+    assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
     let seen = RecordVersion { instance: INSTANCE, holder: None, version: 0, released: true };
     let gives_up_and_releases = async {
         tokio::select! {
-            _ = look(&voter, PATIENT) => {}
+            _ = look(&voter, TEST_TIMEOUT) => {}
             () = eventually("they are sent", || asked.lock().unwrap().len() == 2) => {}
         }
         ask(&voter, Operation::Release { ballot: Ballot(1) }).await
@@ -151,7 +151,7 @@ async fn what_was_refused_together_is_asked_again_unless_that_is_over() {
     let grant = voter_says(&voter, grant(1, GrantTerm::Proposed(1), seen));
     // In this order.
     let (looked, released, granted) =
-        tokio::join!(biased; look(&voter, PATIENT), gives_up_and_releases, grant);
+        tokio::join!(biased; look(&voter, TEST_TIMEOUT), gives_up_and_releases, grant);
     assert_eq!((looked.response, released), (VoterResponse::Amnesia, VoterResponse::Amnesia));
     assert_eq!(granted.error.unwrap().kind, VoterErrorKind::NoPerm);
     assert_eq!(asked.lock().unwrap()[1..], ["observe observe grant", "release", "observe"]);
@@ -161,7 +161,7 @@ const INSTANCE: Instance =
     Instance { proposal: 1, time_us: 1, run: ServerLife { process: [0; 20], history: [0; 20] } };
 
 async fn voter_says(voter: &Voter, operation: Operation) -> Reply {
-    voter.ask(&scope(), &VoterRequest::from(operation), WHO, PATIENT).await
+    voter.ask(&scope(), &VoterRequest::from(operation), WHO, TEST_TIMEOUT).await
 }
 
 async fn ask(voter: &Voter, operation: Operation) -> VoterResponse {
@@ -186,13 +186,13 @@ async fn a_grant_and_its_release_in_their_order() {
         }
     });
     let voter = Voter::new(settings(&mock.url()));
-    assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Amnesia);
+    assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Amnesia);
     let seen = RecordVersion { instance: INSTANCE, holder: None, version: 0, released: true };
     let look_and_release = async {
-        look(&voter, PATIENT).await;
+        look(&voter, TEST_TIMEOUT).await;
         ask(&voter, Operation::Release { ballot: Ballot(1) }).await
     };
-    let look = || look(&voter, PATIENT);
+    let look = || look(&voter, TEST_TIMEOUT);
     let late_grant = ask(&voter, grant(1, GrantTerm::Proposed(1), seen));
     // In this order.
     let (_, released, _, _, granted) =

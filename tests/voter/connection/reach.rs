@@ -6,7 +6,7 @@ use quorate_local::{LocalServer, RestartData};
 use quorate_proto::VoterResponse;
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{PATIENT, Rig, eventually, settings};
+use quorate_testkit::{Rig, TEST_TIMEOUT, eventually, settings};
 use tokio::sync::mpsc;
 
 use super::{SHORT, answered, kind, look, repeat_until};
@@ -15,7 +15,7 @@ on_every_server! {
     async fn a_unix_socket_and_a_database_number_are_used(version) {
         let server = version.start();
         for url in [format!("unix://{}?db=3", server.socket().display()), format!("{}/3", server.url())] {
-            assert!(answered(&look(&Voter::new(settings(&url)), PATIENT).await), "{url}");
+            assert!(answered(&look(&Voter::new(settings(&url)), TEST_TIMEOUT).await), "{url}");
             assert_eq!(server.command(&["DBSIZE"]).unwrap(), "0");
             assert_eq!(server.commands(&[&["SELECT", "3"], &["DBSIZE"]]).unwrap(), "1");
         }
@@ -28,7 +28,7 @@ on_every_server! {
     async fn a_stopped_server_is_silence_within_the_limit_and_no_pile_of_connections(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         let received = || {
             let stats = server.command(&["INFO", "stats"]).unwrap();
             let count = stats.split("total_connections_received:").nth(1).unwrap();
@@ -51,7 +51,7 @@ on_every_server! {
         let took = begun.elapsed();
         assert!(took < SHORT * 50, "none waited for the timeout of others: {took:?}");
         server.resume().unwrap();
-        let reply = look(&voter, PATIENT).await;
+        let reply = look(&voter, TEST_TIMEOUT).await;
         assert!(answered(&reply), "{:?}", reply.error);
         let opened = received() - before;
         assert!(opened <= 8, "{opened} connections for 250 questions");
@@ -65,7 +65,7 @@ on_every_server! {
         let asks: Vec<_> = (0..300)
             .map(|_| {
                 let voter = voter.clone();
-                tokio::spawn(async move { look(&voter, PATIENT).await })
+                tokio::spawn(async move { look(&voter, TEST_TIMEOUT).await })
             })
             .collect();
         for ask in asks {
@@ -85,14 +85,14 @@ on_every_server! {
         rig.server.suspend().unwrap();
         let (tell, mut notifications) = mpsc::channel(1);
         let subscribing = voter.listen(&rig.scope, tell).unwrap();
-        tokio::time::timeout(PATIENT, subscribing).await.unwrap();
+        tokio::time::timeout(TEST_TIMEOUT, subscribing).await.unwrap();
         assert_eq!(voter.warnings(&rig.scope).subscription.unwrap().kind, VoterErrorKind::Timeout);
         rig.server.resume().unwrap();
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         eventually("it is subscribed", || voter.warnings(&rig.scope).subscription.is_none()).await;
         rig.taken_by(1).await;
         assert_eq!(rig.release(1).await, VoterResponse::Released);
-        assert!(tokio::time::timeout(PATIENT, notifications.recv()).await.unwrap().is_some());
+        assert!(tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().is_some());
     }
 }
 
@@ -110,10 +110,10 @@ on_every_server! {
     async fn a_closed_connection_is_noticed_and_the_next_question_opens_another(version) {
         let server = version.start();
         let voter = Voter::new(settings(&server.url()));
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         server.command(&["CLIENT", "KILL", "TYPE", "normal"]).unwrap();
         has_closed(&server).await;
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     }
 }
 
@@ -128,7 +128,7 @@ on_every_server! {
             }).await;
             rig.taken_by(round).await;
             assert_eq!(rig.release(round).await, VoterResponse::Released);
-            let notification = tokio::time::timeout(PATIENT, notifications.recv()).await.unwrap().unwrap();
+            let notification = tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
             assert_eq!((&*notification.election, &*notification.voter), ("orders", "a"));
             assert!(notifications.try_recv().is_err(), "told once");
             if round == 0 {
@@ -149,7 +149,7 @@ on_every_server! {
         rig.voter.stop_listening(&rig.scope, &tell);
         rig.taken_by(3).await;
         assert_eq!(rig.release(3).await, VoterResponse::Released);
-        let heard = tokio::time::timeout(PATIENT, hints_of_another.recv()).await;
+        let heard = tokio::time::timeout(TEST_TIMEOUT, hints_of_another.recv()).await;
         assert!(heard.unwrap().is_some(), "candidates that share a voter are told each by itself");
         assert!(notifications.try_recv().is_err(), "who stopped listening hears nothing");
         rig.voter.stop_listening(&rig.scope, &tell_another);

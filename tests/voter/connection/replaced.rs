@@ -10,7 +10,7 @@ use quorate_testkit::candidate;
 use quorate_testkit::failover::{World, follow};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::on_every_server;
-use quorate_testkit::{PATIENT, RIGHTS, Rig, Version, WHO, eventually, grant, scope, settings, start};
+use quorate_testkit::{RIGHTS, Rig, TEST_TIMEOUT, Version, WHO, eventually, grant, scope, settings, start};
 use tokio::sync::mpsc;
 
 use super::{answered, look, repeat_until};
@@ -39,18 +39,18 @@ async fn the_voter_follows_its_address(
     let voter = as_user(&address);
     let (tell, mut notifications) = mpsc::channel(1);
     voter.listen(&scope(), tell);
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     eventually("it is subscribed", || subscribers(&old) == 1).await;
 
     spoil(&old, &new);
-    let error = look(&voter, PATIENT).await.error.unwrap();
+    let error = look(&voter, TEST_TIMEOUT).await.error.unwrap();
     assert!(kinds.contains(&error.kind), "{error}");
     address.redirect_new_connections(new.port());
-    repeat_until("the new server answers", async || answered(&look(&voter, PATIENT).await)).await;
+    repeat_until("the new server answers", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
 
     eventually("it is subscribed at the new server", || subscribers(&new) == 1).await;
     new.command(&["PUBLISH", scope().hint_channel(), "released"]).unwrap();
-    tokio::time::timeout(PATIENT, notifications.recv()).await.unwrap().unwrap();
+    tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
     eventually("the old connection is closed", || subscribers(&old) == 0).await;
 }
 
@@ -106,7 +106,7 @@ async fn commands_that_are_no_part_of_an_election_leave_a_demoted_primary_too() 
     let (old, new) = (Version::Redis70.start(), Version::Redis70.start());
     let address = Forwarder::to(old.port());
     let voter = Voter::new(settings(&address.url()));
-    let is_answered = async || voter.members(&scope(), "group", None, PATIENT).await.is_ok();
+    let is_answered = async || voter.members(&scope(), "group", None, TEST_TIMEOUT).await.is_ok();
     assert!(is_answered().await);
     follow(&old, &new);
     assert!(!is_answered().await);
@@ -121,11 +121,11 @@ async fn a_refused_subscription_is_tried_again() {
     let voter = as_user(&address);
     let (tell, _notifications) = mpsc::channel(1);
     voter.listen(&scope(), tell);
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     eventually("it is refused", || voter.warnings(&scope()).subscription.is_some()).await;
     server.command(&["ACL", "SETUSER", "quorate", "&quorate:*"]).unwrap();
     repeat_until("it is subscribed", async || {
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         voter.warnings(&scope()).subscription.is_none()
     })
     .await;
@@ -139,7 +139,7 @@ async fn an_error_that_never_ends_costs_one_connection_a_second() {
     let address = Forwarder::to(replica.port());
     let (voter, begun) = (Voter::new(settings(&address.url())), Instant::now());
     repeat_until("it has connected four times", async || {
-        assert_eq!(look(&voter, PATIENT).await.response, VoterResponse::Replica);
+        assert_eq!(look(&voter, TEST_TIMEOUT).await.response, VoterResponse::Replica);
         address.accepted() >= 4
     })
     .await;
@@ -153,20 +153,20 @@ async fn the_error_of_one_election_does_not_cost_the_others_their_connection() {
     let server = with_user(Version::Redis70, &rights);
     let address = Forwarder::to(server.port());
     let (voter, begun) = (as_user(&address), Instant::now());
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     server.command(&["ACL", "SETUSER", "quorate", "<secret"]).unwrap();
     let forbidden = Scope::new("quorate", "forbidden", ["a"], "a");
     let request = VoterRequest::from(Operation::observe(None));
     repeat_until("it has tried another connection", async || {
         let has_tried = address.accepted() > 1;
-        let error = voter.ask(&forbidden, &request, WHO, PATIENT).await.error.unwrap();
+        let error = voter.ask(&forbidden, &request, WHO, TEST_TIMEOUT).await.error.unwrap();
         assert_eq!(error.kind, VoterErrorKind::NoPerm, "{error}");
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         has_tried
     })
     .await;
     assert!(begun.elapsed() >= Duration::from_secs(10), "{:?}", begun.elapsed());
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use quorate_redis::{Voter, VoterErrorKind, VoterSettings};
 use quorate_testkit::candidate::field;
 use quorate_testkit::failover::follow;
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{PATIENT, Sentinels, Version, WHO, on_every_server, scope, settings};
+use quorate_testkit::{Sentinels, TEST_TIMEOUT, Version, WHO, on_every_server, scope, settings};
 
 use super::{answered, error, kind, look, repeat_until};
 
@@ -20,10 +20,10 @@ fn announce(group: &Sentinels, sentinel: usize, server: usize, epoch: u64) {
 
 pub(super) async fn instance(voter: &Voter) -> quorate_proto::Instance {
     loop {
-        if let VoterResponse::Observed(shown) = look(voter, PATIENT).await.response {
+        if let VoterResponse::Observed(shown) = look(voter, TEST_TIMEOUT).await.response {
             return shown.seen.instance;
         }
-        repeat_until("an answer", async || answered(&look(voter, PATIENT).await)).await;
+        repeat_until("an answer", async || answered(&look(voter, TEST_TIMEOUT).await)).await;
     }
 }
 
@@ -31,10 +31,10 @@ on_every_server! {
     async fn the_primary_answers_only_while_a_majority_of_the_sentinels_names_it(version) {
         let mut group = Sentinels::new(version);
         let voter = Voter::new(settings(&format!("{}/2", group.url())));
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
         assert_eq!(group.servers[0].commands(&[&["SELECT", "2"], &["EXISTS", "quorate:memory"]]).unwrap(), "1");
         group.sentinels[0].suspend().unwrap();
-        assert!(answered(&look(&voter, PATIENT).await), "a Sentinel that hangs delays nothing");
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await), "a Sentinel that hangs delays nothing");
         group.sentinels[0].kill();
         group.sentinels[1].kill();
         let silence = error(&voter).await;
@@ -42,7 +42,7 @@ on_every_server! {
         let named = format!("{} names 127.0.0.1:{}", group.sentinels[2].port(), group.servers[0].port());
         assert!(silence.to_string().contains(&named), "{silence}");
         group.sentinels[1].restart(RestartData::Saved).unwrap();
-        repeat_until("it answers again", async || answered(&look(&voter, PATIENT).await)).await;
+        repeat_until("it answers again", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
 
         let before = instance(&voter).await;
         group.sentinels[0].restart(RestartData::Saved).unwrap();
@@ -72,7 +72,7 @@ async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unuse
     let is_unused = async |url: String| {
         let options = PollOptions { asks_if_unused: true, ..PollOptions::default() };
         let request = VoterRequest::from(Operation::Observe { proposal: Some(1), options });
-        let response = Voter::new(settings(&url)).ask(&scope(), &request, WHO, PATIENT).await.response;
+        let response = Voter::new(settings(&url)).ask(&scope(), &request, WHO, TEST_TIMEOUT).await.response;
         let VoterResponse::Observed(shown) = response else { panic!("{response:?}") };
         shown.server_use != Some(ServerUse::Used)
     };
@@ -90,7 +90,7 @@ async fn one_sentinel_under_two_names_is_one_witness() {
     let [first, second] = [0, 1].map(|index| group.sentinels[index].port());
     let url = format!("redis+sentinel://127.0.0.1:{first},127.0.0.1:{},127.0.0.1:{second}/main", twin.port());
     let voter = Voter::new(settings(&url));
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     group.sentinels[1].kill();
     assert_eq!(kind(&voter).await, VoterErrorKind::Witnesses);
 }
@@ -118,7 +118,7 @@ on_every_server! {
         let refused = told(url.clone()).await;
         assert!(refused.contains("sentinel_password="), "they never get the servers' password: {refused}");
         let voter = Voter::new(settings(&format!("{url}?sentinel_username=watcher&sentinel_password=theirs")));
-        let reply = look(&voter, PATIENT).await;
+        let reply = look(&voter, TEST_TIMEOUT).await;
         assert!(answered(&reply), "{:?}", reply.error);
     }
 }

@@ -7,7 +7,7 @@ use quorate_local::RestartData;
 use quorate_proto::{GrantTerm, VoterResponse};
 use quorate_redis::{Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
-use quorate_testkit::{PATIENT, Rig, Version, eventually, grant, port_that_says, settings, start};
+use quorate_testkit::{Rig, TEST_TIMEOUT, Version, eventually, grant, port_that_says, settings, start};
 
 use super::{answered, error, kind, look};
 
@@ -85,7 +85,7 @@ on_every_server! {
         assert_eq!(kind(&voter).await, VoterErrorKind::MaxClients);
         drop(held);
         eventually("connections are free again", || server.command(&["PING"]).is_ok()).await;
-        assert!(answered(&look(&voter, PATIENT).await));
+        assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     }
 }
 
@@ -103,7 +103,7 @@ on_every_server! {
         let primary = version.start();
         let replica = version.start();
         replica.replicate(Some(&primary)).unwrap();
-        let reply = look(&Voter::new(settings(&replica.url())), PATIENT).await;
+        let reply = look(&Voter::new(settings(&replica.url())), TEST_TIMEOUT).await;
         assert_eq!(reply.response, VoterResponse::Replica);
         assert!(reply.error.unwrap().to_string().contains("primary of its own"));
     }
@@ -153,7 +153,7 @@ async fn what_does_not_speak_the_protocol_is_told_as_such() {
     ] {
         let port = port_that_says(what.clone(), is_endless);
         let voter = Voter::new(settings(&format!("redis://127.0.0.1:{port}")));
-        let reply = look(&voter, PATIENT).await;
+        let reply = look(&voter, TEST_TIMEOUT).await;
         let error = reply.error.unwrap();
         let shown = String::from_utf8_lossy(&what[..what.len().min(40)]).into_owned();
         assert_eq!((reply.response, error.kind), (VoterResponse::Silent, expected), "{shown:?}: {error}");

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_proto::{Operation, PollOptions, ServerUse};
 use quorate_redis::{Note, NotesAbout, Voter};
 use quorate_testkit::sharded::{Hashing, ShardedEndpoint};
-use quorate_testkit::{PATIENT, Rig, Version, above, observation, on_every_server, settings};
+use quorate_testkit::{Rig, TEST_TIMEOUT, Version, above, observation, on_every_server, settings};
 
 /// The same rig with a new connection through such an endpoint.
 fn sharded(rig: Rig) -> Rig {
@@ -28,8 +28,8 @@ on_every_server! {
         rig.confirm(1, held.term).await;
         assert_eq!(rig.redis(&["KEYS", "*:lease"]), "quorate:{quorate:memory}:(orders):lease");
         let operator = Voter::new(settings(&rig.server.url()));
-        let survey = operator.survey_all(&rig.scope, PATIENT).await.unwrap();
-        operator.remove(&rig.scope, survey.stamp(), PATIENT).await.unwrap();
+        let survey = operator.survey_all(&rig.scope, TEST_TIMEOUT).await.unwrap();
+        operator.remove(&rig.scope, survey.stamp(), TEST_TIMEOUT).await.unwrap();
         assert_eq!(rig.redis(&["KEYS", "*"]), "");
     }
 }
@@ -39,9 +39,9 @@ async fn notes_of_several_kinds_stay_when_a_database_becomes_sharded() {
     let rig = Rig::new(Version::Redis70);
     let kinds = [NotesAbout::Prefix, NotesAbout::Election].map(|about| rig.scope.notes(about, "wishes"));
     let note = |name: &str| [Note { name: name.into(), text: "text".into(), left: Duration::from_hours(1) }];
-    rig.voter.notes(&kinds[1..], &note("before"), None, PATIENT).await.unwrap();
+    rig.voter.notes(&kinds[1..], &note("before"), None, TEST_TIMEOUT).await.unwrap();
     let rig = sharded(rig);
-    let read = rig.voter.notes(&kinds, &note("after"), None, PATIENT).await.unwrap();
+    let read = rig.voter.notes(&kinds, &note("after"), None, TEST_TIMEOUT).await.unwrap();
     let names: Vec<Vec<_>> = read.iter().map(|notes| notes.iter().map(|note| &note.name).collect()).collect();
     assert_eq!(names, [["after"], ["before"]]);
 }

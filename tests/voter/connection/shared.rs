@@ -9,7 +9,7 @@ use quorate_proto::{Ballot, LONGEST_TTL, Operation, VoterRequest, VoterResponse}
 use quorate_redis::{NotesAbout, Scope, Voter, VoterErrorKind};
 use quorate_testkit::candidate::{LETTERS, Voters as Servers};
 use quorate_testkit::forwarder::Forwarder;
-use quorate_testkit::{PATIENT, Rig, TTL, Version, WHO, eventually, scope, settings};
+use quorate_testkit::{Rig, TEST_TIMEOUT, TTL, Version, WHO, eventually, scope, settings};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -55,10 +55,10 @@ async fn time_out_often(voter: &Voter) {
 #[tokio::test]
 async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
     let (_server, address, voter) = behind_a_forwarder(FARTHER);
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     time_out_often(&voter).await;
     repeat_until("a timeout", async || voter.members(&scope(), "group", None, HASTY).await.is_err()).await;
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     // A machine that stalls may cause a few attempts.
     assert!(address.accepted() <= 4, "{} connections", address.accepted());
 }
@@ -66,7 +66,7 @@ async fn timeouts_that_are_too_short_for_a_voter_leave_its_connection_alone() {
 #[tokio::test]
 async fn the_same_holds_for_a_voter_that_has_become_slow() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     address.delay(FARTHER);
     time_out_often(&voter).await;
     let before = address.accepted();
@@ -78,7 +78,7 @@ async fn the_same_holds_for_a_voter_that_has_become_slow() {
 #[tokio::test]
 async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_one() {
     let (server, address, voter) = behind_a_forwarder(Duration::ZERO);
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let mut dead = Version::Redis70.start();
     dead.kill();
     address.redirect_new_connections(dead.port());
@@ -88,7 +88,7 @@ async fn a_connection_that_was_silent_for_a_short_timeout_still_serves_a_long_on
     })
     .await;
     let before = address.accepted();
-    let (reply, ()) = tokio::join!(look(&voter, PATIENT), async {
+    let (reply, ()) = tokio::join!(look(&voter, TEST_TIMEOUT), async {
         eventually("the patient one has tried, too", || address.accepted() > before).await;
         server.resume().unwrap();
     });
@@ -102,11 +102,11 @@ async fn a_short_timeout_limits_neither_connecting_nor_subscribing_for_others() 
     voter.listen(&scope(), tell);
     let _hasty = keep_polling(&voter, HASTY);
     eventually("the hasty one connects", || address.accepted() > 0).await;
-    let reply = look(&voter, PATIENT).await;
+    let reply = look(&voter, TEST_TIMEOUT).await;
     assert!(answered(&reply), "{:?}", reply.error);
     eventually("it is subscribed", || server.command(&["PUBSUB", "CHANNELS"]).unwrap().contains("orders"))
         .await;
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     assert_eq!(voter.warnings(&scope()).subscription, None);
 }
 
@@ -114,13 +114,14 @@ async fn a_short_timeout_limits_neither_connecting_nor_subscribing_for_others() 
 async fn an_attempt_to_connect_that_hangs_for_a_long_timeout_delays_no_other() {
     let (_server, address, voter) = behind_a_forwarder(Duration::ZERO);
     address.cut();
-    let (patient, ()) = tokio::join!(tokio::time::timeout(PATIENT * 3, look(&voter, ENDLESS)), async {
-        eventually("the patient one connects", || address.accepted() == 1).await;
-        address.forget_connections();
-        address.heal();
-        repeat_until("the other one is answered", async || answered(&look(&voter, USUAL).await)).await;
-    });
-    assert!(answered(&patient.unwrap()), "the new connection serves both");
+    let (long_wait, ()) =
+        tokio::join!(tokio::time::timeout(TEST_TIMEOUT * 3, look(&voter, ENDLESS)), async {
+            eventually("the patient one connects", || address.accepted() == 1).await;
+            address.forget_connections();
+            address.heal();
+            repeat_until("the other one is answered", async || answered(&look(&voter, USUAL).await)).await;
+        });
+    assert!(answered(&long_wait.unwrap()), "the new connection serves both");
 }
 
 #[tokio::test]
@@ -145,7 +146,7 @@ async fn answered_before(operation: Operation, timeout: Duration) -> usize {
     let rig = Rig::joined(Version::Redis70).await;
     let address = Forwarder::slow(rig.server.port(), FAR);
     let voter = Voter::new(settings(&address.url()));
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let request = VoterRequest { operation, high_water: None, sent: None, list: None };
     let flood = tokio::task::unconstrained(join_all((0..FLOOD).map(|_| look(&voter, ENDLESS))));
     let (polls, one) = tokio::join!(biased; flood, voter.ask(&rig.scope, &request, WHO, timeout));
@@ -159,7 +160,7 @@ const FLOOD: usize = 4000;
 
 #[tokio::test]
 async fn a_request_does_not_wait_behind_thousands_with_another_timeout() {
-    let before = answered_before(Operation::observe(None), PATIENT).await;
+    let before = answered_before(Operation::observe(None), TEST_TIMEOUT).await;
     assert!(before < FLOOD / 2, "{before}");
 }
 
@@ -178,17 +179,17 @@ async fn thousands_of_subscriptions_do_not_break_the_connection() {
     }
     repeat_until("all are subscribed, and stay so", async || {
         let is_subscribed = server.command(&["INFO", "stats"]).unwrap().contains("pubsub_channels:10000");
-        answered(&look(&voter, PATIENT).await) && is_subscribed
+        answered(&look(&voter, TEST_TIMEOUT).await) && is_subscribed
     })
     .await;
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     assert_eq!(address.accepted(), 1);
 }
 
 #[tokio::test]
 async fn listeners_that_come_and_go_together_share_their_commands() {
     let (server, _address, voter) = behind_a_forwarder(Duration::ZERO);
-    assert!(answered(&look(&voter, PATIENT).await));
+    assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     let shows = |section, text| server.command(&["INFO", section]).unwrap().contains(text);
     let (listener, _notifications) = mpsc::channel(1);
     let scopes: Vec<_> =
@@ -218,7 +219,7 @@ fn three_behind_forwarders(delay: Duration, ttl: Duration) -> (Servers, Vec<Forw
 async fn a_lock_with_a_short_ttl_on_distant_voters_ends_no_leadership() {
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::from_millis(60), TTL);
     let mut election = quorate::Election::builder("orders").ttl(TTL).start(&voters).unwrap();
-    let leadership = election.campaign_within(PATIENT * 2).await.unwrap();
+    let leadership = election.campaign_within(TEST_TIMEOUT * 2).await.unwrap();
     assert!(voters.lock("quick").ttl(Duration::from_secs(1)).wait(TTL).take().await.is_err());
     assert!(leadership.may_work());
     for address in &addresses {
@@ -232,8 +233,8 @@ async fn a_lock_with_a_short_ttl_on_distant_voters_ends_no_leadership() {
 async fn the_shortest_leadership_outlives_dead_connections() {
     let ttl = Duration::from_secs(6);
     let (_servers, addresses, voters) = three_behind_forwarders(Duration::ZERO, LONGEST_TTL);
-    let long = voters.lock("long").ttl(LONGEST_TTL).wait(PATIENT).take().await.unwrap();
-    let short = voters.lock("short").ttl(ttl).wait(PATIENT).take().await.unwrap();
+    let long = voters.lock("long").ttl(LONGEST_TTL).wait(TEST_TIMEOUT).take().await.unwrap();
+    let short = voters.lock("short").ttl(ttl).wait(TEST_TIMEOUT).take().await.unwrap();
     for address in &addresses {
         address.forget_connections();
     }

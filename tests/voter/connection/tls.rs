@@ -2,7 +2,7 @@
 
 use quorate_local::{LocalServer, ServerOptions};
 use quorate_redis::{Address, TlsIdentity, TlsSettings, Voter, VoterErrorKind};
-use quorate_testkit::{Cluster, PATIENT, Sentinels, Version, settings, start};
+use quorate_testkit::{Cluster, Sentinels, TEST_TIMEOUT, Version, settings, start};
 
 use super::{SHORT, answered, error, kind, look, repeat_until};
 
@@ -78,7 +78,7 @@ async fn a_server_is_known_by_its_certificate_and_only_the_given_authority_is_tr
     let certificates = Certificates::new();
     let server = certificates.server("no");
     let voter = |ca, name| voter_of(&server, certificates.trusting(ca, name));
-    let reply = look(&voter("ca.crt", Some("redis.test")), PATIENT).await;
+    let reply = look(&voter("ca.crt", Some("redis.test")), TEST_TIMEOUT).await;
     assert!(answered(&reply), "{:?}", reply.error);
     for (ca, name, told) in [
         ("other.crt", Some("redis.test"), "UnknownIssuer"),
@@ -107,7 +107,7 @@ async fn a_server_that_asks_for_our_certificate_gets_it_from_files_that_are_read
     assert_eq!(kind(&voter).await, VoterErrorKind::Tls, "before it is mounted");
     std::fs::copy(certificates.path("client.crt"), cert_file).unwrap();
     std::fs::copy(certificates.path("client.key"), key_file).unwrap();
-    let reply = look(&voter, PATIENT).await;
+    let reply = look(&voter, TEST_TIMEOUT).await;
     assert!(answered(&reply), "{:?}", reply.error);
 }
 
@@ -145,7 +145,7 @@ async fn a_server_may_show_the_very_certificate_that_is_trusted() {
     self_signed(folder, "server", |_| {});
     let server = certificates.server("no");
     let voter = |ca, name| voter_of(&server, certificates.trusting(ca, Some(name)));
-    let reply = look(&voter("server.crt", "redis.test"), PATIENT).await;
+    let reply = look(&voter("server.crt", "redis.test"), TEST_TIMEOUT).await;
     assert!(answered(&reply), "{:?}", reply.error);
     let another = error(&voter("server.crt", "other.test")).await;
     assert!(another.to_string().contains("tls.serverName"), "its name counts as ever: {another}");
@@ -177,7 +177,7 @@ async fn sentinels_and_nodes_and_the_servers_that_they_name_speak_tls() {
             settings.endpoint.add_tls(&certificates.trusting(authority, Some("redis.test"))).unwrap();
             Voter::new(settings)
         };
-        let reply = look(&voter("ca.crt"), PATIENT).await;
+        let reply = look(&voter("ca.crt"), TEST_TIMEOUT).await;
         assert!(answered(&reply), "{url}: {:?}", reply.error);
         assert_eq!(kind(&voter("other.crt")).await, VoterErrorKind::Tls, "{url}");
     }

@@ -10,7 +10,7 @@ use quorate_proto::{
 use quorate_redis::Scope;
 use quorate_testkit::on_every_server;
 use quorate_testkit::wall_clock::WallClock;
-use quorate_testkit::{NAMES, PATIENT, Rig, TTL, Version, WHO, above, grant, observation};
+use quorate_testkit::{NAMES, Rig, TEST_TIMEOUT, TTL, Version, WHO, above, grant, observation};
 
 /// More than a test takes, so that the server's clock never limits what a mark proves after such a step.
 const HOUR_US: i64 = 3_600_000_000;
@@ -50,8 +50,11 @@ impl Stepped {
             sent,
             list: None,
         };
-        let reply =
-            self.rig.voter.ask(&Scope::new("quorate", election, NAMES, "a"), &request, WHO, PATIENT).await;
+        let reply = self
+            .rig
+            .voter
+            .ask(&Scope::new("quorate", election, NAMES, "a"), &request, WHO, TEST_TIMEOUT)
+            .await;
         assert!(reply.error.is_none(), "{:?}", reply.error);
         reply.response
     }

@@ -10,7 +10,7 @@ use quorate_proto::{
 use quorate_redis::{Scope, Voter, VoterErrorKind};
 use quorate_testkit::on_every_server;
 use quorate_testkit::{
-    FORMER_RIGHTS, NAMES, PATIENT, RIGHTS, Rig, TTL, WHO, above, eventually, grant, observation, ripen,
+    FORMER_RIGHTS, NAMES, RIGHTS, Rig, TEST_TIMEOUT, TTL, WHO, above, eventually, grant, observation, ripen,
     settings,
 };
 
@@ -80,7 +80,7 @@ on_every_server! {
         ] {
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
             let request = VoterRequest::from(Operation::observe(Some(1)));
-            let reply = rig.voter.ask(&scope, &request, WHO, PATIENT).await;
+            let reply = rig.voter.ask(&scope, &request, WHO, TEST_TIMEOUT).await;
             assert_eq!(reply.response, VoterResponse::Mismatch { electorate_differs, has_holder: true });
             let error = reply.error.unwrap();
             assert_eq!(error.kind, VoterErrorKind::Mismatch);
@@ -192,7 +192,7 @@ on_every_server! {
             let error = reply.error.unwrap();
             assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Other), "{damaged:?}");
             assert!(error.to_string().contains("`quorate reset` removes it") && error.to_string().contains("damaged"), "{error}");
-            let reply = rig.voter.ask(&other, &look, WHO, PATIENT).await;
+            let reply = rig.voter.ask(&other, &look, WHO, TEST_TIMEOUT).await;
             assert_eq!(observation(reply.response).standing, Standing::Member);
             assert_eq!(rig.everything(), before);
         }
@@ -281,11 +281,11 @@ on_every_server! {
         let before = rig.everything();
         let other = another_election();
         let request = VoterRequest::from(Operation::observe(Some(4)));
-        let seen = observation(rig.voter.ask(&other, &request, WHO, PATIENT).await.response);
+        let seen = observation(rig.voter.ask(&other, &request, WHO, TEST_TIMEOUT).await.response);
         assert_eq!((seen.standing, seen.location, seen.term), (Standing::Member, RecordLocation::Nowhere, 100));
         assert_eq!(rig.everything(), before);
         let request = VoterRequest::from(grant(2, GrantTerm::Proposed(900), seen.seen));
-        let response = rig.voter.ask(&other, &request, WHO, PATIENT).await.response;
+        let response = rig.voter.ask(&other, &request, WHO, TEST_TIMEOUT).await.response;
         assert_eq!(response, VoterResponse::Granted { term: 900, version: 1 });
         assert_eq!(rig.confirm(1, 101).await, VoterResponse::Confirmed { term: 101 });
     }
@@ -331,7 +331,7 @@ on_every_server! {
                 assert_eq!((reply.response, error.kind), (VoterResponse::Silent, VoterErrorKind::Malformed), "{damaged}");
                 assert!(error.to_string().contains("ttl") && error.to_string().contains("quorate reset"), "{error}");
             }
-            let survey = rig.voter.survey(&rig.scope, None, PATIENT).await.unwrap();
+            let survey = rig.voter.survey(&rig.scope, None, TEST_TIMEOUT).await.unwrap();
             assert_eq!(survey.records().map(|(_, record)| record.ttl).collect::<Vec<_>>(), [None]);
         }
     }

@@ -2,7 +2,7 @@
 
 use quorate_proto::{NameClaim, Operation, PollOptions, VoterResponse};
 use quorate_redis::{Scope, VoterLists, VoterSettings};
-use quorate_testkit::{NAMES, PATIENT, Rig, TTL, Version, WHO, on_every_server, settings};
+use quorate_testkit::{NAMES, Rig, TEST_TIMEOUT, TTL, Version, WHO, on_every_server, settings};
 
 const MEMORY: &str = "quorate:memory";
 /// More than O of the ttl, and of the longest ttl.
@@ -23,7 +23,7 @@ async fn is_renamed(rig: &Rig, scope: &Scope) -> bool {
     backdate(rig, ":idle", 0, PERIOD_US);
     let options = PollOptions { claim: Some(NameClaim { ttl: TTL }), ..PollOptions::default() };
     let poll = Operation::Observe { proposal: Some(7), options };
-    let reply = rig.voter.ask(&scope.at("b"), &poll.into(), WHO, PATIENT).await;
+    let reply = rig.voter.ask(&scope.at("b"), &poll.into(), WHO, TEST_TIMEOUT).await;
     assert_ne!(reply.response, VoterResponse::Silent, "{:?}", reply.error);
     matches!(reply.response, VoterResponse::Observed(_))
 }

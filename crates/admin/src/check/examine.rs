@@ -15,7 +15,7 @@ use crate::voters::VoterClients;
 const LOOKS: usize = 5;
 /// Longer than the voter timeout, because a slow voter is a finding. An inspection takes about fifteen round trips, so
 /// this is enough for a third of a second each.
-const PATIENCE: Duration = Duration::from_secs(5);
+const MIN_INSPECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The shortest timeout of polls that only measure, so that they may take longer than a candidate would wait.
 const SHORTEST_LOOK: Duration = Duration::from_millis(500);
 
@@ -59,18 +59,18 @@ impl Examined {
 /// The result has the order of the configuration.
 pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     let voter_timeout = voters.timeout;
-    let patience = PATIENCE.max(voter_timeout);
-    voters.timeout = patience;
+    let timeout = MIN_INSPECTION_TIMEOUT.max(voter_timeout);
+    voters.timeout = timeout;
     // First, so that it does not count as the voters' time.
     let look_ups = voters.look_up().await;
-    let inspecting = voters.ask(async |voter, scope| Some(voter.inspect(scope, patience).await));
+    let inspecting = voters.ask(async |voter, scope| Some(voter.inspect(scope, timeout).await));
     // At the same time, so that a voter that never responds costs one timeout.
     let (inspections, first) = futures_util::future::join(inspecting, voters.poll()).await;
     let surveying = voters.ask(async |voter, scope| {
         match &inspections.iter().find(|inspected| inspected.name == voter.name())?.result {
             Ok(inspection) => {
-                let (survey, narrow_survey) = survey(voter, scope, patience).await;
-                Some(Ok((survey, narrow_survey, servers(voter, inspection, patience).await)))
+                let (survey, narrow_survey) = survey(voter, scope, timeout).await;
+                Some(Ok((survey, narrow_survey, servers(voter, inspection, timeout).await)))
             }
             Err(error) => Some(Err(error.clone())),
         }
@@ -120,11 +120,11 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
 async fn survey(
     voter: &Voter,
     scope: &Scope,
-    patience: Duration,
+    timeout: Duration,
 ) -> (Result<Survey, VoterError>, Option<Survey>) {
-    match voter.survey_all(scope, patience).await {
+    match voter.survey_all(scope, timeout).await {
         Err(error) if error.kind == VoterErrorKind::NoPerm => {
-            (Err(error), voter.survey(scope, None, patience).await.ok())
+            (Err(error), voter.survey(scope, None, timeout).await.ok())
         }
         survey => (survey, None),
     }
@@ -134,10 +134,10 @@ async fn survey(
 async fn servers(
     voter: &Voter,
     inspection: &Inspection,
-    patience: Duration,
+    timeout: Duration,
 ) -> BTreeMap<String, ServerBehind> {
     let Some(id) = inspection.facts.get("run_id") else { return BTreeMap::new() };
-    let mut servers = voter.servers_behind(patience).await;
+    let mut servers = voter.servers_behind(timeout).await;
     servers.entry(id.clone()).or_default().is_replica =
         inspection.facts.get("role").is_some_and(|role| role != "master");
     servers

@@ -12,7 +12,7 @@ use super::plan::Plan;
 use super::survey::{ResetClient, Surveyed};
 
 /// How long a voter that was read before may be silent at the end of the watch, in request timeouts.
-const TIMEOUTS_OF_PATIENCE: u32 = 4;
+const GRACE_TIMEOUTS: u32 = 4;
 
 /// Returns when every voter that was read for the plan has shown the same data for the plan's wait, beginning with
 /// `first`.
@@ -59,7 +59,7 @@ pub(super) async fn stays_unchanged(
         if waiting.is_empty() {
             return Ok(());
         }
-        let longest = plan.wait + client.timeout() * TIMEOUTS_OF_PATIENCE;
+        let longest = plan.wait + client.timeout() * GRACE_TIMEOUTS;
         if let Some(silent) = waiting
             .iter()
             .find(|before| quorate_host::clock::now().at.observer_elapsed(before.received) >= longest)

@@ -12,7 +12,7 @@ use super::ResignEvent;
 use super::agent::{Agent, Answer, Outcome};
 use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
-use super::waiting::{Terms, next_leaders, patiently, stopped};
+use super::waiting::{Terms, next_leaders, stopped, with_progress_notice};
 
 /// The handover of a single election.
 #[derive(Debug, Serialize)]
@@ -41,7 +41,8 @@ pub(super) async fn resign(
     let name = status.election.as_deref().unwrap_or_default();
     let election = printable(name);
     let asked = clock::now().at;
-    let Answer { outcome, explanation, term } = patiently(agent.resign(stand_back, &[]), progress).await?;
+    let Answer { outcome, explanation, term } =
+        with_progress_notice(agent.resign(stand_back, &[]), progress).await?;
     let terms: Terms<'_> = term.or(status.term).map(|term| (name, term)).into_iter().collect();
     match outcome {
         Outcome::Refused => return Err(ResignError::Refused { address: agent.address.clone(), explanation }),

@@ -13,7 +13,7 @@ use super::ResignEvent;
 use super::agent::{Agent, Answer, Outcome};
 use super::error::ResignError;
 use super::status::{AgentStatus, SeenLeader};
-use super::waiting::{Terms, next_leaders, patiently, stopped};
+use super::waiting::{Terms, next_leaders, stopped, with_progress_notice};
 
 /// How many names go into one request: its first line has room for the longest ones, encoded.
 const NAMES_AT_ONCE: usize = 20;
@@ -53,7 +53,8 @@ pub(super) async fn resign(
     // Without a name all are meant, in one request.
     let requests = if named.is_empty() { vec![named] } else { named.chunks(NAMES_AT_ONCE).collect() };
     let responses = requests.into_iter().map(|names| agent.resign(stand_back, names));
-    for Answer { outcome, explanation, .. } in patiently(try_join_all(responses), progress).await? {
+    for Answer { outcome, explanation, .. } in with_progress_notice(try_join_all(responses), progress).await?
+    {
         match outcome {
             Outcome::Refused => {
                 return Err(ResignError::Refused { address: agent.address.clone(), explanation });

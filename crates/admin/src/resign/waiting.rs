@@ -29,7 +29,7 @@ const STOP_LIMIT: Duration = Duration::from_mins(70);
 pub(super) type Terms<'a> = BTreeMap<&'a str, Term>;
 
 /// Awaits the agent's response, and reports it if that takes long.
-pub(super) async fn patiently<T>(
+pub(super) async fn with_progress_notice<T>(
     response: impl Future<Output = Result<T, ResignError>>,
     progress: &mut impl FnMut(ResignEvent<'_>) -> io::Result<()>,
 ) -> Result<T, ResignError> {

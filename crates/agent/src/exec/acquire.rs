@@ -89,8 +89,9 @@ fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> boo
     let snapshot = handle.snapshot(now);
     let is_standing = matches!(snapshot.phase, Phase::Observing | Phase::Resigned | Phase::Paused);
     // A voter or a name service may only be slow at first, and giving up then would skip a nightly job.
-    let is_patient = waited > ttl / 2;
-    let is_heard = is_patient || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
+    let has_waited_long = waited > ttl / 2;
+    let is_heard =
+        has_waited_long || snapshot.voter.iter().all(|voter| voter.reachable || voter.error.is_some());
     // If only the leader's ttl does not fit, keep waiting: that leader may have crashed.
     let may_pass = handle.inert_reason().is_none_or(|inert_reason| inert_reason == InertReason::Ttl);
     // Voters report that they are held a moment before the holder is known.
@@ -101,7 +102,7 @@ fn is_decided(handle: &ElectionHandle, limit: Duration, waited: Duration) -> boo
     let is_decided = is_taken
         || has_waited
         || is_heard && (snapshot.phase == Phase::Paused || !may_pass)
-        || is_patient && !handle.has_quorum();
+        || has_waited_long && !handle.has_quorum();
     is_standing && is_decided
 }
 

@@ -31,7 +31,7 @@ const STAND_BACK: Duration = Duration::from_secs(30);
 /// With less, this candidate would be the first to be elected again; for longer, it should be stopped.
 const STAND_BACK_RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(1));
 /// How long a request waits for the work to stop, before the response says that it is still running.
-const PATIENCE: Duration = Duration::from_mins(1);
+const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// Time between two checks whether the lease of a stuck candidate has expired.
 const STUCK_PAUSE: Duration = Duration::from_millis(100);
 /// The limit for reading the token's file: the file system may hang.
@@ -148,14 +148,14 @@ async fn ending(entry: &ElectionEntry, term: Term) -> Ending {
 }
 
 /// Responds when the work has stopped and the voters have acknowledged the release, when the lease of a stuck candidate
-/// has expired, or after [`PATIENCE`].
+/// has expired, or after [`HANDOVER_TIMEOUT`].
 async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, seconds: f64) -> Response {
     let (what, whose) = match term {
         Some(term) => (format!("term {term} is"), "its"),
         None => (format!("{} elections are", led.len()), "their"),
     };
     let endings = led.into_iter().map(|(entry, term)| async move { ending(&entry, term).await });
-    match tokio::time::timeout(PATIENCE, join_all(endings)).await {
+    match tokio::time::timeout(HANDOVER_TIMEOUT, join_all(endings)).await {
         Ok(endings) if endings.contains(&Ending::Expired) => {
             let sentence = format!(
                 "{what} over: this candidate is stuck, so {whose} lease had to expire; the log has the cause"

@@ -22,9 +22,9 @@ use super::resign::refusal;
 use super::server::{Connection, Peer};
 
 /// How long a request waits for the next leader, and then for its work, before the response says what is missing.
-const PATIENCE: Duration = Duration::from_mins(1);
+const HANDOVER_TIMEOUT: Duration = Duration::from_mins(1);
 /// How long the next leader may take to note how long there was no leader.
-const GAP_PATIENCE: Duration = Duration::from_millis(2500);
+const GAP_TIMEOUT: Duration = Duration::from_millis(2500);
 /// The time between two checks.
 const LOOK_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -71,20 +71,20 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     }
     let handle = &entry.handle;
     let next = || handle.leader(clock::now().at).filter(|leader| leader.term > plan.from.term);
-    let Some(next) = seen(PATIENCE, next).await else {
+    let Some(next) = seen(HANDOVER_TIMEOUT, next).await else {
         let sentence = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
         return text_response(StatusCode::ACCEPTED, sentence);
     };
     let work = work_outcome(entry, &plan.to, &next, true).await;
     if work == WorkOutcome::Ended {
         let has_reason = |one: &Tenure| one.term == next.term && one.ended.is_some();
-        seen(GAP_PATIENCE, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
+        seen(GAP_TIMEOUT, || handle.snapshot(clock::now()).history.into_iter().find(has_reason)).await;
     }
     let gap = || {
         let status = handle.snapshot(clock::now());
         gap_before(&status.history, &status.election, next.term)
     };
-    seen(GAP_PATIENCE, gap).await;
+    seen(GAP_TIMEOUT, gap).await;
     let (present, status) = (handle.leader(clock::now().at), handle.snapshot(clock::now()));
     let (election, history) = (status.election.as_str(), &status.history[..]);
     let outcome =
@@ -127,7 +127,7 @@ async fn work_outcome(
         let leader = entry.handle.leader(clock::now().at);
         std::future::ready(leader.is_some_and(|leader| leader.term == next.term))
     };
-    awaited.outcome(PATIENCE, still_leads).await
+    awaited.outcome(HANDOVER_TIMEOUT, still_leads).await
 }
 
 /// The next leader, and whether this is a dry run.
@@ -144,8 +144,8 @@ fn asked(query: &str) -> Option<(String, bool)> {
     to.map(|to| (to, is_rehearsal))
 }
 
-/// Calls `look` until it returns something; `None` if that takes longer than `patience`.
-async fn seen<T>(patience: Duration, look: impl Fn() -> Option<T>) -> Option<T> {
+/// Calls `look` until it returns something; `None` if that takes longer than `timeout`.
+async fn seen<T>(timeout: Duration, look: impl Fn() -> Option<T>) -> Option<T> {
     let looking = async {
         loop {
             match look() {
@@ -154,7 +154,7 @@ async fn seen<T>(patience: Duration, look: impl Fn() -> Option<T>) -> Option<T> 
             }
         }
     };
-    tokio::time::timeout(patience, looking).await.ok()
+    tokio::time::timeout(timeout, looking).await.ok()
 }
 
 #[cfg(test)]

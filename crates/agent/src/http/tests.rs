@@ -18,7 +18,7 @@ use tokio_util::sync::DropGuard;
 use super::*;
 
 const TTL: Duration = Duration::from_secs(10);
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Long enough for a busy machine to send a request between soft, hard and the end of validity.
 const MARGINS: Margins = Margins { stop_grace: Duration::from_secs(4), fence_margin: Duration::from_secs(2) };
 /// How long validity lasts after soft.
@@ -84,7 +84,7 @@ impl Agent {
         let request = format!("{request} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n");
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut answer = String::new();
-        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
         (answer.split(' ').nth(1).unwrap().parse().unwrap(), answer)
     }
 
@@ -107,7 +107,7 @@ impl Watcher {
         let mut event = String::new();
         loop {
             let mut line = String::new();
-            let read = timeout(PATIENCE, self.0.read_line(&mut line)).await.unwrap().unwrap();
+            let read = timeout(WAIT_TIMEOUT, self.0.read_line(&mut line)).await.unwrap().unwrap();
             assert!(read > 0, "the stream ended");
             if let Some(name) = line.strip_prefix("event: ") {
                 name.trim().clone_into(&mut event);
@@ -288,7 +288,7 @@ async fn load_balancers_get_the_answer_of_get_however_they_ask() {
         let mut stream = TcpStream::connect(agent.address).await.unwrap();
         stream.write_all(format!("{request}\r\n\r\n").as_bytes()).await.unwrap();
         let mut answer = String::new();
-        timeout(PATIENCE, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
+        timeout(WAIT_TIMEOUT, stream.read_to_string(&mut answer)).await.unwrap().unwrap();
         answer
     };
     let requests = [

@@ -50,10 +50,10 @@ fn probes_hooks_and_the_stop_signal_move_to_the_candidate_and_back() {
 #[test]
 fn a_field_that_changes_its_meaning_is_named() {
     let secret = json!([{"name": "KEY", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]);
-    let patient = json!({"tcpSocket": {"port": 80}, "terminationGracePeriodSeconds": 60});
+    let slow_probe = json!({"tcpSocket": {"port": 80}, "terminationGracePeriodSeconds": 60});
     for (fields, named) in [
         (json!({"livenessProbe": {"httpGet": {"port": "gone"}}}), "the livenessProbe is left out"),
-        (json!({"livenessProbe": patient}), "terminationGracePeriodSeconds of the livenessProbe"),
+        (json!({"livenessProbe": slow_probe}), "terminationGracePeriodSeconds of the livenessProbe"),
         (json!({"livenessProbe": shell("check $(KEY)"), "env": secret}), "the value of $(KEY)"),
         (json!({"lifecycle": {"stopSignal": "SIGRTMIN+3"}}), "stopSignal SIGRTMIN+3"),
         (json!({"lifecycle": {"preStop": {"sleep": {"seconds": 29}}}}), "sleeps for 29 s"),

@@ -18,7 +18,7 @@ use crate::error::NotAcquired;
 use crate::leadership::Leadership;
 
 /// Long enough for a guard that has moved to be released by short work, short enough for a person who watches.
-const PATIENCE: Duration = Duration::from_secs(1);
+const WARN_AFTER: Duration = Duration::from_secs(1);
 
 /// Who took each lock that a program holds.
 #[derive(Default)]
@@ -99,7 +99,7 @@ impl LockBuilder {
             return taking.await;
         }
         let Some(before) = self.own_terms() else { return taking.await };
-        let early = tokio::time::timeout(PATIENCE, &mut taking).await;
+        let early = tokio::time::timeout(WARN_AFTER, &mut taking).await;
         if !matches!(early, Ok(Ok(_)))
             && self.own_terms() == Some(before)
             && let Ok(election) = self.candidate.lock_name()

@@ -72,7 +72,7 @@ impl WaitingRooms {
         // Boxed, so that the takers who wait stay small.
         let taken = match left_of(wait, begun) {
             Some(left) => Box::pin(election.campaign_explained(left)).await,
-            None => Box::pin(election.campaign_patiently()).await.map_err(NotAcquired::from),
+            None => Box::pin(election.campaign_with_warning()).await.map_err(NotAcquired::from),
         };
         let taken = taken.map_err(|refused| match refused.error {
             Error::Undecided { .. } | Error::VotersMissing { .. } => seat.refusal(wait.unwrap_or_default()),

@@ -17,16 +17,16 @@ pub enum Seen {
 
 /// What one member does about its elections, in their order.
 ///
-/// `patience` is the delay of two decisions. A member hands an election over only after it has exceeded its share for that
+/// `grace_period` is the delay of two decisions. A member hands an election over only after it has exceeded its share for that
 /// long. It adopts an election that is assigned to another member after that election has been free for that long. If
-/// `patience` is at least the time until a crashed member drops out of `members`, nothing is handed over to a crashed member.
+/// `grace_period` is at least the time until a crashed member drops out of `members`, nothing is handed over to a crashed member.
 #[derive(Debug)]
 pub struct Balancer {
     members: Members,
     elections: Vec<TrackedElection>,
 }
 
-/// An adopted election is kept for this multiple of `patience`. The time doubles with each further adoption.
+/// An adopted election is kept for this multiple of `grace_period`. The time doubles with each further adoption.
 const KEPT: u32 = 4;
 /// The limit of those doublings: by then the assigned member is unlikely ever to take the election.
 const MOST_DOUBLINGS: u32 = 6;
@@ -55,7 +55,7 @@ impl Balancer {
     pub fn decide(
         &mut self,
         now: Duration,
-        patience: Duration,
+        grace_period: Duration,
         me: MemberId,
         members: &Members,
         seen: &[Seen],
@@ -71,16 +71,16 @@ impl Balancer {
         orders
             .into_iter()
             .zip(noted)
-            .map(|(order, (noted, seen))| noted.next(order, *seen, now, patience))
+            .map(|(order, (noted, seen))| noted.next(order, *seen, now, grace_period))
             .collect()
     }
 }
 
 impl TrackedElection {
-    fn next(&mut self, order: Order, seen: Seen, now: Duration, patience: Duration) -> Order {
+    fn next(&mut self, order: Order, seen: Seen, now: Duration, grace_period: Duration) -> Order {
         let lasts = |since: &mut Option<Duration>, is_so: bool| {
             *since = is_so.then(|| since.unwrap_or(now));
-            since.is_some_and(|since| now.saturating_sub(since) >= patience)
+            since.is_some_and(|since| now.saturating_sub(since) >= grace_period)
         };
         let is_neglected = lasts(&mut self.free_since, seen == Seen::Free);
         let is_settled = lasts(&mut self.surplus_since, order == Order::HandOver) && now >= self.kept_until;
@@ -91,7 +91,7 @@ impl TrackedElection {
                     self.adopted += 1;
                 }
                 let times = KEPT * (1 << (self.adopted - 1).min(MOST_DOUBLINGS));
-                self.kept_until = now + patience * times;
+                self.kept_until = now + grace_period * times;
                 Order::Campaign
             }
             order => order,

@@ -168,7 +168,7 @@ struct World {
 }
 
 const ROUND: Duration = Duration::from_secs(1);
-const PATIENCE: Duration = Duration::from_secs(3);
+const WAIT_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl World {
     fn new(seed: u64) -> Self {
@@ -194,7 +194,7 @@ impl World {
             believer.learn(&mut self.chance, wrong, &self.members, &self.leaders);
             let Believer { id, balancer, seen, members } = believer;
             for (election, order) in
-                balancer.decide(self.now, PATIENCE, *id, members, seen).into_iter().enumerate()
+                balancer.decide(self.now, WAIT_TIMEOUT, *id, members, seen).into_iter().enumerate()
             {
                 let leader = &mut self.leaders[election];
                 match order {

@@ -27,8 +27,8 @@ pub struct ServerBehind {
 }
 
 impl Voter {
-    /// The servers that new connections reach within `patience`, by `run_id`. Connections that fail are left out.
-    pub async fn servers_behind(&self, patience: Duration) -> BTreeMap<String, ServerBehind> {
+    /// The servers that new connections reach within `timeout`, by `run_id`. Connections that fail are left out.
+    pub async fn servers_behind(&self, timeout: Duration) -> BTreeMap<String, ServerBehind> {
         let mut servers = BTreeMap::<String, ServerBehind>::new();
         if matches!(self.address(), Address::Group(_)) {
             // Its members name one server.
@@ -44,7 +44,7 @@ impl Voter {
                     .map(|(_, settings)| Self::new(settings.clone()).for_prefix(&self.key_prefix))
                     .collect();
                 let asking = voters.iter().map(|voter| {
-                    voter.with_connection(patience, async |connection| connection.info(&[]).await)
+                    voter.with_connection(timeout, async |connection| connection.info(&[]).await)
                 });
                 for ((address, _), info) in round.iter().zip(join_all(asking).await) {
                     let mut facts = fields(&info.unwrap_or_default());
@@ -56,7 +56,7 @@ impl Voter {
             }
         };
         // What was found until then counts.
-        let _ = tokio::time::timeout(patience, counting).await;
+        let _ = tokio::time::timeout(timeout, counting).await;
         servers
     }
 }

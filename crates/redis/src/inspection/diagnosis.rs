@@ -36,8 +36,8 @@ pub(super) enum Peer {
     Unknown,
 }
 
-/// What listens at `address`, within `patience`.
-pub(super) async fn peer(address: &Address, patience: Duration) -> Peer {
+/// What listens at `address`, within `timeout`.
+pub(super) async fn peer(address: &Address, timeout: Duration) -> Peer {
     let (Address::Tcp { host, port } | Address::Tls { host, port, .. }) = address else {
         return Peer::Unknown;
     };
@@ -60,7 +60,7 @@ pub(super) async fn peer(address: &Address, patience: Duration) -> Peer {
             _ => Peer::Unknown,
         })
     };
-    tokio::time::timeout(patience, probing).await.map_or(so_far, |peer| peer.unwrap_or(Peer::Unknown))
+    tokio::time::timeout(timeout, probing).await.map_or(so_far, |peer| peer.unwrap_or(Peer::Unknown))
 }
 
 /// The beginning of the reply; empty if the connection is closed instead.

@@ -162,13 +162,13 @@ impl Rebalancer {
     /// Spreads the elections over the members that have this priority, once all have joined.
     pub(super) fn give_orders(&mut self, seats: &mut Seats, roster: &Roster, priority: u16, now: Moment) {
         // After this time no member counts a crashed one any more, even if it read the note just before the end.
-        let patience = self.interval() * (MISSED + 1);
+        let grace_period = self.interval() * (MISSED + 1);
         let Some(balancer) = self.balancer.as_mut().filter(|_| seats.len() == self.elections) else { return };
         let (me, priorities) = (self.member, roster.priorities(now));
         let mut peers = self.members.clone();
         peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
         let seen: Vec<_> = seats.iter().map(|seat| seen(seat, me, now)).collect();
-        let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), patience, me, &peers, &seen);
+        let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), grace_period, me, &peers, &seen);
         let (mut elections, processes, interval) = (0, peers.len(), self.interval());
         for ((seat, order), seen) in seats.iter_mut().zip(orders).zip(seen) {
             seat.leaderless_since =

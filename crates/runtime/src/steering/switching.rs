@@ -181,9 +181,9 @@ pub(super) async fn publish(
 }
 
 /// The present status of a candidate. The one before may be out of date, or that of a crashed candidate.
-async fn response(note_store: &NoteStore, before: &CandidateStatus, patience: Duration) -> CandidateStatus {
+async fn response(note_store: &NoteStore, before: &CandidateStatus, timeout: Duration) -> CandidateStatus {
     let (called, mut calls) = (clock::now().at, true);
-    while clock::now().at.observer_elapsed(called) < patience {
+    while clock::now().at.observer_elapsed(called) < timeout {
         let mut roster = Roster::default();
         let mut reading = note_store.read_all(std::mem::take(&mut calls));
         roster.learn(called, reading.quorum().await.candidates(0));

@@ -68,10 +68,10 @@ impl MemoryVoter {
 }
 
 impl VoterPort for MemoryVoter {
-    fn ask(&self, request: VoterRequest, who: Arc<str>, patience: Duration) -> BoxFuture<Reply> {
+    fn ask(&self, request: VoterRequest, who: Arc<str>, timeout: Duration) -> BoxFuture<Reply> {
         let response = self.is_up.load(Ordering::Relaxed).then(|| self.response(&request, &who));
         let who = self.who.lock().unwrap().clone();
-        let takes = if response.is_some() { *self.round_trip.lock().unwrap() } else { patience };
+        let takes = if response.is_some() { *self.round_trip.lock().unwrap() } else { timeout };
         let checks = Arc::clone(&self.checks);
         Box::pin(async move {
             if !takes.is_zero() {

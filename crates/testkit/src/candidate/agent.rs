@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::log_reader::LogReader;
 use super::{ask, body, boot, eventually, lines, since};
 use crate::process::{Process, said};
-use crate::{PATIENT, poll_interval, threads};
+use crate::{TEST_TIMEOUT, poll_interval, threads};
 
 /// A candidate process, killed when dropped.
 pub struct Agent {
@@ -144,7 +144,7 @@ impl Agent {
             if let Some(status) = self.child.try_wait().unwrap() {
                 break status;
             }
-            assert!(since(begun) < PATIENT, "it does not end");
+            assert!(since(begun) < TEST_TIMEOUT, "it does not end");
             std::thread::sleep(poll_interval(since(begun)));
         };
         (status.code(), self.log.complete())
@@ -172,7 +172,7 @@ impl Drop for Agent {
         if !children.is_empty() {
             let _ = kill(self.pid(), Signal::SIGCONT);
             let begun = boot();
-            while matches!(self.child.try_wait(), Ok(None)) && since(begun) < PATIENT {
+            while matches!(self.child.try_wait(), Ok(None)) && since(begun) < TEST_TIMEOUT {
                 std::thread::sleep(Duration::from_millis(2));
             }
         }

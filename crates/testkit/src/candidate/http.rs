@@ -5,7 +5,7 @@ use std::net::{SocketAddr, TcpStream};
 
 use serde_json::Value;
 
-use crate::PATIENT;
+use crate::TEST_TIMEOUT;
 
 /// Sends a request, and waits for the response.
 pub fn ask(address: SocketAddr, path: &str) -> io::Result<(u16, String)> {
@@ -15,7 +15,7 @@ pub fn ask(address: SocketAddr, path: &str) -> io::Result<(u16, String)> {
 /// Sends a request without waiting. For a stopped process, the kernel accepts it.
 pub fn send(address: SocketAddr, path: &str) -> io::Result<TcpStream> {
     let mut stream = TcpStream::connect(address)?;
-    stream.set_read_timeout(Some(PATIENT))?;
+    stream.set_read_timeout(Some(TEST_TIMEOUT))?;
     write!(stream, "GET {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")?;
     Ok(stream)
 }

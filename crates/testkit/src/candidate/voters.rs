@@ -7,7 +7,7 @@ use quorate_local::LocalServer;
 use quorate_proto::{Operation, VoterRequest, VoterResponse};
 use quorate_redis::{Scope, Voter};
 
-use crate::{PATIENT, Version, WHO, settings};
+use crate::{TEST_TIMEOUT, Version, WHO, settings};
 
 /// The names of voters, in order.
 pub const LETTERS: [&str; 9] = ["a", "b", "c", "d", "e", "f", "g", "h", "i"];
@@ -46,7 +46,7 @@ impl Voters {
             let scope = Scope::new("quorate", "orders", names.iter().copied(), name);
             let ask = |operation| {
                 let request = VoterRequest::from(operation);
-                runtime.block_on(voter.ask(&scope, &request, WHO, PATIENT)).response
+                runtime.block_on(voter.ask(&scope, &request, WHO, TEST_TIMEOUT)).response
             };
             let memory = crate::observation(ask(Operation::observe(Some(1)))).memory;
             assert_eq!(ask(crate::ripen(memory.instance, FORMER_TERM, ttl)), VoterResponse::Joined);

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 
-use crate::{PATIENT, poll_interval};
+use crate::{TEST_TIMEOUT, poll_interval};
 
 /// `CLOCK_BOOTTIME`, which all processes of this host share.
 pub fn boot() -> Duration {
@@ -16,12 +16,12 @@ pub fn since(begun: Duration) -> Duration {
     boot().saturating_sub(begun)
 }
 
-/// Waits for a condition, within twice [`PATIENT`].
+/// Waits for a condition, within twice [`TEST_TIMEOUT`].
 #[track_caller]
 pub fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let begun = boot();
     while !condition() {
-        assert!(since(begun) < PATIENT * 2, "never: {what}");
+        assert!(since(begun) < TEST_TIMEOUT * 2, "never: {what}");
         std::thread::sleep(poll_interval(since(begun)));
     }
 }

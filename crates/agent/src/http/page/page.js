@@ -3,7 +3,7 @@
 
 const INTERVAL_MS = 1000;
 // A suspended agent keeps connections open without a response.
-const PATIENCE_MS = 5000;
+const TIMEOUT_MS = 5000;
 // More rows would only cost time: the filter finds the other elections.
 const MOST_ROWS = 200;
 const FAILURES_SHOWN_MS = 5 * 60 * 1000;
@@ -243,7 +243,7 @@ const ask = async () => {
     const election = new URLSearchParams(location.search).get('election');
     find('all').hidden = election === null;
     const answer = await fetch(`status${election === null ? '' : address(election)}`, {
-      signal: AbortSignal.timeout(PATIENCE_MS),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
     });
     if (answer.ok) show(await answer.json());
     else put(find('problem'), await answer.text());

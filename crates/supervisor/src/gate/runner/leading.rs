@@ -130,7 +130,7 @@ impl Runner {
         if leading.limit.is_some_and(|limit| !now.at.is_before(limit.instant(claim))) {
             let reason =
                 if claim.is_past_hard(now.at) { KillReason::HardDeadline } else { KillReason::StopTimeout };
-            leading.work.kill(reason, now.at, leading.lease.patience());
+            leading.work.kill(reason, now.at, leading.lease.exit_timeout());
         }
         let is_kept = self.plan.on_exit == OnExit::Hold
             || now.at.is_before(leading.work.begun.plus(self.plan.hold_at_least));

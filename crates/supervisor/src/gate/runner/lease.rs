@@ -23,7 +23,7 @@ pub(super) struct Lease {
 
 impl Lease {
     /// How long killed processes may take to exit before that is logged.
-    pub(super) fn patience(&self) -> Duration {
+    pub(super) fn exit_timeout(&self) -> Duration {
         self.claim.until.leader_elapsed(self.claim.hard) / STUBBORN_PART
     }
 }

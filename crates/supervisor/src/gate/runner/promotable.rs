@@ -15,7 +15,7 @@ use crate::gate::health::Check;
 use crate::guardian::Task;
 
 /// How long killed processes may take to exit before that is logged, if no lease depends on it.
-const PATIENCE: Duration = Duration::from_secs(1);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Longest time between two checks while nothing is pending. Every event wakes the loop earlier.
 const IDLE: Duration = Duration::from_mins(1);
 
@@ -191,7 +191,7 @@ impl Runner {
             work.kill(
                 reason,
                 now.at,
-                node.acting.as_ref().map_or(PATIENCE, |acting| acting.lease.patience()),
+                node.acting.as_ref().map_or(EXIT_TIMEOUT, |acting| acting.lease.exit_timeout()),
             );
         }
         if node.acting.is_some() {

@@ -15,9 +15,9 @@ const AFTER_HOOK: Duration = Duration::from_secs(2);
 pub(super) struct Limit(Moment);
 
 impl Limit {
-    /// Leadership may go on until `patience` is over.
-    pub(super) fn after(now: Moment, patience: Duration) -> Self {
-        Self(now.plus(patience))
+    /// Leadership may go on until `timeout` is over.
+    pub(super) fn after(now: Moment, timeout: Duration) -> Self {
+        Self(now.plus(timeout))
     }
 
     /// `soft` has passed: renewals do not extend the promised grace.

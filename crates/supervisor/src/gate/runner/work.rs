@@ -176,8 +176,8 @@ impl ProcessTree {
     }
 
     /// Kills the process group, and all descendants that left it. Logs processes that outlive that for longer than
-    /// `patience`: they are in an uninterruptible wait, or belong to another user.
-    pub(super) fn kill(&mut self, reason: KillReason, now: Moment, patience: Duration) {
+    /// `timeout`: they are in an uninterruptible wait, or belong to another user.
+    pub(super) fn kill(&mut self, reason: KillReason, now: Moment, timeout: Duration) {
         if self.end.is_none() {
             // Not reaped yet, so no other process has this number.
             let _ = killpg(self.pid, Signal::SIGKILL);
@@ -195,7 +195,7 @@ impl ProcessTree {
             );
         }
         let since = *self.killed.get_or_insert(now);
-        if !self.has_logged_survivors && now.observer_elapsed(since) > patience {
+        if !self.has_logged_survivors && now.observer_elapsed(since) > timeout {
             self.has_logged_survivors = true;
             tracing::error!(
                 term = self.term,
