@@ -6,10 +6,10 @@ cd "$(dirname "$0")/.."
 
 failed=0
 refuse() { # sentence, pattern, paths…
-    local sentence=$1 pattern=$2
+    local message=$1 pattern=$2
     shift 2
     if git grep -nIE -e "$pattern" -- "$@"; then
-        printf '^ %s\n\n' "$sentence" >&2
+        printf '^ %s\n\n' "$message" >&2
         failed=1
     fi
 }

@@ -57,11 +57,8 @@ mod tests {
         for (key, words) in keys::KEYS.iter().filter_map(|key| Some((key, key.words()?))) {
             let flags = Flags { values: vec![(key, "another".to_owned())], ..Flags::default() };
             let refused = load(&flags, &Environment::new::<&str, &str>([], None)).err();
-            let sentence = refused.map(|refused| refused.to_string()).unwrap_or_default();
-            assert!(
-                sentence.contains(&format!("must be one of {}", words.join(", "))),
-                "{key:?}: {sentence}"
-            );
+            let message = refused.map(|refused| refused.to_string()).unwrap_or_default();
+            assert!(message.contains(&format!("must be one of {}", words.join(", "))), "{key:?}: {message}");
         }
     }
 }

@@ -134,8 +134,8 @@ flags again. More: docs/kubernetes.md.";
 pub(super) fn execute(arguments: &InjectArguments) -> anyhow::Result<Exit> {
     let settings = match (!arguments.remove).then(|| arguments.settings()).transpose() {
         Ok(settings) => settings,
-        Err(sentence) => {
-            output::print_error(&sentence);
+        Err(message) => {
+            output::print_error(&message);
             return Ok(Exit::Usage);
         }
     };

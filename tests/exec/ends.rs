@@ -48,7 +48,7 @@ fn an_end_by_a_signal_is_passed_on_as_shells_do() {
 
 #[test]
 fn a_command_that_cannot_be_run_is_told_before_anybody_waits() {
-    for (command, code, sentence) in [
+    for (command, code, message) in [
         ("no-such-command", 127, "no such command"),
         ("/etc/passwd", 126, "is not executable"),
         ("/", 126, "is not"),
@@ -61,13 +61,13 @@ fn a_command_that_cannot_be_run_is_told_before_anybody_waits() {
             .unwrap();
         assert_eq!(output.status.code(), Some(code), "{output:?}");
         let said = String::from_utf8(output.stderr).unwrap();
-        assert!(said.contains(command) && said.contains(sentence) && said.lines().count() == 1, "{said}");
+        assert!(said.contains(command) && said.contains(message) && said.lines().count() == 1, "{said}");
     }
 }
 
 #[test]
 fn bad_options_are_usage_errors_with_what_is_allowed() {
-    for (option, value, sentence) in [
+    for (option, value, message) in [
         ("--stop-signal", "KILL", "a signal that a process can handle"),
         ("--acquire-timeout", "10", "a duration with its unit"),
         ("--health-http", "https://x", "http://HOST"),
@@ -83,7 +83,7 @@ fn bad_options_are_usage_errors_with_what_is_allowed() {
             .unwrap();
         let said = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(2), "{said}");
-        assert!(said.contains(option) && said.contains(sentence), "{said}");
+        assert!(said.contains(option) && said.contains(message), "{said}");
     }
 }
 

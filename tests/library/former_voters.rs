@@ -44,7 +44,7 @@ fn former_voters_that_do_not_fit_are_refused_with_what_to_do() {
         ("b", "redis://one/1", "b and a are both one:6379"),
         ("b", "http://:hunter2@two", "the URL of voter b has a scheme"),
     ] {
-        let sentence = builder.clone().former_voter(name, url).build().unwrap_err().to_string();
-        assert!(sentence.contains(told) && !sentence.contains("hunter2"), "{sentence}");
+        let message = builder.clone().former_voter(name, url).build().unwrap_err().to_string();
+        assert!(message.contains(told) && !message.contains("hunter2"), "{message}");
     }
 }

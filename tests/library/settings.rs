@@ -37,9 +37,9 @@ fn voters_that_cannot_be_are_refused_with_what_to_do() {
             "the URL of voter c has a username, and one is given for all voters: remove one of the two",
         ),
     ] {
-        let sentence = refused.unwrap_err().to_string();
-        assert!(sentence.contains(told), "{told:?} is missing in: {sentence}");
-        assert_eq!(sentence.lines().count(), 1);
+        let message = refused.unwrap_err().to_string();
+        assert!(message.contains(told), "{told:?} is missing in: {message}");
+        assert_eq!(message.lines().count(), 1);
     }
     assert!(Voters::builder().voter("a", "redis://one").allow_single_voter().build().is_ok());
     let names: Vec<_> = Voters::new(urls(3)).unwrap().names().map(str::to_owned).collect();
@@ -63,9 +63,9 @@ fn elections_that_cannot_be_are_refused_with_what_to_do() {
         (builder().priority(1001), "priority = \"1001\" must be 0 to 1000"),
         (builder().stop_grace(Duration::from_secs(5)), "stop_grace = \"5s\" must be less than 4.898s"),
     ] {
-        let sentence = block_on(async { refused.start(&voters) }).unwrap_err().to_string();
-        assert!(sentence.contains(told), "{told:?} is missing in: {sentence}");
-        assert_eq!(sentence.lines().count(), 1);
+        let message = block_on(async { refused.start(&voters) }).unwrap_err().to_string();
+        assert!(message.contains(told), "{told:?} is missing in: {message}");
+        assert_eq!(message.lines().count(), 1);
     }
     assert_eq!(builder().start(&voters).unwrap_err(), Error::NoRuntime);
 }

@@ -204,8 +204,8 @@ fn sets_that_cannot_be_are_refused_with_what_to_do() {
         (Elections::builder([" x"]), "election = \" x\" must not begin or end with a space"),
         (Elections::builder(["x"]).each(short), "ttl = \"0ns\" must be"),
     ] {
-        let sentence = block_on(async { refused.start(&voters) }).unwrap_err().to_string();
-        assert!(sentence.contains(told), "{told:?} is missing in: {sentence}");
+        let message = block_on(async { refused.start(&voters) }).unwrap_err().to_string();
+        assert!(message.contains(told), "{told:?} is missing in: {message}");
     }
     assert_eq!(described(shards(1), "x").start(&voters).unwrap_err(), quorate::Error::NoRuntime);
 }

@@ -113,7 +113,7 @@ pub async fn switch_over(
         (Err(refusal), _) => return Err(SwitchoverFailure::Refused(refusal)),
     };
     let (outcome, leader) = if is_dry_run {
-        (SwitchoverOutcome { is_done: true, sentence: plan.sentence(), nobody_led_ms: None }, None)
+        (SwitchoverOutcome { is_done: true, message: plan.message(), nobody_led_ms: None }, None)
     } else {
         let Some(next) = next_leader(&client, &plan, ttl, &mut progress).await else {
             let from = plan.from.identity.as_deref().unwrap_or("unknown").to_owned();
@@ -129,7 +129,7 @@ pub async fn switch_over(
         leader,
         nobody_led_ms: outcome.nobody_led_ms,
         is_done: outcome.is_done,
-        message: outcome.sentence,
+        message: outcome.message,
     })
 }
 

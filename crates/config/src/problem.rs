@@ -61,10 +61,10 @@ impl fmt::Display for Origin {
 
 /// One thing that is wrong.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Problem(Box<Sentence>);
+pub struct Problem(Box<ProblemDetails>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Sentence {
+struct ProblemDetails {
     key: String,
     value: Option<String>,
     origin: Option<Origin>,
@@ -76,7 +76,7 @@ impl Problem {
     /// `key … {rule}: {remedy}`; `rule` continues the sentence, as "must be …" or "is not …".
     pub(crate) fn new(key: impl Into<String>, rule: impl Into<String>, remedy: impl Into<String>) -> Self {
         let (rule, remedy) = (rule.into(), remedy.into());
-        Self(Box::new(Sentence { key: shown(&key.into()), value: None, origin: None, rule, remedy }))
+        Self(Box::new(ProblemDetails { key: shown(&key.into()), value: None, origin: None, rule, remedy }))
     }
 
     /// Adds the value, without what may be a password in it.
@@ -113,7 +113,7 @@ pub(super) fn shown(value: &str) -> String {
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Sentence { key, value, origin, rule, remedy } = self.0.as_ref();
+        let ProblemDetails { key, value, origin, rule, remedy } = self.0.as_ref();
         f.write_str(key)?;
         if let Some(value) = value {
             write!(f, " = \"{value}\"")?;

@@ -312,8 +312,8 @@ fn again(demo: &mut ScriptedDemo, reign: Reign) -> Result<(), Stop> {
     demo.all_ready()
 }
 
-fn broken<T>(sentence: String) -> Result<T, Stop> {
-    Err(Stop::Broken(sentence))
+fn broken<T>(message: String) -> Result<T, Stop> {
+    Err(Stop::Broken(message))
 }
 
 fn name(reign: Reign) -> &'static str {

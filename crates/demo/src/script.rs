@@ -67,7 +67,7 @@ fn introduce(demo: &mut ScriptedDemo) -> Result<(), Stop> {
 }
 
 fn close(demo: &mut ScriptedDemo, played: Result<(), Stop>, rows: &[Row]) -> anyhow::Result<Outcome> {
-    let sentence = match played {
+    let message = match played {
         Ok(()) => {
             summarise(demo, rows)?;
             return Ok(Outcome::Passed);
@@ -76,10 +76,10 @@ fn close(demo: &mut ScriptedDemo, played: Result<(), Stop>, rows: &[Row]) -> any
             demo.printer.line("\n  Interrupted: servers and candidates are being ended.\n")?;
             return Ok(Outcome::Failed);
         }
-        Err(Stop::Broken(sentence)) => sentence,
+        Err(Stop::Broken(message)) => message,
         Err(Stop::Failed(error)) => format!("{error:#}"),
     };
-    demo.printer.bad(&sentence)?;
+    demo.printer.bad(&message)?;
     demo.show_logs()?;
     let verdict = format!("Not as promised: step {} of 8; the later ones were not run.", rows.len() + 1);
     let verdict = demo.printer.paint.on(&verdict, Mark::Bad);

@@ -128,11 +128,11 @@ impl Leases {
     async fn take_within_limits(&self, wanted: Wanted, received: Moment) -> Result<Grant, Refusal> {
         let Shared { limits, lease_places, waiting_places, runtime, tasks, .. } = &*self.0;
         let place = Arc::clone(lease_places).try_acquire_owned().map_err(|_| {
-            let sentence = format!(
+            let message = format!(
                 "this agent holds or waits for {} leases: release some, or raise --max-leases and the limits of memory and open files",
                 limits.leases
             );
-            Refusal::failed(LeaseFailure::TooManyLeases, sentence)
+            Refusal::failed(LeaseFailure::TooManyLeases, message)
         })?;
         // A request waits for each slot.
         let _waiting = waiting_places.take(&wanted.name, wanted.slots().into()).map_err(|full| {
@@ -140,9 +140,9 @@ impl Leases {
             let which = if is_of_name { " for this name" } else { "" };
             let flag =
                 if is_of_name && limits.leases < limits.waiting { "--max-leases" } else { "--max-waiting" };
-            let sentence =
+            let message =
                 format!("too many requests{which} wait at this agent: try again later, or raise {flag}");
-            Refusal::failed(LeaseFailure::TooManyWaiting, sentence)
+            Refusal::failed(LeaseFailure::TooManyWaiting, message)
         })?;
         let shared = Arc::clone(&self.0);
         let taking = async move {

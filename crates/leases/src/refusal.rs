@@ -18,26 +18,26 @@ pub(super) struct Refusal {
 }
 
 impl Refusal {
-    pub(super) fn new(status: StatusCode, code: &str, sentence: impl Into<String>) -> Self {
-        let body = [("error".to_owned(), sentence.into().into()), ("code".to_owned(), code.into())];
+    pub(super) fn new(status: StatusCode, code: &str, message: impl Into<String>) -> Self {
+        let body = [("error".to_owned(), message.into().into()), ("code".to_owned(), code.into())];
         Self { status, failure: None, body: Map::from_iter(body) }
     }
 
-    pub(super) fn bad_request(sentence: impl Into<String>) -> Self {
-        Self::new(StatusCode::BAD_REQUEST, "bad-request", sentence)
+    pub(super) fn bad_request(message: impl Into<String>) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, "bad-request", message)
     }
 
     pub(super) fn internal(cause: impl std::fmt::Display) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, "internal", format!("the agent has failed: {cause}"))
     }
 
-    pub(super) fn failed(failure: LeaseFailure, sentence: impl Into<String>) -> Self {
+    pub(super) fn failed(failure: LeaseFailure, message: impl Into<String>) -> Self {
         let status = match failure {
             LeaseFailure::TooManyLeases | LeaseFailure::TooManyWaiting => StatusCode::TOO_MANY_REQUESTS,
             LeaseFailure::ShuttingDown => StatusCode::SERVICE_UNAVAILABLE,
             _ => StatusCode::CONFLICT,
         };
-        Self { failure: Some(failure), ..Self::new(status, &failure.word().replace('_', "-"), sentence) }
+        Self { failure: Some(failure), ..Self::new(status, &failure.word().replace('_', "-"), message) }
     }
 }
 

@@ -54,21 +54,21 @@ impl Fields {
         let is_json = kind.is_some_and(|kind| kind.trim().eq_ignore_ascii_case("application/json"));
         let body = tokio::time::timeout(BODY_TIMEOUT, to_bytes(request.into_body(), BODY_LIMIT)).await;
         let body = body.map_err(|_| {
-            let sentence =
+            let message =
                 format!("the body did not arrive within {BODY_TIMEOUT:?}: check the Content-Length");
-            Refusal::new(StatusCode::REQUEST_TIMEOUT, "timeout", sentence)
+            Refusal::new(StatusCode::REQUEST_TIMEOUT, "timeout", message)
         })?;
         let body = body.map_err(|_| {
-            let sentence = format!("the body must be complete, and at most {BODY_LIMIT} bytes");
-            Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", sentence)
+            let message = format!("the body must be complete, and at most {BODY_LIMIT} bytes");
+            Refusal::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", message)
         })?;
         if body.is_empty() {
             return Ok(Self(Map::new()));
         }
         // A form of a web page cannot send this type.
         if !is_json {
-            let sentence = "send the body as JSON, with the header Content-Type: application/json";
-            return Err(Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported-media-type", sentence));
+            let message = "send the body as JSON, with the header Content-Type: application/json";
+            return Err(Refusal::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "unsupported-media-type", message));
         }
         Self::parse(&body)
     }

@@ -55,8 +55,8 @@ impl From<Promise> for Times {
 
 pub(super) fn router(leases: Leases) -> Router {
     let other_method = async || {
-        let sentence = "use POST /leases, POST /leases/ID/keep or DELETE /leases/ID";
-        Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", sentence)
+        let message = "use POST /leases, POST /leases/ID/keep or DELETE /leases/ID";
+        Refusal::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", message)
     };
     Router::new()
         .route("/leases", post(take).fallback(other_method))
@@ -83,8 +83,8 @@ async fn keep(State(leases): State<Leases>, id: IdInPath, request: Request) -> R
     let received = clock::now().at;
     let timeout = Fields::read(request).await?.timeout()?;
     let over = || {
-        let sentence = "this lease is over, or was not granted by this run of the agent: stop the work";
-        Refusal::new(StatusCode::GONE, "over", sentence)
+        let message = "this lease is over, or was not granted by this run of the agent: stop the work";
+        Refusal::new(StatusCode::GONE, "over", message)
     };
     let held = parse(id).and_then(|id| leases.find(id)).ok_or_else(over)?;
     Ok(json(Times::from(held.keep(received, timeout).await.ok_or_else(over)?)))

@@ -91,7 +91,7 @@ words! {
 
 impl VoterErrorKind {
     /// The problem, a semicolon, and the remedy. The first part fits one voter and several: "a, b: no answer in time".
-    const fn sentence(self) -> &'static str {
+    const fn message(self) -> &'static str {
         match self {
             Self::Timeout => "no answer in time; is the server stopped, overloaded or cut off?",
             Self::Refused => "nothing listens at the address; start the server or correct the voter's url",
@@ -174,9 +174,9 @@ impl VoterError {
     }
 
     fn parts(&self) -> (&str, Option<&str>) {
-        let (what, usual) = match self.kind.sentence().split_once("; ") {
+        let (what, usual) = match self.kind.message().split_once("; ") {
             Some((what, remedy)) => (what, Some(remedy)),
-            None => (self.kind.sentence(), None),
+            None => (self.kind.message(), None),
         };
         (self.problem.as_deref().unwrap_or(what), self.remedy.as_deref().or(usual))
     }

@@ -318,8 +318,8 @@ mod tests {
             ("unix:///", "must have a path"),
             ("redis://a%zz@host", "write a `%` as %25"),
         ] {
-            let sentence = Endpoint::parse(text).unwrap_err().to_string();
-            assert!(sentence.contains(told), "{text}: {sentence}");
+            let message = Endpoint::parse(text).unwrap_err().to_string();
+            assert!(message.contains(told), "{text}: {message}");
         }
     }
 

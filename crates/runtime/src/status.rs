@@ -96,7 +96,7 @@ words! {
 impl InertReason {
     /// The reason as a sentence, for people.
     #[must_use]
-    pub fn sentence(self) -> &'static str {
+    pub fn message(self) -> &'static str {
         match self {
             Self::Electorate => "a voter's record belongs to another list of voters",
             Self::Format => "a voter's record has the format of another version, or of another trustServers",

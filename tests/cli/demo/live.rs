@@ -142,8 +142,8 @@ fn a_second_signal_restores_the_terminal_and_leaves_no_process() {
 fn without_a_terminal_it_names_the_script_and_ends_with_2() {
     let output =
         Command::new(env!("CARGO_BIN_EXE_quorate")).arg("demo").stdin(Stdio::null()).output().unwrap();
-    let sentence = String::from_utf8(output.stderr).unwrap();
-    assert_eq!((output.status.code(), output.stdout.len()), (Some(2), 0), "{sentence}");
-    assert!(sentence.contains("quorate demo --script"), "{sentence}");
-    assert_eq!(sentence.lines().count(), 1);
+    let message = String::from_utf8(output.stderr).unwrap();
+    assert_eq!((output.status.code(), output.stdout.len()), (Some(2), 0), "{message}");
+    assert!(message.contains("quorate demo --script"), "{message}");
+    assert_eq!(message.lines().count(), 1);
 }

@@ -158,10 +158,10 @@ fn without_a_server_the_demo_says_what_to_install() {
         .env("PATH", empty.path())
         .output()
         .unwrap();
-    let sentence = String::from_utf8(stderr).unwrap();
+    let message = String::from_utf8(stderr).unwrap();
     assert_eq!((status.code(), stdout.len()), (Some(1), 0));
-    assert!(sentence.contains("redis-server") && sentence.contains("apt-get install"), "{sentence}");
-    assert_eq!(sentence.lines().count(), 1);
+    assert!(message.contains("redis-server") && message.contains("apt-get install"), "{message}");
+    assert_eq!(message.lines().count(), 1);
 }
 
 #[test]

@@ -142,7 +142,7 @@ fn log_obstacle(handle: &ElectionHandle, snapshot: &Snapshot, wait: Option<Wait>
     let retry_in_ms = wait.as_ref().map(|wait| whole_ms(wait.left(now.at)));
     let renewed_ago_ms = wait.and_then(|wait| wait.renewed_ago(now.at)).map(whole_ms);
     if let Some(inert_reason) = handle.inert_reason() {
-        tracing::warn!(%election, "not elected: {}", inert_reason.sentence());
+        tracing::warn!(%election, "not elected: {}", inert_reason.message());
     } else if !handle.has_quorum() {
         let silent = names(snapshot, |voter| !voter.reachable);
         tracing::warn!(%election, silent, quorum = snapshot.quorum,

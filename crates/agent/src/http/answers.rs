@@ -88,16 +88,16 @@ async fn name_methods(request: Request, next: Next) -> Response {
 }
 
 /// A response with a sentence for people.
-pub(super) fn text_response(code: StatusCode, sentence: impl Into<String>) -> Response {
-    (code, [(CACHE_CONTROL, "no-store")], sentence.into() + "\n").into_response()
+pub(super) fn text_response(code: StatusCode, message: impl Into<String>) -> Response {
+    (code, [(CACHE_CONTROL, "no-store")], message.into() + "\n").into_response()
 }
 
 async fn livez(State(endpoints): State<Endpoints>) -> Response {
     let now = clock::now().at;
     let entries = endpoints.directory.all();
     if entries.iter().any(|entry| entry.handle.is_stuck()) {
-        let sentence = "stuck: a leadership has not ended in time; the log has the cause";
-        text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
+        let message = "stuck: a leadership has not ended in time; the log has the cause";
+        text_response(StatusCode::SERVICE_UNAVAILABLE, message)
     } else if entries
         .iter()
         .map(|entry| &entry.handle)
@@ -106,8 +106,8 @@ async fn livez(State(endpoints): State<Endpoints>) -> Response {
     {
         text_response(StatusCode::OK, "alive")
     } else {
-        let sentence = "the election has not run for a ttl, or still leads when it must have stopped";
-        text_response(StatusCode::SERVICE_UNAVAILABLE, sentence)
+        let message = "the election has not run for a ttl, or still leads when it must have stopped";
+        text_response(StatusCode::SERVICE_UNAVAILABLE, message)
     }
 }
 
@@ -115,8 +115,8 @@ async fn readyz(
     State(endpoints): State<Endpoints>,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let (code, sentence) = ready(&endpoints, query.as_deref(), true)?;
-    Ok(text_response(code, sentence))
+    let (code, message) = ready(&endpoints, query.as_deref(), true)?;
+    Ok(text_response(code, message))
 }
 
 /// Of several elections, it is enough if one can take part, or leads. Without `waits_for_work` the lease counts, and
@@ -156,27 +156,26 @@ pub(super) fn ready(
             (true, "there are no elections to take part in")
         }
         (Some("any"), _) | (None, Readiness::Candidate) if handles().any(ElectionHandle::is_unhealthy) => {
-            let sentence =
+            let text =
                 "the worker is not healthy, or the pause after a handover for that is not over".to_owned();
-            return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
+            return Ok((StatusCode::SERVICE_UNAVAILABLE, text));
         }
         // Only until the command is tried again: a rollout that brings the fix must be able to continue.
         (Some("any"), _) | (None, Readiness::Candidate)
             if has_failed() && !(entries.len() > 1 && is_untried()) =>
         {
-            let sentence = "the command failed here: waiting before it is tried again".to_owned();
-            return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
+            let text = "the command failed here: waiting before it is tried again".to_owned();
+            return Ok((StatusCode::SERVICE_UNAVAILABLE, text));
         }
         (Some("any"), _) | (None, Readiness::Candidate) if is_untried() => {
-            let sentence =
-                "the command may still crash at start: no leader has been there for a few seconds yet"
-                    .to_owned();
-            return Ok((StatusCode::SERVICE_UNAVAILABLE, sentence));
+            let text = "the command may still crash at start: no leader has been there for a few seconds yet"
+                .to_owned();
+            return Ok((StatusCode::SERVICE_UNAVAILABLE, text));
         }
         (Some("any"), _) | (None, Readiness::Candidate) => (is_able, "able to take part"),
         (Some(other), _) => {
-            let sentence = format!("role={other:?} is none; ask for role=leader, role=standby or role=any");
-            return Ok((StatusCode::BAD_REQUEST, sentence));
+            let text = format!("role={other:?} is none; ask for role=leader, role=standby or role=any");
+            return Ok((StatusCode::BAD_REQUEST, text));
         }
     };
     let mut standbys = handles().filter(|handle| !handle.leads_before_soft(now));
@@ -185,7 +184,7 @@ pub(super) fn ready(
         // These reasons do not end with the leader: a rollout of such candidates must stop while the old ones still lead.
         let needs_repair = matches!(inert_reason, InertReason::Electorate | InertReason::Format);
         let code = if needs_repair { StatusCode::SERVICE_UNAVAILABLE } else { StatusCode::OK };
-        (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.sentence()))
+        (code, format!("in reach of a quorum, but inert: {}; see the log", inert_reason.message()))
     } else if is_ready && !planted::drops_readiness() {
         (StatusCode::OK, role.to_owned())
     } else if let Some(obstacle) = handles()
@@ -223,7 +222,7 @@ async fn leaderz(
         headers.extend(HeaderValue::from_bytes(identity.as_bytes()).map(|name| (LEADER, name)));
     }
     let other = leader.as_ref().and_then(|leader| leader.identity.as_deref());
-    let (code, sentence) = match (&claim, other) {
+    let (code, message) = match (&claim, other) {
         // Anyone may ask, also through a Service that leads to any candidate: the answer is about this one.
         (Some(claim), name) if claim.leads_before_soft(now) => {
             let name = name.unwrap_or("unknown");
@@ -243,7 +242,7 @@ async fn leaderz(
             (StatusCode::SERVICE_UNAVAILABLE, format!("not leading; {why}"))
         }
     };
-    Ok((headers, text_response(code, sentence)).into_response())
+    Ok((headers, text_response(code, message)).into_response())
 }
 
 /// The status of an election or a set, and who takes part in it.

@@ -48,12 +48,12 @@ impl Endpoints {
     /// The election that a request is about. An error if there is none, or several and it does not name one.
     pub(super) fn one(&self, query: Option<&str>) -> Result<Arc<ElectionEntry>, ErrorResponse> {
         let several = || {
-            let sentence = if self.leases.is_some() {
+            let message = if self.leases.is_some() {
                 "this agent takes part in the elections that its clients name: name one, by ?election=NAME"
             } else {
                 "this candidate takes part in several elections: name one, by ?election=NAME"
             };
-            ErrorResponse(StatusCode::BAD_REQUEST, sentence.to_owned())
+            ErrorResponse(StatusCode::BAD_REQUEST, message.to_owned())
         };
         if self.is_about_set(query) {
             return Err(several());

@@ -53,8 +53,8 @@ async fn guard(
     let has_token = headers.contains_key(AUTHORIZATION);
     let needs_host = connection.peer != Peer::Socket && !has_token;
     let is_forwarded = headers.keys().any(|name| name.as_str().starts_with("x-forwarded-"));
-    let sentence = match allowed(&endpoints, &connection, headers).await {
-        Err(sentence) => sentence,
+    let message = match allowed(&endpoints, &connection, headers).await {
+        Err(message) => message,
         Ok(()) if headers.contains_key("sec-fetch-site") => BROWSERS,
         Ok(()) if is_forwarded && !has_token => PROXIES,
         Ok(()) if needs_host && !names_loopback(headers) => {
@@ -62,8 +62,8 @@ async fn guard(
         }
         Ok(()) => return next.run(request).await,
     };
-    log_refusal(&endpoints, &connection, "use a lease", sentence);
-    let body = Json(json!({ "error": sentence, "code": "forbidden" }));
+    log_refusal(&endpoints, &connection, "use a lease", message);
+    let body = Json(json!({ "error": message, "code": "forbidden" }));
     (StatusCode::FORBIDDEN, [(CACHE_CONTROL, "no-store")], body).into_response()
 }
 

@@ -73,7 +73,7 @@ pub(super) async fn resign(
     let query = query.as_deref();
     let stand_back = match stand_back(query) {
         Ok(stand_back) => stand_back,
-        Err(sentence) => return Ok(text_response(StatusCode::BAD_REQUEST, sentence)),
+        Err(message) => return Ok(text_response(StatusCode::BAD_REQUEST, message)),
     };
     let entries = endpoints.named(query)?;
     let is_set = endpoints.directory.is_set();
@@ -106,8 +106,8 @@ fn stand_back(query: Option<&str>) -> Result<Duration, String> {
     let times = || pairs().filter_map(|pair| pair.strip_prefix("forMs="));
     let is_known = |pair: &str| pair.starts_with("forMs=") || pair.starts_with("election=");
     if times().count() > 1 || !pairs().all(is_known) {
-        let sentence = "give forMs=MILLISECONDS once, or nothing; and election=NAME for some of several";
-        return Err(sentence.to_owned());
+        let message = "give forMs=MILLISECONDS once, or nothing; and election=NAME for some of several";
+        return Err(message.to_owned());
     }
     let Some(asked) = times().next() else { return Ok(STAND_BACK) };
     let (shortest, longest) = STAND_BACK_RANGE;
@@ -157,23 +157,23 @@ async fn hand_over(led: Vec<(Arc<ElectionEntry>, Term)>, term: Option<Term>, sec
     let endings = led.into_iter().map(|(entry, term)| async move { ending(&entry, term).await });
     match tokio::time::timeout(HANDOVER_TIMEOUT, join_all(endings)).await {
         Ok(endings) if endings.contains(&Ending::Expired) => {
-            let sentence = format!(
+            let message = format!(
                 "{what} over: this candidate is stuck, so {whose} lease had to expire; the log has the cause"
             );
-            text_response(StatusCode::OK, sentence)
+            text_response(StatusCode::OK, message)
         }
         Ok(endings) if endings.contains(&Ending::WithAgent) => {
             text_response(StatusCode::OK, format!("{what} over, because this agent is ending"))
         }
         Ok(_) => {
-            let sentence = format!("{what} released; this candidate does not campaign for {seconds} s");
-            text_response(StatusCode::OK, sentence)
+            let message = format!("{what} released; this candidate does not campaign for {seconds} s");
+            text_response(StatusCode::OK, message)
         }
         Err(_) => {
-            let sentence = format!(
+            let message = format!(
                 "{what} being handed over: {whose} work was asked to stop and is still running, or /verify has promised more time"
             );
-            text_response(StatusCode::ACCEPTED, sentence)
+            text_response(StatusCode::ACCEPTED, message)
         }
     }
 }
@@ -185,14 +185,14 @@ pub(super) async fn refusal(
     headers: &HeaderMap,
     wanted: &str,
 ) -> Option<Response> {
-    let sentence = allowed(endpoints, connection, headers).await.err()?;
-    log_refusal(endpoints, connection, wanted, sentence);
-    Some(text_response(StatusCode::FORBIDDEN, sentence))
+    let message = allowed(endpoints, connection, headers).await.err()?;
+    log_refusal(endpoints, connection, wanted, message);
+    Some(text_response(StatusCode::FORBIDDEN, message))
 }
 
-pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, wanted: &str, sentence: &str) {
+pub(super) fn log_refusal(endpoints: &Endpoints, connection: &Connection, wanted: &str, message: &str) {
     if endpoints.refusals.is_worth_telling(clock::now().at) {
-        tracing::warn!(peer = %connection.peer, "asked to {wanted}, and refused: {sentence}");
+        tracing::warn!(peer = %connection.peer, "asked to {wanted}, and refused: {message}");
     }
 }
 

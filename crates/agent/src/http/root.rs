@@ -36,9 +36,9 @@ pub(super) async fn root(
     headers: HeaderMap,
     RawQuery(query): RawQuery,
 ) -> Result<Response, ErrorResponse> {
-    let (code, sentence) = ready(&endpoints, query.as_deref(), false)?;
+    let (code, message) = ready(&endpoints, query.as_deref(), false)?;
     if code == StatusCode::BAD_REQUEST {
-        return Ok(text_response(code, sentence));
+        return Ok(text_response(code, message));
     }
     let mut answer = if is_browser(&headers) {
         file("text/html; charset=utf-8", PAGE)

@@ -43,8 +43,8 @@ pub(super) async fn switchover(
 
 async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     let Some((to, is_rehearsal)) = asked(query) else {
-        let sentence = "name the next leader: /switchover?to=IDENTITY, and &dryRun=true to change nothing";
-        return text_response(StatusCode::BAD_REQUEST, sentence);
+        let message = "name the next leader: /switchover?to=IDENTITY, and &dryRun=true to change nothing";
+        return text_response(StatusCode::BAD_REQUEST, message);
     };
     tracing::info!(%peer, to, is_rehearsal, "asked to switch over");
     let by = match peer {
@@ -67,13 +67,13 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
         Err(refusal) => return text_response(StatusCode::CONFLICT, refusal.to_string()),
     };
     if is_rehearsal {
-        return text_response(StatusCode::OK, plan.sentence());
+        return text_response(StatusCode::OK, plan.message());
     }
     let handle = &entry.handle;
     let next = || handle.leader(clock::now().at).filter(|leader| leader.term > plan.from.term);
     let Some(next) = seen(HANDOVER_TIMEOUT, next).await else {
-        let sentence = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
-        return text_response(StatusCode::ACCEPTED, sentence);
+        let message = "the leader still leads: its work has not stopped yet, /verify has promised more time, or the chosen candidate has dropped out";
+        return text_response(StatusCode::ACCEPTED, message);
     };
     let work = work_outcome(entry, &plan.to, &next, true).await;
     if work == WorkOutcome::Ended {
@@ -89,7 +89,7 @@ async fn switch(entry: &ElectionEntry, peer: Peer, query: &str) -> Response {
     let (election, history) = (status.election.as_str(), &status.history[..]);
     let outcome =
         Succession { election, next: &next, present: present.as_ref(), history, work }.outcome(&plan);
-    text_response(status_code(outcome.is_done, work), outcome.sentence)
+    text_response(status_code(outcome.is_done, work), outcome.message)
 }
 
 fn status_code(is_done: bool, work: WorkOutcome) -> StatusCode {

@@ -263,8 +263,8 @@ async fn what_is_not_there_is_answered_with_a_sentence() {
 #[tokio::test]
 async fn a_port_that_is_taken_is_refused_with_a_sentence() {
     let (_listener, taken) = bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let sentence = bind(taken).unwrap_err().to_string();
-    assert!(sentence.contains(&taken.to_string()) && sentence.contains("http.listen"), "{sentence}");
+    let message = bind(taken).unwrap_err().to_string();
+    assert!(message.contains(&taken.to_string()) && message.contains("http.listen"), "{message}");
 }
 
 #[tokio::test]

@@ -55,8 +55,8 @@ pub(super) async fn watch(
         events_of(&entry, is_set)
     };
     let Ok(place) = endpoints.watchers.try_acquire_owned() else {
-        let sentence = "too many are watching; try again later".to_owned();
-        return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, sentence));
+        let message = "too many are watching; try again later".to_owned();
+        return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, message));
     };
     let (sender, receiver) = mpsc::channel(EVENTS_WAITING);
     tokio::spawn(forward(events, sender, connection.end.clone(), endpoints.closing, place));

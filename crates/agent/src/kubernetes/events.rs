@@ -128,7 +128,7 @@ impl EventWriter<'_> {
                 annotations: Some([(ELECTION.to_owned(), election.clone())].into()),
                 ..ObjectMeta::default()
             },
-            note: Some(event.sentence(election)),
+            note: Some(event.message(election)),
             reason: Some(reason.to_owned()),
             regarding: Some(ObjectReference { api_version: Some("v1".to_owned()), ..reference(pod) }),
             reporting_controller: Some("quorate.dev/quorate".to_owned()),

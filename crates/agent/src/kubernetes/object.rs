@@ -145,11 +145,11 @@ pub(super) fn text<'a>(texts: Option<&'a BTreeMap<String, String>>, key: &str) -
 
 /// The error for an object of a newer term. `what` is its kind and name.
 pub(super) fn outdated(what: &str, newer: Term, term: Term) -> RequestError {
-    let sentence = format!(
+    let message = format!(
         "{what} was written with the newer term {newer}, and this candidate has {term}: not changed; if nobody leads with {newer} any more, \
          remove its annotation with the term"
     );
-    RequestError::new(GateErrorKind::Outdated, sentence)
+    RequestError::new(GateErrorKind::Outdated, message)
 }
 
 /// Checks that an object may be written with server-side apply.
@@ -166,23 +166,23 @@ pub(super) fn check_owner(
     term: Term,
 ) -> Result<(), RequestError> {
     if text(meta.labels.as_ref(), label.0) != Some(label.1) {
-        let sentence = format!(
+        let message = format!(
             "{what} does not belong to Quorate (no label {}={}): give another name",
             label.0, label.1
         );
-        return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+        return Err(RequestError::new(GateErrorKind::Foreign, message));
     }
     match text(meta.annotations.as_ref(), ELECTION) {
         Some(other) if other != election => {
-            let sentence = format!("{what} belongs to the election {other}: give each election its own");
-            return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+            let message = format!("{what} belongs to the election {other}: give each election its own");
+            return Err(RequestError::new(GateErrorKind::Foreign, message));
         }
         // Quorate's objects have an election before they have a holder.
         None if names_somebody => {
-            let sentence = format!(
+            let message = format!(
                 "{what} has a holder and no election, so it does not belong to Quorate: give another name"
             );
-            return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+            return Err(RequestError::new(GateErrorKind::Foreign, message));
         }
         Some(_) | None => {}
     }

@@ -197,10 +197,10 @@ impl PodField {
         let theirs = text(seen.annotations.as_ref(), election_key);
         if has && theirs.is_some_and(|theirs| theirs != election) {
             let theirs = theirs.unwrap_or_default();
-            let sentence = format!(
+            let message = format!(
                 "the election {theirs} marks this pod with {key} too: give each its own gates.podLabel.key"
             );
-            return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+            return Err(RequestError::new(GateErrorKind::Foreign, message));
         }
         let newest = term_of(seen, term_key).filter(|_| theirs == Some(election));
         match wanted {

@@ -71,8 +71,8 @@ impl Slices {
         let name = &self.service;
         let read = async |client| Api::<Service>::namespaced(client, &pod.namespace).get_opt(name).await;
         let Some(service) = server.ask(read).await? else {
-            let sentence = format!("the Service {name} is not there: make one without a selector");
-            return Err(RequestError::new(GateErrorKind::Missing, sentence));
+            let message = format!("the Service {name} is not there: make one without a selector");
+            return Err(RequestError::new(GateErrorKind::Missing, message));
         };
         self.owner = belongs_to("Service", name, service.metadata.uid.as_deref());
         let shape = shape_of(name, service)?;
@@ -175,11 +175,11 @@ impl Publisher for Slices {
         let has = |family| self.context.pod.addresses.iter().any(|&address| Family::of(address) == family);
         if !families.iter().any(|&family| has(family)) {
             let families = families.iter().map(|family| family.word()).collect::<Vec<_>>().join(" and ");
-            let sentence = format!(
+            let message = format!(
                 "the Service {} has {families} addresses, and POD_IP and POD_IPS give this pod none",
                 self.service
             );
-            return Err(RequestError::new(GateErrorKind::Rejected, sentence));
+            return Err(RequestError::new(GateErrorKind::Rejected, message));
         }
         for family in Family::BOTH.into_iter().filter(|family| families.contains(family)) {
             self.make_one(family, &ports, wanted).await?;
@@ -205,10 +205,10 @@ fn names_pod(slice: &EndpointSlice, pod: &str) -> bool {
 fn shape_of(name: &str, service: Service) -> Result<(Vec<EndpointPort>, Vec<Family>), RequestError> {
     let spec = service.spec.unwrap_or_default();
     if spec.selector.is_some_and(|selector| !selector.is_empty()) {
-        let sentence = format!(
+        let message = format!(
             "the Service {name} has a selector, so Kubernetes writes its endpoints: remove the selector"
         );
-        return Err(RequestError::new(GateErrorKind::Foreign, sentence));
+        return Err(RequestError::new(GateErrorKind::Foreign, message));
     }
     let ports = spec.ports.unwrap_or_default().into_iter().map(|port| endpoint_port(name, port));
     let ports = ports.collect::<Result<Vec<_>, _>>()?;
@@ -222,10 +222,10 @@ fn endpoint_port(service: &str, port: ServicePort) -> Result<EndpointPort, Reque
         None => port.port,
         Some(IntOrString::Int(number)) => number,
         Some(IntOrString::String(named)) => {
-            let sentence = format!(
+            let message = format!(
                 "the Service {service} has the targetPort {named}, and names are looked up by a selector: give the number"
             );
-            return Err(RequestError::new(GateErrorKind::Rejected, sentence));
+            return Err(RequestError::new(GateErrorKind::Rejected, message));
         }
     };
     Ok(EndpointPort {

@@ -51,8 +51,8 @@ const SLIPS: [Slip; 6] = [
 /// A sentence for each text that looks like a mistake. Each text comes with the place where it was written.
 pub(super) fn warnings<'a>(written: impl Iterator<Item = (impl Display, &'a str)>) -> Vec<String> {
     let mut found = written.filter_map(|(place, text)| Some((place, text, slip(text)?)));
-    let sentence = |(place, text, warning)| format!("the election \"{}\" ({place}) {warning}", shown(text));
-    let mut warnings: Vec<String> = found.by_ref().take(MOST_WARNINGS).map(sentence).collect();
+    let message = |(place, text, warning)| format!("the election \"{}\" ({place}) {warning}", shown(text));
+    let mut warnings: Vec<String> = found.by_ref().take(MOST_WARNINGS).map(message).collect();
     if let more @ 1.. = found.count() {
         warnings.push(format!("{more} more names of elections look like mistakes"));
     }

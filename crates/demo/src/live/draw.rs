@@ -66,12 +66,12 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, now: Duration, palette: Pal
 
 fn too_small(frame: &mut Frame, area: Rect) {
     let (width, height) = SMALLEST;
-    let sentence = format!(
+    let message = format!(
         "This needs {width} columns and {height} lines, and there are {} and {}: make the window larger, or press q and \
          run quorate demo --script.",
         area.width, area.height
     );
-    frame.render_widget(Paragraph::new(sentence).wrap(Wrap { trim: true }), area);
+    frame.render_widget(Paragraph::new(message).wrap(Wrap { trim: true }), area);
 }
 
 fn draw_title(frame: &mut Frame, area: Rect, model: &Model, now: Duration, palette: Palette) {

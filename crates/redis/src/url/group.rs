@@ -195,8 +195,8 @@ mod tests {
             ("redis://a:6379,b:6379", "redis+cluster://HOSTS"),
             (&format!("redis+cluster://{}", many.join(",")), "more than 15"),
         ] {
-            let sentence = Endpoint::parse(text).unwrap_err().to_string();
-            assert!(sentence.contains(told), "{text}: {sentence}");
+            let message = Endpoint::parse(text).unwrap_err().to_string();
+            assert!(message.contains(told), "{text}: {message}");
         }
     }
 
@@ -218,8 +218,8 @@ mod tests {
                 format!("redis+sentinel://a/m?sentinel_password={password}"),
                 format!("redis+sentinel://u:{password}@a,b/m"),
             ] {
-                let sentence = Endpoint::parse(&url).err().map(|error| error.to_string());
-                prop_assert!(!sentence.unwrap_or_default().contains("zq"), "{url}");
+                let message = Endpoint::parse(&url).err().map(|error| error.to_string());
+                prop_assert!(!message.unwrap_or_default().contains("zq"), "{url}");
             }
         }
     }

@@ -271,8 +271,8 @@ mod tests {
             ("rediss://host?ssl_password=x", "encrypted key"),
             ("rediss://host?ssl_validate_ocsp=true", "checks only"),
         ] {
-            let sentence = Endpoint::parse(text).unwrap_err().to_string();
-            assert!(sentence.contains(told), "{text}: {sentence}");
+            let message = Endpoint::parse(text).unwrap_err().to_string();
+            assert!(message.contains(told), "{text}: {message}");
         }
     }
 
@@ -291,8 +291,8 @@ mod tests {
         #[test]
         fn no_error_shows_a_piece_of_a_raw_password(password in "(1|zq|zq=|[?&/:@%+]){1,8}") {
             for url in [format!("redis://host?password={password}"), format!("redis://u:{password}@host")] {
-                let sentence = Endpoint::parse(&url).err().map(|error| error.to_string());
-                prop_assert!(!sentence.unwrap_or_default().contains("zq"), "{url}");
+                let message = Endpoint::parse(&url).err().map(|error| error.to_string());
+                prop_assert!(!message.unwrap_or_default().contains("zq"), "{url}");
             }
         }
     }

@@ -268,8 +268,8 @@ mod tests {
     #[test]
     fn a_spelling_of_another_client_gets_a_url_that_is_read() {
         for (text, url) in SPELLINGS {
-            let sentence = Endpoint::parse(&text.replace("{}", "hunter2")).unwrap_err().to_string();
-            assert!(sentence.contains(&format!("which is {url}: write that")), "{text}: {sentence}");
+            let message = Endpoint::parse(&text.replace("{}", "hunter2")).unwrap_err().to_string();
+            assert!(message.contains(&format!("which is {url}: write that")), "{text}: {message}");
             assert!(Endpoint::parse(url).is_ok(), "{url}");
         }
     }
@@ -289,8 +289,8 @@ mod tests {
     #[test]
     fn a_password_that_ends_the_host_early_is_named_as_the_cause() {
         for password in ["ab/cd", "12/cd", "ab#cd", "12?cd", "a@b/cd", "/ab=="] {
-            let sentence = Endpoint::parse(&format!("redis://app:{password}@cache")).unwrap_err().to_string();
-            assert!(sentence.contains("%2F, %3F and %23"), "{password}: {sentence}");
+            let message = Endpoint::parse(&format!("redis://app:{password}@cache")).unwrap_err().to_string();
+            assert!(message.contains("%2F, %3F and %23"), "{password}: {message}");
         }
     }
 
@@ -300,8 +300,8 @@ mod tests {
         #[test]
         fn no_part_of_a_password_is_repeated(password in "(zq|[@/#?:=&,; 1]){1,8}") {
             for (text, _) in SPELLINGS {
-                let sentence = Endpoint::parse(&text.replace("{}", &password)).err().map(|error| error.to_string());
-                prop_assert!(!sentence.as_deref().unwrap_or_default().contains("zq"), "{text}: {sentence:?}");
+                let message = Endpoint::parse(&text.replace("{}", &password)).err().map(|error| error.to_string());
+                prop_assert!(!message.as_deref().unwrap_or_default().contains("zq"), "{text}: {message:?}");
             }
         }
 

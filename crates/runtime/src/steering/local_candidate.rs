@@ -160,7 +160,7 @@ const FAILED: &str = "its work failed there, and is not tried again yet";
 /// Why it could not lead this election.
 fn why_not_this(Seat { handle, control, .. }: &Seat, has_begun: bool, now: Moment) -> Option<&'static str> {
     if let Some(inert_reason) = handle.inert_reason() {
-        return Some(inert_reason.sentence());
+        return Some(inert_reason.message());
     }
     let reasons = [
         (handle.has_failed_work(now), FAILED),

@@ -44,7 +44,7 @@ pub struct SwitchoverPlan {
 impl SwitchoverPlan {
     /// What would happen.
     #[must_use]
-    pub fn sentence(&self) -> String {
+    pub fn message(&self) -> String {
         let Self { from, to } = self;
         let identity = from.identity.as_deref().unwrap_or("unknown");
         format!("{} is able to lead, and would take over from {identity}, term {}", to.identity, from.term)
@@ -70,7 +70,7 @@ pub struct SwitchoverOutcome {
     /// Whether the chosen candidate leads, and its work is ready.
     pub is_done: bool,
     /// The same for people.
-    pub sentence: String,
+    pub message: String,
     /// For how many milliseconds nobody led, if that is known.
     pub nobody_led_ms: Option<f64>,
 }
@@ -94,7 +94,7 @@ impl Succession<'_> {
         });
         let is_current = |leader: &&Leader| self.work != WorkOutcome::Ended || leader.term != self.next.term;
         let present = self.present.filter(is_current);
-        let (is_done, sentence) = if present.is_some_and(is_chosen) && self.work != WorkOutcome::Ended {
+        let (is_done, message) = if present.is_some_and(is_chosen) && self.work != WorkOutcome::Ended {
             (self.work == WorkOutcome::Ready, self.work.qualify(&took_over))
         } else if is_chosen(self.next) || brief.is_some() {
             let why = brief.and_then(|one| one.ended.as_deref());
@@ -104,7 +104,7 @@ impl Succession<'_> {
         } else {
             (false, format!("{} did not take over in time: {took_over}", to.identity))
         };
-        SwitchoverOutcome { is_done, sentence, nobody_led_ms }
+        SwitchoverOutcome { is_done, message, nobody_led_ms }
     }
 }
 
@@ -274,7 +274,7 @@ mod tests {
         let shown = |next, present, history| {
             let outcome = Succession { election: "orders", next, present, history, work: WorkOutcome::Ready }
                 .outcome(&plan);
-            (outcome.is_done, outcome.sentence)
+            (outcome.is_done, outcome.message)
         };
         let stays = [tenure("b", 8, None, Some(2.5))];
         let leads = "b leads term 8, after a with term 7; nobody led for 2.5 ms";

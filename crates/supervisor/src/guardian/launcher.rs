@@ -156,8 +156,8 @@ fn begin_namespace(keeper: Pid, pipe: RawFd, task: &Task) -> io::Result<u8> {
     Ok(ended.code)
 }
 
-fn complain(sentence: &str) {
-    write_error(&format!("quorate: {sentence}\n"));
+fn complain(message: &str) {
+    write_error(&format!("quorate: {message}\n"));
 }
 
 fn write_error(line: &str) {
