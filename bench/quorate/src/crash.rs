@@ -9,7 +9,7 @@ use quorate_proto::{leader_validity, observer_wait};
 
 use crate::figure::{Figure, samples};
 use crate::team::Team;
-use crate::{at_once, judge, milliseconds, spread};
+use crate::{at_once, milliseconds, report_figure, spread};
 
 const TTL: Duration = Duration::from_secs(2);
 /// How many, and how many with `BENCH_QUICK=1`.
@@ -24,7 +24,11 @@ pub fn measure(urls: &[String]) -> Result<()> {
     let each = samples(CRASHES.0, CRASHES.1).div_ceil(GROUPS);
     let took = at_once(GROUPS, |group| crashes(urls, group, each))?;
     let figure = Figure::of("Quorate crash, ttl 2 s, last renewal to next leader", &took.concat())?;
-    judge("crash at ttl 2 s, p99 (O + 250 ms)", figure.p99_ms, milliseconds(observer_wait(TTL) + ALLOWANCE))?;
+    report_figure(
+        "crash at ttl 2 s, p99 (O + 250 ms)",
+        figure.p99_ms,
+        milliseconds(observer_wait(TTL) + ALLOWANCE),
+    )?;
     figure.print()
 }
 

@@ -21,7 +21,7 @@ use serde_json::Value;
 use crate::agent::{Agent, Spec, Work};
 use crate::figure::{Figure, Line, quantile, samples};
 use crate::work::{self, Scratch};
-use crate::{at_once, judge_in, milliseconds, process, spread};
+use crate::{at_once, milliseconds, process, report_figure_in, spread};
 
 const TTL: Duration = Duration::from_secs(2);
 /// How many, and how many with `BENCH_QUICK=1`.
@@ -73,7 +73,7 @@ fn tell(trials: &[Trial]) -> Result<()> {
         |trial: &&Trial| trial.acted_ms <= 0.0 || trial.reaped_ms.is_some_and(|reaped| reaped < 0.0);
     let late = trials.iter().filter(is_late).count();
     #[expect(clippy::cast_precision_loss, reason = "at most a few hundred")]
-    judge_in("trials", "exec, quorum lost: alive at until", late as f64, 0.0)?;
+    report_figure_in("trials", "exec, quorum lost: alive at until", late as f64, 0.0)?;
     if late > 0 {
         bail!("{late} violations of safety");
     }

@@ -12,7 +12,7 @@ use crate::agent::Work;
 use crate::figure::{Figure, samples};
 use crate::team::Team;
 use crate::work::{self, Scratch};
-use crate::{judge, spread};
+use crate::{report_figure, spread};
 
 /// How many, and how many with `BENCH_QUICK=1`.
 const HAND_OVERS: (usize, usize) = (200, 10);
@@ -43,7 +43,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
     }
     let stops = Figure::of("command alone, SIGTERM to reaped", &stops)?;
     let took = Figure::of("Quorate exec, SIGTERM to the next worker's first instruction", &took)?;
-    judge("exec, next worker, p99 (its own stop + 40 ms)", took.p99_ms, stops.p99_ms + ALLOWANCE_MS)?;
+    report_figure("exec, next worker, p99 (its own stop + 40 ms)", took.p99_ms, stops.p99_ms + ALLOWANCE_MS)?;
     stops.print()?;
     took.print()
 }

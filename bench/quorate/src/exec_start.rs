@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::agent::{self, Agent, Spec, Work};
 use crate::figure::{Figure, Line, samples};
-use crate::judge;
+use crate::report_figure;
 use crate::work::{self, Scratch};
 
 /// How many, and how many with `BENCH_QUICK=1`.
@@ -35,12 +35,12 @@ pub fn measure(urls: &[String]) -> Result<()> {
         }
         let bare = Figure::of(&format!("command alone, fork to first instruction ({name})"), &bare)?;
         let under = Figure::of(&format!("Quorate exec, elected to first instruction ({name})"), &under)?;
-        judge(
+        report_figure(
             &format!("exec, {name}: beyond the bare command, p50"),
             under.p50_ms - bare.p50_ms,
             AT_MOST_MS,
         )?;
-        judge(
+        report_figure(
             &format!("exec, {name}: beyond the bare command, p99"),
             under.p99_ms - bare.p99_ms,
             AT_MOST_MS,
@@ -51,7 +51,7 @@ pub fn measure(urls: &[String]) -> Result<()> {
     let jobs = (0..samples(STARTS.0, STARTS.1)).map(|round| job_on_new_name(urls, round));
     let jobs =
         Figure::of("Quorate exec of `true` on a new name, start to end", &jobs.collect::<Result<Vec<_>>>()?)?;
-    judge("exec on a new name, start to end, p50", jobs.p50_ms, JOB_AT_MOST_MS)?;
+    report_figure("exec on a new name, start to end, p50", jobs.p50_ms, JOB_AT_MOST_MS)?;
     jobs.print()
 }
 

@@ -9,7 +9,7 @@ use nix::sys::signal::Signal;
 use crate::figure::{Figure, OUR_HAND_OVER, samples};
 use crate::setting::{round_trip_ms, with_distance};
 use crate::team::Team;
-use crate::{judge, spread};
+use crate::{report_figure, spread};
 
 /// How many, and how many with `BENCH_QUICK=1`.
 const HAND_OVERS: (usize, usize) = (300, 20);
@@ -43,8 +43,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
     if round_trip_ms() > 0 {
         return figure.print();
     }
-    judge("clean hand-over, p50", figure.p50_ms, 3.0)?;
-    judge("clean hand-over, p99", figure.p99_ms, 10.0)?;
+    report_figure("clean hand-over, p50", figure.p50_ms, 3.0)?;
+    report_figure("clean hand-over, p99", figure.p99_ms, 10.0)?;
     Figure::of("how late this machine wakes a sleeper, between hand-overs", &late)?.print()?;
     figure.print()
 }

@@ -9,9 +9,9 @@ use anyhow::Result;
 use quorate_local::{LocalServer, ServerOptions};
 
 use crate::figure::{Line, samples};
-use crate::judge_in;
 use crate::member::Member;
 use crate::process::resident_mb;
+use crate::report_figure_in;
 use crate::setting::cpu;
 
 /// How many elections, and how many with `BENCH_QUICK=1`.
@@ -54,11 +54,11 @@ pub fn measure() -> Result<()> {
          {their_percent:.1} %"
     ))
     .print()?;
-    judge_in(
+    report_figure_in(
         "times",
         &format!("{count} idle elections: memory, to the earlier commit"),
         our_mb / their_mb,
         0.75,
     )?;
-    judge_in("times", "… processor time", our_percent / their_percent, 0.7)
+    report_figure_in("times", "… processor time", our_percent / their_percent, 0.7)
 }

@@ -14,7 +14,7 @@ use tokio::runtime::Builder;
 
 use crate::agent::{Agent, NAMES, header, wait};
 use crate::figure::{Figure, samples};
-use crate::judge;
+use crate::report_figure;
 
 /// The first lock waits until the voters' memories are old enough.
 const START_LIMIT: Duration = Duration::from_secs(30);
@@ -46,7 +46,7 @@ fn measure_on(urls: &[String], socket: &Path) -> Result<()> {
     let added_ms = leases.p50_ms - library.p50_ms;
     library.print()?;
     leases.print()?;
-    judge("take and release: what the agent adds to p50", added_ms, TARGET_MS)
+    report_figure("take and release: what the agent adds to p50", added_ms, TARGET_MS)
 }
 
 /// How long each lock took, through the library and through the agent.

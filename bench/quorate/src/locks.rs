@@ -11,8 +11,8 @@ use redis::aio::MultiplexedConnection;
 use redis::{Client, Script};
 
 use crate::figure::OUR_THREE_SERVERS;
-use crate::judge_in;
 use crate::locking::{self, FEW_TASKS, Locker, MANY_TASKS};
+use crate::report_figure_in;
 use crate::setting::round_trip_ms;
 
 const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
@@ -32,8 +32,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
         }
         let (take, release) =
             (ours[0].take_p50_ms / bare[0].take_p50_ms, ours[0].release_p50_ms / bare[0].release_p50_ms);
-        judge_in("times", "one lock at a time: take, p50 over a bare round", take, 4.0)?;
-        judge_in("times", "one lock at a time: release, p50 over a bare round", release, 1.5)
+        report_figure_in("times", "one lock at a time: take, p50 over a bare round", take, 4.0)?;
+        report_figure_in("times", "one lock at a time: release, p50 over a bare round", release, 1.5)
     })
 }
 

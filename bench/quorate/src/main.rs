@@ -98,8 +98,8 @@ fn script_stat(urls: &[String], what: &str) -> Result<u64> {
 }
 
 /// Prints a duration with its target.
-fn judge(what: &str, measured_ms: f64, at_most_ms: f64) -> Result<()> {
-    judge_in("ms", what, measured_ms, at_most_ms)
+fn report_figure(what: &str, measured_ms: f64, at_most_ms: f64) -> Result<()> {
+    report_figure_in("ms", what, measured_ms, at_most_ms)
 }
 
 /// Runs groups of candidates at once, each in a thread of its own.
@@ -112,7 +112,7 @@ fn at_once<T: Send>(groups: usize, run: impl Fn(usize) -> Result<T> + Sync) -> R
     })
 }
 
-fn judge_in(unit: &str, what: &str, measured: f64, at_most: f64) -> Result<()> {
+fn report_figure_in(unit: &str, what: &str, measured: f64, at_most: f64) -> Result<()> {
     let (what, unit) = (what.to_owned(), unit.to_owned());
     Line::Verdict(Verdict { what, measured, at_most, unit }).print()
 }

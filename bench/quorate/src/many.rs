@@ -13,7 +13,7 @@ use crate::member::Member;
 use crate::process::resident_mb;
 use crate::setting::cpu;
 use crate::work::boot;
-use crate::{judge_in, milliseconds, script_stat};
+use crate::{milliseconds, report_figure_in, script_stat};
 
 /// How many elections are first won, handed over, and kept on a busy machine; and how many with `BENCH_QUICK=1`.
 const MANY: (usize, usize) = (1000, 100);
@@ -45,7 +45,7 @@ pub fn measure() -> Result<()> {
     let began = boot()?;
     let member = Member::start(count, ttl, &urls)?;
     let took = milliseconds(member.leads_all()?.saturating_sub(began));
-    judge_in(
+    report_figure_in(
         "ms",
         &format!("{count} elections, first start of voters and process"),
         took,
@@ -56,7 +56,7 @@ pub fn measure() -> Result<()> {
     keep_busy(busy)?;
     #[expect(clippy::cast_precision_loss, reason = "a few at the most")]
     let lost = member.lost() as f64;
-    judge_in("", &format!("… lost in {} s with all cores busy", busy.as_secs()), lost, 0.0)?;
+    report_figure_in("", &format!("… lost in {} s with all cores busy", busy.as_secs()), lost, 0.0)?;
     let mut took = Vec::new();
     let mut leader = member;
     for _ in 0..samples(HANDOVERS.0, HANDOVERS.1) {
@@ -68,13 +68,13 @@ pub fn measure() -> Result<()> {
         leader = next;
     }
     drop(leader);
-    judge_in(
+    report_figure_in(
         "ms",
         &format!("{count} elections handed over, until the last is led: median"),
         quantile(&took, 0.5),
         1000.0,
     )?;
-    judge_in("ms", "… the slowest", quantile(&took, 1.0), 1000.0)?;
+    report_figure_in("ms", "… the slowest", quantile(&took, 1.0), 1000.0)?;
     for count in AT_REST.into_iter().take(samples(PARTS.0, PARTS.1)) {
         at_rest(count, &servers, &urls)?;
     }
@@ -110,9 +110,9 @@ fn at_rest(count: usize, servers: &[LocalServer], urls: &[String]) -> Result<()>
     ))
     .print()?;
     if count == AT_REST[AT_REST.len() - 1] {
-        judge_in("%", &format!("{count} elections at rest, of a core"), own, 100.0)?;
-        judge_in("MB", "… resident", resident, 200.0)?;
-        judge_in("/s", "… scripts at each voter", scripts, 1000.0)?;
+        report_figure_in("%", &format!("{count} elections at rest, of a core"), own, 100.0)?;
+        report_figure_in("MB", "… resident", resident, 200.0)?;
+        report_figure_in("/s", "… scripts at each voter", scripts, 1000.0)?;
     }
     member.end()?;
     member.ended().map(drop)

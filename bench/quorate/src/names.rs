@@ -12,7 +12,7 @@ use tokio::runtime::Builder;
 
 use crate::agent::NAMES;
 use crate::figure::{Line, samples};
-use crate::judge_in;
+use crate::report_figure_in;
 
 /// How many names are locked and released, and how many with `BENCH_QUICK=1`.
 const LOCKED: (usize, usize) = (1_000_000, 2000);
@@ -40,8 +40,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
         bytes_after / 1e6
     ))
     .print()?;
-    judge_in("", "keys that later names have added", keys_after - keys, 0.0)?;
-    judge_in("MB", "memory that later names have added", (bytes_after - bytes) / 1e6, 1.0)
+    report_figure_in("", "keys that later names have added", keys_after - keys, 0.0)?;
+    report_figure_in("MB", "memory that later names have added", (bytes_after - bytes) / 1e6, 1.0)
 }
 
 async fn lock_all(voters: &Voters, names: Range<usize>) -> Result<()> {

@@ -21,7 +21,7 @@ use crate::agent::Answer;
 use crate::figure::{Figure, Line, samples};
 use crate::proxy::{Network, Proxies};
 use crate::team::Team;
-use crate::{at_once, judge_in, spread};
+use crate::{at_once, report_figure_in, spread};
 
 const TTL: Duration = Duration::from_secs(2);
 /// L/20, but at least 50 ms: how long a renewal in flight may take to be acknowledged.
@@ -96,7 +96,7 @@ fn tell(trials: &[Trial]) -> Result<()> {
     Figure::of_ms("Quorate leader cut off, until to the next leader", &successors)?.print()?;
     let violations: Vec<&String> = trials.iter().flat_map(|trial| &trial.violations).collect();
     #[expect(clippy::cast_precision_loss, reason = "at most a few thousand")]
-    judge_in("trials", "loss of quorum: told leader past until", violations.len() as f64, 0.0)?;
+    report_figure_in("trials", "loss of quorum: told leader past until", violations.len() as f64, 0.0)?;
     if let Some(first) = violations.first() {
         bail!("{} violations of safety; the first: {first}", violations.len());
     }
@@ -176,7 +176,7 @@ impl Group {
         }
         let successor = self.team.successor(leader, broken);
         self.heal(leader)?;
-        seen.judged(self.kind, broken, successor.filter(|_| self.kind == Kind::LeaderCutOff))
+        seen.evaluate(self.kind, broken, successor.filter(|_| self.kind == Kind::LeaderCutOff))
     }
 
     fn break_it(&mut self, round: usize, leader: usize) -> Result<()> {
@@ -240,7 +240,7 @@ impl Seen {
         Ok(())
     }
 
-    fn judged(self, kind: Kind, broken: Instant, successor: Option<Instant>) -> Result<Trial> {
+    fn evaluate(self, kind: Kind, broken: Instant, successor: Option<Instant>) -> Result<Trial> {
         let Self { broken: _, until, last, mut violations } = self;
         let until = until.context("no validity was told")?;
         let (sent, received) = last.context("no 200 was seen")?;

@@ -11,7 +11,7 @@ use tokio::runtime::Builder;
 
 use crate::agent::{Agent, NAMES, Spec, program, wait};
 use crate::figure::{Line, quantile, samples};
-use crate::judge_in;
+use crate::report_figure_in;
 
 const RELEASED: &str = "8712a15";
 /// The default: a fifth of 10 s. In that time a leader renews once and polls four times.
@@ -53,8 +53,8 @@ pub fn measure(urls: &[String]) -> Result<()> {
     });
     for (count, now, share) in [(1, one, 1.0), (MANY, many, 0.1)] {
         let what = format!("server time of each of {count} elections in a process");
-        judge_in("µs", &format!("{what}, to win"), now.won, before.won * share)?;
-        judge_in("µs", &format!("{what}, a renewal"), now.kept, before.kept * share)?;
+        report_figure_in("µs", &format!("{what}, to win"), now.won, before.won * share)?;
+        report_figure_in("µs", &format!("{what}, a renewal"), now.kept, before.kept * share)?;
     }
     Line::Note(format!(
         "server time of an election of the released program: to win {:.0} µs, a renewal with its observations {:.0} µs",

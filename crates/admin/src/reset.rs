@@ -55,7 +55,7 @@ impl Reset {
         let client = ResetClient::new(config).await;
         let surveys = client.survey().await;
         let lists = VoterLists::of_settings(&config.voters);
-        let plan = plan::judge(&lists, gone, config.timing.core.ttl, &surveys)?;
+        let plan = plan::validate(&lists, gone, config.timing.core.ttl, &surveys)?;
         let listeners = if plan.removable.is_empty() { Vec::new() } else { client.listeners(&surveys).await };
         // Everyone who listens for release notifications is a candidate.
         for Response { name, result, .. } in &listeners {

@@ -10,8 +10,8 @@ use quorate_host::files::{self, FileError};
 use quorate_redis::{Credentials, PasswordSource, TlsIdentity, TlsSettings};
 
 use super::environment::Environment;
-use super::judge::checked_file;
 use super::problem::{Problem, ProblemNoted, Problems};
+use super::validator::checked_file;
 use super::values::{SourcedValue, SourcedValues};
 
 /// A voter's own credentials, completed by the common ones.

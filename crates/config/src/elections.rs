@@ -16,8 +16,8 @@ use quorate_redis::{InvalidText, check_election};
 use quorate_settings::WEIGHT;
 
 use self::pattern::Pattern;
-use super::judge::Judge;
 use super::problem::shown;
+use super::validator::Validator;
 use super::values::LIST;
 
 /// More elections are a typing error in a range.
@@ -60,19 +60,19 @@ pub enum ElectionName {
 
 /// The election; of several elections the first one, and all of them. The name is empty if there is none.
 pub(super) fn elections(
-    judge: &mut Judge<'_>,
+    validator: &mut Validator<'_>,
     name: ElectionName,
     warnings: &mut Vec<String>,
 ) -> Option<(String, Option<ElectionSet>)> {
-    let is_balanced = judge.one_of("balance", true, &[("share", true), ("none", false)]);
-    let weight = judge.number("weight", 1, WEIGHT);
+    let is_balanced = validator.one_of("balance", true, &[("share", true), ("none", false)]);
+    let weight = validator.number("weight", 1, WEIGHT);
     let several = |names: BTreeSet<String>, file| {
         let (is_balanced, weight) = (is_balanced?, weight?);
         let first = names.first().cloned().unwrap_or_default();
         Some((first, Some(ElectionSet { names, file, is_balanced, weight })))
     };
     // The later source wins.
-    let written = match (judge.text("election"), judge.text("electionFile")) {
+    let written = match (validator.text("election"), validator.text("electionFile")) {
         (Some(election), Some(file)) if file.origin.is_stronger_than(&election.origin) => (None, Some(file)),
         (Some(election), Some(file)) if election.origin.is_stronger_than(&file.origin) => {
             (Some(election), None)
@@ -82,7 +82,7 @@ pub(super) fn elections(
     match written {
         (None, None) if name == ElectionName::Optional => Some((String::new(), None)),
         (None, None) => {
-            judge.refuse(
+            validator.refuse(
                 "election",
                 "must be given",
                 "name the election, by the key election, QUORATE_ELECTION or --election",
@@ -90,19 +90,19 @@ pub(super) fn elections(
             None
         }
         (Some(_), Some(_)) => {
-            judge.refuse("electionFile", "cannot be given next to election", "remove one of the two");
+            validator.refuse("electionFile", "cannot be given next to election", "remove one of the two");
             None
         }
         (None, Some(file)) => {
             let path = PathBuf::from(&file.value);
             let read = read(&path)
-                .map_err(|InvalidText { rule, remedy }| judge.refuse("electionFile", rule, remedy))
+                .map_err(|InvalidText { rule, remedy }| validator.refuse("electionFile", rule, remedy))
                 .ok()?;
             warnings.extend(read.warnings);
             several(read.names, Some(path))
         }
         (Some(election), None) => {
-            let refuse = |InvalidText { rule, remedy }| judge.refuse("election", rule, remedy);
+            let refuse = |InvalidText { rule, remedy }| validator.refuse("election", rule, remedy);
             let texts = election.value.split(LIST);
             warnings.extend(slips::warnings(texts.clone().map(|text| (&election.origin, text))));
             if !election.value.contains(LIST) && !Pattern::parse(&election.value).has_range() {

@@ -4,9 +4,9 @@ use std::net::IpAddr;
 
 use quorate_redis::{is_dns_label, object_name};
 
-use super::judge::Judge;
 use super::keys::{KEYS, Key, find};
 use super::problem::{ConfigError, Problem, ProblemNoted};
+use super::validator::Validator;
 use super::{Config, Environment};
 
 /// What Kubernetes shows of leadership; all off by default.
@@ -88,13 +88,16 @@ pub(super) fn pod(environment: &Environment) -> Option<PodInfo> {
 }
 
 /// The gates that are on, with the names of their objects.
-pub(super) fn gates(judge: &mut Judge<'_>, election: Option<&str>) -> Result<GateSettings, ProblemNoted> {
+pub(super) fn gates(
+    validator: &mut Validator<'_>,
+    election: Option<&str>,
+) -> Result<GateSettings, ProblemNoted> {
     let lease = election.map(object_name);
-    let pod_label = named(judge, "gates.podLabel.enabled", "gates.podLabel.key", Some(DEFAULT_LABEL));
-    let slice = named(judge, "gates.endpointSlice.enabled", "gates.endpointSlice.service", None);
-    let pod_deletion_cost = is_on(judge, "gates.podDeletionCost.enabled");
-    let events = is_on(judge, "gates.events.enabled");
-    let mirror = named(judge, "gates.leaseMirror.enabled", "gates.leaseMirror.name", lease.as_deref());
+    let pod_label = named(validator, "gates.podLabel.enabled", "gates.podLabel.key", Some(DEFAULT_LABEL));
+    let slice = named(validator, "gates.endpointSlice.enabled", "gates.endpointSlice.service", None);
+    let pod_deletion_cost = is_on(validator, "gates.podDeletionCost.enabled");
+    let events = is_on(validator, "gates.events.enabled");
+    let mirror = named(validator, "gates.leaseMirror.enabled", "gates.leaseMirror.name", lease.as_deref());
     Ok(GateSettings {
         pod_label: pod_label?,
         endpoint_slice: slice?,
@@ -104,11 +107,11 @@ pub(super) fn gates(judge: &mut Judge<'_>, election: Option<&str>) -> Result<Gat
     })
 }
 
-fn is_on(judge: &mut Judge<'_>, key: &str) -> Result<bool, ProblemNoted> {
-    let is_on = judge.switch(key, false).ok_or(ProblemNoted)?;
+fn is_on(validator: &mut Validator<'_>, key: &str) -> Result<bool, ProblemNoted> {
+    let is_on = validator.switch(key, false).ok_or(ProblemNoted)?;
     if is_on && !cfg!(feature = "kubernetes") {
         let remedy = "set it to false, or build with the feature kubernetes";
-        judge.refuse(key, "is not part of this build", remedy);
+        validator.refuse(key, "is not part of this build", remedy);
         return Err(ProblemNoted);
     }
     Ok(is_on)
@@ -116,19 +119,19 @@ fn is_on(judge: &mut Judge<'_>, key: &str) -> Result<bool, ProblemNoted> {
 
 /// The name of a gate's object, if the gate is on.
 fn named(
-    judge: &mut Judge<'_>,
+    validator: &mut Validator<'_>,
     switch: &str,
     key: &str,
     default: Option<&str>,
 ) -> Result<Option<String>, ProblemNoted> {
-    if !is_on(judge, switch)? {
+    if !is_on(validator, switch)? {
         return Ok(None);
     }
-    let Some(name) = judge.text(key).map(|entry| entry.value.as_str()).or(default) else {
+    let Some(name) = validator.text(key).map(|entry| entry.value.as_str()).or(default) else {
         // Without an election there is no default name. That problem is noted elsewhere.
         if key == "gates.endpointSlice.service" {
             let remedy = "name a Service without selector, in the namespace of the pod";
-            judge.refuse(key, "must be given", remedy);
+            validator.refuse(key, "must be given", remedy);
         }
         return Err(ProblemNoted);
     };
@@ -157,7 +160,7 @@ fn named(
     if is_good {
         return Ok(Some(name.to_owned()));
     }
-    judge.refuse(key, rule, remedy);
+    validator.refuse(key, rule, remedy);
     Err(ProblemNoted)
 }
 

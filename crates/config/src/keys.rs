@@ -1,5 +1,5 @@
 //! The table of keys. Flags, variables, `--print-config`, completions and the tables of docs/configuration.md are made
-//! from its rows. Values are not validated here (see `judge.rs`).
+//! from its rows. Values are not validated here (see `validator.rs`).
 
 use std::cmp::Ordering;
 use std::time::Duration;

@@ -12,7 +12,6 @@ mod elections;
 mod environment;
 mod fields;
 mod gates;
-mod judge;
 pub mod keys;
 mod log;
 pub mod masking;
@@ -21,6 +20,7 @@ mod print;
 mod problem;
 mod socket;
 mod timing;
+mod validator;
 mod values;
 mod voters;
 mod yaml;
@@ -32,13 +32,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use advertise::default_advertise;
-use judge::Judge;
 use keys::{CONFIG_ENVIRONMENT, FORMER_VOTERS, VOTERS};
 use problem::Problems;
 use quorate_host::files;
 use quorate_proto::{ResetPolicy, TrustServers};
 use quorate_redis::{Listed, PasswordSource, VoterSettings};
 pub use quorate_work::Watchdog;
+use validator::Validator;
 pub use values::LIST;
 use values::Values;
 
@@ -202,7 +202,7 @@ pub fn load_with(
     let file = read_file(flags, environment, &mut values, &mut problems)?;
     let mut warnings = environment::read(environment, &mut values, &mut problems);
     read_flags(flags, &mut values);
-    let config = judge(&values, environment, name, &mut problems, &mut warnings);
+    let config = validate(&values, environment, name, &mut problems, &mut warnings);
     problems.into_result()?;
     match config {
         Some(config) => {
@@ -228,16 +228,16 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
     // The agent itself has logged these warnings.
     let mut ignored = environment::read(environment, &mut values, &mut problems);
     read_flags(flags, &mut values);
-    let mut judge = Judge::new(&values, &mut problems);
-    let http = fields::http(&mut judge);
-    let elections = elections::elections(&mut judge, ElectionName::Optional, &mut ignored);
+    let mut validator = Validator::new(&values, &mut problems);
+    let http = fields::http(&mut validator);
+    let elections = elections::elections(&mut validator, ElectionName::Optional, &mut ignored);
     let names = |(name, several): (String, Option<ElectionSet>)| match several {
         Some(several) => several.names,
         None if name.is_empty() => BTreeSet::new(),
         None => BTreeSet::from([name]),
     };
     let elections = elections.map(names).unwrap_or_default();
-    let identity = fields::name_for_people(&mut judge, "identity").unwrap_or_default();
+    let identity = fields::name_for_people(&mut validator, "identity").unwrap_or_default();
     problems.into_result()?;
     let http = http.ok_or_else(|| Problem::new("http", "could not be judged", "report this as a bug"))?;
     Ok(OwnAgent { http, elections, identity })
@@ -297,48 +297,49 @@ fn read_flags(flags: &Flags, values: &mut Values) {
 }
 
 /// Validates all keys, and notes every problem. Returns `None` if there is one.
-fn judge(
+fn validate(
     values: &Values,
     environment: &Environment,
     name: ElectionName,
     problems: &mut Problems,
     warnings: &mut Vec<String>,
 ) -> Option<Config> {
-    let mut judge = Judge::new(values, problems);
-    let (election, several) = elections::elections(&mut judge, name, warnings).unzip();
-    let (priority, failback) = (preference::priority(&mut judge), preference::failback(&mut judge));
-    let key_prefix = fields::key_prefix(&mut judge);
+    let mut validator = Validator::new(values, problems);
+    let (election, several) = elections::elections(&mut validator, name, warnings).unzip();
+    let (priority, failback) = (preference::priority(&mut validator), preference::failback(&mut validator));
+    let key_prefix = fields::key_prefix(&mut validator);
     let default_identity = environment.text("POD_NAME").or(environment.host_name());
-    let identity = fields::name_for_people(&mut judge, "identity");
-    let cluster = fields::name_for_people(&mut judge, "cluster");
-    let advertise = fields::name_for_people(&mut judge, "advertise");
-    let allow_single = judge.switch("allowSingleVoter", false);
-    let timing = timing::judge(&mut judge);
-    let readiness = judge.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
-    let on_epoch_reset = judge.choice("onEpochReset", ResetPolicy::default(), RESET_POLICIES, reset_policy);
-    let trust = fields::trust_servers(&mut judge, on_epoch_reset);
-    let watchdog = fields::watchdog(&mut judge);
-    let status_file = fields::status_file(&mut judge);
-    let http = fields::http(&mut judge);
-    let metrics = fields::metrics(&mut judge);
-    let log = fields::log(&mut judge);
-    let gates = gates::gates(&mut judge, election.as_deref());
+    let identity = fields::name_for_people(&mut validator, "identity");
+    let cluster = fields::name_for_people(&mut validator, "cluster");
+    let advertise = fields::name_for_people(&mut validator, "advertise");
+    let allow_single = validator.switch("allowSingleVoter", false);
+    let timing = timing::validate(&mut validator);
+    let readiness = validator.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);
+    let on_epoch_reset =
+        validator.choice("onEpochReset", ResetPolicy::default(), RESET_POLICIES, reset_policy);
+    let trust = fields::trust_servers(&mut validator, on_epoch_reset);
+    let watchdog = fields::watchdog(&mut validator);
+    let status_file = fields::status_file(&mut validator);
+    let http = fields::http(&mut validator);
+    let metrics = fields::metrics(&mut validator);
+    let log = fields::log(&mut validator);
+    let gates = gates::gates(&mut validator, election.as_deref());
     let is_unfit = default_identity.is_some_and(|name| name.is_empty() || name.chars().any(char::is_control));
     if values.get("identity").is_none() && is_unfit {
-        judge.refuse(
+        validator.refuse(
             "identity",
             "is POD_NAME, which must be text without control characters",
             "set --identity",
         );
     }
     if values.get("identity").is_none() && default_identity.is_none() {
-        judge.refuse(
+        validator.refuse(
             "identity",
             "must be given, because there is neither POD_NAME nor a host name",
             "set --identity",
         );
     }
-    let voters = voters::judge(values, environment, allow_single.unwrap_or(true), problems, warnings);
+    let voters = voters::validate(values, environment, allow_single.unwrap_or(true), problems, warnings);
     let (watchdog_name, watchdog) = watchdog.ok()?;
     let trust = trust?;
     Some(Config {

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::judge::Judge;
 use super::keys::{SOCKET, SOCKET_MODE};
 use super::problem::ProblemNoted;
+use super::validator::Validator;
 
 /// The kernel takes 107 bytes.
 const LONGEST_PATH: usize = 100;
@@ -20,18 +20,18 @@ pub struct Socket {
 }
 
 /// The socket, if one is given. Whether it can be bound is found when it is bound.
-pub(super) fn judge(judge: &mut Judge<'_>) -> Result<Option<Socket>, ProblemNoted> {
-    let mode = judge.text(SOCKET_MODE).map_or(Some(OWNER_ONLY), |entry| mode(&entry.value));
+pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, ProblemNoted> {
+    let mode = validator.text(SOCKET_MODE).map_or(Some(OWNER_ONLY), |entry| mode(&entry.value));
     if mode.is_none() {
         let remedy = "write 0600 for this user alone, 0660 for its group, too; in YAML in quotes";
-        judge.refuse(SOCKET_MODE, "must be an octal mode that lets the owner read and write", remedy);
+        validator.refuse(SOCKET_MODE, "must be an octal mode that lets the owner read and write", remedy);
     }
-    let Some(entry) = judge.text(SOCKET) else { return mode.map(|_| None).ok_or(ProblemNoted) };
+    let Some(entry) = validator.text(SOCKET) else { return mode.map(|_| None).ok_or(ProblemNoted) };
     let (text, path) = (&entry.value, PathBuf::from(&entry.value));
     let is_file = path.file_name().is_some() && !text.ends_with('/') && !text.contains("://");
     if !is_file || text.len() > LONGEST_PATH || text.contains('\0') {
         let rule = format!("must be the path of a file, of at most {LONGEST_PATH} bytes");
-        judge.refuse(SOCKET, rule, "give one such as /run/quorate/agent.sock");
+        validator.refuse(SOCKET, rule, "give one such as /run/quorate/agent.sock");
         return Err(ProblemNoted);
     }
     Ok(Some(Socket { path, mode: mode.ok_or(ProblemNoted)? }))

@@ -9,8 +9,8 @@ use quorate_settings::timing::{
 };
 
 use super::duration;
-use super::judge::Judge;
 use super::problem::Problem;
+use super::validator::Validator;
 use super::values::SourcedValue;
 
 /// Presets are names for a ttl.
@@ -18,8 +18,8 @@ const PRESETS: [(&str, Duration); 3] =
     [("fast", Duration::from_secs(5)), ("lan", DEFAULT_TTL), ("regions", Duration::from_secs(30))];
 
 /// The configured durations. `None` if a problem was noted.
-pub(super) fn judge(judge: &mut Judge<'_>) -> Option<ElectionTiming> {
-    let known = ttl(judge);
+pub(super) fn validate(validator: &mut Validator<'_>) -> Option<ElectionTiming> {
+    let known = ttl(validator);
     // Without a valid ttl, the others are still checked as far as possible.
     let ttl = known.unwrap_or(*TTL.end());
     let derived = ElectionTiming::of_ttl(ttl);
@@ -29,7 +29,7 @@ pub(super) fn judge(judge: &mut Judge<'_>) -> Option<ElectionTiming> {
         if known.is_some() {
             max = format!("{} ({max})", duration::format(*range.end()));
         }
-        judge.duration(key, default, range, &format!("{} to {max}", duration::format(bounds.min)))
+        validator.duration(key, default, range, &format!("{} to {max}", duration::format(bounds.min)))
     };
     let core = derived.core;
     let renew_interval = within("timing.renewInterval", core.renew_interval, RENEW_INTERVAL);
@@ -38,7 +38,8 @@ pub(super) fn judge(judge: &mut Judge<'_>) -> Option<ElectionTiming> {
     let stop_grace = within("timing.stopGrace", derived.stop_grace, STOP_GRACE);
     let fence_margin = within("timing.fenceMargin", derived.fence_margin, FENCE_MARGIN);
     let allowed = format!("{} to 1h", duration::format(*DRAIN_TIMEOUT.start()));
-    let drain_timeout = judge.duration("timing.drainTimeout", derived.drain_timeout, DRAIN_TIMEOUT, &allowed);
+    let drain_timeout =
+        validator.duration("timing.drainTimeout", derived.drain_timeout, DRAIN_TIMEOUT, &allowed);
     let timing = ElectionTiming {
         core: Timing {
             ttl: known?,
@@ -52,14 +53,14 @@ pub(super) fn judge(judge: &mut Judge<'_>) -> Option<ElectionTiming> {
         fence_margin: fence_margin?,
         drain_timeout: drain_timeout?,
     };
-    let checked = check_ladder(&timing, |key| judge.written(key));
-    judge.note(checked).map(|()| timing)
+    let checked = check_ladder(&timing, |key| validator.written(key));
+    validator.note(checked).map(|()| timing)
 }
 
 /// The ttl that was given, or that of the preset. The later source wins; within one source, the ttl wins.
-fn ttl(judge: &mut Judge<'_>) -> Option<Duration> {
-    let preset = judge.one_of("timing.preset", DEFAULT_TTL, &PRESETS)?;
-    let preset_wins = match (judge.written("timing.preset"), judge.written("timing.ttl")) {
+fn ttl(validator: &mut Validator<'_>) -> Option<Duration> {
+    let preset = validator.one_of("timing.preset", DEFAULT_TTL, &PRESETS)?;
+    let preset_wins = match (validator.written("timing.preset"), validator.written("timing.ttl")) {
         (Some(preset), Some(ttl)) => preset.origin.is_stronger_than(&ttl.origin),
         (_, None) => true,
         (None, Some(_)) => false,
@@ -67,11 +68,11 @@ fn ttl(judge: &mut Judge<'_>) -> Option<Duration> {
     if preset_wins {
         return Some(preset);
     }
-    let ttl = judge.duration("timing.ttl", DEFAULT_TTL, TTL, "1s to 10m")?;
+    let ttl = validator.duration("timing.ttl", DEFAULT_TTL, TTL, "1s to 10m")?;
     if is_valid_ttl(ttl) {
         return Some(ttl);
     }
-    judge.refuse("timing.ttl", "must be whole milliseconds from 1s to 10m", "the voters count in them");
+    validator.refuse("timing.ttl", "must be whole milliseconds from 1s to 10m", "the voters count in them");
     None
 }
 

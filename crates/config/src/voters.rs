@@ -18,7 +18,7 @@ const EXAMPLE: &str =
     "`--voter a=redis://host:6379`, QUORATE_VOTERS=\"a=redis://…,b=redis://…,c=redis://…\" or the key voters";
 
 /// The voters of both lists. Every problem is noted.
-pub(super) fn judge(
+pub(super) fn validate(
     values: &Values,
     environment: &Environment,
     allow_single: bool,
@@ -75,7 +75,7 @@ fn with_former(
     environment: &Environment,
     problems: &mut Problems,
 ) -> Option<Vec<VoterSettings>> {
-    let judged = written.voters.iter().enumerate().map(|(index, former)| {
+    let validated = written.voters.iter().enumerate().map(|(index, former)| {
         let label = format!("{FORMER_VOTERS}[{index}].");
         let name = former.entries.get("name").map(|entry| &entry.value);
         match voters.iter().find(|voter| Some(&voter.name) == name) {
@@ -86,8 +86,8 @@ fn with_former(
             None => one(former, &label, common, environment, problems),
         }
     });
-    let judged: Vec<Option<VoterSettings>> = judged.collect();
-    let all = with_former_voters(voters.to_vec(), judged.into_iter().collect::<Option<_>>()?);
+    let validated: Vec<Option<VoterSettings>> = validated.collect();
+    let all = with_former_voters(voters.to_vec(), validated.into_iter().collect::<Option<_>>()?);
     problems.note(all.map_err(|InvalidText { rule, remedy }| {
         Problem::new(FORMER_VOTERS, rule, remedy).at(&written.origin)
     }))

@@ -206,7 +206,7 @@ impl VoterChange {
             }
         }
         for (voter, response) in responses {
-            let obstacle = self.judge(*voter, response);
+            let obstacle = self.obstacle_of(*voter, response);
             self.obstacles[*voter] = obstacle;
             if obstacle.is_none() {
                 self.passed.insert(*voter);
@@ -215,7 +215,7 @@ impl VoterChange {
         self.advance(now);
     }
 
-    fn judge(&self, voter: VoterIndex, response: &VoterResponse) -> Option<ChangeObstacle> {
+    fn obstacle_of(&self, voter: VoterIndex, response: &VoterResponse) -> Option<ChangeObstacle> {
         let (planted, is_over) = (self.settings.planted, self.list.version().stage == ListStage::Present);
         match response {
             // Candidates that have the present list alone give no floor to a voter that is back with an earlier value.

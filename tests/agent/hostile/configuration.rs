@@ -32,7 +32,7 @@ fn corpus() -> Vec<Vec<u8>> {
 }
 
 /// Loads it as `quorate run --config` does.
-fn is_judged(directory: &Path, text: &[u8]) {
+fn is_validated(directory: &Path, text: &[u8]) {
     let file = directory.join("quorate.yaml");
     fs::write(&file, text).unwrap();
     let flags = Flags { file: Some(file), ..Flags::default() };
@@ -51,7 +51,7 @@ fn is_judged(directory: &Path, text: &[u8]) {
 fn every_file_of_the_corpus_is_a_configuration_or_refused_soon() {
     let directory = tempfile::tempdir().unwrap();
     for text in corpus() {
-        is_judged(directory.path(), &text);
+        is_validated(directory.path(), &text);
     }
 }
 
@@ -142,7 +142,7 @@ fn every_change_of_a_file_is_a_configuration_or_refused_soon() {
     let config = Config { cases: CASES, failure_persistence: None, ..Config::default() };
     let changes = (prop::sample::select(corpus), prop::collection::vec(edit(), 1..12));
     let outcome = TestRunner::new(config).run(&changes, |(text, edits)| {
-        is_judged(directory.path(), &edited(text, &edits));
+        is_validated(directory.path(), &edited(text, &edits));
         Ok(())
     });
     assert!(outcome.is_ok(), "{}", outcome.unwrap_err());

@@ -3,7 +3,7 @@
 use super::examine::Examined;
 use super::finding::{Findings, Topic};
 
-pub(super) fn judge(voter: &Examined, findings: &mut Findings<'_>) {
+pub(super) fn check(voter: &Examined, findings: &mut Findings<'_>) {
     several_servers(voter, findings);
     if voter.group.is_none() {
         replicas(voter, findings);

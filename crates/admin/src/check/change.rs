@@ -37,7 +37,7 @@ fn stored(voter: &Examined) -> Option<ListVersion> {
 }
 
 /// The only finding about a retired voter: nothing else matters any more.
-pub(super) fn judge_retired(voter: &Examined, findings: &mut Findings<'_>) {
+pub(super) fn check_retired(voter: &Examined, findings: &mut Findings<'_>) {
     if stored(voter).is_some_and(|version| version.stage == ListStage::Former) {
         findings.failure(
             Topic::VoterChange,
@@ -58,7 +58,7 @@ pub(super) fn judge_retired(voter: &Examined, findings: &mut Findings<'_>) {
 }
 
 /// Findings about the change as a whole.
-pub(super) fn judge_all(
+pub(super) fn check_all(
     voters: &[Examined],
     candidates: &[CandidateStatus],
     report: &Report,

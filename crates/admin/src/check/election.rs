@@ -20,7 +20,7 @@ use crate::voters::twins;
 const TTL_FACTOR: u64 = 2;
 
 /// Findings about one voter; `is_first` if no voter has kept data for long enough to vote, as at a first start.
-pub(super) fn judge(
+pub(super) fn check(
     voter: &Examined,
     report: &VoterReport,
     electorate: &str,
@@ -30,7 +30,7 @@ pub(super) fn judge(
 ) {
     let is_awaited = report.part == Part::New && voter.poll.lists.list().version().stage == ListStage::Former;
     match report.state {
-        _ if super::trust::judge(voter, report.state, findings) => {}
+        _ if super::trust::check(voter, report.state, findings) => {}
         // Replicas, duplicates and errors of the connection have findings of their own.
         Condition::Member | Condition::Duplicate | Condition::Replica | Condition::Retired => {}
         Condition::Amnesia | Condition::Joining if is_awaited => findings.note(
@@ -152,7 +152,7 @@ fn other_lists(voter: &Examined, electorate: &str, findings: &mut Findings<'_>) 
 }
 
 /// Findings about all voters together.
-pub(super) fn judge_all(
+pub(super) fn check_all(
     voters: &[Examined],
     report: &Report,
     ttl: Duration,

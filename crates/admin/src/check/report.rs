@@ -131,18 +131,18 @@ impl CheckReport {
         for (voter, polled) in voters.iter().zip(&report.voter) {
             let found = &mut Findings::info(Some(&voter.name), &mut findings);
             if polled.state == Condition::Retired {
-                change::judge_retired(voter, found);
+                change::check_retired(voter, found);
                 continue;
             }
             let electorate = &voter.poll.lists.electorate();
-            server::judge(voter, &config.timing.core, found);
-            election::judge(voter, polled, electorate, is_first, config.timing.core.ttl, found);
+            server::check(voter, &config.timing.core, found);
+            election::check(voter, polled, electorate, is_first, config.timing.core.ttl, found);
             format_1::check_records(voter, electorate, found);
         }
         // Retired voters come last.
         let asked = voters.get(..report.list.asked().len()).unwrap_or(voters);
-        election::judge_all(asked, &report, config.timing.core.ttl, &mut findings);
-        change::judge_all(voters, candidates, &report, &mut Findings::info(None, &mut findings));
+        election::check_all(asked, &report, config.timing.core.ttl, &mut findings);
+        change::check_all(voters, candidates, &report, &mut Findings::info(None, &mut findings));
         // The worst first. The sort is stable, so equally bad findings keep their order.
         findings.sort_by_key(|finding| std::cmp::Reverse(finding.severity));
         let count = |severity| findings.iter().filter(|finding| finding.severity == severity).count();

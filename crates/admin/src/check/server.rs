@@ -27,16 +27,16 @@ const TIMEOUTS_TO_CONNECT: u32 = 2;
 /// An election takes two round trips, or three after a race, and should rarely exceed the voter timeout.
 const ROUND_TRIPS_IN_A_TIMEOUT: u32 = 3;
 
-pub(super) fn judge(voter: &Examined, timing: &Timing, findings: &mut Findings<'_>) {
+pub(super) fn check(voter: &Examined, timing: &Timing, findings: &mut Findings<'_>) {
     if let Some(group) = &voter.group {
-        witnesses::judge(group, findings);
+        witnesses::check(group, findings);
     }
     let inspection = match &voter.inspection {
         Ok(inspection) => inspection,
         Err(_) if voter.group.as_ref().is_some_and(|group| group.verdict.is_err()) => return,
         Err(error) => return access::unreachable(error, findings),
     };
-    address::judge(voter, findings);
+    address::check(voter, findings);
     access::rights(voter, inspection, findings);
     role(voter, findings);
     // The other modes do not read the replication id.

@@ -7,7 +7,7 @@ use super::finding::{Findings, Topic};
 use crate::status::voter::Condition;
 
 /// Returns `true` if the findings explain the voter's state, which then needs no other.
-pub(super) fn judge(voter: &Examined, state: Condition, findings: &mut Findings<'_>) -> bool {
+pub(super) fn check(voter: &Examined, state: Condition, findings: &mut Findings<'_>) -> bool {
     let (poll, trust) = (&voter.poll, voter.poll.trust);
     if trust != TrustServers::None && voter.inspection.as_ref().is_ok_and(|found| found.facts.is_empty()) {
         findings.note(

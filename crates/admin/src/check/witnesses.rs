@@ -13,7 +13,7 @@ const ENOUGH: usize = 3;
 /// Two lists may have majorities that share no witness.
 const AT_ALL_CANDIDATES: &str = "give all candidates the same list";
 
-pub(super) fn judge(survey: &GroupSurvey, findings: &mut Findings<'_>) {
+pub(super) fn check(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let mut errors = survey.answers.iter().map(|(_, answer)| answer.as_ref().err().map(|error| error.kind));
     let first = errors.next().flatten();
     let has_one_cause = first.is_some() && errors.all(|kind| kind == first);

@@ -37,7 +37,7 @@ pub struct Plan {
 /// # Errors
 ///
 /// Why nothing may be removed.
-pub(super) fn judge(
+pub(super) fn validate(
     lists: &VoterLists,
     gone: &[String],
     own_ttl: Duration,

@@ -144,9 +144,9 @@ impl Report {
         let strongest = holding.as_ref().map(LeaseHolder::leader);
         let leader = strongest.clone().filter(|_| is_leading);
         let ballot = holding.as_ref().map(|holding| holding.ballot).filter(|_| is_leading);
-        let judged = polls.iter().zip(&conditions).enumerate();
+        let classified = polls.iter().zip(&conditions).enumerate();
         let voter =
-            judged.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
+            classified.map(|(index, (poll, &one))| voter(poll, Part::of(index, list), one, ballot)).collect();
         Self {
             election: election.to_owned(),
             identity: (),

@@ -11,12 +11,12 @@ use super::duration;
 use super::problem::{Problem, Problems};
 use super::values::{SourcedValue, Values};
 
-pub(super) struct Judge<'a> {
+pub(super) struct Validator<'a> {
     values: &'a Values,
     problems: &'a mut Problems,
 }
 
-impl<'a> Judge<'a> {
+impl<'a> Validator<'a> {
     pub(super) fn new(values: &'a Values, problems: &'a mut Problems) -> Self {
         Self { values, problems }
     }
