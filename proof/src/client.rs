@@ -97,7 +97,7 @@ impl Client {
     /// Whether it knows that it cannot attempt yet.
     #[must_use]
     pub fn must_wait(&self, now: Moment) -> bool {
-        self.candidate().is_some_and(|candidate| candidate.outlook(now).is_some())
+        self.candidate().is_some_and(|candidate| candidate.wait_estimate(now).is_some())
     }
 
     /// Promises time in a verified term, without a fence margin.

@@ -36,10 +36,10 @@ mod floor;
 mod following;
 mod holders;
 mod notifications;
-mod outlook;
 mod renaming;
 mod sharing;
 mod voters;
+mod wait_estimate;
 
 use std::time::Duration;
 
@@ -49,11 +49,11 @@ use self::inert::Inertness;
 pub use self::invariants::CHECKS_INVARIANTS;
 use self::leading::Leader;
 pub use self::optimistic_grant::KnownVoter;
-pub use self::outlook::Outlook;
 use self::requests::Outbox;
 pub use self::sharing::SharedPolls;
 use self::state::Role;
 use self::voters::Voters;
+pub use self::wait_estimate::WaitEstimate;
 use self::wake::Wake;
 use super::decision::Decision;
 use super::event::{Action, CandidateSettings, Event, Randomness, VoterIndex, VoterView};
@@ -198,9 +198,9 @@ impl Candidate {
     /// What this standby waits for. `None`: it does not wait, or the next responses may let it attempt, or fewer than a
     /// quorum of voters respond.
     #[must_use]
-    pub fn outlook(&self, now: Moment) -> Option<Outlook> {
+    pub fn wait_estimate(&self, now: Moment) -> Option<WaitEstimate> {
         let is_standby = self.role() == Role::Standby;
-        is_standby.then(|| Outlook::of(&self.voters, &self.outbox, self.engine.releaser(), now))?
+        is_standby.then(|| WaitEstimate::of(&self.voters, &self.outbox, self.engine.releaser(), now))?
     }
 
     /// The voters, and which of them decide for this candidate. Only `handle` changes this.

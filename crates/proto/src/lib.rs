@@ -28,7 +28,7 @@ mod voter_set;
 mod witnesses;
 mod words;
 
-pub use candidate::{CHECKS_INVARIANTS, Candidate, KnownVoter, Outlook, SharedPolls};
+pub use candidate::{CHECKS_INVARIANTS, Candidate, KnownVoter, SharedPolls, WaitEstimate};
 pub use decision::{AttemptFailure, Decision, VoterCensus, WaitReason};
 pub use event::{
     Action, CandidateSettings, Cooldown, EndReason, Event, Mismatch, Randomness, RequestId, ResetKind,

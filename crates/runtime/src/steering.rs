@@ -73,7 +73,7 @@ const LAST_NOTES: Duration = Duration::from_millis(200);
 
 /// An election of a candidacy. Two may have one name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct SeatId {
+pub(super) struct EntryId {
     pub(super) election: String,
     pub(super) number: u64,
 }
@@ -82,9 +82,9 @@ pub(super) struct SeatId {
 pub(super) enum Change {
     /// The names of all, including those that have yet to join. Others are no longer steered.
     Names(BTreeSet<String>),
-    Join(SeatId, ElectionHandle, CandidateControl),
+    Join(EntryId, ElectionHandle, CandidateControl),
     Event(ElectionHandle, Box<ElectionEvent>),
-    Leave(SeatId, ElectionHandle),
+    Leave(EntryId, ElectionHandle),
     /// All are being handed over, and this process wants no share any more.
     Withdraw,
 }

@@ -35,7 +35,7 @@ struct Room {
 }
 
 /// A taker in a room, until this is dropped.
-struct Seat<'a> {
+struct Waiter<'a> {
     rooms: &'a WaitingRooms,
     key: RoomKey,
 }
@@ -52,12 +52,12 @@ impl WaitingRooms {
         wait: Option<Duration>,
         start: impl FnOnce() -> F,
     ) -> Result<Leadership, NotAcquired> {
-        let (begun, (seat, door)) = (clock::now().at, self.enter(key));
+        let (begun, (waiter, door)) = (clock::now().at, self.enter(key));
         let _first = match (door.try_lock(), wait) {
             (Ok(first), _) => first,
             (Err(_), None) => door.lock().await,
             (Err(_), Some(limit)) => {
-                tokio::time::timeout(limit, door.lock()).await.map_err(|_| seat.refusal(limit))?
+                tokio::time::timeout(limit, door.lock()).await.map_err(|_| waiter.refusal(limit))?
             }
         };
         let mut starting = pin!(start());
@@ -65,33 +65,33 @@ impl WaitingRooms {
             started?
         } else {
             // What the takers before have seen is old by the time that this one is admitted.
-            seat.with_room(|room| (room.first, room.last_refusal) = Default::default());
+            waiter.with_room(|room| (room.first, room.last_refusal) = Default::default());
             starting.await?
         };
-        seat.with_room(|room| room.first = (election.downgrade(), clock::now().at));
+        waiter.with_room(|room| room.first = (election.downgrade(), clock::now().at));
         // Boxed, so that the takers who wait stay small.
         let taken = match left_of(wait, begun) {
             Some(left) => Box::pin(election.campaign_explained(left)).await,
             None => Box::pin(election.campaign_with_warning()).await.map_err(NotAcquired::from),
         };
         let taken = taken.map_err(|refused| match refused.error {
-            Error::Undecided { .. } | Error::VotersMissing { .. } => seat.refusal(wait.unwrap_or_default()),
+            Error::Undecided { .. } | Error::VotersMissing { .. } => waiter.refusal(wait.unwrap_or_default()),
             _ => refused,
         });
-        if seat.with_room(|room| room.takers > 1) {
+        if waiter.with_room(|room| room.takers > 1) {
             let refusal = taken
                 .as_ref()
-                .map_or_else(Clone::clone, |_| seat.refusal(clock::now().at.observer_elapsed(begun)));
-            seat.with_room(|room| room.last_refusal = Some(Box::new(refusal)));
+                .map_or_else(Clone::clone, |_| waiter.refusal(clock::now().at.observer_elapsed(begun)));
+            waiter.with_room(|room| room.last_refusal = Some(Box::new(refusal)));
         }
         taken
     }
 
-    fn enter(&self, key: RoomKey) -> (Seat<'_>, Arc<tokio::sync::Mutex<()>>) {
+    fn enter(&self, key: RoomKey) -> (Waiter<'_>, Arc<tokio::sync::Mutex<()>>) {
         let mut all = self.all();
         let room = all.entry(key.clone()).or_default();
         room.takers += 1;
-        (Seat { rooms: self, key }, Arc::clone(&room.door))
+        (Waiter { rooms: self, key }, Arc::clone(&room.door))
     }
 
     fn all(&self) -> MutexGuard<'_, HashMap<RoomKey, Room>> {
@@ -99,7 +99,7 @@ impl WaitingRooms {
     }
 }
 
-impl Seat<'_> {
+impl Waiter<'_> {
     fn with_room<T: Default>(&self, act: impl FnOnce(&mut Room) -> T) -> T {
         self.rooms.all().get_mut(&self.key).map(act).unwrap_or_default()
     }
@@ -119,7 +119,7 @@ impl Seat<'_> {
     }
 }
 
-impl Drop for Seat<'_> {
+impl Drop for Waiter<'_> {
     fn drop(&mut self) {
         let mut all = self.rooms.all();
         let is_empty = all.get_mut(&self.key).is_some_and(|room| {

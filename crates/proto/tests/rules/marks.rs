@@ -203,9 +203,9 @@ fn a_lock_knows_how_long_it_has_to_wait_and_when_the_holder_renewed() {
     lab.pass(3 * TTL);
     lab.start_lock(1, TTL);
     lab.pass(2 * ONE_WAY);
-    let outlook = lab.participants[1].candidate.as_ref().unwrap().outlook(lab.moment(1)).unwrap();
-    assert_eq!((outlook.wait, outlook.is_held), (observer_wait(TTL), true));
-    assert!(outlook.renewed_ago.unwrap().abs_diff(lab.now() - renewed) < Duration::from_millis(1));
+    let wait_estimate = lab.participants[1].candidate.as_ref().unwrap().wait_estimate(lab.moment(1)).unwrap();
+    assert_eq!((wait_estimate.wait, wait_estimate.is_held), (observer_wait(TTL), true));
+    assert!(wait_estimate.renewed_ago.unwrap().abs_diff(lab.now() - renewed) < Duration::from_millis(1));
 }
 
 /// Each process takes a name of its own and is killed. Nobody runs for long enough to count time.

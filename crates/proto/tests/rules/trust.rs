@@ -74,10 +74,10 @@ fn with_all_a_candidate_that_has_just_started_leads_when_the_lease_key_expires()
     lab.pass(TTL / 2 + Duration::from_millis(77));
     lab.start(1);
     lab.pass(SHORT);
-    let outlook = lab.participants[1].candidate.as_ref().unwrap().outlook(lab.moment(1)).unwrap();
+    let wait_estimate = lab.participants[1].candidate.as_ref().unwrap().wait_estimate(lab.moment(1)).unwrap();
     let took = lab.pass_until(TTL / 2, |lab| lab.leads(1));
     assert!(
-        took > TTL / 3 && outlook.wait.abs_diff(took) < Duration::from_millis(20),
-        "{outlook:?}, {took:?}"
+        took > TTL / 3 && wait_estimate.wait.abs_diff(took) < Duration::from_millis(20),
+        "{wait_estimate:?}, {took:?}"
     );
 }

@@ -283,6 +283,6 @@ fn a_record_that_was_left_at_one_voter_is_no_crash_while_another_voter_is_renewe
     let ballot = lab.observe(0).seen.holder.unwrap();
     lab.ask_directly(0, Operation::Release { ballot });
     lab.pass(TTL / 10);
-    let outlook = lab.participants[1].candidate.as_ref().unwrap().outlook(lab.moment(1)).unwrap();
-    assert_eq!((outlook.held_at, outlook.is_overdue), (Some(2), false));
+    let wait_estimate = lab.participants[1].candidate.as_ref().unwrap().wait_estimate(lab.moment(1)).unwrap();
+    assert_eq!((wait_estimate.held_at, wait_estimate.is_overdue), (Some(2), false));
 }

@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_proto::{
-    Cooldown, Decision, Event, LeaseKey, Observation, Outlook, Refusal, Standing, Term, VoterIndex,
-    VoterResponse, WaitReason, whole_ms,
+    Cooldown, Decision, Event, LeaseKey, Observation, Refusal, Standing, Term, VoterIndex, VoterResponse,
+    WaitEstimate, WaitReason, whole_ms,
 };
 use tracing::field::display;
 use tracing::{Span, debug, trace};
@@ -96,21 +96,25 @@ impl DebugLog {
     }
 
     /// A wait whose end is known. A holder that renews its lease has no such end.
-    pub(super) fn wait(&mut self, outlook: &Outlook, reporter: &Reporter) {
+    pub(super) fn wait(&mut self, wait_estimate: &WaitEstimate, reporter: &Reporter) {
         self.log(reporter, |history, span| {
-            let message = match outlook {
-                Outlook { is_held: false, .. } => Some("waiting for voters to become old enough to vote"),
-                Outlook { held_at: None, .. } => Some("waiting for the lock of another client to expire"),
-                Outlook { is_overdue: true, .. } => {
+            let message = match wait_estimate {
+                WaitEstimate { is_held: false, .. } => {
+                    Some("waiting for voters to become old enough to vote")
+                }
+                WaitEstimate { held_at: None, .. } => {
+                    Some("waiting for the lock of another client to expire")
+                }
+                WaitEstimate { is_overdue: true, .. } => {
                     Some("waiting for a lease to expire: its holder has stopped renewing")
                 }
-                Outlook { .. } => None,
+                WaitEstimate { .. } => None,
             };
             if std::mem::replace(&mut history.timed_wait, message) != message
                 && let Some(message) = message
             {
-                let renewed_ago_ms = outlook.renewed_ago.map(whole_ms);
-                debug!(parent: span, renewed_ago_ms, wait_ms = whole_ms(outlook.wait), "{message}");
+                let renewed_ago_ms = wait_estimate.renewed_ago.map(whole_ms);
+                debug!(parent: span, renewed_ago_ms, wait_ms = whole_ms(wait_estimate.wait), "{message}");
             }
         });
     }

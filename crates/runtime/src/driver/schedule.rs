@@ -181,11 +181,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     /// Reports to the owner and the log what keeps this candidate from being elected.
     fn report_obstacles(&mut self, now: Moment) {
         let is_leading = self.leadership.is_leading();
-        let outlook = self.waits.publish(now, &self.core, &self.reporter);
-        match &outlook {
-            Some(outlook) => {
-                self.debug_log.wait(outlook, &self.reporter);
-                self.waits.log(now, outlook, self.desired.campaign, &self.core, &self.reporter);
+        let wait_estimate = self.waits.publish(now, &self.core, &self.reporter);
+        match &wait_estimate {
+            Some(wait_estimate) => {
+                self.debug_log.wait(wait_estimate, &self.reporter);
+                self.waits.log(now, wait_estimate, self.desired.campaign, &self.core, &self.reporter);
             }
             None if is_leading => self.waits.forget_logged(),
             None => {}
@@ -194,7 +194,8 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let obstacles = Obstacles {
             is_taken: !is_leading && self.reporter.handle.is_taken(),
             is_queued: self.queueing.has_met_others(),
-            is_hopeless: outlook.is_some_and(|outlook| is_hopeless(&outlook, self.timing())),
+            is_hopeless: wait_estimate
+                .is_some_and(|wait_estimate| is_hopeless(&wait_estimate, self.timing())),
             is_outvoted: self.inertness.has_mismatch() && self.core.is_outvoted(),
             is_trying: has_waiting_caller && self.desired.campaign || self.is_parting(now),
         };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Candidate, Moment, Outlook, Timing, VoterIndex, observer_wait, whole_ms};
+use quorate_proto::{Candidate, Moment, Timing, VoterIndex, WaitEstimate, observer_wait, whole_ms};
 
 use super::reporter::Reporter;
 use crate::events::{HolderInfo, Leader};
@@ -22,19 +22,26 @@ pub(super) struct WaitReport {
 
 impl WaitReport {
     /// Publishes how long this candidate has to wait, and returns that.
-    pub(super) fn publish(&mut self, now: Moment, core: &Candidate, reporter: &Reporter) -> Option<Outlook> {
-        let outlook = core.outlook(now);
-        if std::mem::replace(&mut self.is_published, outlook.is_some()) || self.is_published {
-            reporter.handle.set_wait(outlook.map(|outlook| wait(now, &outlook, core, reporter)));
+    pub(super) fn publish(
+        &mut self,
+        now: Moment,
+        core: &Candidate,
+        reporter: &Reporter,
+    ) -> Option<WaitEstimate> {
+        let wait_estimate = core.wait_estimate(now);
+        if std::mem::replace(&mut self.is_published, wait_estimate.is_some()) || self.is_published {
+            reporter
+                .handle
+                .set_wait(wait_estimate.map(|wait_estimate| wait(now, &wait_estimate, core, reporter)));
         }
-        outlook
+        wait_estimate
     }
 
     /// Logs each wait once. A holder that renews its lease is no news.
     pub(super) fn log(
         &mut self,
         now: Moment,
-        outlook: &Outlook,
+        wait_estimate: &WaitEstimate,
         is_campaigning: bool,
         core: &Candidate,
         reporter: &Reporter,
@@ -44,11 +51,11 @@ impl WaitReport {
             return;
         }
         // Next to a leader a young voter may be the last to become eligible, but nobody waits for that.
-        let is_young = !outlook.is_held && reporter.handle.leader(now).is_none();
+        let is_young = !wait_estimate.is_held && reporter.handle.leader(now).is_none();
         let is_news = !std::mem::replace(&mut self.logged_young_voters, is_young) && is_young;
         let election = reporter.election();
         let ttl_ms = whole_ms(core.settings().timing.ttl);
-        let wait_ms = whole_ms(outlook.wait);
+        let wait_ms = whole_ms(wait_estimate.wait);
         if is_news && !has_caller {
             tracing::info!(%election, ttl_ms, wait_ms,
                 "waiting: nobody can be elected before a quorum of voters has kept its data for a little more than one ttl");
@@ -56,16 +63,18 @@ impl WaitReport {
             reporter.log_rarely(("wait", "young voters"), now, || {
                 tracing::warn!(%election, ttl_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: the voters have just been started, have \
-                     lost their data, or are not known to have kept it for this ttl", seconds(outlook.wait));
+                     lost their data, or are not known to have kept it for this ttl", seconds(wait_estimate.wait));
             });
-        } else if has_caller && outlook.is_overdue && !std::mem::replace(&mut self.logged_silent_holder, true)
+        } else if has_caller
+            && wait_estimate.is_overdue
+            && !std::mem::replace(&mut self.logged_silent_holder, true)
         {
-            let holder = outlook.held_at.and_then(|voter| holder(voter, core, reporter)?.identity);
-            let renewed_ago_ms = outlook.renewed_ago.map(whole_ms);
+            let holder = wait_estimate.held_at.and_then(|voter| holder(voter, core, reporter)?.identity);
+            let renewed_ago_ms = wait_estimate.renewed_ago.map(whole_ms);
             reporter.log_to_caller(|| {
                 tracing::warn!(%election, holder, renewed_ago_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: its holder does not renew it, and may \
-                     have crashed", seconds(outlook.wait));
+                     have crashed", seconds(wait_estimate.wait));
             });
         }
     }
@@ -79,17 +88,18 @@ impl WaitReport {
 
 /// Whether a single try should give up. It waits out the margin for the clocks' speed, so that the first try after a ttl
 /// succeeds. It also waits for a voter that was just granted: that attempt may fail and release it.
-pub(super) fn is_hopeless(outlook: &Outlook, timing: &Timing) -> bool {
+pub(super) fn is_hopeless(wait_estimate: &WaitEstimate, timing: &Timing) -> bool {
     let margin = observer_wait(timing.ttl).saturating_sub(timing.ttl) + ROUNDING;
-    outlook.wait > margin && outlook.renewed_ago.is_none_or(|ago| ago >= timing.voter_timeout)
+    wait_estimate.wait > margin && wait_estimate.renewed_ago.is_none_or(|ago| ago >= timing.voter_timeout)
 }
 
-fn wait(now: Moment, outlook: &Outlook, core: &Candidate, reporter: &Reporter) -> Wait {
-    let is_unnamed = is_hopeless(outlook, &core.settings().timing) && reporter.handle.leader(now).is_none();
-    let held_at = outlook.held_at.filter(|_| is_unnamed);
+fn wait(now: Moment, wait_estimate: &WaitEstimate, core: &Candidate, reporter: &Reporter) -> Wait {
+    let is_unnamed =
+        is_hopeless(wait_estimate, &core.settings().timing) && reporter.handle.leader(now).is_none();
+    let held_at = wait_estimate.held_at.filter(|_| is_unnamed);
     Wait {
-        ends: now.plus(outlook.wait),
-        renewed: outlook.renewed_ago.map(|ago| now.minus(ago)),
+        ends: now.plus(wait_estimate.wait),
+        renewed: wait_estimate.renewed_ago.map(|ago| now.minus(ago)),
         holder: held_at.and_then(|voter| holder(voter, core, reporter)).map(Box::new),
     }
 }

@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use super::Node;
 use super::joined::{JoinedElection, Membership};
 use crate::directory::{Directory, ElectionEntry};
-use crate::steering::{Change, Preference, SeatId, SteeringPort, SteeringSettings};
+use crate::steering::{Change, EntryId, Preference, SteeringPort, SteeringSettings};
 use crate::{ElectionError, ElectionSettings, ElectionTask};
 
 /// Clones are the same candidacy. When all are dropped, the scheduler writes its last notes.
@@ -25,7 +25,7 @@ struct CandidacyState {
     member: MemberId,
     directory: Directory,
     port: SteeringPort,
-    seats: AtomicU64,
+    entries: AtomicU64,
 }
 
 impl Candidacy {
@@ -41,25 +41,26 @@ impl Candidacy {
         let settings = SteeringSettings { member, preference, directory: directory.clone() };
         let voters = || node.scoped("").collect();
         let port = node.shared.schedulers.add(voters, template.timing.voter_timeout, settings, names);
-        let state = CandidacyState { node: node.clone(), member, directory, port, seats: AtomicU64::new(0) };
+        let state =
+            CandidacyState { node: node.clone(), member, directory, port, entries: AtomicU64::new(0) };
         Ok(Self { shared: Arc::new(state) })
     }
 
     /// Adds an election, and lists it in the directory.
     pub(super) fn join(&self, settings: ElectionSettings) -> (JoinedElection, Arc<ElectionEntry>) {
-        let CandidacyState { node, member, directory, port, seats } = &*self.shared;
+        let CandidacyState { node, member, directory, port, entries } = &*self.shared;
         let takes_turns = settings.policy.takes_turns();
         let task = ElectionTask::new(settings).as_member(directory.is_set().then_some(*member));
         // Only the scheduler ends this wait, so nobody leads in a pause, however busy the scheduler is.
         task.control.defer(Duration::MAX);
         task.handle.report_events_to(port.events());
-        let seat = SeatId {
+        let entry_id = EntryId {
             election: task.handle.candidate_info().election.clone(),
-            number: seats.fetch_add(1, Ordering::Relaxed),
+            number: entries.fetch_add(1, Ordering::Relaxed),
         };
-        self.change(Change::Join(seat.clone(), task.handle.clone(), task.control.clone()));
+        self.change(Change::Join(entry_id.clone(), task.handle.clone(), task.control.clone()));
         let entry = directory.enter(&task, port.switcher.clone());
-        let membership = Membership { candidacy: self.clone(), seat, entry: Arc::clone(&entry) };
+        let membership = Membership { candidacy: self.clone(), entry_id, entry: Arc::clone(&entry) };
         (JoinedElection::new(node, task, takes_turns).with(membership), entry)
     }
 

@@ -14,7 +14,7 @@ use crate::directory::{Directory, ElectionEntry};
 use crate::driver::Admitted;
 use crate::metrics_sink::MetricsSink;
 use crate::port::Work;
-use crate::steering::{Change, SeatId};
+use crate::steering::{Change, EntryId};
 use crate::turns::Turns;
 use crate::wake_filter::filtered;
 use crate::{Dependencies, ElectionError, ElectionTask};
@@ -36,7 +36,7 @@ pub struct JoinedElection {
 /// The place of an election in its candidacy and its directory. Dropping it removes the election from both.
 pub(super) struct Membership {
     pub(super) candidacy: Candidacy,
-    pub(super) seat: SeatId,
+    pub(super) entry_id: EntryId,
     pub(super) entry: Arc<ElectionEntry>,
 }
 
@@ -131,6 +131,6 @@ async fn watched(
 impl Drop for Membership {
     fn drop(&mut self) {
         self.candidacy.directory().leave(&self.entry);
-        self.candidacy.change(Change::Leave(self.seat.clone(), self.entry.handle.clone()));
+        self.candidacy.change(Change::Leave(self.entry_id.clone(), self.entry.handle.clone()));
     }
 }

@@ -21,7 +21,7 @@ use super::local_candidate::LocalCandidate;
 use super::note_store::{Announcement, NoteStore, NotesRead};
 use super::notice::NOTICE;
 use super::pacing::{NextRead, SETTLING, TICK};
-use super::placing::{Knowledge, Outlook, Seats};
+use super::placing::{Knowledge, PendingActions, SteeringEntries};
 use super::rebalancer::{MembersRead, Rebalancer};
 use super::rollout::{Move, Rollout};
 use super::work_steering::{Notes, WorkSteering};
@@ -39,7 +39,7 @@ pub(super) struct Steering {
     switcher: Switcher,
     directory: Directory,
     local: LocalCandidate,
-    seats: Seats,
+    entries: SteeringEntries,
     /// `None` unless the elections are spread.
     rebalancer: Option<Box<Rebalancer>>,
     /// `None` without a command.
@@ -47,7 +47,7 @@ pub(super) struct Steering {
     /// The switchover to request at the end of the present read.
     wanted_move: Option<Box<Move>>,
     view: VoterView,
-    outlook: Outlook,
+    pending_actions: PendingActions,
     /// The status of this candidate has changed since its last note.
     is_note_outdated: bool,
     /// Cancelled by its farewell.
@@ -87,9 +87,9 @@ impl Steering {
                 .map(|policy| Box::new(WorkSteering::new(policy, directory.clone()))),
             wanted_move: None,
             left_store: None,
-            seats: Seats::default(),
+            entries: SteeringEntries::default(),
             view: VoterView::default(),
-            outlook: Outlook::default(),
+            pending_actions: PendingActions::default(),
             is_note_outdated: false,
             unlisted: CancellationToken::new(),
             note_store,
@@ -104,7 +104,7 @@ impl Steering {
     }
 
     pub(super) fn elections(&self) -> usize {
-        self.seats.len()
+        self.entries.len()
     }
 
     pub(super) fn voter_timeout(&self) -> Duration {
@@ -113,7 +113,7 @@ impl Steering {
 
     /// Whether the next decision may differ although nothing was read.
     pub(super) fn may_change(&self) -> bool {
-        self.outlook.may_change
+        self.pending_actions.may_change
     }
 
     /// How many processes share its set, if the elections are spread.
@@ -129,18 +129,20 @@ impl Steering {
                 self.set_names(&names);
                 Need::Read
             }
-            Change::Join(seat, handle, control) => {
-                self.seats.add(seat, handle, control, is_spread);
+            Change::Join(entry, handle, control) => {
+                self.entries.add(entry, handle, control, is_spread);
                 Need::Decision
             }
-            Change::Event(handle, event) if self.seats.on_event(&handle, &event, requests) => Need::Read,
+            Change::Event(handle, event) if self.entries.on_event(&handle, &event, requests) => Need::Read,
             // Each new leader of a set needs a successor.
-            Change::Event(_, event) if self.outlook.may_change || is_spread && event.leader.is_some() => {
+            Change::Event(_, event)
+                if self.pending_actions.may_change || is_spread && event.leader.is_some() =>
+            {
                 Need::Decision
             }
             Change::Event(..) => Need::Check,
-            Change::Leave(seat, _) => {
-                let left = self.seats.remove(&seat);
+            Change::Leave(entry, _) => {
+                let left = self.entries.remove(&entry);
                 if let Some((work, left)) = self.work.as_mut().zip(left) {
                     work.collect_results(&left);
                 }
@@ -160,7 +162,7 @@ impl Steering {
         if self.local.candidate.heartbeat > 0 {
             self.left_store.get_or_insert_with(|| Box::new(former));
         }
-        self.seats.keep_only(names);
+        self.entries.keep_only(names);
         if let Some(rebalancer) = &mut self.rebalancer {
             rebalancer.set_elections(names.len());
         }
@@ -168,7 +170,7 @@ impl Steering {
 
     /// Notes requests that the read of another candidacy has brought. Returns whether they concern this one.
     pub(super) fn on_requests(&mut self, new: &NewRequests) -> bool {
-        let is_concerned = self.seats.are_concerned_by(new);
+        let is_concerned = self.entries.are_concerned_by(new);
         if is_concerned {
             self.view.outdate_roster();
         }
@@ -179,8 +181,8 @@ impl Steering {
     pub(super) fn reconsider(&mut self, requests: &KnownRequests, now: Moment) -> bool {
         let is_away = self.directory.is_set() && self.directory.is_away(now);
         let is_failing =
-            self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.seats, now));
-        let is_news = self.local.reconsider(&self.seats, is_away, is_failing, now);
+            self.rebalancer.as_mut().is_some_and(|rebalancer| rebalancer.is_failing(&self.entries, now));
+        let is_news = self.local.reconsider(&self.entries, is_away, is_failing, now);
         if is_news {
             let me = &self.local.candidate;
             tracing::debug!(election = %self.directory.candidate_info().election, unable = me.unable,
@@ -194,7 +196,7 @@ impl Steering {
         let Some(work) = self.work.as_mut().filter(|_| self.wanted_move.is_none()) else { return false };
         let VoterView { roster, has_quorum, .. } = &self.view;
         let notes = Notes { roster, requests: requests.all(), is_informed: *has_quorum };
-        let is_news = work.reconsider(&mut self.local.candidate, &self.seats, notes, now);
+        let is_news = work.reconsider(&mut self.local.candidate, &self.entries, notes, now);
         self.local.hold_back(work.rollout().holds_back());
         is_news
     }
@@ -206,7 +208,7 @@ impl Steering {
         let me = &self.local.candidate;
         let roster = &self.view.roster;
         if let Some(rebalancer) = self.rebalancer.as_mut().filter(|_| is_informed) {
-            rebalancer.give_orders(&mut self.seats, roster, me.priority, now);
+            rebalancer.give_orders(&mut self.entries, roster, me.priority, now);
         }
         // A member that is in no list of candidates may run 8712a15, which shares reads for half an interval.
         let has_unlisted =
@@ -228,8 +230,9 @@ impl Steering {
             holds_back: rollout.is_some_and(Rollout::holds_back),
             keeps_trial: rollout.is_some_and(|rollout| rollout.keeps_trial(now)),
         };
-        let outlook = self.seats.decide(&knowledge, log);
-        self.outlook = Outlook { calls: self.outlook.calls || outlook.calls, ..outlook };
+        let pending_actions = self.entries.decide(&knowledge, log);
+        self.pending_actions =
+            PendingActions { calls: self.pending_actions.calls || pending_actions.calls, ..pending_actions };
     }
 
     pub(super) fn next_read(&mut self, now: Moment) -> NextRead {
@@ -237,15 +240,15 @@ impl Steering {
         let waiting = |after| NextRead::Waiting { after, regular };
         let VoterView { roster, has_quorum, .. } = &self.view;
         let awaits_work =
-            self.work.as_mut().is_some_and(|work| work.awaits_leader(&self.seats, roster, regular, now));
-        match (*has_quorum, self.outlook) {
-            (_, Outlook { calls: true, .. }) => NextRead::News(Duration::ZERO),
+            self.work.as_mut().is_some_and(|work| work.awaits_leader(&self.entries, roster, regular, now));
+        match (*has_quorum, self.pending_actions) {
+            (_, PendingActions { calls: true, .. }) => NextRead::News(Duration::ZERO),
             (true, _) if self.is_note_outdated => NextRead::News(SETTLING),
-            (_, Outlook { gives_notice: true, .. }) => {
+            (_, PendingActions { gives_notice: true, .. }) => {
                 waiting(NOTICE.max(self.rebalancer.as_deref().map_or(NOTICE, Rebalancer::shortest_interval)))
             }
             (false, _) => waiting(self.note_store.timeout()),
-            (true, Outlook { awaits_others, .. }) if awaits_others || awaits_work => {
+            (true, PendingActions { awaits_others, .. }) if awaits_others || awaits_work => {
                 waiting(TICK.min(regular))
             }
             (true, _) => NextRead::Regular(regular),
@@ -288,14 +291,17 @@ impl Steering {
     /// Returns its next note, and whether the others have to be notified.
     pub(super) fn begin_read(&mut self, now: Moment) -> (Option<Announcement>, bool) {
         if let Some(work) = &mut self.work {
-            self.outlook.calls |= work.take_news();
+            self.pending_actions.calls |= work.take_news();
             self.wanted_move = work.take_move().map(Box::new);
         }
         self.is_note_outdated = false;
         self.view.begin_read(now, first_read_limit(&self.note_store));
         let note = self.local.note(self.note_lifetime());
         let announcement = self.note_store.announcement(Some(note));
-        (announcement.map(|one| one.until(self.unlisted.clone())), std::mem::take(&mut self.outlook.calls))
+        (
+            announcement.map(|one| one.until(self.unlisted.clone())),
+            std::mem::take(&mut self.pending_actions.calls),
+        )
     }
 
     /// Takes in what a quorum shows, which silent voters must not delay. Returns the further requests of a set.
@@ -341,7 +347,7 @@ impl Steering {
         self.decide(requests, now.at, log);
         let mut notes = Vec::new();
         if !self.view.awaits_roster() {
-            let finished = self.seats.finished_switchovers(requests, read.is_informed);
+            let finished = self.entries.finished_switchovers(requests, read.is_informed);
             notes.extend(finished.iter().map(|election| requests.all().to_end_switchover(now, election)));
         }
         if let Some((work, wanted)) = self.work.as_ref().zip(self.wanted_move.take()) {

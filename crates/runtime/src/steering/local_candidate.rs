@@ -7,7 +7,7 @@ use quorate_proto::Moment;
 use quorate_proto::balance::MemberId;
 use quorate_redis::Note;
 
-use super::placing::{Seat, Seats};
+use super::placing::{SteeringEntries, SteeringEntry};
 use super::roster::CandidateStatus;
 use crate::candidate_info::CandidateInfo;
 use crate::handle::ElectionHandle;
@@ -112,11 +112,17 @@ impl LocalCandidate {
 
     /// Updates the status. Returns whether it has changed. A member of a set `is_away` on request or while it is stuck,
     /// and `is_failing` while none of its work lasts.
-    pub(super) fn reconsider(&mut self, seats: &Seats, is_away: bool, is_failing: bool, now: Moment) -> bool {
-        let only = seats.iter().next().filter(|_| seats.len() == 1);
+    pub(super) fn reconsider(
+        &mut self,
+        entries: &SteeringEntries,
+        is_away: bool,
+        is_failing: bool,
+        now: Moment,
+    ) -> bool {
+        let only = entries.iter().next().filter(|_| entries.len() == 1);
         let has_begun = now.observer_elapsed(self.begun) >= BEGINNING;
         let unable = (self.is_withdrawn.then_some(ENDING))
-            .or_else(|| only.and_then(|seat| why_not_this(seat, has_begun, now)))
+            .or_else(|| only.and_then(|entry| why_not_this(entry, has_begun, now)))
             .or_else(|| {
                 is_away.then_some(
                     "it has resigned all its elections, is stuck in one, or its worker is unhealthy",
@@ -124,9 +130,9 @@ impl LocalCandidate {
             })
             .or_else(|| is_failing.then_some(FAILED))
             // All elections have the same voters.
-            .or_else(|| self.why_not_any(&seats.iter().next()?.handle, has_begun));
+            .or_else(|| self.why_not_any(&entries.iter().next()?.handle, has_begun));
         // A leader's note outlives a crash. If it said `wants_back`, the crashed leader would get the lease back.
-        let is_ready = unable.is_none() && only.is_none_or(|seat| !seat.handle.holds(now));
+        let is_ready = unable.is_none() && only.is_none_or(|entry| !entry.handle.holds(now));
         self.able_since = self.able_since.or(Some(now)).filter(|_| is_ready);
         let is_settled =
             |after: Duration| self.able_since.is_some_and(|since| now.observer_elapsed(since) >= after);
@@ -158,7 +164,11 @@ const ENDING: &str = "it is being stopped";
 const FAILED: &str = "its work failed there, and is not tried again yet";
 
 /// Why it could not lead this election.
-fn why_not_this(Seat { handle, control, .. }: &Seat, has_begun: bool, now: Moment) -> Option<&'static str> {
+fn why_not_this(
+    SteeringEntry { handle, control, .. }: &SteeringEntry,
+    has_begun: bool,
+    now: Moment,
+) -> Option<&'static str> {
     if let Some(inert_reason) = handle.inert_reason() {
         return Some(inert_reason.message());
     }
@@ -185,7 +195,7 @@ mod tests {
     use crate::control::CandidateControl;
     use crate::metrics_sink::ElectionReason;
     use crate::observed::VoterState;
-    use crate::steering::SeatId;
+    use crate::steering::EntryId;
     use quorate_proto::{EndReason, Now, VoterView};
 
     const TTL: Duration = Duration::from_secs(10);
@@ -196,15 +206,15 @@ mod tests {
         ElectionHandle::new(CandidateInfo { voters, ..CandidateInfo::example("orders", TTL) }, begun)
     }
 
-    fn seats(handle: &ElectionHandle) -> Seats {
-        let mut seats = Seats::default();
-        seats.add(
-            SeatId { election: "orders".to_owned(), number: 0 },
+    fn entries(handle: &ElectionHandle) -> SteeringEntries {
+        let mut entries = SteeringEntries::default();
+        entries.add(
+            EntryId { election: "orders".to_owned(), number: 0 },
             handle.clone(),
             CandidateControl::new().0,
             false,
         );
-        seats
+        entries
     }
 
     /// The voter responds after this time.
@@ -221,7 +231,7 @@ mod tests {
         let mut own = LocalCandidate::new(1, Preference::default(), handle.candidate_info(), VOTER_TIMEOUT);
         let mut is_far = |milliseconds| {
             responds(&handle, Duration::from_millis(milliseconds));
-            own.reconsider(&seats(&handle), false, false, begun.at);
+            own.reconsider(&entries(&handle), false, false, begun.at);
             own.candidate.unable.as_ref().is_some_and(|reason| reason.starts_with("it is too far"))
         };
         let slow_once = [501, 501, 501, 501, 501, 500, 501, 502, 503].map(&mut is_far);
@@ -239,7 +249,7 @@ mod tests {
         let preference = Preference { priority: 100, failback: Some(AFTER) };
         let mut own = LocalCandidate::new(1, preference, handle.candidate_info(), TTL);
         let mut wants_back = |passed| {
-            own.reconsider(&seats(&handle), false, false, after(passed).at);
+            own.reconsider(&entries(&handle), false, false, after(passed).at);
             own.candidate.wants_back
         };
         handle.elected(begun, 7, begun.at.plus(AFTER * 3), ElectionReason::Vacant);

@@ -8,7 +8,7 @@ use quorate_host::clock;
 use quorate_proto::balance::Order;
 use quorate_proto::{Moment, Term};
 
-use super::SeatId;
+use super::EntryId;
 use super::change_log::{self, ChangeLog};
 use super::known_requests::{KnownRequests, NewRequests};
 use super::notice::Notice;
@@ -49,7 +49,7 @@ pub(super) struct Knowledge<'a> {
 /// What the last decision leaves to do.
 #[derive(Clone, Copy, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
-pub(super) struct Outlook {
+pub(super) struct PendingActions {
     /// The next decision may differ although no notes were read, as time passes or leaders change.
     pub(super) may_change: bool,
     /// A handover waits until the others have noticed a request.
@@ -63,14 +63,14 @@ pub(super) struct Outlook {
 
 /// The elections of a candidacy, by name.
 #[derive(Default)]
-pub(super) struct Seats {
+pub(super) struct SteeringEntries {
     /// Boxed, because a node of the map has room for eleven, and most candidacies have one.
-    all: BTreeMap<SeatId, Box<Seat>>,
+    all: BTreeMap<EntryId, Box<SteeringEntry>>,
     /// The candidates as they were when this leader first wanted to fail back, or when they joined later.
     asked_back: Option<Roster>,
 }
 
-pub(super) struct Seat {
+pub(super) struct SteeringEntry {
     pub(super) handle: ElectionHandle,
     pub(super) control: CandidateControl,
     /// What the balance of the set wants.
@@ -101,32 +101,32 @@ struct Decision<'a> {
     /// Whether a preferred candidate is known to be back; `None` while no leader has asked.
     is_back: Option<bool>,
     asked_back: &'a mut Option<Roster>,
-    outlook: Outlook,
+    pending_actions: PendingActions,
     log: &'a mut ChangeLog,
 }
 
-impl Seats {
+impl SteeringEntries {
     pub(super) fn len(&self) -> usize {
         self.all.len()
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = &Seat> {
+    pub(super) fn iter(&self) -> impl Iterator<Item = &SteeringEntry> {
         self.all.values().map(Box::as_ref)
     }
 
-    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut Seat> {
+    pub(super) fn iter_mut(&mut self) -> impl Iterator<Item = &mut SteeringEntry> {
         self.all.values_mut().map(Box::as_mut)
     }
 
     pub(super) fn add(
         &mut self,
-        id: SeatId,
+        id: EntryId,
         handle: ElectionHandle,
         control: CandidateControl,
         is_shared: bool,
     ) {
         let (order, failbacks) = (if is_shared { Order::Watch } else { Order::Campaign }, Retries::default());
-        let seat = Seat {
+        let entry = SteeringEntry {
             handle,
             control,
             order,
@@ -140,11 +140,11 @@ impl Seats {
             failbacks,
             logged: None,
         };
-        self.all.insert(id, Box::new(seat));
+        self.all.insert(id, Box::new(entry));
     }
 
-    pub(super) fn remove(&mut self, id: &SeatId) -> Option<Seat> {
-        self.all.remove(id).map(|seat| *seat)
+    pub(super) fn remove(&mut self, id: &EntryId) -> Option<SteeringEntry> {
+        self.all.remove(id).map(|entry| *entry)
     }
 
     pub(super) fn keep_only(&mut self, names: &BTreeSet<String>) {
@@ -157,7 +157,7 @@ impl Seats {
     }
 
     /// Tells each election when to ask for the lease, and whether to hand over.
-    pub(super) fn decide(&mut self, knowledge: &Knowledge<'_>, log: &mut ChangeLog) -> Outlook {
+    pub(super) fn decide(&mut self, knowledge: &Knowledge<'_>, log: &mut ChangeLog) -> PendingActions {
         let Knowledge { now, me, requests, roster, is_informed, .. } = *knowledge;
         let pause_of_all = requests.pause_of_all(now);
         let rivals = Rivals::new(me, roster.present(now));
@@ -169,24 +169,24 @@ impl Seats {
             notice: None,
             is_back: None,
             asked_back: &mut self.asked_back,
-            outlook: Outlook { may_change, ..Outlook::default() },
+            pending_actions: PendingActions { may_change, ..PendingActions::default() },
             log,
         };
-        for (SeatId { election, .. }, seat) in &mut self.all {
+        for (EntryId { election, .. }, entry) in &mut self.all {
             if requests.names(election) {
-                decision.outlook.may_change = true;
+                decision.pending_actions.may_change = true;
                 // The pause of a name is one of all its slots.
                 let pause = requests.all().pause(quorate_redis::without_slot(election), now);
                 let switchover = requests.all().switchover(election, now);
-                decision.apply(election, seat, pause.as_ref(), switchover);
+                decision.apply(election, entry, pause.as_ref(), switchover);
             } else {
-                decision.apply(election, seat, pause_of_all, None);
+                decision.apply(election, entry, pause_of_all, None);
             }
         }
-        let Decision { is_back, mut outlook, .. } = decision;
+        let Decision { is_back, mut pending_actions, .. } = decision;
         self.asked_back.take_if(|_| is_back.is_none());
-        outlook.awaits_others |= self.asked_back.is_some();
-        outlook
+        pending_actions.awaits_others |= self.asked_back.is_some();
+        pending_actions
     }
 
     /// Notes an event. Returns whether to read the notes at once.
@@ -197,18 +197,18 @@ impl Seats {
         requests: &KnownRequests,
     ) -> bool {
         let (now, election) = (clock::now().at, &handle.candidate_info().election);
-        let of_name = |number| SeatId { election: election.clone(), number };
-        let mut seats = self.all.range_mut(of_name(0)..=of_name(u64::MAX)).map(|(_, seat)| seat);
-        let Some(seat) = seats.find(|seat| seat.handle.is(handle)) else { return false };
+        let of_name = |number| EntryId { election: election.clone(), number };
+        let mut entries = self.all.range_mut(of_name(0)..=of_name(u64::MAX)).map(|(_, entry)| entry);
+        let Some(entry) = entries.find(|entry| entry.handle.is(handle)) else { return false };
         match (event.kind, event.term) {
             (ElectionEventKind::Elected, term) => {
-                seat.failbacks.note_success(now, false);
+                entry.failbacks.note_success(now, false);
                 requests.all().switchover(election, now).is_some_and(|wanted| Some(wanted.term) < term)
             }
             (ElectionEventKind::LeaderChanged, term) => {
-                seat.failbacks.note_success(now, term.is_some());
+                entry.failbacks.note_success(now, term.is_some());
                 // The leader may have been the candidate to which this one defers.
-                term.is_none() && seat.defers
+                term.is_none() && entry.defers
             }
             _ => false,
         }
@@ -219,18 +219,18 @@ impl Seats {
     pub(super) fn finished_switchovers(&self, known: &KnownRequests, is_informed: bool) -> Vec<String> {
         let now = clock::now().at;
         let requests = known.all();
-        let is_finished = |election: &str, seat: &Seat| {
-            let (term, wanted) = (seat.handle.term(now)?, requests.switchover(election, now)?);
-            let stays = seat.handed_over != Some(term) && seat.notice.is_none();
+        let is_finished = |election: &str, entry: &SteeringEntry| {
+            let (term, wanted) = (entry.handle.term(now)?, requests.switchover(election, now)?);
+            let stays = entry.handed_over != Some(term) && entry.notice.is_none();
             Some(wanted.term < term || is_informed && stays && requests.pause(election, now).is_none())
         };
-        let seats = self.all.iter().filter(|(id, _)| known.names(&id.election));
-        let finished = seats.filter(|(id, seat)| is_finished(&id.election, seat) == Some(true));
+        let entries = self.all.iter().filter(|(id, _)| known.names(&id.election));
+        let finished = entries.filter(|(id, entry)| is_finished(&id.election, entry) == Some(true));
         finished.map(|(id, _)| id.election.clone()).collect()
     }
 }
 
-impl Seat {
+impl SteeringEntry {
     /// Whether it leads because an operator has chosen this candidate.
     pub(super) fn is_chosen(&self, now: Moment) -> bool {
         self.chosen.is_some() && self.chosen == self.handle.term(now)
@@ -247,7 +247,7 @@ impl Decision<'_> {
     fn apply(
         &mut self,
         election: &str,
-        seat: &mut Seat,
+        entry: &mut SteeringEntry,
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
@@ -255,20 +255,20 @@ impl Decision<'_> {
         if pause.is_none() && !is_informed {
             return;
         }
-        let (handle, ttl) = (&seat.handle, seat.handle.candidate_info().ttl);
+        let (handle, ttl) = (&entry.handle, entry.handle.candidate_info().ttl);
         let leads = handle.term(now);
         if switchover.as_ref().is_some_and(|wanted| wanted.to == me.id && Some(wanted.term) < leads) {
-            seat.chosen = leads;
-            seat.chosen_for = switchover.as_ref().and_then(|wanted| wanted.cause);
+            entry.chosen = leads;
+            entry.chosen_for = switchover.as_ref().and_then(|wanted| wanted.cause);
         }
         // Only an operator's choice outranks a priority for good. The balance must not send work back to where it was
         // not ready.
-        let is_choice_over = match seat.chosen_for {
+        let is_choice_over = match entry.chosen_for {
             None => false,
             Some(SwitchoverCause::Trial) => !keeps_trial,
-            Some(SwitchoverCause::Unready) => seat.order == Order::Campaign && self.rivals.has_preferred(),
+            Some(SwitchoverCause::Unready) => entry.order == Order::Campaign && self.rivals.has_preferred(),
         };
-        seat.chosen.take_if(|_| is_choice_over);
+        entry.chosen.take_if(|_| is_choice_over);
         // A switchover is over with the leadership that it is to end.
         let switchover =
             switchover.filter(|wanted| handle.leader(now).is_none_or(|led| led.term <= wanted.term));
@@ -277,26 +277,27 @@ impl Decision<'_> {
             is_paused: pause.is_some(),
             switchover: switchover.as_ref(),
             rivals: &self.rivals,
-            order: seat.order,
+            order: entry.order,
             leads,
-            is_chosen: seat.is_chosen(now),
-            may_fail_back: seat.failbacks.may_begin(now),
+            is_chosen: entry.is_chosen(now),
+            may_fail_back: entry.failbacks.may_begin(now),
             holds_back,
         });
         let Placement { defer, hand_over, .. } = placement;
-        seat.control.defer(defer.max(min_defer));
-        seat.defers = !defer.is_zero() && defer != Duration::MAX;
-        self.outlook.awaits_others |= seat.defers && handle.leader(now).is_none();
+        entry.control.defer(defer.max(min_defer));
+        entry.defers = !defer.is_zero() && defer != Duration::MAX;
+        self.pending_actions.awaits_others |= entry.defers && handle.leader(now).is_none();
         let shown = pause.map(|(pause, _)| pause);
         if handle.set_pause(shown) {
             self.log.pause(election, shown);
         }
-        let Some((term, reason)) = leads.filter(|term| seat.handed_over != Some(*term)).zip(hand_over) else {
-            seat.notice = None;
-            return seat.log_placement(placement, None);
+        let Some((term, reason)) = leads.filter(|term| entry.handed_over != Some(*term)).zip(hand_over)
+        else {
+            entry.notice = None;
+            return entry.log_placement(placement, None);
         };
-        let delay = self.delay(seat, reason, pause.map(|(_, ends)| *ends));
-        seat.log_placement(placement, delay);
+        let delay = self.delay(entry, reason, pause.map(|(_, ends)| *ends));
+        entry.log_placement(placement, delay);
         if delay.is_some() {
             return;
         }
@@ -306,44 +307,45 @@ impl Decision<'_> {
             HandoverReason::Failback | HandoverReason::Balance | HandoverReason::Unready => None,
         };
         if reason == HandoverReason::Failback {
-            seat.failbacks.begin(now, ttl);
+            entry.failbacks.begin(now, ttl);
         }
-        seat.handed_over = Some(term);
-        seat.handle.set_cause(term, reason, by.clone());
-        seat.control.hand_over(term);
+        entry.handed_over = Some(term);
+        entry.handle.set_cause(term, reason, by.clone());
+        entry.control.hand_over(term);
         self.log.handover(election, term, reason, by);
     }
 
     /// What the handover waits for; `None` if it may begin now.
     fn delay(
         &mut self,
-        seat: &mut Seat,
+        entry: &mut SteeringEntry,
         reason: HandoverReason,
         pause_ends: Option<Moment>,
     ) -> Option<HandoverDelay> {
         let knowledge = self.knowledge;
         if matches!(reason, HandoverReason::Failback | HandoverReason::Balance) {
-            seat.notice = None;
+            entry.notice = None;
             return (reason == HandoverReason::Failback && !self.is_back())
                 .then_some(HandoverDelay::Failback);
         }
         // Who has noticed a switchover need not know of a pause that followed it.
         let is_pause = reason == HandoverReason::Pause;
-        if std::mem::replace(&mut seat.is_notice_of_pause, is_pause) != is_pause {
-            seat.notice = None;
+        if std::mem::replace(&mut entry.is_notice_of_pause, is_pause) != is_pause {
+            entry.notice = None;
         }
         // Compared with an older roster, a note from before the request would count as a sign that its writer knows of it.
-        if seat.notice.is_none() && knowledge.awaits_roster {
+        if entry.notice.is_none() && knowledge.awaits_roster {
             return Some(HandoverDelay::Notice);
         }
-        let notice = seat.notice.get_or_insert_with(|| {
+        let notice = entry.notice.get_or_insert_with(|| {
             let has_others = knowledge.roster.present(knowledge.now).any(|one| one.id != knowledge.me.id);
-            self.outlook.calls |= reason == HandoverReason::Pause && has_others && !knowledge.has_unlisted;
+            self.pending_actions.calls |=
+                reason == HandoverReason::Pause && has_others && !knowledge.has_unlisted;
             Arc::clone(self.notice.get_or_insert_with(|| Arc::new(Notice::new(knowledge))))
         });
         let Some(took) = notice.took(reason, knowledge) else {
             // No note of an unlisted candidate would shorten the notice of a pause.
-            self.outlook.gives_notice |= reason != HandoverReason::Pause || !knowledge.has_unlisted;
+            self.pending_actions.gives_notice |= reason != HandoverReason::Pause || !knowledge.has_unlisted;
             return Some(HandoverDelay::Notice);
         };
         // If less of the pause is left than the others needed to notice it, the work need not stop.

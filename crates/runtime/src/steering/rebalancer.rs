@@ -9,7 +9,7 @@ use quorate_proto::{Moment, whole_ms};
 use quorate_redis::{Note, VoterError};
 
 use super::note_store::NoteStore;
-use super::placing::{Seat, Seats};
+use super::placing::{SteeringEntries, SteeringEntry};
 use super::retries::Retries;
 use super::roster::Roster;
 use super::{MISSED, local_candidate};
@@ -121,20 +121,22 @@ impl Rebalancer {
 
     /// Whether this process does without a share for a while, because all its work has failed and that of others lasts.
     /// They would stop sound work for it again and again. If work fails everywhere, all keep their shares.
-    pub(super) fn is_failing(&mut self, seats: &Seats, now: Moment) -> bool {
+    pub(super) fn is_failing(&mut self, entries: &SteeringEntries, now: Moment) -> bool {
         let checked = std::mem::replace(&mut self.checked, now);
-        let is_sound = |seat: &Seat| seat.handle.holds(now) && !seat.handle.has_failed_work(now);
-        let has_sound_work = seats.iter().any(is_sound);
+        let is_sound = |entry: &SteeringEntry| entry.handle.holds(now) && !entry.handle.has_failed_work(now);
+        let has_sound_work = entries.iter().any(is_sound);
         if std::mem::replace(&mut self.has_sound_work, has_sound_work) != has_sound_work {
             self.retries.note_success(now, has_sound_work);
         }
         let is_waiting = !self.retries.may_begin(now);
-        if has_sound_work || !is_waiting && !seats.iter().any(|seat| seat.handle.has_failed_since(checked)) {
+        if has_sound_work
+            || !is_waiting && !entries.iter().any(|entry| entry.handle.has_failed_since(checked))
+        {
             return false;
         }
         let lasts_elsewhere =
-            |seat: &Seat| seat.handle.other_has_led_for(now) >= self.ttl / LASTING_PART_OF_TTL;
-        if !seats.iter().any(lasts_elsewhere) {
+            |entry: &SteeringEntry| entry.handle.other_has_led_for(now) >= self.ttl / LASTING_PART_OF_TTL;
+        if !entries.iter().any(lasts_elsewhere) {
             self.retries = Retries::default();
             return false;
         }
@@ -160,25 +162,33 @@ impl Rebalancer {
     }
 
     /// Spreads the elections over the members that have this priority, once all have joined.
-    pub(super) fn give_orders(&mut self, seats: &mut Seats, roster: &Roster, priority: u16, now: Moment) {
+    pub(super) fn give_orders(
+        &mut self,
+        entries: &mut SteeringEntries,
+        roster: &Roster,
+        priority: u16,
+        now: Moment,
+    ) {
         // After this time no member counts a crashed one any more, even if it read the note just before the end.
         let grace_period = self.interval() * (MISSED + 1);
-        let Some(balancer) = self.balancer.as_mut().filter(|_| seats.len() == self.elections) else { return };
+        let Some(balancer) = self.balancer.as_mut().filter(|_| entries.len() == self.elections) else {
+            return;
+        };
         let (me, priorities) = (self.member, roster.priorities(now));
         let mut peers = self.members.clone();
         peers.retain(|member, _| *member == me || priorities.get(member).copied().unwrap_or(0) == priority);
-        let seen: Vec<_> = seats.iter().map(|seat| seen(seat, me, now)).collect();
+        let seen: Vec<_> = entries.iter().map(|entry| seen(entry, me, now)).collect();
         let orders = balancer.decide(Duration::from_nanos(now.boot_ns()), grace_period, me, &peers, &seen);
         let (mut elections, processes, interval) = (0, peers.len(), self.interval());
-        for ((seat, order), seen) in seats.iter_mut().zip(orders).zip(seen) {
-            seat.leaderless_since =
-                seat.leaderless_since.or(Some(now)).filter(|_| !matches!(seen, Seen::Led(_)));
+        for ((entry, order), seen) in entries.iter_mut().zip(orders).zip(seen) {
+            entry.leaderless_since =
+                entry.leaderless_since.or(Some(now)).filter(|_| !matches!(seen, Seen::Led(_)));
             // The rule gives a free election back to the member that has just released it. Its successor goes on.
-            let is_succeeding = seat.order == Order::Campaign
-                && seat.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
-                && !seat.handle.is_paused();
-            if !is_succeeding && std::mem::replace(&mut seat.order, order) != order {
-                elections += usize::from(order == Order::HandOver && !seat.is_chosen(now));
+            let is_succeeding = entry.order == Order::Campaign
+                && entry.leaderless_since.is_some_and(|since| now.observer_elapsed(since) < interval)
+                && !entry.handle.is_paused();
+            if !is_succeeding && std::mem::replace(&mut entry.order, order) != order {
+                elections += usize::from(order == Order::HandOver && !entry.is_chosen(now));
             }
         }
         if elections > 0 {
@@ -191,14 +201,14 @@ impl Rebalancer {
     }
 }
 
-fn seen(seat: &Seat, me: MemberId, now: Moment) -> Seen {
-    if seat.handle.holds(now) {
+fn seen(entry: &SteeringEntry, me: MemberId, now: Moment) -> Seen {
+    if entry.handle.holds(now) {
         return Seen::Led(me);
     }
-    match seat.handle.leading_member(now) {
+    match entry.handle.leading_member(now) {
         Some(leader) => Seen::Led(leader),
         // Nobody neglects a paused election.
-        None if seat.handle.is_free(now) && !seat.handle.is_paused() => Seen::Free,
+        None if entry.handle.is_free(now) && !entry.handle.is_paused() => Seen::Free,
         None => Seen::Unclear,
     }
 }

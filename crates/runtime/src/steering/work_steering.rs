@@ -9,7 +9,7 @@ use quorate_proto::Moment;
 use quorate_redis::Note;
 
 use super::operator_requests::{OperatorRequests, Switchover, SwitchoverCause};
-use super::placing::{Seat, Seats};
+use super::placing::{SteeringEntries, SteeringEntry};
 use super::rollout::{
     Facts, Ledger, Move, OtherElection, RevisionNote, RevisionStanding, RevisionStatus, Rollout, WorkPolicy,
 };
@@ -75,21 +75,21 @@ impl WorkSteering {
     pub(super) fn reconsider(
         &mut self,
         me: &mut CandidateStatus,
-        seats: &Seats,
+        entries: &SteeringEntries,
         notes: Notes<'_>,
         now: Moment,
     ) -> bool {
         let requested = notes.requests.switchover_elections(now);
-        let has_request = |seat: &Seat| requested.contains(election(seat));
+        let has_request = |entry: &SteeringEntry| requested.contains(election(entry));
         let own_work: Vec<_> =
-            seats.iter().filter_map(|seat| own_work(seat, has_request(seat), now)).collect();
+            entries.iter().filter_map(|entry| own_work(entry, has_request(entry), now)).collect();
         let before = me.revision.as_ref().map(RevisionNote::status);
         if notes.is_informed && self.pending.is_none() {
             let others =
-                seats.iter().filter(|seat| self.rollout.watches_leaders() && !seat.handle.holds(now));
+                entries.iter().filter(|entry| self.rollout.watches_leaders() && !entry.handle.holds(now));
             let other_elections: Vec<_> =
-                others.map(|seat| other_election(seat, has_request(seat), now)).collect();
-            seats.iter().for_each(|seat| self.collect_results(seat));
+                others.map(|entry| other_election(entry, has_request(entry), now)).collect();
+            entries.iter().for_each(|entry| self.collect_results(entry));
             let WorkResults { has_failed, has_completed } = std::mem::take(&mut self.results);
             let hindrance = self.rollout.trial_hindrance();
             self.pending = self.rollout.step(&Facts {
@@ -124,25 +124,25 @@ impl WorkSteering {
     /// standbys show when it is ready.
     pub(super) fn awaits_leader(
         &mut self,
-        seats: &Seats,
+        entries: &SteeringEntries,
         roster: &Roster,
         interval: Duration,
         now: Moment,
     ) -> bool {
-        let Some(seat) = seats.iter().next().filter(|_| !self.directory.is_set()) else { return false };
-        let leader = seat.handle.leader(now).filter(|_| !seat.handle.holds(now));
-        let state = leader.and_then(|leader| roster.work_state(election(seat), &leader, now));
-        let awaits = seat.handle.other_has_led_for(now) < interval && state == Some(WorkState::Starting);
+        let Some(entry) = entries.iter().next().filter(|_| !self.directory.is_set()) else { return false };
+        let leader = entry.handle.leader(now).filter(|_| !entry.handle.holds(now));
+        let state = leader.and_then(|leader| roster.work_state(election(entry), &leader, now));
+        let awaits = entry.handle.other_has_led_for(now) < interval && state == Some(WorkState::Starting);
         if std::mem::replace(&mut self.awaits_leader, awaits) != awaits {
-            tracing::debug!(election = %election(seat), leader_work = state.map(WorkState::word), awaits,
+            tracing::debug!(election = %election(entry), leader_work = state.map(WorkState::word), awaits,
                 "steering: a standby reads the notes more often while the work of a new leader starts");
         }
         awaits
     }
 
     /// Notes for the next step how the work of an election has ended.
-    pub(super) fn collect_results(&mut self, seat: &Seat) {
-        let results = seat.handle.take_work_results();
+    pub(super) fn collect_results(&mut self, entry: &SteeringEntry) {
+        let results = entry.handle.take_work_results();
         self.results.has_failed |= results.has_failed;
         self.results.has_completed |= results.has_completed;
     }
@@ -232,28 +232,28 @@ fn load(path: &Path) -> Ledger {
     })
 }
 
-fn election(seat: &Seat) -> &str {
-    &seat.handle.candidate_info().election
+fn election(entry: &SteeringEntry) -> &str {
+    &entry.handle.candidate_info().election
 }
 
-fn own_work(seat: &Seat, has_request: bool, now: Moment) -> Option<OwnWork<'_>> {
-    let claim = seat.handle.claim().filter(|claim| claim.holds(now))?;
-    let (state, state_for) = seat.handle.work_state_for(now).unzip();
+fn own_work(entry: &SteeringEntry, has_request: bool, now: Moment) -> Option<OwnWork<'_>> {
+    let claim = entry.handle.claim().filter(|claim| claim.holds(now))?;
+    let (state, state_for) = entry.handle.work_state_for(now).unzip();
     Some(OwnWork {
-        election: election(seat),
+        election: election(entry),
         term: claim.term,
         led_for: now.observer_elapsed(claim.since),
         state,
         state_for: state_for.unwrap_or_default(),
-        is_chosen: seat.is_chosen(now),
+        is_chosen: entry.is_chosen(now),
         has_request,
     })
 }
 
-fn other_election(seat: &Seat, has_request: bool, now: Moment) -> OtherElection<'_> {
-    let handle = &seat.handle;
+fn other_election(entry: &SteeringEntry, has_request: bool, now: Moment) -> OtherElection<'_> {
+    let handle = &entry.handle;
     OtherElection {
-        election: election(seat),
+        election: election(entry),
         leader: handle.leader(now),
         led_for: handle.other_has_led_for(now),
         is_closed: handle.is_paused() || handle.inert_reason().is_some(),

@@ -12,7 +12,7 @@ use crate::time::Moment;
 
 /// Why a standby cannot attempt yet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Outlook {
+pub struct WaitEstimate {
     /// How long until a quorum can be eligible, unless the name is released or renewed before.
     pub wait: Duration,
     /// Somebody holds a voter that is needed. Else that voter is too young.
@@ -25,11 +25,11 @@ pub struct Outlook {
     pub renewed_ago: Option<Duration>,
 }
 
-impl Outlook {
+impl WaitEstimate {
     const AT_ONCE: Self =
         Self { wait: Duration::ZERO, is_held: false, held_at: None, is_overdue: false, renewed_ago: None };
 
-    /// See [`super::Candidate::outlook`].
+    /// See [`super::Candidate::wait_estimate`].
     pub(super) fn of(voters: &Voters, outbox: &Outbox, releaser: &Releaser, now: Moment) -> Option<Self> {
         if !voters.is_lease_quorum(voters.matching(|tracked| tracked.polls.is_reachable())) {
             return None;
@@ -39,10 +39,12 @@ impl Outlook {
             Some((voter, if is_news_due { Self::AT_ONCE } else { Self::at(voters, releaser, voter, now)? }))
         };
         let all = || voters.indices().filter_map(at_voter);
-        let outlook = voters.list().for_leases().at_quorum_by_key(all(), |outlook| outlook.wait);
-        let outlook = outlook.filter(|outlook| !outlook.wait.is_zero())?;
-        let is_renewed = all().any(|(_, outlook)| outlook.held_at.is_some() && !outlook.is_overdue);
-        Some(Self { is_overdue: outlook.is_overdue && !is_renewed, ..outlook })
+        let wait_estimate =
+            voters.list().for_leases().at_quorum_by_key(all(), |wait_estimate| wait_estimate.wait);
+        let wait_estimate = wait_estimate.filter(|wait_estimate| !wait_estimate.wait.is_zero())?;
+        let is_renewed =
+            all().any(|(_, wait_estimate)| wait_estimate.held_at.is_some() && !wait_estimate.is_overdue);
+        Some(Self { is_overdue: wait_estimate.is_overdue && !is_renewed, ..wait_estimate })
     }
 
     /// `None` if waiting does not help at this voter.
