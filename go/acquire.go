@@ -11,7 +11,7 @@ import (
 
 const (
 	// The most that the agent takes as waitMs.
-	longestWait = 24 * time.Hour
+	maxWait = 24 * time.Hour
 	// A lock stops waiting this long before its context's deadline, to hear why it was refused.
 	timeForRefusal = 100 * time.Millisecond
 	// Between two tries of a campaign whose agent is missing or refuses for now.
@@ -74,7 +74,7 @@ func (r request) waiting(ctx context.Context, withoutDeadline time.Duration) req
 	wait := withoutDeadline
 	if deadline, ok := ctx.Deadline(); ok {
 		left := time.Until(deadline)
-		wait = max(0, min(left-min(left/10, timeForRefusal), longestWait))
+		wait = max(0, min(left-min(left/10, timeForRefusal), maxWait))
 	}
 	ms := wait.Milliseconds()
 	r.WaitMs = &ms
@@ -87,7 +87,7 @@ func (r request) waiting(ctx context.Context, withoutDeadline time.Duration) req
 // after a deadline also the agent's last refusal, such as [ErrLocked].
 func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lease, error) {
 	for {
-		r := newRequest(name, options).waiting(ctx, longestWait)
+		r := newRequest(name, options).waiting(ctx, maxWait)
 		began := time.Now()
 		lease, err := c.acquire(ctx, r)
 		hasWaited := time.Since(began).Milliseconds() >= *r.WaitMs*99/100
@@ -96,7 +96,7 @@ func (c *Client) Lock(ctx context.Context, name string, options ...Option) (*Lea
 			// It ended before the work could begin.
 		case status(err) != http.StatusConflict || !hasWaited:
 			return lease, err
-		case *r.WaitMs < longestWait.Milliseconds():
+		case *r.WaitMs < maxWait.Milliseconds():
 			<-ctx.Done()
 			return nil, fmt.Errorf("%w: %w", err, ctx.Err())
 		}

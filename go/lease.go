@@ -11,7 +11,7 @@ import (
 
 const (
 	// Go's timers leave out suspend, so the clock is read at least this often.
-	longestSleep = 50 * time.Millisecond
+	maxSleep = 50 * time.Millisecond
 	// Before the first keep, so that a short lock costs two requests; and after a keep that failed.
 	keepPause = 20 * time.Millisecond
 	// The agent responds to DELETE within a few voter timeouts, unless its /verify has promised time to somebody.
@@ -154,7 +154,7 @@ func (l *Lease) watch() {
 		if early := d.end.sub(now) - exitEarly; early > 0 {
 			left = min(left, early)
 		}
-		time.Sleep(min(left, longestSleep))
+		time.Sleep(min(left, maxSleep))
 	}
 }
 

@@ -16,7 +16,7 @@ entries=$cache/$(uname -m)
 new=
 trap 'rm -f "$new"' EXIT
 # How many entries of a name stay: enough for two branches with different pins.
-MOST=2
+MAX_ENTRIES=2
 
 say() { printf 'cache: %s\n' "$*" >&2; }
 
@@ -56,7 +56,7 @@ put() { # name, key, folder, paths
     sum=$(tar --create --directory "$from" "$@" | tee "$new" | checksum)
     rm -f "$folder/$key-"*.tar
     mv "$new" "$folder/$key-$sum.tar"
-    find "$folder" -name '*.tar' -printf '%T@ %p\n' | sort -rn | tail -n "+$((MOST + 1))" | cut -d ' ' -f 2- |
+    find "$folder" -name '*.tar' -printf '%T@ %p\n' | sort -rn | tail -n "+$((MAX_ENTRIES + 1))" | cut -d ' ' -f 2- |
         xargs --no-run-if-empty --delimiter '\n' rm -f
 }
 

@@ -249,9 +249,9 @@ inline give_floor(number, ttl) {
 #define IS_SLOW (TIMED || c < LATE)
 #define MAY_SEND (IS_SLOW && !C.request && (LATE > 1 || !SUM(late)))
 #define MAY_ADOPT (C.role == leading && MAY_SEND && !HOLDS(v))
-#define LARGEST_LED (led >= 32 -> 5 : (led >= 16 -> 4 : (led >= 8 -> 3 : (led >= 4 -> 2 : led >> 1))))
+#define MAX_LED (led >= 32 -> 5 : (led >= 16 -> 4 : (led >= 8 -> 3 : (led >= 4 -> 2 : led >> 1))))
 
-inline begin_attempt() { if :: !C.role -> C.role = granting; C.must_exceed = LARGEST_LED; C.round = !RULE(VERIFICATION) :: else fi }
+inline begin_attempt() { if :: !C.role -> C.role = granting; C.must_exceed = MAX_LED; C.round = !RULE(VERIFICATION) :: else fi }
 
 inline grant(age) {
   printf("%c grants to %d\n", NAME, c);

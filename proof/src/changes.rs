@@ -11,7 +11,7 @@ use crate::runner::for_each_seed;
 use crate::simulation::{ChangeKind, Scenario, Simulation};
 
 /// A run ends when so many simulations have broken a promise.
-const MOST_FAILURES: usize = 20;
+const MAX_FAILURES: usize = 20;
 
 /// Their results.
 #[derive(Clone, Debug, Default)]
@@ -28,7 +28,7 @@ impl Changes {
     /// Runs these seeds, each with every kind of change, unless it is stopped.
     pub fn run(seeds: Range<u64>, is_stopped: impl Fn() -> bool) -> Self {
         Self::run_planted(seeds, Mutation::none(), |changes| {
-            is_stopped() || changes.failures.len() >= MOST_FAILURES
+            is_stopped() || changes.failures.len() >= MAX_FAILURES
         })
     }
 

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Ballot, ClockId, KnownVoter, MOST_VOTERS, Moment, Now, Randomness, Term, Timing, nanos};
+use quorate_proto::{Ballot, ClockId, KnownVoter, MAX_VOTERS, Moment, Now, Randomness, Term, Timing, nanos};
 
 use crate::client::Client;
 use crate::clock::{Clock, STOPPED_PPM, WallClock};
@@ -166,7 +166,7 @@ impl Host {
             is_inert: false,
             election: 0,
             is_visitor: false,
-            known: vec![None; MOST_VOTERS],
+            known: vec![None; MAX_VOTERS],
             is_leaving: false,
         }
     }

@@ -216,7 +216,7 @@ fn exhaustive(asked: &Arguments) -> bool {
     }
     for bounds in Bounds::ALL {
         println!("all rules, {bounds}:");
-        let bounds = Bounds { most_states: asked.states.unwrap_or(bounds.most_states), ..bounds };
+        let bounds = Bounds { max_states: asked.states.unwrap_or(bounds.max_states), ..bounds };
         let mut told = Instant::now();
         let found = search(Variant::Whole, bounds, |depth, states, new| {
             if told.elapsed() >= PROGRESS {
@@ -233,8 +233,8 @@ fn exhaustive(asked: &Arguments) -> bool {
         holds &= found.counterexample.is_some();
     }
     for bounds in change::Bounds::QUICK.into_iter().chain(change::Bounds::SLOW) {
-        let most_states = asked.states.unwrap_or(bounds.most_states);
-        let found = change::search(Mutation::none(), change::Bounds { most_states, ..bounds });
+        let max_states = asked.states.unwrap_or(bounds.max_states);
+        let found = change::search(Mutation::none(), change::Bounds { max_states, ..bounds });
         println!("all rules, {bounds}: {found}");
         holds &= found.counterexample.is_none();
     }

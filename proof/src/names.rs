@@ -6,7 +6,7 @@ use crate::invariants::{CompletedElections, Promise, Resource};
 use crate::rng::Rng;
 
 /// The most elections of a simulation.
-pub const MOST_ELECTIONS: usize = 3;
+pub const MAX_ELECTIONS: usize = 3;
 /// A name in the group of the first election.
 pub const BUSY_NAME: &str = "busy-13356";
 /// A ttl that is many times that of the others.

@@ -41,10 +41,10 @@ impl Rng {
         per_mille > 0 && self.below(1000) < per_mille
     }
 
-    /// Between −`most` and `most`.
-    pub fn either_way(&mut self, most: i64) -> i64 {
-        let span = 2 * most.unsigned_abs() + 1;
-        i64::try_from(self.below(span)).unwrap_or_default() - most
+    /// Between −`max` and `max`.
+    pub fn either_way(&mut self, max: i64) -> i64 {
+        let span = 2 * max.unsigned_abs() + 1;
+        i64::try_from(self.below(span)).unwrap_or_default() - max
     }
 
     /// A separate stream, seeded by this one.

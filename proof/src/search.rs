@@ -72,7 +72,7 @@ pub struct Bounds {
     /// Whether there are release notifications, true and false. An attempt may then ask each voter at another time.
     pub notifications: bool,
     /// How many states to search at most.
-    pub most_states: usize,
+    pub max_states: usize,
 }
 
 impl Bounds {
@@ -87,7 +87,7 @@ impl Bounds {
     ];
 
     const fn whole(ttls: [Ttl; 2], amnesias: u8, notifications: bool) -> Self {
-        Self { ttls, amnesias, heals: true, notifications, most_states: usize::MAX }
+        Self { ttls, amnesias, heals: true, notifications, max_states: usize::MAX }
     }
 }
 
@@ -140,7 +140,7 @@ impl fmt::Display for SearchResult {
 pub fn search(variant: Variant, bounds: Bounds, progress: impl FnMut(usize, usize, usize)) -> SearchResult {
     let mut rules = Rules::new(variant, bounds);
     let initial = State::initial(&mut rules.voters).canonical();
-    let (found, broken) = breadth_first(initial, bounds.most_states, progress, |packed, successors| {
+    let (found, broken) = breadth_first(initial, bounds.max_states, progress, |packed, successors| {
         let mut broken = None;
         rules.for_each_step(&State::unpacked(packed), |_, next, breaks| {
             broken = broken.or(breaks);

@@ -7,7 +7,7 @@ use quorate_proto::{Ballot, Instance, Randomness, ServerLife};
 
 use crate::client::VoterStore;
 use crate::clock::WallClock;
-use crate::names::MOST_ELECTIONS;
+use crate::names::MAX_ELECTIONS;
 use crate::rng::Rng;
 
 /// A voter's server.
@@ -40,7 +40,7 @@ pub struct VoterServer {
     /// Whether the memory had a floor in the last response that shows it.
     pub is_member: bool,
     /// The last ballot that it granted or confirmed, by the number of the election.
-    pub granted: [Option<Ballot>; MOST_ELECTIONS],
+    pub granted: [Option<Ballot>; MAX_ELECTIONS],
     /// Its name in the list of voters.
     pub name: String,
 }
@@ -63,7 +63,7 @@ impl VoterServer {
             told: None,
             met_foreigner: false,
             is_member: false,
-            granted: [None; MOST_ELECTIONS],
+            granted: [None; MAX_ELECTIONS],
             name,
         }
     }

@@ -73,7 +73,7 @@ const FAULTS_NS: u64 = 120_000 * MS;
 /// ten minutes.
 const LULL_NS: u64 = 620_000 * MS;
 /// Only simulations with at least this base ttl have a lull: with shorter ones it would be most of the work.
-const LEAST_TTL_OF_LULL_NS: u64 = 5_000 * MS;
+const MIN_TTL_OF_LULL_NS: u64 = 5_000 * MS;
 
 /// A future event.
 #[derive(Clone, Copy, Debug)]
@@ -319,7 +319,7 @@ impl Simulation {
         // Their bounds leave no time for renaming.
         self.ends_with_tries &= self.crossings.is_none();
         self.busy_name = self.rng.happens(200).then_some(BUSY_NAME);
-        if self.rng.happens(300) && self.base_ttl_ns >= LEAST_TTL_OF_LULL_NS {
+        if self.rng.happens(300) && self.base_ttl_ns >= MIN_TTL_OF_LULL_NS {
             self.faults_end_ns += LULL_NS + FAULTS_NS;
         }
         if self.rng.happens(500) {

@@ -37,11 +37,11 @@ pub struct Simulations {
 }
 
 impl Simulations {
-    /// Runs these seeds, each in every size, until `limit` is over, but at least the first `least` of them. `progress`
+    /// Runs these seeds, each in every size, until `limit` is over, but at least the first `min` of them. `progress`
     /// is called after every simulation, and decides whether to go on.
     pub fn run(
         seeds: Range<u64>,
-        least: u64,
+        min: u64,
         limit: Duration,
         mut progress: impl FnMut(&Self) -> ControlFlow<()>,
     ) -> Self {
@@ -61,7 +61,7 @@ impl Simulations {
                 let (voters, seed) = (SIZES[place(number)], number / sizes);
                 let broken = outcome.violations.into_iter().next();
                 simulations.failures.extend(broken.map(|broken| Failure { voters, seed, violation: broken }));
-                let is_over = simulations.took >= limit && simulations.count >= least.saturating_mul(sizes);
+                let is_over = simulations.took >= limit && simulations.count >= min.saturating_mul(sizes);
                 if is_over { ControlFlow::Break(()) } else { progress(&simulations) }
             },
         );

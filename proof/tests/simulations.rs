@@ -13,7 +13,7 @@ use quorate_proto::{Bug, CHECKS_INVARIANTS, Mutation, TrustServers};
 /// How long simulations go on; `make simulate` and `make simulate-long` take more.
 const LIMIT: Duration = Duration::from_mins(1);
 /// How many seeds of each size it takes to have exercised everything, whatever the machine.
-const LEAST: u64 = 800;
+const MIN_SEEDS: u64 = 800;
 
 /// How many seeds of each size there are with a balance, and with turns.
 const VARIANT_SEEDS: u64 = 300;
@@ -44,7 +44,7 @@ fn outcome(voters: usize, seed: u64, trace: Trace) -> Outcome {
 #[test]
 fn no_promise_breaks_in_simulations_and_every_situation_is_met() {
     const { assert!(CHECKS_INVARIANTS, "the profile must turn on the core's debug assertions") };
-    let simulations = Simulations::run(0..100_000, LEAST, LIMIT, |simulations| {
+    let simulations = Simulations::run(0..100_000, MIN_SEEDS, LIMIT, |simulations| {
         if simulations.failures.is_empty() { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
     });
     println!("{}", simulations.summary());

@@ -50,7 +50,7 @@ macro_rules! describe {
         let LockSettings { wait, hold_at_most, ttl, identity, key_prefix, .. } = $settings;
         let mut lock = $builder.ttl(Duration::from_millis(*ttl)).key_prefix(key_prefix);
         lock = set_if_given(lock, *wait, |lock, wait| lock.wait(Duration::from_millis(wait)));
-        lock = set_if_given(lock, *hold_at_most, |lock, most| lock.hold_at_most(Duration::from_millis(most)));
+        lock = set_if_given(lock, *hold_at_most, |lock, max| lock.hold_at_most(Duration::from_millis(max)));
         set_if_given(lock, identity.as_ref(), |lock, identity| lock.identity(identity))
     }};
 }

@@ -24,7 +24,7 @@ use crate::lease::Shared;
 use crate::logs::{self, Record};
 
 /// How long a fork waits for the current step of the runtime's thread: microseconds, unless the machine is busy.
-const LONGEST_STEP: Duration = Duration::from_secs(1);
+const MAX_STEP: Duration = Duration::from_secs(1);
 /// How long the end of the interpreter waits for leases to be released, which is longer than a voter takes to respond;
 /// and how long for each queue to Python.
 const LAST_RELEASES: Duration = Duration::from_secs(1);
@@ -34,7 +34,7 @@ const LAST_NOTES: Duration = Duration::from_millis(500);
 /// The interpreter ends. A thread that attached to it from now on could crash the process.
 static IS_CLOSED: AtomicBool = AtomicBool::new(false);
 /// How many logs may wait for Python. More are dropped: a program that cannot keep up has seen enough of them.
-const LOGS_WAITING: usize = 1000;
+const LOG_QUEUE_CAPACITY: usize = 1000;
 
 static CURRENT: PerProcess<&'static Service> = PerProcess::new();
 
@@ -97,7 +97,7 @@ impl Service {
     }
 
     fn start() -> Result<Self, io::Error> {
-        let ((calls, callbacks), (logs, records)) = (channel(), sync_channel(LOGS_WAITING));
+        let ((calls, callbacks), (logs, records)) = (channel(), sync_channel(LOG_QUEUE_CAPACITY));
         let waiting = Arc::<AtomicUsize>::default();
         let queue = Queue { calls, logs, waiting: Arc::clone(&waiting) };
         let for_logs = queue.clone();
@@ -128,7 +128,7 @@ impl Service {
     fn wait_for_threads(&self) {
         let attaching = self.attaching.lock().unwrap_or_else(PoisonError::into_inner);
         // An error means that they are, or that the machine is too busy.
-        let _ = attaching.recv_timeout(LONGEST_STEP);
+        let _ = attaching.recv_timeout(MAX_STEP);
     }
 
     /// Calls a function that needs the runtime.
@@ -230,7 +230,7 @@ pub fn before_fork(py: Python<'_>) {
     });
     py.detach(move || {
         service.wait_for_threads();
-        let _ = is_held.recv_timeout(LONGEST_STEP);
+        let _ = is_held.recv_timeout(MAX_STEP);
     });
     HELD.set(Some(go_on));
 }

@@ -13,7 +13,7 @@ use clap::{Args, ValueEnum};
 use nix::sys::signal::Signal;
 use quorate_agent::exec::{self, ExecSettings};
 use quorate_config::Loaded;
-use quorate_redis::MOST_SLOTS;
+use quorate_redis::MAX_SLOTS;
 use quorate_supervisor::gate::runner::{OnExit, OnLost};
 use quorate_supervisor::isolation::PidNamespace;
 
@@ -212,8 +212,8 @@ impl ExecArguments {
 
 /// Parses `--limit`.
 fn limit(text: &str) -> Result<usize, String> {
-    let limit = text.parse().ok().filter(|limit| (1..=MOST_SLOTS).contains(limit));
-    limit.ok_or_else(|| format!("must be 1 to {MOST_SLOTS}: how many may run the command at a time"))
+    let limit = text.parse().ok().filter(|limit| (1..=MAX_SLOTS).contains(limit));
+    limit.ok_or_else(|| format!("must be 1 to {MAX_SLOTS}: how many may run the command at a time"))
 }
 
 fn signal(text: &str) -> Result<Signal, String> {

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use quorate_admin::history::History;
 use quorate_config::{Config, Loaded, duration};
 use quorate_proto::Term;
-use quorate_redis::MOST_NOTES;
+use quorate_redis::MAX_NOTES;
 use quorate_runtime::Tenure;
 use quorate_runtime::steering::gap_text;
 
@@ -62,7 +62,7 @@ async fn tell(config: &Config, arguments: &HistoryArguments) -> anyhow::Result<E
     output::print(&match arguments.output {
         OutputFormat::Json => serde_json::to_string_pretty(&history.tenures)? + "\n",
         OutputFormat::Text if history.tenures.is_empty() => {
-            format!("no leadership is among the last {MOST_NOTES} of this key prefix\n")
+            format!("no leadership is among the last {MAX_NOTES} of this key prefix\n")
         }
         OutputFormat::Text => table(&history.tenures, &history.leading_terms().await, Paint::of_stdout()),
     })?;

@@ -87,7 +87,7 @@ fewer than a quorum of voters answer.";
 
 /// For less there is `resign`; for more, stop the candidates.
 const RANGE: (Duration, Duration) = (Duration::from_secs(1), Duration::from_hours(720));
-const LONGEST_REASON: usize = 200;
+const MAX_REASON_LENGTH: usize = 200;
 
 fn lasting(text: &str) -> Result<Duration, String> {
     let (shortest, longest) = RANGE;
@@ -97,8 +97,8 @@ fn lasting(text: &str) -> Result<Duration, String> {
 
 fn reason(text: &str) -> Result<String, String> {
     let reason = printable(&text.split_whitespace().collect::<Vec<_>>().join(" "));
-    let is_fit = !reason.is_empty() && reason.chars().count() <= LONGEST_REASON;
-    is_fit.then_some(reason).ok_or_else(|| format!("give 1 to {LONGEST_REASON} characters"))
+    let is_fit = !reason.is_empty() && reason.chars().count() <= MAX_REASON_LENGTH;
+    is_fit.then_some(reason).ok_or_else(|| format!("give 1 to {MAX_REASON_LENGTH} characters"))
 }
 
 impl CommonArguments {

@@ -8,7 +8,7 @@ mod voters;
 use quorate_testkit::candidate::Agent;
 
 /// More than a candidate ever needs: it takes 6 to 12 MB.
-const MOST_MEMORY_KB: u64 = 64 * 1024;
+const MAX_MEMORY_KB: u64 = 64 * 1024;
 
 /// What a process has in memory at the most.
 fn peak_memory_kb(agent: &Agent) -> u64 {
@@ -21,5 +21,5 @@ fn is_unharmed(agent: &Agent, term: Option<u64>) {
     assert_eq!(agent.term(), term, "it does not lead as before:\n{}", agent.log());
     assert!(!agent.log().contains("panicked"), "{}", agent.log());
     let peak = peak_memory_kb(agent);
-    assert!(peak < MOST_MEMORY_KB, "{peak} kB");
+    assert!(peak < MAX_MEMORY_KB, "{peak} kB");
 }

@@ -69,12 +69,12 @@ fn the_program_takes_their_configurations_and_finds_its_files() {
         let candidate = containers(pod).find(is_candidate).unwrap();
         assert_mounted(text, candidate, pod);
         // A shorter one would cut off the drain: see the chart's template quorate.leastGrace.
-        let least = match name.rsplit('/').next().unwrap() {
+        let min = match name.rsplit('/').next().unwrap() {
             "nightly.yaml" => 600 + 3 + 2,
             "candidate.yaml" => 30 + 9 + 2,
             _ => continue,
         };
-        assert_eq!(pod["terminationGracePeriodSeconds"], least, "{name}");
+        assert_eq!(pod["terminationGracePeriodSeconds"], min, "{name}");
     }
 }
 

@@ -127,7 +127,7 @@ fn churn_reaches_a_webhook_and_nothing_else_does() {
 #[test]
 fn a_crash_loop_of_a_new_pod_is_churn() {
     /// Four victories after the first are churn. Two processes within one step of the rule may count as one.
-    const MOST_KILLS: usize = 10;
+    const MAX_KILLS: usize = 10;
     let monitoring = Monitoring::start(&spec(&["--set", "election=orders", "--set", "timing.ttl=4s"]));
     let voters = Voters::experienced(3, TTL);
     let port = ReservedPort::new().unwrap();
@@ -144,7 +144,7 @@ fn a_crash_loop_of_a_new_pod_is_churn() {
             assert!(kills >= 3, "after {kills} kills");
             break;
         }
-        assert!(kills < MOST_KILLS, "no alert");
+        assert!(kills < MAX_KILLS, "no alert");
         pod.crash();
         pod = start_pod();
     }

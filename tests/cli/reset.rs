@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use quorate_local::{LocalServer, RestartData};
-use quorate_proto::{LONGEST_TTL, observer_wait};
+use quorate_proto::{MAX_TTL, observer_wait};
 use quorate_testkit::candidate::{Agent, LETTERS, Launch, Voters, boot, count, eventually, lines, since};
 use quorate_testkit::forwarder::Forwarder;
 use quorate_testkit::onlookers::Onlookers;
@@ -211,7 +211,7 @@ fn a_halt_is_lifted_by_a_reset_after_which_terms_still_grow() {
     eventually("it halts", || count(&halted.log(), "halted") > 0);
     says(&halted.log(), &["run `quorate reset`"]);
     // It counts how old the memories are, and a reset would see that. These are old enough for any ttl.
-    let oldest = (2 * LONGEST_TTL).as_millis().to_string();
+    let oldest = (2 * MAX_TTL).as_millis().to_string();
     for server in &voters.servers {
         server.command(&["HSET", MEMORY, ":waited", &oldest]).unwrap();
     }

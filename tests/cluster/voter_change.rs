@@ -11,7 +11,7 @@ use super::watch::Watch;
 use super::work::Team;
 
 /// Generous: the watch may lose 2 s with a pod that is starting. That no lease had to expire, the leaders say themselves.
-const LONGEST_HANDOVER: Duration = Duration::from_secs(10);
+const MAX_HANDOVER: Duration = Duration::from_secs(10);
 const WORK: [&str; 3] = [
     "--set=mode=exec,replicas=2,work.image.repository=quorate.test/redis",
     "--set-string=work.image.tag=7.0",
@@ -52,7 +52,7 @@ fn voters_change_from_3_to_5_to_3_to_ones_own_and_the_work_is_only_handed_over()
         println!("measured: without a leader, {}: {:.0?} at most", values[0], watched.longest_without());
         // The rollout replaces the leader, and may replace the next one. The command costs no term.
         watched.was_only_handed_over(1..=2);
-        assert!(watched.longest_without() < LONGEST_HANDOVER);
+        assert!(watched.longest_without() < MAX_HANDOVER);
     };
     let bundled = || space.pods("app.kubernetes.io/component=voter").len();
     let release = Release::of(space, HELMS[0]);

@@ -29,13 +29,13 @@ async fn until(condition: impl AsyncFn() -> bool) {
 
 #[test]
 fn work_that_hangs_is_told_and_loses_its_lock_after_all_that_it_was_promised() {
-    const LONGEST: Duration = Duration::from_millis(200);
+    const MAX_HOLD: Duration = Duration::from_millis(200);
     let servers = Servers::experienced(3, TTL);
     block_on(async {
         let (one, another) = (connect(&servers), connect(&servers));
-        let hung = soon(one.lock("job").ttl(TTL).hold_at_most(LONGEST).take()).await.unwrap();
+        let hung = soon(one.lock("job").ttl(TTL).hold_at_most(MAX_HOLD).take()).await.unwrap();
         let (asked, promised) = (boot(), hung.remaining());
-        assert!(promised <= LONGEST + TTL * 35 / 100, "{promised:?}");
+        assert!(promised <= MAX_HOLD + TTL * 35 / 100, "{promised:?}");
         let part = hung.leadership();
 
         let next = soon(another.lock("job").ttl(TTL).take()).await.unwrap();

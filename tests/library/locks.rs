@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate::{Election, EndReason, Error, Lock, LockBuilder, Voters};
 use quorate_local::LocalServer;
-use quorate_proto::LONGEST_TTL;
+use quorate_proto::MAX_TTL;
 use quorate_testkit::candidate::{LETTERS, Launch, NOWHERE, Voters as Servers, boot, eventually, since};
 use quorate_testkit::forwarder::Forwarder;
 
@@ -214,10 +214,10 @@ fn new_voters_are_an_error_of_their_own_and_are_waited_for() {
     block_on(async {
         let voters = connect(&servers);
         let begun = boot();
-        let refused = soon(lock(&voters, "first").ttl(LONGEST_TTL).try_take_explained()).await.unwrap_err();
-        assert!(since(begun) < LONGEST_TTL / 40, "it waits for no poll and no timeout");
+        let refused = soon(lock(&voters, "first").ttl(MAX_TTL).try_take_explained()).await.unwrap_err();
+        assert!(since(begun) < MAX_TTL / 40, "it waits for no poll and no timeout");
         assert_eq!(refused.error, Error::VotersStarted { lock: NAME.to_owned() });
-        assert!(refused.retry_in.unwrap() + WAIT_TIMEOUT > LONGEST_TTL, "{refused}");
+        assert!(refused.retry_in.unwrap() + WAIT_TIMEOUT > MAX_TTL, "{refused}");
         assert!(refused.to_string().contains("their data: a try can succeed in "), "{refused}");
         taken(lock(&voters, "first")).await.release().await;
     });

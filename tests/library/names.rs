@@ -5,8 +5,7 @@ use std::time::Duration;
 use quorate::Election;
 use quorate_local::LocalServer;
 use quorate_proto::{
-    Ballot, GrantTerm, Instance, LONGEST_TTL, Operation, RecordVersion, TERM_LIMIT, VoterRequest,
-    VoterResponse,
+    Ballot, GrantTerm, Instance, MAX_TTL, Operation, RecordVersion, TERM_LIMIT, VoterRequest, VoterResponse,
 };
 use quorate_redis::{Scope, Voter};
 use quorate_testkit::candidate::{Launch, Voters as Servers, boot, eventually};
@@ -25,7 +24,7 @@ fn is_clean(server: &LocalServer) -> bool {
 
 /// Voters that have been watched for long, and write down what they are asked.
 fn watched() -> Servers {
-    let servers = Servers::experienced(3, LONGEST_TTL);
+    let servers = Servers::experienced(3, MAX_TTL);
     for server in &servers.servers {
         for (what, value) in [("slowlog-max-len", "1000"), ("slowlog-log-slower-than", "0")] {
             server.command(&["CONFIG", "SET", what, value]).unwrap();
@@ -61,12 +60,12 @@ fn questions_of(elect: impl Fn(&Servers)) -> Result<(), Vec<Vec<String>>> {
 fn a_name_that_nobody_ever_led_is_led_after_three_round_trips() {
     is_elected_at_once(|servers| {
         block_on(async {
-            let mut election = candidate("library").ttl(LONGEST_TTL).start(&connect(servers)).unwrap();
+            let mut election = candidate("library").ttl(MAX_TTL).start(&connect(servers)).unwrap();
             soon(elected(&mut election).await.resign()).await;
         });
     });
     is_elected_at_once(|servers| {
-        let agent = Launch::new("run", servers.urls(), LONGEST_TTL).start();
+        let agent = Launch::new("run", servers.urls(), MAX_TTL).start();
         eventually("it leads", || agent.leads());
     });
     is_elected_at_once(|servers| {
@@ -74,7 +73,7 @@ fn a_name_that_nobody_ever_led_is_led_after_three_round_trips() {
         let led = directory.path().join("led");
         let work = ["sh", "-c", "touch \"$0\"; exec sleep 60", led.to_str().unwrap()];
         let options = ["--acquire-timeout", "0"];
-        let _agent = Launch::exec("exec", servers.urls(), LONGEST_TTL, &options, &work).start();
+        let _agent = Launch::exec("exec", servers.urls(), MAX_TTL, &options, &work).start();
         eventually("its command runs", || led.exists());
     });
 }

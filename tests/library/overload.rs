@@ -113,8 +113,8 @@ fn a_second_lock_passes_those_who_wait_for_their_first() {
                 at_a_time
             }
         };
-        let most = at_once(TASKS, one).await.into_iter().max().unwrap();
-        assert!(most < TASKS * 3 / 4, "{most} had a first lock at a time");
+        let max = at_once(TASKS, one).await.into_iter().max().unwrap();
+        assert!(max < TASKS * 3 / 4, "{max} had a first lock at a time");
     });
 }
 

@@ -73,10 +73,10 @@ impl Consumer {
 }
 
 fn until_they_share(consumers: &mut [&mut Consumer]) {
-    let (least, most) = (SHARDS / consumers.len(), SHARDS.div_ceil(consumers.len()));
+    let (min, max) = (SHARDS / consumers.len(), SHARDS.div_ceil(consumers.len()));
     eventually("all shards are served, and evenly", || {
         let served: Vec<_> = consumers.iter_mut().map(|consumer| consumer.serves()).collect();
-        served.iter().sum::<usize>() == SHARDS && served.iter().all(|count| (least..=most).contains(count))
+        served.iter().sum::<usize>() == SHARDS && served.iter().all(|count| (min..=max).contains(count))
     });
 }
 

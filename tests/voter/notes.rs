@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use quorate_redis::{LONGEST_MEMBER, LONGEST_NOTE, MOST_NOTES, Note, NotesAbout, VoterError, VoterErrorKind};
+use quorate_redis::{
+    MAX_MEMBER_BYTES, MAX_NOTE_BYTES, MAX_NOTES, Note, NotesAbout, VoterError, VoterErrorKind,
+};
 use quorate_testkit::on_every_server;
 use quorate_testkit::{Rig, TEST_TIMEOUT, eventually};
 
@@ -48,12 +50,12 @@ on_every_server! {
     async fn notes_are_bounded_and_what_is_too_long_is_refused(version) {
         let rig = Rig::new(version);
         let minute = Duration::from_mins(1);
-        for number in 0..MOST_NOTES + 5 {
+        for number in 0..MAX_NOTES + 5 {
             write(&rig, NotesAbout::Prefix, Some(&note(&number.to_string(), "x", minute))).await;
         }
         let kept = write(&rig, NotesAbout::Prefix, None).await;
-        assert_eq!((kept.len(), kept[0].0.as_str()), (MOST_NOTES, "104"), "the newest");
-        let long = note("a", &"x".repeat(LONGEST_NOTE + 1), minute);
+        assert_eq!((kept.len(), kept[0].0.as_str()), (MAX_NOTES, "104"), "the newest");
+        let long = note("a", &"x".repeat(MAX_NOTE_BYTES + 1), minute);
         let refused = try_to_write(&rig, NotesAbout::Prefix, Some(&long)).await;
         assert_eq!(refused.unwrap_err().kind, VoterErrorKind::Other);
     }
@@ -76,7 +78,7 @@ on_every_server! {
         assert_eq!(members(None).await.unwrap().len(), 999);
         let size: usize = rig.redis(&["STRLEN", "quorate:memory:members:shards"]).parse().unwrap();
         assert!(size < 50_000, "{size} bytes");
-        let long = note("a", &"x".repeat(LONGEST_MEMBER + 1), Duration::from_mins(1));
+        let long = note("a", &"x".repeat(MAX_MEMBER_BYTES + 1), Duration::from_mins(1));
         assert_eq!(members(Some(&long)).await.unwrap_err().kind, VoterErrorKind::Other);
     }
 }

@@ -23,7 +23,7 @@ const ANSWER_LIMIT: Duration = Duration::from_secs(10);
 /// The first election at empty servers waits for O.
 const LEADER_LIMIT: Duration = Duration::from_mins(1);
 /// How many lines of the log are kept, to explain a failure.
-const LINES_KEPT: usize = 20;
+const MAX_LINES: usize = 20;
 pub const NAMES: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// How a process is started.
@@ -210,7 +210,7 @@ pub fn wait(what: &str, mut is_so: impl FnMut() -> Result<bool>) -> Result<()> {
 
 fn keep(last_lines: &Mutex<VecDeque<String>>, line: &str) {
     let mut lines = last_lines.lock().unwrap_or_else(PoisonError::into_inner);
-    if lines.len() == LINES_KEPT {
+    if lines.len() == MAX_LINES {
         lines.pop_front();
     }
     lines.push_back(line.to_owned());

@@ -36,8 +36,8 @@ pub fn print_ratios(figures: &[Figure], locks: &[LockFigure], waiters: &[WaiterF
 fn print_ratio(what: &str, ours: Option<f64>, theirs: Option<f64>, target: &Target) {
     let Some(ratio) = ours.zip(theirs).map(|(ours, theirs)| ours / theirs) else { return };
     let (bound, is_met) = match *target {
-        Target::AtLeast(least) => (format!("least {least:.3}"), ratio >= least),
-        Target::AtMost(most) => (format!("{most:.3}"), ratio <= most),
+        Target::AtLeast(min) => (format!("least {min:.3}"), ratio >= min),
+        Target::AtMost(max) => (format!("{max:.3}"), ratio <= max),
     };
     println!("{what:<58} {ratio:>12.3} {bound:>12} times  {}", if is_met { "pass" } else { "MISS" });
 }

@@ -14,13 +14,13 @@ use crate::status::report::{Report, State};
 use crate::voters::VoterClients;
 
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
-const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
+const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Time between two polls of the voters.
 pub(crate) const LOOK_INTERVAL: Duration = Duration::from_millis(30);
 /// How long an operation waits before it reports what it is waiting for.
 pub(crate) const REPORT_WAIT_AFTER: Duration = Duration::from_secs(2);
 /// The longest name of a user or a host in a note, in characters.
-const LONGEST_NAME: usize = 60;
+const MAX_NAME_LENGTH: usize = 60;
 
 /// A voter at which a request has failed.
 #[derive(Clone, Debug)]
@@ -69,7 +69,7 @@ pub(crate) struct AdminClient {
 impl AdminClient {
     pub(crate) async fn new(config: &Config) -> Self {
         let mut voters = VoterClients::new(config);
-        voters.timeout = voters.timeout.max(SHORTEST_TIMEOUT);
+        voters.timeout = voters.timeout.max(MIN_TIMEOUT);
         if config.voters.iter().any(|voter| voter.listed != Listed::Present) {
             // Only a poll shows which of the two lists decides.
             voters.poll().await;
@@ -131,6 +131,6 @@ pub(crate) fn myself() -> String {
     let user = ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| env::var(name).ok());
     let user = user.filter(|user| !user.is_empty()).unwrap_or_else(|| format!("uid {}", geteuid().as_raw()));
     let host = gethostname().ok().and_then(|name| name.into_string().ok()).unwrap_or_default();
-    let short = |name: &str| printable(name).chars().take(LONGEST_NAME).collect::<String>();
+    let short = |name: &str| printable(name).chars().take(MAX_NAME_LENGTH).collect::<String>();
     format!("{}@{}", short(&user), short(&host))
 }

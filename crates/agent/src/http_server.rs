@@ -70,8 +70,8 @@ impl HttpServer {
         mode: Mode,
         admission: &Admission,
     ) -> anyhow::Result<Self> {
-        let most_named = if mode == Mode::One { 1 } else { config.metrics.own_series };
-        let mut metrics = Metrics::new(&info, most_named)?;
+        let max_named = if mode == Mode::One { 1 } else { config.metrics.own_series };
+        let mut metrics = Metrics::new(&info, max_named)?;
         metrics.show_admission(admission.clone());
         Ok(Self { directory: Directory::new(info, mode, metrics.metrics_sink()), metrics })
     }

@@ -33,15 +33,15 @@ use events::{EventRecorder, write_events};
 use publishers::publish;
 use quorate_config::{Config, PodInfo};
 use quorate_runtime::{Alarm, Directory, ElectionHandle, MetricsSink};
-use quorate_supervisor::gate::{Gate, GateKind, ORDERS_WAITING, thread, threaded};
+use quorate_supervisor::gate::{COMMAND_QUEUE_CAPACITY, Gate, GateKind, thread, threaded};
 use server::ApiClient;
 
-/// How long closing waits for the API server: this part of the ttl, and at most [`LONGEST_CLOSE`]. That is ten times
+/// How long closing waits for the API server: this part of the ttl, and at most [`MAX_CLOSE_TIME`]. That is ten times
 /// what a healthy API server takes, and little compared to a ttl.
 const CLOSE_SHARE: u32 = 10;
-const LONGEST_CLOSE: Duration = Duration::from_secs(1);
+const MAX_CLOSE_TIME: Duration = Duration::from_secs(1);
 /// How long the end of the process waits for the last Events.
-const LONGEST_END: Duration = Duration::from_millis(900);
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_millis(900);
 
 /// The thread that writes to the cluster. It ends when this value is dropped.
 pub struct Cluster {
@@ -76,9 +76,9 @@ impl Cluster {
         let (info, metrics_sink) = (directory.candidate_info().clone(), directory.metrics_sink());
         let single = directory.all().pop().filter(|_| !directory.is_set()).map(|entry| entry.handle.clone());
         let (recorder, queue) = EventRecorder::new(Arc::clone(&metrics_sink), gates.events);
-        let (commands, received) = mpsc::channel(ORDERS_WAITING);
+        let (commands, received) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         // The objects are hints: an outdated one is no reason to keep the lease.
-        let close_limit = Some((info.ttl / CLOSE_SHARE).min(LONGEST_CLOSE));
+        let close_limit = Some((info.ttl / CLOSE_SHARE).min(MAX_CLOSE_TIME));
         let send = move |command| drop(commands.try_send(command));
         let gate = single.is_some().then(|| threaded(GateKind::Kubernetes, send, close_limit));
         let (end, (has_ended, ended)) = (CancellationToken::new(), oneshot::channel());
@@ -128,7 +128,7 @@ impl Cluster {
     pub async fn end(self) {
         drop(self.end);
         if !self.ended.is_terminated() {
-            let _ = tokio::time::timeout(LONGEST_END, self.ended).await;
+            let _ = tokio::time::timeout(SHUTDOWN_TIMEOUT, self.ended).await;
         }
     }
 }

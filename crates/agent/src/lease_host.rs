@@ -39,7 +39,7 @@ const MIN_LEASES: u16 = 100;
 ///
 /// If the port or the socket cannot be bound, or the HTTP server cannot start or ends unexpectedly.
 pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyhow::Result<Exit> {
-    let (limits, most_connections) = within_descriptors(within_memory(limits), config.http.socket.is_some());
+    let (limits, max_connections) = within_descriptors(within_memory(limits), config.http.socket.is_some());
     // Without a socket, clients expect the agent on its port.
     let taken_port = if config.http.socket.is_some() { TakenPort::Replace } else { TakenPort::Refuse };
     let port = Port::bind(config, taken_port)?;
@@ -81,7 +81,7 @@ pub fn serve_leases(config: &Config, stops: Stops, limits: LeaseLimits) -> anyho
             limits,
             shutdown: shutdown.clone(),
         });
-        let leases = LeaseRoutes { routes, most_connections, voters_seen: seen };
+        let leases = LeaseRoutes { routes, max_connections, voters_seen: seen };
         let mut http = server.begin(config, port, socket, Some(leases))?;
         let failure = shutdown.run_until_cancelled(http.broken()).await;
         // Even without HTTP, what was promised has to pass.
@@ -120,7 +120,7 @@ fn within_descriptors(wanted: LeaseLimits, has_socket: bool) -> (LeaseLimits, us
     // The usual soft limit of 1,024 is for programs that use `select`.
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
     let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
-    let descriptors = getrlimit(Resource::Nofile).current.and_then(|most| usize::try_from(most).ok());
+    let descriptors = getrlimit(Resource::Nofile).current.and_then(|max| usize::try_from(max).ok());
     let descriptors = descriptors.unwrap_or(usize::MAX);
     let share = descriptors.saturating_sub(OWN_DESCRIPTORS) / if has_socket { 2 } else { 1 };
     let share = share.max(SPARE_CONNECTIONS + 1);

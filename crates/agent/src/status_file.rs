@@ -32,7 +32,7 @@ const LOOK_PAUSE: Duration = Duration::from_secs(5);
 /// After renewals, the file of a large set is written again only after this time per election, …
 const PAUSE_PER_ELECTION: Duration = Duration::from_micros(250);
 /// … but at the latest after this part of the ttl.
-const LONGEST_PAUSE_OF_TTL: u32 = 10;
+const MAX_PAUSE_OF_TTL: u32 = 10;
 
 /// What the file says about an election.
 #[derive(Serialize)]
@@ -191,7 +191,7 @@ impl Writer {
 
     fn pause(&self) -> Duration {
         let elections = u32::try_from(self.directory.all().len().saturating_sub(1)).unwrap_or(u32::MAX);
-        let longest = self.directory.candidate_info().ttl / LONGEST_PAUSE_OF_TTL;
+        let longest = self.directory.candidate_info().ttl / MAX_PAUSE_OF_TTL;
         PAUSE_PER_ELECTION.saturating_mul(elections).min(longest)
     }
 

@@ -21,7 +21,7 @@ use tracing_subscriber::util::{SubscriberInitExt, TryInitError};
 
 /// How many lines may wait for standard error before more are dropped: minutes at `info`, a burst at `trace`. Their
 /// memory is allocated at once, 32 bytes each; the crate's default would take half of the process's memory.
-const LINES_WAITING: usize = 4096;
+const LINE_QUEUE_CAPACITY: usize = 4096;
 
 /// The start of the targets of all crates of Quorate, such as `quorate::cli` and `quorate_runtime::driver`.
 const OUR_TARGETS: &str = "quorate";
@@ -33,7 +33,7 @@ const OUR_TARGETS: &str = "quorate";
 /// If logging was started before.
 pub fn begin(log: Log) -> Result<WorkerGuard, TryInitError> {
     let (writer, guard) =
-        NonBlockingBuilder::default().buffered_lines_limit(LINES_WAITING).finish(io::stderr());
+        NonBlockingBuilder::default().buffered_lines_limit(LINE_QUEUE_CAPACITY).finish(io::stderr());
     begin_with(log, writer)?;
     Ok(guard)
 }

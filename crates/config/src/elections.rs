@@ -21,9 +21,9 @@ use super::validator::Validator;
 use super::values::LIST;
 
 /// More elections are a typing error in a range.
-const MOST_ELECTIONS: usize = 10_000;
+const MAX_ELECTIONS: usize = 10_000;
 /// Ranges may overlap, and then stand for more names than there are elections. This limits the work of expanding them.
-const MOST_EXPANDED: usize = 10 * MOST_ELECTIONS;
+const MAX_EXPANDED: usize = 10 * MAX_ELECTIONS;
 /// Room for the most names of the greatest length, in UTF-16 with `\r\n`.
 const FILE_LIMIT_BYTES: u64 = 4 * 1024 * 1024;
 
@@ -159,7 +159,7 @@ pub fn names<'a>(written: impl Iterator<Item = &'a str>) -> Result<BTreeSet<Stri
                 remedy,
             };
             names.insert(check_election(&name).map_err(unfit)?);
-            if names.len() > MOST_ELECTIONS {
+            if names.len() > MAX_ELECTIONS {
                 return Err(too_many());
             }
         }
@@ -174,7 +174,7 @@ fn patterns<'a>(written: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a
         let pattern = Pattern::parse(text);
         let count = pattern.count()?;
         total = total.saturating_add(count);
-        if count > MOST_ELECTIONS || total > MOST_EXPANDED {
+        if count > MAX_ELECTIONS || total > MAX_EXPANDED {
             return Err(too_many());
         }
         patterns.push(pattern);
@@ -184,7 +184,7 @@ fn patterns<'a>(written: impl Iterator<Item = &'a str>) -> Result<Vec<Pattern<'a
 
 fn too_many() -> InvalidText {
     InvalidText {
-        rule: format!("must be at most {MOST_ELECTIONS} elections"),
+        rule: format!("must be at most {MAX_ELECTIONS} elections"),
         remedy: "divide them between several sets of candidates",
     }
 }

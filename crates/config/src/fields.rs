@@ -20,7 +20,7 @@ use super::{Http, MetricsConfig, Watchdog};
 const DEFAULT_LISTEN: &str = "[::]:9797";
 const DEFAULT_SET_NAME: &str = "several";
 const DEFAULT_OWN_SERIES: u16 = 100;
-const MOST_OWN_SERIES: u16 = 10_000;
+const MAX_OWN_SERIES: u16 = 10_000;
 
 pub(super) fn key_prefix(validator: &mut Validator<'_>) -> Option<String> {
     let Some(entry) = validator.written("keyPrefix") else { return Some(DEFAULT_KEY_PREFIX.to_owned()) };
@@ -67,7 +67,7 @@ fn listen(validator: &mut Validator<'_>) -> Option<SocketAddr> {
 }
 
 pub(super) fn metrics(validator: &mut Validator<'_>) -> Option<MetricsConfig> {
-    let own_series = validator.number("metrics.ownSeries", DEFAULT_OWN_SERIES, 0..=MOST_OWN_SERIES);
+    let own_series = validator.number("metrics.ownSeries", DEFAULT_OWN_SERIES, 0..=MAX_OWN_SERIES);
     let written = validator.text("metrics.setName").map_or(DEFAULT_SET_NAME, |entry| entry.value.as_str());
     let set_name = fit(validator, "metrics.setName", check_election(written));
     Some(MetricsConfig { set_name: set_name?, own_series: own_series?.into() })

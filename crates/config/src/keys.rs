@@ -262,7 +262,7 @@ pub fn find(path: &str) -> Option<&'static Key> {
 const COMPARED_LIMIT: usize = 100;
 
 /// Less similar names are not suggested.
-const LEAST_LIKENESS: f64 = 0.5;
+const MIN_LIKENESS: f64 = 0.5;
 
 /// The candidate that is most similar to `text`, if any is similar enough. Case, `_` and `-` are ignored, and the last
 /// word of a path may stand for the whole path.
@@ -278,7 +278,7 @@ pub(crate) fn nearest<'a>(text: &str, candidates: impl IntoIterator<Item = &'a s
         whole.max(word)
     };
     let near = candidates.into_iter().map(|candidate| (candidate, likeness(candidate)));
-    let near = near.filter(|(_, likeness)| *likeness >= LEAST_LIKENESS);
+    let near = near.filter(|(_, likeness)| *likeness >= MIN_LIKENESS);
     near.max_by(|(_, a), (_, b)| a.partial_cmp(b).unwrap_or(Ordering::Equal)).map(|(candidate, _)| candidate)
 }
 

@@ -7,7 +7,7 @@ use super::problem::ProblemNoted;
 use super::validator::Validator;
 
 /// The kernel takes 107 bytes.
-const LONGEST_PATH: usize = 100;
+const MAX_PATH_BYTES: usize = 100;
 const OWNER_ONLY: u32 = 0o600;
 
 /// A Unix socket to listen on.
@@ -29,8 +29,8 @@ pub(super) fn validate(validator: &mut Validator<'_>) -> Result<Option<Socket>, 
     let Some(entry) = validator.text(SOCKET) else { return mode.map(|_| None).ok_or(ProblemNoted) };
     let (text, path) = (&entry.value, PathBuf::from(&entry.value));
     let is_file = path.file_name().is_some() && !text.ends_with('/') && !text.contains("://");
-    if !is_file || text.len() > LONGEST_PATH || text.contains('\0') {
-        let rule = format!("must be the path of a file, of at most {LONGEST_PATH} bytes");
+    if !is_file || text.len() > MAX_PATH_BYTES || text.contains('\0') {
+        let rule = format!("must be the path of a file, of at most {MAX_PATH_BYTES} bytes");
         validator.refuse(SOCKET, rule, "give one such as /run/quorate/agent.sock");
         return Err(ProblemNoted);
     }

@@ -1,6 +1,6 @@
 //! The lists of voters: each an odd number of different servers.
 
-use quorate_proto::{MOST_VOTERS, TrustServers};
+use quorate_proto::{MAX_VOTERS, TrustServers};
 use quorate_redis::{Credentials, Endpoint, InvalidText, Listed, TlsSettings, VoterSettings, check_voter};
 use quorate_settings::{
     CredentialsError, Duplicate, VoterCountError, check_voter_count, duplicates, lacks_password,
@@ -37,7 +37,7 @@ pub(super) fn validate(
     };
     let counted = problems.note(check_count(written.voters.len(), allow_single, &written.origin));
     let common = Common { auth: auth.clone().unwrap_or_default(), tls: tls.clone().unwrap_or_default() };
-    let validated = written.voters.iter().take(MOST_VOTERS).enumerate().filter_map(|(index, voter)| {
+    let validated = written.voters.iter().take(MAX_VOTERS).enumerate().filter_map(|(index, voter)| {
         let label = format!("{VOTERS}[{index}].");
         Some((one(voter, &label, &common, environment, problems)?, &voter.origin))
     });

@@ -19,7 +19,7 @@ use self::timer_queue::{Ring, TimerQueue};
 
 /// The shortest wait. It leaves the processor to other tasks even if the core always wants to wake now, and 50 µs are
 /// well below the round trip to any voter.
-const SHORTEST_WAIT: Duration = Duration::from_micros(50);
+const MIN_WAIT: Duration = Duration::from_micros(50);
 
 /// Wakes a task at an instant of the boot clock, which also counts the time of a suspend.
 pub struct Alarm {
@@ -91,7 +91,7 @@ impl Drop for Alarm {
 /// waits, until the other does (their rates differ by up to 0.05 %).
 fn pause(instant: Moment, now: Moment) -> Duration {
     let (first, second) = (instant.observer_elapsed(now), instant.leader_elapsed(now));
-    if first.is_zero() { second.max(SHORTEST_WAIT) } else { first.max(SHORTEST_WAIT) }
+    if first.is_zero() { second.max(MIN_WAIT) } else { first.max(MIN_WAIT) }
 }
 
 #[cfg(test)]
@@ -115,7 +115,7 @@ mod tests {
         let mut alarm = Alarm::new().unwrap();
         let start = clock::now().at;
         alarm.wait(Moment::default(), start).await.unwrap();
-        assert!(clock::now().at.leader_elapsed(start) >= SHORTEST_WAIT);
+        assert!(clock::now().at.leader_elapsed(start) >= MIN_WAIT);
     }
 
     #[tokio::test]

@@ -15,7 +15,7 @@ use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 /// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
-const SHORTEST_SLEEP: Duration = Duration::from_millis(1);
+const MIN_SLEEP: Duration = Duration::from_millis(1);
 const ID_DIGITS: usize = 32;
 
 /// Who has it can end the lease, so it has no `Debug` and no `Display`.
@@ -143,7 +143,7 @@ impl Held {
                 _ = leadership.wait(), if !is_given_up => {}
                 () = shutdown.cancelled(), if !is_given_up => {}
                 Ok(()) = renewals.changed() => {}
-                () = tokio::time::sleep(left.max(SHORTEST_SLEEP)) => {}
+                () = tokio::time::sleep(left.max(MIN_SLEEP)) => {}
             }
         }
     }

@@ -7,8 +7,8 @@ use axum::body::to_bytes;
 use axum::extract::Request;
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
-use quorate_proto::{LONGEST_TTL, SHORTEST_TTL, whole_ms};
-use quorate_redis::{InvalidText, MOST_SLOTS, check_election};
+use quorate_proto::{MAX_TTL, MIN_TTL, whole_ms};
+use quorate_redis::{InvalidText, MAX_SLOTS, check_election};
 use quorate_runtime::metrics::LeaseKind;
 use serde_json::{Map, Value};
 
@@ -90,13 +90,11 @@ impl Fields {
         let name = check_election(name)
             .map_err(|InvalidText { rule, remedy }| Refusal::bad_request(format!("name {rule}: {remedy}")))?;
         let only_if_free = self.get("onlyIfFree").map_or(Some(false), Value::as_bool);
-        let limit = self.number("limit", 1..=MOST_SLOTS as u64)?;
+        let limit = self.number("limit", 1..=MAX_SLOTS as u64)?;
         Ok(Wanted {
             name,
             wait: self.number("waitMs", WAIT_MS)?.map(Duration::from_millis),
-            ttl: self
-                .number("ttlMs", whole_ms(SHORTEST_TTL)..=whole_ms(LONGEST_TTL))?
-                .map(Duration::from_millis),
+            ttl: self.number("ttlMs", whole_ms(MIN_TTL)..=whole_ms(MAX_TTL))?.map(Duration::from_millis),
             only_if_free: only_if_free
                 .ok_or_else(|| Refusal::bad_request("onlyIfFree must be true or false"))?,
             limit: limit.and_then(|limit| limit.try_into().ok()),
@@ -125,9 +123,9 @@ impl Fields {
         // Many languages write 5 × 1000.0 as 5000.0.
         let number = value.as_u64().or_else(|| value.as_f64()?.to_string().parse().ok());
         number.filter(|number| allowed.contains(number)).map(Some).ok_or_else(|| {
-            let (least, most) = allowed.into_inner();
+            let (min, max) = allowed.into_inner();
             let hint = if value.is_string() { ", without quotes" } else { "" };
-            Refusal::bad_request(format!("{field} must be a whole number from {least} to {most}{hint}"))
+            Refusal::bad_request(format!("{field} must be a whole number from {min} to {max}{hint}"))
         })
     }
 }

@@ -14,7 +14,7 @@ use quorate_runtime::{BoxFuture, Work};
 use tokio::sync::watch;
 
 /// The shortest sleep between two readings of the host's clocks, which decide. tokio's clock may be ahead of them.
-const SHORTEST_SLEEP: Duration = Duration::from_millis(1);
+const MIN_SLEEP: Duration = Duration::from_millis(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SlotState {
@@ -110,7 +110,7 @@ pub(super) async fn pass(until: Moment) {
         if !now.is_before(until) {
             return;
         }
-        tokio::time::sleep(until.observer_elapsed(now).max(SHORTEST_SLEEP)).await;
+        tokio::time::sleep(until.observer_elapsed(now).max(MIN_SLEEP)).await;
     }
 }
 

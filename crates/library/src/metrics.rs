@@ -13,7 +13,7 @@ use super::error::Error;
 use super::voters::Voters;
 
 /// In a set with more elections than this, none has series of its own. The agent has the same default.
-const MOST_NAMED: usize = 100;
+const MAX_NAMED: usize = 100;
 
 /// Prometheus metrics of any number of elections and sets: the series of the agent's `/metrics`.
 ///
@@ -119,7 +119,7 @@ impl fmt::Debug for Metrics {
 
 impl Source {
     fn new(info: &CandidateInfo, voters: &Voters) -> Result<Self, Error> {
-        let series = metrics::Metrics::new(info, MOST_NAMED).map_err(|error| Error::Ended {
+        let series = metrics::Metrics::new(info, MAX_NAMED).map_err(|error| Error::Ended {
             cause: format!("because its metrics cannot be made: {error}"),
         })?;
         Ok(Self { series: Arc::new(series), directories: Vec::new(), admission: voters.admission.clone() })

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use quorate_proto::{Bug, TrustServers};
-use quorate_proto::{LONGEST_TTL, SHORTEST_TTL, observer_wait};
+use quorate_proto::{MAX_TTL, MIN_TTL, observer_wait};
 
 use super::{Record, RequestContext};
 
@@ -52,7 +52,7 @@ impl RequestContext<'_> {
     /// Whether a held record has stayed unchanged for 2·O: twice as long as a candidate watches it, which would rather
     /// take it as it is. Notes its version if that is not known yet.
     fn is_abandoned(&mut self, election: &str, record: Record) -> bool {
-        let (planted, waited, ttl) = (self.planted, self.memory.waited, record.ttl.unwrap_or(LONGEST_TTL));
+        let (planted, waited, ttl) = (self.planted, self.memory.waited, record.ttl.unwrap_or(MAX_TTL));
         let marks = self.memory.marks_of(election, record.version);
         let wait = if planted.has(Bug::ClearedUpTooSoon) { Duration::ZERO } else { 2 * observer_wait(ttl) };
         if marks.zip(self.clocks()).and_then(|(marks, now)| marks.prove(now, self.trust, planted))
@@ -79,12 +79,12 @@ impl RequestContext<'_> {
     /// Lowers the longest ttl from the value that a reset assumes to that of the holders, once no leader can rely on it.
     pub(super) fn forget_assumed_ttl(&mut self) {
         let memory = &mut *self.memory;
-        let is_over = memory.is_older_than(LONGEST_TTL, self.planted)
-            || self.planted.has(Bug::AssumedTtlForgottenEarly);
-        if memory.longest_ttl == LONGEST_TTL && is_over {
+        let is_over =
+            memory.is_older_than(MAX_TTL, self.planted) || self.planted.has(Bug::AssumedTtlForgottenEarly);
+        if memory.longest_ttl == MAX_TTL && is_over {
             let is_held = |record: &&Record| !record.released && !self.planted.has(Bug::HeldTtlForgotten);
             let ttls = memory.records.values().filter(is_held).filter_map(|record| record.ttl);
-            memory.longest_ttl = ttls.fold(SHORTEST_TTL, Duration::max);
+            memory.longest_ttl = ttls.fold(MIN_TTL, Duration::max);
         }
     }
 }

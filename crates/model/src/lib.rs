@@ -27,7 +27,7 @@ use quorate_proto::{
     group_of,
 };
 use quorate_proto::{Bug, ListVersion, Mutation, ShownList, TrustServers};
-use quorate_proto::{LONGEST_TTL, observer_wait};
+use quorate_proto::{MAX_TTL, observer_wait};
 
 use self::lease_key::StoredKey;
 use self::marks::{Marks, RecordMarks};
@@ -127,7 +127,7 @@ impl StoredMemory {
 
     /// Whether so much time has been counted that the other fields about its age decide nothing, and are not read.
     fn is_old(&self) -> bool {
-        self.waited >= observer_wait(LONGEST_TTL)
+        self.waited >= observer_wait(MAX_TTL)
     }
 
     /// The longest ttl of a leader whose record may have been lost here.

@@ -5,13 +5,13 @@ use std::time::Duration;
 use quorate_proto::HostReading;
 use quorate_proto::whole_ms;
 use quorate_proto::{Bug, Mutation, TrustServers};
-use quorate_proto::{LONGEST_TTL, observer_wait};
+use quorate_proto::{MAX_TTL, observer_wait};
 
 use super::clearing::Note;
 use super::{RequestContext, StoredMemory};
 
 /// How many hosts may have a mark on one memory or record.
-const MOST_HOSTS: usize = 16;
+const MAX_HOSTS: usize = 16;
 
 /// The clocks of a request's host and of the server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -37,9 +37,9 @@ impl Mark {
         let by_host =
             now.sent.boot_ms.checked_sub(sent.boot_ms)?.min(now.sent.raw_ms.checked_sub(sent.raw_ms)?);
         let by_server = now.time_us.checked_sub(time_us)? / 1000;
-        let least = if planted.has(Bug::MarkWithoutServerTime) { by_host } else { by_host.min(by_server) };
+        let min = if planted.has(Bug::MarkWithoutServerTime) { by_host } else { by_host.min(by_server) };
         // Both readings were rounded down.
-        Some(self.passed + Duration::from_millis(least.saturating_sub(1)))
+        Some(self.passed + Duration::from_millis(min.saturating_sub(1)))
     }
 }
 
@@ -64,8 +64,8 @@ impl Marks {
             return;
         }
         self.0.retain(|mark| mark.at.sent.clock != now.sent.clock);
-        if self.0.len() >= MOST_HOSTS {
-            if Duration::from_micros(now.time_us.abs_diff(self.0[0].at.time_us)) >= LONGEST_TTL {
+        if self.0.len() >= MAX_HOSTS {
+            if Duration::from_micros(now.time_us.abs_diff(self.0[0].at.time_us)) >= MAX_TTL {
                 self.0.remove(0);
             } else if is_waiting && !planted.has(Bug::NoPlaceForAMark) {
                 self.0.pop();
@@ -125,7 +125,7 @@ impl RequestContext<'_> {
 
     /// Leaves a mark on a memory that is too young for some ttl. With `asks_marks` also raises its age by that mark.
     pub(super) fn mark_memory(&mut self, asks_marks: bool) {
-        let Some(now) = self.clocks().filter(|_| self.memory.age() < observer_wait(LONGEST_TTL)) else {
+        let Some(now) = self.clocks().filter(|_| self.memory.age() < observer_wait(MAX_TTL)) else {
             return;
         };
         let may_mark = self.has_seen_memory() || self.planted.has(Bug::MarkBeforeSeen);

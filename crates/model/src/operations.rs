@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::Bug;
-use quorate_proto::LONGEST_TTL;
+use quorate_proto::MAX_TTL;
 use quorate_proto::PollOptions;
 use quorate_proto::ReleasedRecord;
 use quorate_proto::TrustServers;
@@ -17,7 +17,7 @@ use super::{ModelReply, Record, RequestContext, quietly};
 
 /// How far a suggested term may be ahead of the server's clock, in ms: half of the shortest time for which a voter that
 /// lost its data grants nothing. Clocks that agree so well give equal terms at all voters.
-pub(super) const MOST_AHEAD_MS: Term = 500;
+pub(super) const MAX_AHEAD_MS: Term = 500;
 /// One in so many grants of a name without a record clears up.
 const GRANTS_PER_CLEARING: u128 = 32;
 /// A server counts its uptime in whole seconds, of which it may show one too many; and one more for safety.
@@ -66,12 +66,12 @@ impl RequestContext<'_> {
         record: Record,
         options: Option<PollOptions>,
     ) -> VoterResponse {
-        self.cut_key(record.ttl.unwrap_or(LONGEST_TTL));
+        self.cut_key(record.ttl.unwrap_or(MAX_TTL));
         if let Some(options) = options {
-            let was_old = self.memory.is_older_than(LONGEST_TTL, self.planted);
+            let was_old = self.memory.is_older_than(MAX_TTL, self.planted);
             self.mark_memory(options.asks_marks);
             // Short locks count no time.
-            if !was_old && self.memory.is_older_than(LONGEST_TTL, self.planted) {
+            if !was_old && self.memory.is_older_than(MAX_TTL, self.planted) {
                 self.forget_assumed_ttl();
             }
             if let Some(watched) = options.unchanged.filter(|_| !record.released && self.may_mark_record()) {
@@ -155,12 +155,12 @@ impl RequestContext<'_> {
             LeaseKey::Free | LeaseKey::Holders { .. } | LeaseKey::Foreign { .. } => {}
         }
         let is_cut = !self.planted.has(Bug::SuggestionNotCut);
-        let most = if is_cut { self.server.time_us / 1000 + MOST_AHEAD_MS } else { Term::MAX };
+        let max = if is_cut { self.server.time_us / 1000 + MAX_AHEAD_MS } else { Term::MAX };
         let floor =
             self.memory.floor.filter(|_| !self.planted.has(Bug::RecordHidesFloor)).unwrap_or_default();
         record.term = match term {
             GrantTerm::Proposed(term) | GrantTerm::Free(term) => {
-                term.min(most).max(record.term.max(floor) + 1)
+                term.min(max).max(record.term.max(floor) + 1)
             }
             // Without the floor, so that new voters show the leader's term.
             GrantTerm::Adopt(term) if is_blank => term.max(self.memory.rest(self.caller.election).term),

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::Ballot;
-use quorate_proto::LONGEST_TTL;
+use quorate_proto::MAX_TTL;
 use quorate_proto::{Bug, Mutation};
 
 use super::{Record, RequestContext, StoredMemory, VoterListBinding, group_of};
@@ -74,7 +74,7 @@ impl StoredMemory {
     /// group.
     pub(super) fn remove_released(&mut self, election: &str, planted: Mutation) {
         let Some(&record) = self.records.get(election).filter(|record| record.released) else { return };
-        let is_old_enough = self.is_older_than(record.ttl.unwrap_or(LONGEST_TTL), planted);
+        let is_old_enough = self.is_older_than(record.ttl.unwrap_or(MAX_TTL), planted);
         if !is_old_enough && !planted.has(Bug::RemovedTooEarly) {
             return;
         }

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Bug, LONGEST_TTL, Mutation, Operation, PollOptions, observer_wait};
+use quorate_proto::{Bug, MAX_TTL, Mutation, Operation, PollOptions, observer_wait};
 
 use super::{Caller, Server, StoredMemory, VoterModel};
 
@@ -37,7 +37,7 @@ impl VoterModel {
             return;
         };
         let age = Duration::from_micros(server.time_us.saturating_sub(memory.instance.time_us));
-        if age >= observer_wait(LONGEST_TTL) || !memory.has_been_idle(server, claim.ttl, self.planted) {
+        if age >= observer_wait(MAX_TTL) || !memory.has_been_idle(server, claim.ttl, self.planted) {
             return;
         }
         if let Some(binding) = &mut memory.binding {

@@ -1,8 +1,8 @@
 //! What a voter does differently if its server is trusted (protocol.md §10).
 
-use quorate_proto::{LONGEST_TTL, ServerLife, TrustServers, observer_wait};
+use quorate_proto::{MAX_TTL, ServerLife, TrustServers, observer_wait};
 
-use super::operations::MOST_AHEAD_MS;
+use super::operations::MAX_AHEAD_MS;
 use super::{RequestContext, Server, VoterModel};
 
 impl VoterModel {
@@ -27,8 +27,8 @@ impl VoterModel {
     /// With `all` a new memory is old at once. Its floor is the largest term that a grant could have been given.
     pub(super) fn skip_joining(&mut self, server: &Server) {
         let Some(memory) = self.memory.as_mut().filter(|_| self.trust == TrustServers::All) else { return };
-        memory.highest = memory.highest.max(server.time_us / 1000 + MOST_AHEAD_MS);
-        (memory.floor, memory.waited) = (Some(memory.highest), observer_wait(LONGEST_TTL));
+        memory.highest = memory.highest.max(server.time_us / 1000 + MAX_AHEAD_MS);
+        (memory.floor, memory.waited) = (Some(memory.highest), observer_wait(MAX_TTL));
     }
 }
 

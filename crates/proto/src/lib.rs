@@ -47,11 +47,11 @@ pub use record::{
 pub use released::ReleasedRecord;
 pub use time::{Moment, Now, nanos, whole_ms};
 pub use timing::{
-    DEFAULT_TTL, LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace,
-    leader_validity, observer_wait, required_ttl,
+    DEFAULT_TTL, MAX_TTL, MIN_TTL, Timing, default_fence_margin, default_stop_grace, leader_validity,
+    observer_wait, required_ttl,
 };
 pub use trust::{TRUST_REMEDY, TrustServers};
 pub use voter_change::{ChangeObstacle, ChangeSettings, ChangeStep, VoterChange};
 pub use voter_list::{VoterList, quorum_of};
-pub use voter_set::{MOST_VOTERS, VoterSet};
+pub use voter_set::{MAX_VOTERS, VoterSet};
 pub use witnesses::{Discovery, Peer, Primary, SentinelReport, Testimony, Witnesses};

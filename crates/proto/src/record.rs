@@ -7,7 +7,7 @@ use super::list_version::ListVersion;
 use super::mark::{HostReading, PollOptions};
 pub use super::memory::Memory;
 use super::time::Moment;
-use super::timing::LONGEST_TTL;
+use super::timing::MAX_TTL;
 
 /// The number of a leadership and its fencing token; below [`TERM_LIMIT`].
 pub type Term = u64;
@@ -290,8 +290,8 @@ impl VoterResponse {
         match self {
             Self::Observed(observation) => {
                 observation.term.max(observation.memory.highest) < TERM_LIMIT - 1
-                    && observation.ttl.is_none_or(|ttl| ttl <= LONGEST_TTL)
-                    && observation.memory.longest_ttl.max(observation.memory.lost_ttl) <= LONGEST_TTL
+                    && observation.ttl.is_none_or(|ttl| ttl <= MAX_TTL)
+                    && observation.memory.longest_ttl.max(observation.memory.lost_ttl) <= MAX_TTL
             }
             Self::Granted { term, .. } | Self::Confirmed { term } => *term < TERM_LIMIT,
             _ => true,

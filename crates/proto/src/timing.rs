@@ -6,9 +6,9 @@ use super::record::Ballot;
 use super::time::Moment;
 
 /// The shortest ttl that configuration and voters accept.
-pub const SHORTEST_TTL: Duration = Duration::from_secs(1);
+pub const MIN_TTL: Duration = Duration::from_secs(1);
 /// The longest ttl that configuration and voters accept.
-pub const LONGEST_TTL: Duration = Duration::from_mins(10);
+pub const MAX_TTL: Duration = Duration::from_mins(10);
 
 /// The ttl unless one is configured.
 pub const DEFAULT_TTL: Duration = Duration::from_secs(10);
@@ -22,7 +22,7 @@ const GRANULARITY: Duration = Duration::from_millis(2);
 /// a tenth of what a voter can answer. Less, if an election would otherwise be polled less often than leaders renew.
 const STANDBY_POLLS_APART: Duration = Duration::from_micros(500);
 /// L/5, in polling intervals.
-const LONGEST_STANDBY_INTERVAL: u128 = 4;
+const MAX_STANDBY_INTERVAL: u128 = 4;
 
 /// D = L·(1 − 2ρ) − 2 ms: how long after sending a renewal a leader with this ttl may rely on it.
 #[must_use]
@@ -60,7 +60,7 @@ pub fn required_ttl(timing: &Timing, stop_grace: Duration, fence_margin: Duratio
 /// The intervals and timeouts of a candidate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timing {
-    /// L, between [`SHORTEST_TTL`] and [`LONGEST_TTL`].
+    /// L, between [`MIN_TTL`] and [`MAX_TTL`].
     pub ttl: Duration,
     /// Between two renewals of a leader; L/5 unless configured.
     pub renew_interval: Duration,
@@ -94,7 +94,7 @@ impl Timing {
     pub fn of_many(self, elections: usize) -> Self {
         let interval = self.observe_interval.as_nanos().max(1);
         let apart = STANDBY_POLLS_APART.saturating_mul(u32::try_from(elections).unwrap_or(u32::MAX));
-        let longest = (self.renew_interval.as_nanos() / interval).clamp(1, LONGEST_STANDBY_INTERVAL);
+        let longest = (self.renew_interval.as_nanos() / interval).clamp(1, MAX_STANDBY_INTERVAL);
         let times = apart.as_nanos().div_ceil(interval).clamp(1, longest);
         let times = u32::try_from(times).unwrap_or(1);
         Self { standby_interval: self.observe_interval * times, ..self }
@@ -122,7 +122,7 @@ mod tests {
 
     #[test]
     fn the_leader_gives_up_before_any_observer_whose_clock_is_within_the_bound_may_take_over() {
-        for ttl in [SHORTEST_TTL, Duration::from_secs(10), LONGEST_TTL] {
+        for ttl in [MIN_TTL, Duration::from_secs(10), MAX_TTL] {
             let rho = f64::from(RATE_ERROR_PER_MILLE) / 1000.0;
             let slowest_leader = leader_validity(ttl).as_secs_f64() / (1.0 - rho);
             let fastest_observer = observer_wait(ttl).as_secs_f64() / (1.0 + rho);

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use super::LONGEST_TTL;
+use super::MAX_TTL;
 use super::event::{Randomness, VoterIndex};
 use super::identity::Instance;
 use super::list_version::{ListStage, ListVersion};
@@ -124,9 +124,7 @@ impl VoterChange {
     pub fn longest_ttl(&self) -> Duration {
         let ChangeSettings { ttl, max_ttl, planted, .. } = self.settings;
         let counted = |told: Duration| match max_ttl {
-            Some(max_ttl) if told >= LONGEST_TTL || planted.has(Bug::MaxTtlCapsStoredTtl) => {
-                told.min(max_ttl)
-            }
+            Some(max_ttl) if told >= MAX_TTL || planted.has(Bug::MaxTtlCapsStoredTtl) => told.min(max_ttl),
             _ => told,
         };
         self.shown.iter().flatten().map(|shown| counted(shown.memory.longest_ttl)).fold(ttl, Duration::max)
@@ -135,7 +133,7 @@ impl VoterChange {
     /// The voters that show the longest ttl there is, which an *unreadable* reset assumes.
     #[must_use]
     pub fn assuming_voters(&self) -> VoterSet {
-        let assumes = |shown: Observation| shown.memory.longest_ttl >= LONGEST_TTL;
+        let assumes = |shown: Observation| shown.memory.longest_ttl >= MAX_TTL;
         self.list.all().iter().filter(|&voter| self.shown[voter].is_some_and(assumes)).collect()
     }
 

@@ -3,7 +3,7 @@
 use super::event::VoterIndex;
 use super::list_version::{ListStage, ListVersion};
 use super::planted::{Bug, Mutation};
-use super::voter_set::{MOST_KNOWN, VoterSet};
+use super::voter_set::{MAX_KNOWN_VOTERS, VoterSet};
 
 /// q = ⌊N/2⌋ + 1: the smallest majority of so many voters.
 #[must_use]
@@ -159,7 +159,7 @@ impl VoterList {
         key: impl Fn(&T) -> K,
     ) -> Option<T> {
         let mut values = values.into_iter();
-        let mut sorted = [values.next()?; MOST_KNOWN];
+        let mut sorted = [values.next()?; MAX_KNOWN_VOTERS];
         let mut count = 1;
         for (place, value) in sorted[1..].iter_mut().zip(values) {
             *place = value;

@@ -5,9 +5,9 @@ use std::fmt;
 use super::event::VoterIndex;
 
 /// The most voters that one list may have.
-pub const MOST_VOTERS: usize = 9;
+pub const MAX_VOTERS: usize = 9;
 /// The most voters that a candidate knows: those of two lists.
-pub(crate) const MOST_KNOWN: usize = 2 * MOST_VOTERS;
+pub(crate) const MAX_KNOWN_VOTERS: usize = 2 * MAX_VOTERS;
 
 /// Some of the voters of one election.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -71,7 +71,7 @@ impl VoterSet {
 
     /// A voter beyond the most there can be is in no set.
     fn bit(voter: VoterIndex) -> u32 {
-        if voter < MOST_KNOWN { 1 << voter } else { 0 }
+        if voter < MAX_KNOWN_VOTERS { 1 << voter } else { 0 }
     }
 }
 

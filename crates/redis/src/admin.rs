@@ -21,7 +21,7 @@ use self::survey::surveyed;
 pub use self::survey::{Stamp, Survey, SurveyedKey, SurveyedRecord};
 
 /// Elections that one script reads or removes at most.
-const ELECTIONS_AT_ONCE: usize = 100;
+const ELECTIONS_PER_SCRIPT: usize = 100;
 
 impl Voter {
     /// What this voter stores for the scope's key prefix, also for other configurations; changes nothing. `old` is the
@@ -44,7 +44,7 @@ impl Voter {
             noted.chain(old.into_iter().flatten().map(String::as_str)).chain([scope.election()]).collect();
         let elections: Vec<&str> = elections.into_iter().collect();
         let mut survey: Option<Survey> = None;
-        for page in elections.chunks(ELECTIONS_AT_ONCE) {
+        for page in elections.chunks(ELECTIONS_PER_SCRIPT) {
             let counts_writes = if is_complete { "0" } else { "1" };
             let response = self.run_admin(&SURVEY, scope, page, &[counts_writes], timeout).await?;
             let malformed = || VoterError::new(VoterErrorKind::Malformed);

@@ -43,7 +43,7 @@ const SLOW_OF_TIMEOUT: u32 = 4;
 const NEAR: Duration = Duration::from_millis(1);
 
 /// Limits [`Queue::released`], which may never become empty: more than are released during the longest command.
-const MOST_RELEASED: usize = 1 << 16;
+const MAX_RELEASED: usize = 1 << 16;
 
 /// The script's response, and when it was read.
 type ScriptReply = Result<(String, Moment), VoterError>;
@@ -95,8 +95,8 @@ impl VoterConnection {
             if let Operation::Release { ballot } = asked.request.operation
                 && state.shared > 0
             {
-                if state.released.len() == MOST_RELEASED {
-                    state.released.drain(..MOST_RELEASED / 2);
+                if state.released.len() == MAX_RELEASED {
+                    state.released.drain(..MAX_RELEASED / 2);
                 }
                 state.released.push(ballot);
             }

@@ -60,7 +60,7 @@ function binding.begin_memory(proposal)
   fields.put(':waited', '0')
   if voter.TRUST == 'all' then
     -- Old at once. The floor is the largest term that a grant could have been given.
-    local latest_term = math.floor(voter.time_us() / 1000) + numbers.MOST_AHEAD
+    local latest_term = math.floor(voter.time_us() / 1000) + numbers.MAX_AHEAD
     local floor = voter.whole(math.max(tonumber(memory[':highest']) or 0, latest_term))
     fields.put(':floor', floor)
     fields.put(':highest', floor)

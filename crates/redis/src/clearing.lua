@@ -4,7 +4,7 @@ local memory = voter.memory
 local clearing = {}
 
 -- The fields scanned by a `join` that adds time, and by a grant; and the most fields with which `:told` is still lowered.
-clearing.FIELDS_PER_COUNT, clearing.FIELDS_PER_GRANT, clearing.MOST_FIELDS = 1000, 256, 20000
+clearing.FIELDS_PER_COUNT, clearing.FIELDS_PER_GRANT, clearing.MAX_FIELDS = 1000, 256, 20000
 -- Fields that one script may go through: Lua can pass no more than some 8000 values to a command.
 local fields_left = 1500
 local RECORD_SIGN, MARKS_SIGN = string.byte('=~', 1, 2)
@@ -117,14 +117,14 @@ end
 
 -- Lowers `:told` from the value that a reset assumes to the longest ttl of the holders, once no leader can rely on it.
 function clearing.forget_assumed_ttl()
-  if tonumber(memory[':told']) ~= numbers.LONGEST_TTL or not voter.is_older_than(numbers.LONGEST_TTL) then
+  if tonumber(memory[':told']) ~= numbers.MAX_TTL or not voter.is_older_than(numbers.MAX_TTL) then
     return
   end
-  local page = redis.pcall('HSCAN', voter.MEMORY, '0', 'MATCH', '=*', 'COUNT', clearing.MOST_FIELDS)
+  local page = redis.pcall('HSCAN', voter.MEMORY, '0', 'MATCH', '=*', 'COUNT', clearing.MAX_FIELDS)
   if page[1] ~= '0' then
     return
   end
-  local longest = numbers.SHORTEST_TTL
+  local longest = numbers.MIN_TTL
   local function note(text)
     longest = math.max(longest, tonumber(string.match(text or '', '^%d+ 0 %d+ (%d+) ') or '0'))
   end
@@ -134,7 +134,7 @@ function clearing.forget_assumed_ttl()
   for field, text in pairs(memory) do
     note(string.sub(field, 1, 1) == '=' and text)
   end
-  fields.put(':told', voter.whole(math.min(longest, numbers.LONGEST_TTL)))
+  fields.put(':told', voter.whole(math.min(longest, numbers.MAX_TTL)))
 end
 
 return clearing

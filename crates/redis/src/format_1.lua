@@ -30,7 +30,7 @@ function format_1.read(request)
   end
   local counts = string.sub(run or '', -40) == voter.HISTORY and standing == 'member'
     and instance and holder and version and released
-  local old = {may_lack_ttl = true, released = released == '1', ttl = number(ttl, numbers.LONGEST_TTL + 1), who = who or '',
+  local old = {may_lack_ttl = true, released = released == '1', ttl = number(ttl, numbers.MAX_TTL + 1), who = who or '',
     holder = string.match(holder or '', '^quorate:' .. string.rep('%x', 32) .. '$') or ''}
   old.lease_value = old.holder
   local before = old.released and not voter.is_lost and records.stored(request)
@@ -47,14 +47,14 @@ end
 -- the same script deletes it.
 function format_1.convert(request, old)
   local before, rest = records.stored(request), records.rest_of(request)
-  local ttl = old.ttl >= numbers.SHORTEST_TTL and old.ttl or nil
+  local ttl = old.ttl >= numbers.MIN_TTL and old.ttl or nil
   if old.counts then
     if old.holder ~= '' and redis.pcall('GET', request.lease_key) == old.holder then
       redis.call('SET', request.lease_key, records.lease_value({holder = old.holder}), 'KEEPTTL')
     end
     -- `before` may be the note that 8712a15 keeps of the old record.
     old.version, old.term = math.max(old.version, before.version, rest.version) + 1, math.max(old.term, before.term, rest.term)
-    old.ttl = ttl or numbers.LONGEST_TTL
+    old.ttl = ttl or numbers.MAX_TTL
     records.store(request, old)
     binding.bind_voter_list()
   elseif old.term > rest.term or (ttl or 0) > rest.ttl then

@@ -28,9 +28,9 @@ use super::{Kind, Voter, lock};
 
 /// How long a question waits for the verdict on the one before. It limits the questions of a process to 200 a second
 /// where witnesses are slow.
-const LONGEST_QUEUEING: Duration = Duration::from_millis(5);
+const MAX_QUEUE_TIME: Duration = Duration::from_millis(5);
 /// How many nodes of a cluster without witnesses are asked next to the configured ones.
-const MOST_OTHER_NODES: usize = 6;
+const MAX_OTHER_NODES: usize = 6;
 /// How long such nodes may answer after the first. A node that is cut off may be the quickest.
 const GRACE: Duration = Duration::from_millis(50);
 
@@ -168,7 +168,7 @@ impl Members {
     /// Sends the verdict as soon as there is one. Later answers may still raise the epoch.
     async fn ask_all(self: Arc<Self>, verdict: watch::Sender<Option<Verdict>>) {
         tokio::task::yield_now().await;
-        let mut turn = tokio::time::timeout(LONGEST_QUEUEING, self.turn.lock()).await.ok();
+        let mut turn = tokio::time::timeout(MAX_QUEUE_TIME, self.turn.lock()).await.ok();
         let Some((_, timeout)) = lock(&self.next).take() else { return };
         // Ends before the requests do, so that their error names the witnesses.
         let mut question = Question::send(&self, timeout * 4 / 5);
@@ -196,7 +196,7 @@ impl Members {
     /// The newest that any node of a cluster without witnesses knows. If it is wrong, the named node says `MOVED`.
     async fn ask_any(&self, timeout: Duration) -> Verdict {
         let last = lock(&self.last).clone();
-        let others = last.iter().flat_map(|last| &last.nodes).take(MOST_OTHER_NODES);
+        let others = last.iter().flat_map(|last| &last.nodes).take(MAX_OTHER_NODES);
         let others = others.map(|address| self.member(address.clone()));
         let (limit, mut answers) = (timeout * 4 / 5, Vec::new());
         let members = self.configured.iter().cloned().chain(others);

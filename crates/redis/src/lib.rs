@@ -58,11 +58,11 @@ pub use self::group::{GroupSurvey, MemberAnswer};
 pub use self::inspection::{Inspection, ServerBehind};
 pub use self::lanes::Lane;
 pub use self::naming::{
-    InvalidText, MOST_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
+    InvalidText, MAX_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
     is_dns_label, object_name, slot_name, without_slot,
 };
 pub use self::notes::{
-    LONGEST_LAST, LONGEST_MEMBER, LONGEST_NOTE, MOST_MEMBERS, MOST_NOTES, Note, NotesAbout, NotesKey,
+    MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note, NotesAbout, NotesKey,
 };
 pub use self::queue::{QueuePlace, QueueVisit, Ticket};
 pub use self::redis::operations_script;

@@ -5,7 +5,7 @@ local voter, numbers, fields = ...
 local memory = voter.memory
 local marking = {}
 
-local MOST_HOSTS = 16
+local MAX_HOSTS = 16
 
 -- How many ms have passed, by the marks of the caller's host; nil if it has none that proves anything.
 local function proven(marks, sent)
@@ -31,9 +31,9 @@ local function with_mark(marks, sent, passed, is_waiting)
   end
   marks = string.gsub(marks, ' ' .. string.match(sent, '^%x*') .. ',%S+', '')
   local _, hosts = string.gsub(marks, ' ', ' ')
-  if hosts >= MOST_HOSTS then
+  if hosts >= MAX_HOSTS then
     local time, others = string.match(marks, '^ %x+,%d+,%d+,(%d+)%S*(.*)$')
-    if not time or math.abs(voter.time_us() - time) >= numbers.LONGEST_TTL * 1000 then
+    if not time or math.abs(voter.time_us() - time) >= numbers.MAX_TTL * 1000 then
       marks = others or ''
     elseif is_waiting then
       marks = string.match(marks, '^(.*) ')

@@ -2,7 +2,7 @@
 -- KEYS: each has the notes of one kind. ARGV: how many of a kind are kept at most; a channel on which listeners are notified
 -- ('': nobody is); then for each key how many notes are written, and of each its name, its text ('' removes it) and for how many ms
 -- it lasts. Answers the notes of each kind, the newest first: name, text and what is left in ms of each.
-local MOST, CHANNEL = tonumber(ARGV[1]), ARGV[2]
+local MAX_NOTES, CHANNEL = tonumber(ARGV[1]), ARGV[2]
 
 local time = redis.call('TIME')
 local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
@@ -24,7 +24,7 @@ local function written(notes, name, text, lasts)
     kept[1] = {name, text, now + lasts}
   end
   for _, note in ipairs(notes) do
-    if note[1] ~= name and #kept < MOST then
+    if note[1] ~= name and #kept < MAX_NOTES then
       kept[#kept + 1] = note
     end
   end

@@ -12,22 +12,22 @@ use super::error::{VoterError, VoterErrorKind};
 use super::scope::{Keys, Scope};
 
 /// The longest text of a note, in bytes.
-pub const LONGEST_NOTE: usize = 1000;
+pub const MAX_NOTE_BYTES: usize = 1000;
 /// The most notes of one kind about one election; the oldest are dropped.
-pub const MOST_NOTES: usize = 100;
+pub const MAX_NOTES: usize = 100;
 /// The most members of one group; those that were silent for longest are dropped.
-pub const MOST_MEMBERS: usize = 2000;
+pub const MAX_MEMBERS: usize = 2000;
 /// The longest name and text of a member, in bytes. All members together need no more space than the longest notes.
-pub const LONGEST_MEMBER: usize = 50;
+pub const MAX_MEMBER_BYTES: usize = 50;
 /// The longest time after which a note may expire.
-pub const LONGEST_LAST: Duration = Duration::from_hours(24 * 366);
+pub const MAX_NOTE_TTL: Duration = Duration::from_hours(24 * 366);
 
 /// A short text at a voter.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Note {
     /// Its name: a new note with this name replaces it.
     pub name: String,
-    /// At most [`LONGEST_NOTE`] bytes; an empty one removes the note.
+    /// At most [`MAX_NOTE_BYTES`] bytes; an empty one removes the note.
     pub text: String,
     /// The time until it expires.
     pub left: Duration,
@@ -83,7 +83,7 @@ impl Scope {
 
 /// How many notes are kept, how long they may be, and the channel to notify.
 struct Writing<'a> {
-    most: usize,
+    max: usize,
     longest: usize,
     channel: &'a str,
 }
@@ -119,7 +119,7 @@ impl Voter {
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
         let channel = tell.map_or("", Scope::hint_channel);
-        self.write(writes, Writing { most: MOST_NOTES, longest: LONGEST_NOTE, channel }, timeout).await
+        self.write(writes, Writing { max: MAX_NOTES, longest: MAX_NOTE_BYTES, channel }, timeout).await
     }
 
     /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
@@ -137,25 +137,25 @@ impl Voter {
     ) -> Result<Vec<Note>, VoterError> {
         let key = NotesKey(format!("{}:members:{group}", scope.memory_key()));
         let notes = member.map_or(&[][..], std::slice::from_ref);
-        let writing = Writing { most: MOST_MEMBERS, longest: LONGEST_MEMBER, channel: "" };
+        let writing = Writing { max: MAX_MEMBERS, longest: MAX_MEMBER_BYTES, channel: "" };
         Ok(self.write(&[(&key, notes)], writing, timeout).await?.pop().unwrap_or_default())
     }
 
     async fn write(
         &self,
         writes: &[(&NotesKey, &[Note])],
-        Writing { most, longest, channel }: Writing<'_>,
+        Writing { max, longest, channel }: Writing<'_>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
         let is_unfit =
-            |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > LONGEST_LAST;
+            |note: &Note| note.text.len().max(note.name.len()) > longest || note.left > MAX_NOTE_TTL;
         if writes.iter().any(|(_, notes)| notes.iter().any(is_unfit)) {
             let limits = format!("a note has at most {longest} bytes and lasts for at most a year");
             return Err(VoterError::with(VoterErrorKind::Other, limits));
         }
         let keys: Vec<_> = writes.iter().map(|(key, _)| key.0.as_str()).collect();
         let writes: Vec<_> = writes.iter().map(|(_, notes)| arguments(notes)).collect();
-        let common = [most.to_string(), channel.to_owned()];
+        let common = [max.to_string(), channel.to_owned()];
         let kinds = self
             .with_connection(timeout, async |connection| connection.note(&keys, &common, &writes).await)
             .await?;

@@ -1,10 +1,10 @@
 -- The limits of numbers, and the checks of those that a caller sends.
 local numbers = {}
 
-numbers.SHORTEST_TTL, numbers.LONGEST_TTL = 1000, 600000
+numbers.MIN_TTL, numbers.MAX_TTL = 1000, 600000
 numbers.LIMIT = 9007199254740992
 -- How far a suggested term may be ahead of the server's clock, in ms.
-numbers.MOST_AHEAD = 500
+numbers.MAX_AHEAD = 500
 
 -- A number from the caller: an integer below 2^53 without leading zeros. Anything else is an error that changes nothing.
 function numbers.parse(text, what)
@@ -17,7 +17,7 @@ end
 
 function numbers.parse_ttl(text)
   local ttl = numbers.parse(text, 'the ttl')
-  if ttl < numbers.SHORTEST_TTL or ttl > numbers.LONGEST_TTL then
+  if ttl < numbers.MIN_TTL or ttl > numbers.MAX_TTL then
     error('quorate: the ttl is not between 1 s and 10 min', 0)
   end
   return ttl

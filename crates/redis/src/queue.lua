@@ -7,7 +7,7 @@
 -- although the first one had its turn; else 0.
 -- Answers how many are ahead of the caller (-1: it need not wait), and in how many ms to check on the first (0: as usual).
 local ACTION, TICKET, CHANNELS = ARGV[1], ' ' .. ARGV[2], ARGV[3]
-local WIDTH, MOST_WAITERS = #TICKET, 2000
+local WIDTH, MAX_WAITERS = #TICKET, 2000
 -- How long the first may leave a free lease untaken, and how long a queue lasts that nobody visits.
 local GRACE_MS, LASTS_MS = 100, 10000
 
@@ -75,7 +75,7 @@ if ACTION == 'leave' and at then
 elseif ACTION == 'look' and tickets == '' and is_free() then
   return {-1, 0}
 elseif ACTION == 'look' or ACTION == 'wait' then
-  if not at and #tickets < MOST_WAITERS * WIDTH then
+  if not at and #tickets < MAX_WAITERS * WIDTH then
     tickets = tickets .. TICKET
   end
   if first() ~= TICKET then

@@ -12,7 +12,7 @@ use quorate_host::files::FileError;
 /// Less than the default timeout of voters, so that the last known password can still be used in time.
 const LIMIT: Duration = Duration::from_millis(100);
 /// The most reads of one file at a time; several voters may share a file.
-const MOST_AT_ONCE: usize = 16;
+const MAX_CONCURRENT_READS: usize = 16;
 
 /// The reads of each file that have not returned: each has a reference. Threads that read never lock this mutex: if the
 /// program forked meanwhile, the child would find it locked forever.
@@ -48,7 +48,7 @@ fn begin(file: &Path) -> Option<Arc<()>> {
         under_way.insert(file.to_owned(), Arc::downgrade(&first));
         first
     });
-    (Arc::strong_count(&this) <= MOST_AT_ONCE).then_some(this)
+    (Arc::strong_count(&this) <= MAX_CONCURRENT_READS).then_some(this)
 }
 
 #[cfg(test)]
@@ -67,12 +67,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("password");
         std::fs::write(&file, "").unwrap();
-        let tries = (0..2 * MOST_AT_ONCE).map(|_| read(&file, hang));
+        let tries = (0..2 * MAX_CONCURRENT_READS).map(|_| read(&file, hang));
         for refused in futures_util::future::join_all(tries).await {
             assert!(refused.unwrap_err().ends_with("does its file system answer?"));
         }
         let under_way = || UNDER_WAY.lock().unwrap().get(&file).map_or(0, Weak::strong_count);
-        assert_eq!(under_way(), MOST_AT_ONCE);
+        assert_eq!(under_way(), MAX_CONCURRENT_READS);
         std::fs::remove_file(&file).unwrap();
         while under_way() > 0 {
             tokio::time::sleep(Duration::from_millis(5)).await;

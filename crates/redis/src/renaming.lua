@@ -8,7 +8,7 @@ local renaming = {}
 -- A text that changes with each grant, renewal, release and count, and the longest ttl of the held records. Released programs
 -- do not remove `:idle`, so only this shows that they use the memory. Returns nil if not all records can be read.
 local function activity()
-  local page = redis.pcall('HSCAN', voter.MEMORY, '0', 'MATCH', '=*', 'COUNT', clearing.MOST_FIELDS)
+  local page = redis.pcall('HSCAN', voter.MEMORY, '0', 'MATCH', '=*', 'COUNT', clearing.MAX_FIELDS)
   if page[1] ~= '0' then
     return
   end
@@ -19,7 +19,7 @@ local function activity()
     longest = math.max(longest, tonumber(string.match(text, '^%d+ 0 %d+ (%d+) ') or '0'))
   end
   return voter.whole(versions) .. ',' .. (memory[':removals'] or '0') .. ',' .. (memory[':waited'] or '0'),
-    math.min(longest, numbers.LONGEST_TTL)
+    math.min(longest, numbers.MAX_TTL)
 end
 
 -- Whether the memory was unused for two periods in a row. The first needs no scan, and most wrong claims end in it.
@@ -47,7 +47,7 @@ local function idle_period(ttl, addresses)
     return not is_old and ttl or nil
   elseif string.find(addresses, '\t' .. memory[':voter'] .. '=' .. memory[':address'] .. '\t', 1, true) then
     -- An established voter may serve locks that are taken only now and then.
-    return is_old and numbers.LONGEST_TTL or ttl
+    return is_old and numbers.MAX_TTL or ttl
   end
 end
 

@@ -266,6 +266,6 @@ mod tests {
     #[test]
     fn an_address_that_led_to_another_voter_is_looked_up_again_before_that_can_be_renamed() {
         let error = VoterError::new(VoterErrorKind::Mismatch).for_other_name();
-        assert!(pause_after(&error) < 2 * quorate_proto::SHORTEST_TTL);
+        assert!(pause_after(&error) < 2 * quorate_proto::MIN_TTL);
     }
 }

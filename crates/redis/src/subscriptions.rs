@@ -18,7 +18,7 @@ use super::redis::VoterConnection;
 use super::{ConnectedVoter, Scope, Voter, lock};
 
 /// The most channels in one command. Requests wait for its confirmations, which take up to 500 bytes each.
-const MOST_TOGETHER: usize = 500;
+const MAX_BATCH_SIZE: usize = 500;
 
 /// A release notification. It wakes a candidate, which may then skip the poll; it decides nothing. Sent in a `Box`,
 /// because each election has room for many.
@@ -124,7 +124,7 @@ impl ConnectedVoter {
 
     /// Subscribes on a connection, and notes which channels the server refused.
     pub(super) async fn subscribe(&self, connection: &Arc<VoterConnection>, channels: &[String]) {
-        for together in channels.chunks(MOST_TOGETHER) {
+        for together in channels.chunks(MAX_BATCH_SIZE) {
             if self.is_present(connection) {
                 self.subscribe_together(connection, together).await;
             }
@@ -166,7 +166,7 @@ impl ConnectedVoter {
 
     /// Ends subscriptions, except for those with a new listener: the server may get the two commands in either order.
     async fn unsubscribe(&self, connection: &Arc<VoterConnection>, mut channels: Vec<String>) {
-        for together in channels.chunks(MOST_TOGETHER) {
+        for together in channels.chunks(MAX_BATCH_SIZE) {
             // If it fails, messages arrive without a listener, which does no harm.
             let _ = connection.unsubscribe(together).await;
         }

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_proto::{
-    GrantTerm, Instance, LONGEST_TTL, LeaseKey, ListVersion, Memory, NameClaim, Observation, Operation,
-    RecordLocation, RecordVersion, Refusal, SHORTEST_TTL, ServerUse, ShownList, TERM_LIMIT, TRUST_REMEDY,
-    VoterRequest, VoterResponse, trust_of_format,
+    GrantTerm, Instance, LeaseKey, ListVersion, MAX_TTL, MIN_TTL, Memory, NameClaim, Observation, Operation,
+    RecordLocation, RecordVersion, Refusal, ServerUse, ShownList, TERM_LIMIT, TRUST_REMEDY, VoterRequest,
+    VoterResponse, trust_of_format,
 };
 
 use super::error::{VoterError, VoterErrorKind};
@@ -158,7 +158,7 @@ pub(super) fn parse_response(
 ) -> Result<ParsedResponse, VoterError> {
     let malformed = || VoterError::with(VoterErrorKind::Malformed, format!("to {}", name(operation)));
     let (kind, rest) = response.split_once('\t').unwrap_or((response, ""));
-    let fields: Vec<_> = if rest.is_empty() { Vec::new() } else { rest.splitn(MOST_FIELDS, '\t').collect() };
+    let fields: Vec<_> = if rest.is_empty() { Vec::new() } else { rest.splitn(MAX_FIELDS, '\t').collect() };
     let response = match (kind, fields.as_slice(), operation) {
         ("error", _, _) => {
             let (code, message) = rest.split_once(' ').unwrap_or((rest, ""));
@@ -200,7 +200,7 @@ pub(super) fn parse_response(
 }
 
 /// The number of fields of an observation, which has most. The last one is free text and may contain tabs.
-const MOST_FIELDS: usize = 25;
+const MAX_FIELDS: usize = 25;
 /// How many of them are about the memory, before those about the server and the record.
 const MEMORY_FIELDS: usize = 9;
 
@@ -213,7 +213,7 @@ fn memory(fields: &[&str]) -> Option<Memory> {
         return None;
     };
     // A hint, of which at most twice the candidate's ttl counts: a damaged one must not exclude the voter.
-    let hint = |ttl| ms(ttl).map_or(LONGEST_TTL, |ttl| ttl.min(LONGEST_TTL));
+    let hint = |ttl| ms(ttl).map_or(MAX_TTL, |ttl| ttl.min(MAX_TTL));
     let proven = |time| number(time).map(Duration::from_millis).unwrap_or_default();
     let waited = number(waited).map(Duration::from_millis)?;
     Some(Memory {
@@ -375,7 +375,7 @@ fn ms(text: &str) -> Option<Duration> {
 
 /// A ttl as voters store it, `None` if it is out of range: no candidate writes such a ttl, and none should wait for it.
 pub(super) fn stored_ttl(text: &str) -> Option<Duration> {
-    ms(text).filter(|ttl| (SHORTEST_TTL..=LONGEST_TTL).contains(ttl))
+    ms(text).filter(|ttl| (MIN_TTL..=MAX_TTL).contains(ttl))
 }
 
 /// A term or a version: whole and below 2^53.

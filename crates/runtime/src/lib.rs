@@ -76,7 +76,7 @@ pub use quorate_work::{Claim, JobEnd, Margins, StopDecision, WorkEnd, WorkState}
 
 /// How many release notifications may wait for the election's task: several from each of nine voters. Further ones are
 /// dropped, and the next poll finds the release.
-pub const NOTIFICATIONS_WAITING: usize = 64;
+pub const NOTIFICATION_QUEUE_CAPACITY: usize = 64;
 
 /// The requests that a single try waits for: connect, poll, grant and confirm.
 pub const REQUESTS_OF_ONE_TRY: u32 = 4;

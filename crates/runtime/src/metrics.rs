@@ -37,18 +37,18 @@ pub struct Metrics {
 }
 
 impl Metrics {
-    /// Creates all series with 0, for the one election or for the set. In a set with at most `most_named` elections,
+    /// Creates all series with 0, for the one election or for the set. In a set with at most `max_named` elections,
     /// each also has series of its own.
     ///
     /// # Errors
     ///
     /// If two families have one name, or a label is wrong: a bug.
-    pub fn new(info: &CandidateInfo, most_named: usize) -> Result<Self, prometheus::Error> {
+    pub fn new(info: &CandidateInfo, max_named: usize) -> Result<Self, prometheus::Error> {
         let registry = Registry::new();
         let families = Families::register(&registry)?;
         families.build_info.get_metric_with_label_values(&[env!("CARGO_PKG_VERSION")])?.set(1.0);
         let series = Arc::new(Series::new(&families, info)?);
-        let elections = Mutex::new(ElectionSeries::new(&families, info, most_named)?);
+        let elections = Mutex::new(ElectionSeries::new(&families, info, max_named)?);
         Ok(Self { registry, families, series, elections, voters_seen: None, admission: None })
     }
 

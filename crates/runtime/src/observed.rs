@@ -16,7 +16,7 @@ use super::waiting::Wait;
 use crate::Claim;
 
 /// How many of the latest changes `/status` shows.
-const TRANSITIONS_KEPT: usize = 16;
+const MAX_TRANSITIONS: usize = 16;
 
 /// What a candidate does while it does not lead, or while it gives up leading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -192,7 +192,7 @@ impl Observations {
         term: Option<Term>,
         reason: Option<&'static str>,
     ) {
-        if self.transitions.len() == TRANSITIONS_KEPT {
+        if self.transitions.len() == MAX_TRANSITIONS {
             self.transitions.pop_front();
         }
         let observed = self.observed.as_ref().map(|observed| &observed.leader);

@@ -16,7 +16,7 @@ use super::metrics_sink::ElectionReason;
 
 /// How many of this candidate's ballots are remembered. If a quorum still showed an older one as a live leader, this
 /// candidate would not have made later attempts.
-const OWN_KEPT: usize = 16;
+const MAX_OWN_BALLOTS: usize = 16;
 
 /// An election within this part of the ttl after the last renewal follows a release: a leader that hands over has
 /// renewed within a fifth of the ttl, and after a crash the others wait for more than a whole one. A leader that shows
@@ -105,7 +105,7 @@ impl Predecessor {
 
     /// Notes the ballot of a new attempt to be elected.
     pub(super) fn attempted(&mut self, own: Ballot) {
-        if self.own.len() == OWN_KEPT {
+        if self.own.len() == MAX_OWN_BALLOTS {
             self.own.pop_front();
         }
         self.own.push_back(own);

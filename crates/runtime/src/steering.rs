@@ -60,7 +60,7 @@ use super::handle::ElectionHandle;
 
 /// The notes are read once per ttl, and at least this often. Candidates are notified of operator requests, so this is
 /// for those that missed the notification.
-const LONGEST_INTERVAL: Duration = Duration::from_secs(10);
+const MAX_INTERVAL: Duration = Duration::from_secs(10);
 /// How many intervals a note about a candidate lasts: two updates may be missed.
 const MISSED: u32 = 3;
 /// How many voter timeouts a new candidate waits for the notes before it asks for the lease. So a pause outlasts the
@@ -103,7 +103,7 @@ fn fitted<T: Clone + serde::Serialize>(value: &T, shorten: &[fn(&mut T)]) -> Str
     loop {
         let text = serde_json::to_string(&value).unwrap_or_default();
         match steps.next() {
-            Some(step) if text.len() > quorate_redis::LONGEST_NOTE => step(&mut value),
+            Some(step) if text.len() > quorate_redis::MAX_NOTE_BYTES => step(&mut value),
             _ => return text,
         }
     }
@@ -111,7 +111,7 @@ fn fitted<T: Clone + serde::Serialize>(value: &T, shorten: &[fn(&mut T)]) -> Str
 
 /// The interval between two reads of the notes.
 fn interval(ttl: Duration) -> Duration {
-    ttl.min(LONGEST_INTERVAL)
+    ttl.min(MAX_INTERVAL)
 }
 
 /// After this time every running candidate has read the notes, even if it gets no notifications.

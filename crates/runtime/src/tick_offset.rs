@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
-use quorate_proto::LONGEST_TTL;
+use quorate_proto::MAX_TTL;
 
 /// Their requests fill two commands.
 const GROUP_SIZE: u32 = 200;
@@ -43,7 +43,7 @@ fn phase_of_process() -> Duration {
     static PHASE: OnceLock<Duration> = OnceLock::new();
     // Without random bits it may coincide with other processes, which only costs a little time.
     *PHASE.get_or_init(|| {
-        LONGEST_TTL.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX))
+        MAX_TTL.mul_f64(f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX))
     })
 }
 

@@ -30,7 +30,7 @@ const QUEUE_TIMEOUT: Duration = Duration::from_millis(250);
 /// For how long the queues of the next voter are used after a failure.
 const AVOID_FOR: Duration = Duration::from_secs(10);
 /// How many names that it has held a process remembers at most.
-const REMEMBERED_NAMES: usize = 256;
+const MAX_RECENT_NAMES: usize = 256;
 
 /// What the locks of a node share.
 pub(crate) struct Queues {
@@ -39,7 +39,7 @@ pub(crate) struct Queues {
     process: u64,
     tickets: AtomicU32,
     /// Hashes of names that this process has held.
-    held: [AtomicU64; REMEMBERED_NAMES],
+    held: [AtomicU64; MAX_RECENT_NAMES],
     /// When a visit to each voter has last failed.
     failed: Mutex<Vec<Option<Moment>>>,
 }
@@ -55,7 +55,7 @@ impl Queues {
 
     fn slot(&self, name: &str) -> (&AtomicU64, u64) {
         let hash = self.hasher.hash_one(name);
-        (&self.held[usize::from(hash.to_le_bytes()[0]) % REMEMBERED_NAMES], hash)
+        (&self.held[usize::from(hash.to_le_bytes()[0]) % MAX_RECENT_NAMES], hash)
     }
 
     /// The voters whose queues to try, in the order of their names, so that all processes choose the same. Those that

@@ -124,7 +124,7 @@ impl Rounds {
 mod tests {
     use super::*;
 
-    const LONGEST: Duration = Duration::from_secs(1);
+    const MAX_DURATION: Duration = Duration::from_secs(1);
 
     fn call_for(rounds: &Rounds, term: Term, at_most: Duration) -> oneshot::Receiver<Verification> {
         let (answer, response) = oneshot::channel();
@@ -133,7 +133,7 @@ mod tests {
     }
 
     fn call(rounds: &Rounds) -> oneshot::Receiver<Verification> {
-        call_for(rounds, 7, LONGEST)
+        call_for(rounds, 7, MAX_DURATION)
     }
 
     fn promise_all(_: Term, at_most: Duration) -> Option<Duration> {
@@ -144,19 +144,19 @@ mod tests {
     fn only_a_caller_that_waits_for_time_in_the_confirmed_term_is_promised_any() {
         let (inbox, _reader) = Inbox::new();
         let mut rounds = Rounds::new(inbox);
-        let mut callers = [(7, LONGEST), (6, LONGEST * 2), (7, Duration::ZERO)]
+        let mut callers = [(7, MAX_DURATION), (6, MAX_DURATION * 2), (7, Duration::ZERO)]
             .map(|(term, at_most)| call_for(&rounds, term, at_most));
-        let short_wait = call_for(&rounds, 7, LONGEST * 3);
-        assert_eq!(rounds.begin(Moment::default(), LONGEST), Some(1));
+        let short_wait = call_for(&rounds, 7, MAX_DURATION * 3);
+        assert_eq!(rounds.begin(Moment::default(), MAX_DURATION), Some(1));
         drop(short_wait);
         let mut promised = Vec::new();
         rounds.answered(1, Some(7), |_, at_most| {
             promised.push(at_most);
             Some(at_most)
         });
-        assert_eq!(promised, [LONGEST]);
+        assert_eq!(promised, [MAX_DURATION]);
         let answers = [
-            Verification::Promised(LONGEST),
+            Verification::Promised(MAX_DURATION),
             Verification::OtherTerm(7),
             Verification::Promised(Duration::ZERO),
         ];
@@ -169,12 +169,12 @@ mod tests {
         let mut rounds = Rounds::new(inbox);
         let now = Moment::default();
         let mut first = call(&rounds);
-        assert_eq!(rounds.begin(now, LONGEST), Some(1));
+        assert_eq!(rounds.begin(now, MAX_DURATION), Some(1));
         let (mut second, mut third) = (call(&rounds), call(&rounds));
-        assert_eq!(rounds.begin(now, LONGEST), None);
+        assert_eq!(rounds.begin(now, MAX_DURATION), None);
         rounds.answered(1, Some(7), promise_all);
-        assert_eq!(first.try_recv(), Ok(Verification::Promised(LONGEST)));
-        assert_eq!(rounds.begin(now, LONGEST), Some(2));
+        assert_eq!(first.try_recv(), Ok(Verification::Promised(MAX_DURATION)));
+        assert_eq!(rounds.begin(now, MAX_DURATION), Some(2));
         rounds.answered(1, Some(7), promise_all);
         assert!(second.try_recv().is_err(), "its round has not ended");
         rounds.answered(2, None, promise_all);
@@ -182,7 +182,7 @@ mod tests {
             (second.try_recv(), third.try_recv()),
             (Ok(Verification::Unknown), Ok(Verification::Unknown))
         );
-        assert_eq!(rounds.begin(now, LONGEST), None, "nobody waits");
+        assert_eq!(rounds.begin(now, MAX_DURATION), None, "nobody waits");
     }
 
     #[test]
@@ -201,8 +201,8 @@ mod tests {
         let (inbox, _reader) = Inbox::new();
         let mut rounds = Rounds::new(inbox);
         let _first = call(&rounds);
-        assert_eq!(rounds.begin(Moment::default(), LONGEST), Some(1));
+        assert_eq!(rounds.begin(Moment::default(), MAX_DURATION), Some(1));
         let _second = call(&rounds);
-        assert_eq!(rounds.begin(Moment::default().plus(LONGEST * 2), LONGEST), Some(2));
+        assert_eq!(rounds.begin(Moment::default().plus(MAX_DURATION * 2), MAX_DURATION), Some(2));
     }
 }

@@ -18,7 +18,7 @@ use super::observed::VoterState;
 use super::status::ForeignKey;
 
 /// Errors of one voter are logged no more often than this, even if they come and go or change their kind.
-pub(super) const SHORTEST_LOG_INTERVAL: Duration = Duration::from_secs(10);
+pub(super) const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
 const DEAF: &str =
     "cannot subscribe to release notifications of this voter, so a release there is noticed at the next poll";
@@ -84,7 +84,7 @@ impl OngoingError {
                 | VoterErrorKind::Malformed
                 | VoterErrorKind::Other
         );
-        let is_recent = at.leader_elapsed(self.last) < SHORTEST_LOG_INTERVAL;
+        let is_recent = at.leader_elapsed(self.last) < MIN_LOG_INTERVAL;
         !(hits_some_operations && is_recent && operation != self.operation)
     }
 }
@@ -100,7 +100,7 @@ impl LogSource {
     /// message to others.
     fn is_first(&self, log: &SharedLog, message: Message, at: Moment) -> bool {
         tracing::enabled!(tracing::Level::ERROR)
-            && log.is_first(&self.election, message, at, self.ttl.max(SHORTEST_LOG_INTERVAL))
+            && log.is_first(&self.election, message, at, self.ttl.max(MIN_LOG_INTERVAL))
     }
 }
 
@@ -124,7 +124,7 @@ impl VoterHealth {
 
     /// Whether no lock of this process has logged this message lately.
     pub(super) fn is_new(&self, message: Message, at: Moment) -> bool {
-        self.voters.first().is_none_or(|entry| entry.log.is_new(message, at, SHORTEST_LOG_INTERVAL))
+        self.voters.first().is_none_or(|entry| entry.log.is_new(message, at, MIN_LOG_INTERVAL))
     }
 
     pub(super) fn name(&self, voter: VoterIndex) -> &str {
@@ -300,7 +300,7 @@ impl VoterEntry {
         if before.is_none_or(|known| known.kind != error.kind) {
             errors.text = Some(Arc::from(error.to_string()));
         }
-        let is_quiet = errors.logged.is_some_and(|logged| at.leader_elapsed(logged) < SHORTEST_LOG_INTERVAL);
+        let is_quiet = errors.logged.is_some_and(|logged| at.leader_elapsed(logged) < MIN_LOG_INTERVAL);
         let is_due = told != Some(error.kind) && !is_quiet;
         let told = if is_due { Some(error.kind) } else { told };
         errors.ongoing = Some(OngoingError { kind: error.kind, operation, since, last: at, told });

@@ -25,7 +25,7 @@ pub const PRIORITY: RangeInclusive<u16> = 0..=1000;
 pub const WEIGHT: RangeInclusive<u16> = 1..=1000;
 
 /// How many may hold one lock at a time.
-pub const LOCK_LIMIT: RangeInclusive<usize> = 1..=quorate_redis::MOST_SLOTS;
+pub const LOCK_LIMIT: RangeInclusive<usize> = 1..=quorate_redis::MAX_SLOTS;
 
 /// Whether the policy asks for a halt that cannot happen: this mode takes voters that lost their data for new ones.
 #[must_use]

@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use quorate_proto::{
-    LONGEST_TTL, SHORTEST_TTL, Timing, default_fence_margin, default_stop_grace, required_ttl, words,
+    MAX_TTL, MIN_TTL, Timing, default_fence_margin, default_stop_grace, required_ttl, words,
 };
 
 /// Shorter intervals would send a voter more than a hundred requests a second; shorter timeouts fail on many networks.
@@ -15,7 +15,7 @@ const MIN_INTERVAL: Duration = Duration::from_millis(10);
 const DEFAULT_DRAIN: Duration = Duration::from_secs(30);
 
 /// The range of the ttl. See also [`is_valid_ttl`].
-pub const TTL: RangeInclusive<Duration> = SHORTEST_TTL..=LONGEST_TTL;
+pub const TTL: RangeInclusive<Duration> = MIN_TTL..=MAX_TTL;
 /// The range of the time between two renewals.
 pub const RENEW_INTERVAL: Bounds = Bounds { min: MIN_INTERVAL, max: ShareOfTtl::Half };
 /// The range of the time between two polls.

@@ -1,6 +1,6 @@
 //! A list of voters is an odd number of different servers with different names.
 
-use quorate_proto::MOST_VOTERS;
+use quorate_proto::MAX_VOTERS;
 use quorate_redis::VoterSettings;
 
 /// Why a list cannot have this number of voters.
@@ -34,7 +34,7 @@ pub fn check_voter_count(count: usize, is_single_allowed: bool) -> Result<(), Vo
     match count {
         0 => Err(VoterCountError::Empty),
         1 if !is_single_allowed => Err(VoterCountError::Single),
-        _ if count > MOST_VOTERS => Err(VoterCountError::TooMany),
+        _ if count > MAX_VOTERS => Err(VoterCountError::TooMany),
         _ if count.is_multiple_of(2) => Err(VoterCountError::Even),
         _ => Ok(()),
     }

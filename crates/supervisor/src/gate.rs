@@ -72,7 +72,7 @@ async fn closed(done: oneshot::Receiver<()>) {
 }
 
 /// The election waits until a gate has closed before it opens the gate again, so at most two commands are queued.
-pub const ORDERS_WAITING: usize = 2;
+pub const COMMAND_QUEUE_CAPACITY: usize = 2;
 
 /// The election's half of a gate that runs in a thread of its own. `send` hands a command to the thread, and may fail
 /// only if that has ended or hangs. `close` waits until the gate is closed, for at most `longest`.
@@ -124,11 +124,11 @@ mod tests {
 
     #[test]
     fn a_gate_whose_thread_is_gone_has_proven_nothing() {
-        let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
+        let (orders, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
         drop(receiver);
         assert!(!is_ready(&mut remote.close(EndReason::Resigned)));
-        let (orders, mut receiver) = mpsc::channel(ORDERS_WAITING);
+        let (orders, mut receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
         let mut stopping = remote.close(EndReason::Resigned);
         drop(receiver.try_recv().unwrap());

@@ -14,7 +14,7 @@ use super::candidate::boot;
 /// Time between two checks of a waiting connection whether the network is back.
 const LOOK: Duration = Duration::from_millis(10);
 /// How many packets may be on their way in one direction before the sender has to wait.
-const MOST_UNDER_WAY: usize = 64;
+const MAX_IN_FLIGHT: usize = 64;
 
 /// Forwards TCP to a port of this host, until it is dropped.
 pub struct Forwarder {
@@ -211,7 +211,7 @@ impl Shared {
 
     /// Packets are under way side by side, so that the delay of one does not add to that of the next.
     fn copy(&self, from: &TcpStream, to: &TcpStream, connection: &Connection) {
-        let (send, under_way) = sync_channel(MOST_UNDER_WAY);
+        let (send, under_way) = sync_channel(MAX_IN_FLIGHT);
         std::thread::scope(|scope| {
             scope.spawn(|| connection.deliver(under_way, to));
             self.take(from, connection, send);

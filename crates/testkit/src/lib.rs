@@ -32,7 +32,7 @@ use std::time::Duration;
 
 use quorate_local::{LocalServer, ServerOptions};
 use quorate_proto::{
-    Ballot, GrantTerm, HighWater, Instance, LONGEST_TTL, Observation, Operation, RecordVersion, VoterRequest,
+    Ballot, GrantTerm, HighWater, Instance, MAX_TTL, Observation, Operation, RecordVersion, VoterRequest,
     VoterResponse,
 };
 use quorate_redis::{Endpoint, Reply, Scope, Voter, VoterSettings};
@@ -267,7 +267,7 @@ pub fn ripen(instance: Instance, floor: u64, ttl: Duration) -> Operation {
     Operation::Join {
         instance,
         floor: Some(floor),
-        add: 2 * LONGEST_TTL,
+        add: 2 * MAX_TTL,
         waited: Duration::ZERO,
         ttl,
         unused_for: Duration::ZERO,

@@ -10,7 +10,7 @@ use crate::invariants::Invariant;
 /// returns that promise with the shortest way to the state. The caller words the counterexample.
 pub(super) fn breadth_first<S: Copy + Eq + Hash>(
     initial: S,
-    most_states: usize,
+    max_states: usize,
     mut progress: impl FnMut(usize, usize, usize),
     mut expand: impl FnMut(S, &mut Vec<S>) -> Option<Invariant>,
 ) -> (SearchResult, Option<(Vec<S>, Invariant)>) {
@@ -20,7 +20,7 @@ pub(super) fn breadth_first<S: Copy + Eq + Hash>(
     let mut depth = 0;
     let mut broken = None;
     let mut successors = Vec::new();
-    while !layer.is_empty() && broken.is_none() && known.len() < most_states {
+    while !layer.is_empty() && broken.is_none() && known.len() < max_states {
         progress(depth, known.len(), layer.len());
         broken = layer.clone().find_map(|index| {
             let breaks = expand(known.states[index], &mut successors);

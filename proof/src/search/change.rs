@@ -54,7 +54,7 @@ pub struct Bounds {
     /// Whether the command may die and be run again.
     pub has_reruns: bool,
     /// How many states to search at most.
-    pub most_states: usize,
+    pub max_states: usize,
 }
 
 const ONE_TO_THREE: Bounds = Bounds::of("a", "a,b,c");
@@ -95,7 +95,7 @@ impl Bounds {
     ];
 
     const fn of(former: &'static str, present: &'static str) -> Self {
-        let most_states = usize::MAX;
+        let max_states = usize::MAX;
         Self {
             former,
             present,
@@ -106,7 +106,7 @@ impl Bounds {
             has_released: false,
             has_remembered: false,
             has_reruns: false,
-            most_states,
+            max_states,
         }
     }
 
@@ -169,7 +169,7 @@ pub fn search(planted: Mutation, bounds: Bounds) -> SearchResult {
     let initial = rules.initial();
     let (found, broken) = breadth_first(
         initial,
-        bounds.most_states,
+        bounds.max_states,
         |_, _, _| {},
         |state, successors| {
             let mut broken = None;

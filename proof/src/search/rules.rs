@@ -179,9 +179,9 @@ impl Rules {
         };
         let largest = term((1 << VOTERS) - 1);
         // After a notification a candidate begins with one voter.
-        let least = if self.bounds.notifications { 1 } else { self.quorum() };
+        let min = if self.bounds.notifications { 1 } else { self.quorum() };
         for asked in
-            (1..1 << VOTERS).filter(|asked: &Bits| asked & !eligible == 0 && asked.count_ones() >= least)
+            (1..1 << VOTERS).filter(|asked: &Bits| asked & !eligible == 0 && asked.count_ones() >= min)
         {
             steps.push(Step::Begins(attempt, asked, term(asked) + 1));
             if self.bounds.heals && term(asked) < largest {

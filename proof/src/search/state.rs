@@ -7,7 +7,7 @@ use super::voters::{VoterId, Voters};
 /// The number of voters in the search.
 pub(super) const VOTERS: usize = 3;
 /// The number of attempts in a state.
-pub(super) const MOST_ATTEMPTS: usize = 2;
+pub(super) const MAX_ATTEMPTS: usize = 2;
 /// A state as it is stored.
 pub(super) type Packed = [u64; 4];
 /// How many bits the number of a voter's memory has there.
@@ -105,7 +105,7 @@ pub(super) struct AttemptState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct State {
     pub(super) voters: [VoterId; VOTERS],
-    pub(super) attempts: [AttemptState; MOST_ATTEMPTS],
+    pub(super) attempts: [AttemptState; MAX_ATTEMPTS],
     /// For each voter without a floor: what each other voter has shown since the data was lost. A candidate
     /// may have read any of it, and may be about to send it as a floor.
     pub(super) told: [[Shown; VOTERS]; VOTERS],
@@ -128,7 +128,7 @@ impl State {
     pub(super) fn initial(voters: &mut Voters) -> Self {
         Self {
             voters: [voters.free(); VOTERS],
-            attempts: [AttemptState::default(); MOST_ATTEMPTS],
+            attempts: [AttemptState::default(); MAX_ATTEMPTS],
             told: [[Shown::default(); VOTERS]; VOTERS],
             amnesias: 0,
         }
@@ -165,7 +165,7 @@ impl State {
             }
             return;
         }
-        for one in 0..MOST_ATTEMPTS {
+        for one in 0..MAX_ATTEMPTS {
             let other = self.attempts[1 - one];
             let now = &mut self.attempts[one];
             if now.phase == Phase::Leading && other.expired {
@@ -267,7 +267,7 @@ impl State {
                 told[other] = Shown(u16::try_from(reader.take(Shown::BITS)).unwrap_or_default());
             }
         }
-        let attempts = [(); MOST_ATTEMPTS].map(|()| AttemptState::unpack(&mut reader));
+        let attempts = [(); MAX_ATTEMPTS].map(|()| AttemptState::unpack(&mut reader));
         Self { voters, attempts, told, amnesias }
     }
 }

@@ -73,24 +73,24 @@ impl Variant {
     /// Bounds that are large enough to show what the missing rule is for, and no larger.
     #[must_use]
     pub fn bounds(self) -> Bounds {
-        let least = Bounds {
+        let min = Bounds {
             ttls: [Ttl::Short; 2],
             amnesias: 0,
             heals: false,
             notifications: false,
-            most_states: 20_000_000,
+            max_states: 20_000_000,
         };
         let ttls = [Ttl::Long, Ttl::Short];
         match self {
-            Self::Whole | Self::NoWatch | Self::QuorumOfHalf => least,
+            Self::Whole | Self::NoWatch | Self::QuorumOfHalf => min,
             Self::NoVerify | Self::EarlyReseedReads | Self::NoQuarantine | Self::PinInYoungMemory => {
-                Bounds { amnesias: 1, ..least }
+                Bounds { amnesias: 1, ..min }
             }
             Self::TtlNotVerified | Self::LongestTtlNotPassedOn | Self::LostTtlNotChecked => {
-                Bounds { ttls, amnesias: 1, ..least }
+                Bounds { ttls, amnesias: 1, ..min }
             }
-            Self::OwnTtlObserved => Bounds { ttls, ..least },
-            Self::ReleaseNotChecked => Bounds { notifications: true, ..least },
+            Self::OwnTtlObserved => Bounds { ttls, ..min },
+            Self::ReleaseNotChecked => Bounds { notifications: true, ..min },
         }
     }
 

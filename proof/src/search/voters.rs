@@ -12,7 +12,7 @@ use quorate_proto::{
 
 use super::Ttl;
 use super::rules::{AttemptIndex, Term};
-use super::state::{MOST_ATTEMPTS, VOTER_BITS};
+use super::state::{MAX_ATTEMPTS, VOTER_BITS};
 
 const CALLER: Caller<'static> = Caller { lists: "a,b,c", voter: "a", election: "n" };
 pub(super) const SERVER: Server =
@@ -24,7 +24,7 @@ pub(super) type VoterId = u16;
 /// Terms of a search are below this.
 const TERMS: usize = 16;
 /// How many different requests there are: ten kinds, for each attempt or ttl, and each term.
-const ASKS: usize = 10 * MOST_ATTEMPTS * TERMS;
+const ASKS: usize = 10 * MAX_ATTEMPTS * TERMS;
 
 /// A request to a voter. One that compares a version names the present one, unless it is *outdated*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -62,7 +62,7 @@ impl Ask {
             Self::Forget => (9, 0, 0),
         };
         assert!(usize::from(term) < TERMS, "{self:?}: terms of a search are small");
-        (kind * MOST_ATTEMPTS + whose) * TERMS + usize::from(term)
+        (kind * MAX_ATTEMPTS + whose) * TERMS + usize::from(term)
     }
 }
 
@@ -80,7 +80,7 @@ pub(super) struct RequestOutcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct View {
     /// For each attempt.
-    pub(super) records: [RecordState; MOST_ATTEMPTS],
+    pub(super) records: [RecordState; MAX_ATTEMPTS],
     /// The largest term that it has stored for the election, or a floor above it.
     pub(super) term: Term,
     /// What a voter without a floor can get from it: `:highest` and `:told`. `None`: it has no floor itself.
@@ -101,7 +101,7 @@ pub(super) enum RecordState {
 
 /// All memories met.
 pub(super) struct Voters {
-    ttls: [Ttl; MOST_ATTEMPTS],
+    ttls: [Ttl; MAX_ATTEMPTS],
     planted: Mutation,
     memories: Vec<VoterModel>,
     views: Vec<View>,
@@ -112,7 +112,7 @@ pub(super) struct Voters {
 
 impl Voters {
     /// For attempts with these ttls.
-    pub(super) fn new(ttls: [Ttl; MOST_ATTEMPTS], planted: Mutation) -> Self {
+    pub(super) fn new(ttls: [Ttl; MAX_ATTEMPTS], planted: Mutation) -> Self {
         let (memories, views, outcomes) = (Vec::new(), Vec::new(), Vec::new());
         Self { ttls, planted, memories, views, numbers: HashMap::new(), outcomes }
     }

@@ -133,7 +133,7 @@ impl Simulation {
         elected.work_running = true;
         elected.refused_since_ns = None;
         let (life, begun_ns) = (elected.life, elected.attempt.begun_ns);
-        if elected.attempt.granted.is_some_and(|(least, most)| least != most) {
+        if elected.attempt.granted.is_some_and(|(min, max)| min != max) {
             self.coverage.note(Reached::Raise);
         }
         self.coverage.note(Reached::Elected);

@@ -10,7 +10,7 @@ use quorate_proto::balance::{Balancer, MemberId, Members, Order, Seen};
 use quorate_proto::{Cooldown, Event};
 
 use super::{Simulation, SimulationEvent};
-use crate::names::MOST_ELECTIONS;
+use crate::names::MAX_ELECTIONS;
 use crate::rng::Rng;
 
 /// In how many of 1000 cases a member's knowledge is right.
@@ -25,7 +25,7 @@ impl Group {
     pub(super) fn new(seed: u64, hosts: usize) -> Self {
         Self {
             rng: Rng::of_seed(!seed),
-            balancers: (0..hosts).map(|_| Balancer::new(MOST_ELECTIONS)).collect(),
+            balancers: (0..hosts).map(|_| Balancer::new(MAX_ELECTIONS)).collect(),
         }
     }
 
@@ -66,7 +66,7 @@ impl Simulation {
                 };
                 (0..group.balancers.len()).find(leads)
             };
-            let leaders: Vec<_> = (0..MOST_ELECTIONS).map(leader).collect();
+            let leaders: Vec<_> = (0..MAX_ELECTIONS).map(leader).collect();
             let seen: Vec<_> = leaders.iter().map(|&leader| group.seen(leader)).collect();
             let orders =
                 group.balancers[member].decide(now, grace_period, member as MemberId, &members, &seen);

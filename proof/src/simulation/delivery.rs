@@ -176,8 +176,8 @@ impl Simulation {
             && asking.ballot == ballot_of(&answered.operation)
         {
             let attempt = &mut asking.attempt;
-            let (least, most) = attempt.granted.unwrap_or((term, term));
-            attempt.granted = Some((least.min(term), most.max(term)));
+            let (min, max) = attempt.granted.unwrap_or((term, term));
+            attempt.granted = Some((min.min(term), max.max(term)));
         }
         if let VoterResponse::Observed(observation) = &answered.response {
             let round_trip = Duration::from_nanos(self.now_ns - answered.sent_ns);

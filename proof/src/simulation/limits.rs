@@ -8,7 +8,7 @@ use super::faults::drawn_ttl;
 use super::{Fault, MS, RATE_BOUND_PPM, Simulation, SimulationEvent};
 use crate::host::Try;
 use crate::invariants::Invariant;
-use crate::names::MOST_ELECTIONS;
+use crate::names::MAX_ELECTIONS;
 use crate::rng::Rng;
 use crate::server::VoterServer;
 
@@ -115,7 +115,7 @@ impl Fault {
         match self {
             Self::Mixed => Topology {
                 hosts: 2 + rng.index(3),
-                names: 1 + if rng.happens(400) { rng.index(MOST_ELECTIONS) } else { 0 },
+                names: 1 + if rng.happens(400) { rng.index(MAX_ELECTIONS) } else { 0 },
                 ..usual
             },
             Self::Beyond(Limit::RatesBeyondBound) => Topology { rate_bound_ppm: WILD_RATE_PPM, ..usual },

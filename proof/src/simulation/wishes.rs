@@ -14,7 +14,7 @@ use crate::rng::Rng;
 const SIMULATIONS_WITH_WISHES: u64 = 400;
 /// The longest delay before a candidate asks for a free election once all faults have ended, as a part of the ttl: no
 /// longer than the product's for priorities.
-const LONGEST_AT_THE_END: u64 = 2;
+const MAX_AT_THE_END: u64 = 2;
 
 impl Simulation {
     pub(super) fn drawn_wishes(setting: &Scenario) -> Option<Rng> {
@@ -42,7 +42,7 @@ impl Simulation {
         } else if !self.ends_with_tries {
             // A pause ends by itself. Priorities and switchovers go on, and must not keep everybody from leading.
             for host in 0..self.hosts.len() {
-                let by = rng.below(self.base_ttl_ns / LONGEST_AT_THE_END);
+                let by = rng.below(self.base_ttl_ns / MAX_AT_THE_END);
                 self.wish(host, Duration::from_nanos(by));
             }
         }

@@ -21,7 +21,7 @@ from typing import Any
 Then = Callable[[Callable[[], object]], None]
 
 #: More lines wait only if the hub does not run. Then the oldest are dropped.
-_LOGS_WAITING = 1000
+_LOG_QUEUE_CAPACITY = 1000
 
 
 def way_to_wait() -> Callable[[Then], None] | None:
@@ -141,7 +141,7 @@ class _Logs:
     def __init__(self) -> None:
         self.process = os.getpid()
         self.call_in_hub: Callable[[Callable[[], None]], object] | None = None
-        self._lines: deque[tuple[int, str]] = deque(maxlen=_LOGS_WAITING)
+        self._lines: deque[tuple[int, str]] = deque(maxlen=_LOG_QUEUE_CAPACITY)
 
     def needs_hub(self) -> bool:
         """Whether the caller's hub is the one."""

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from ._native import Pending
 
 #: How often a body is cancelled at most, and how many seconds lie in between at least.
-_MOST_CUTS, _AGAIN = 100, 0.01
+_MAX_CUTS, _AGAIN = 100, 0.01
 
 
 AWAIT_THE_LOCK = "acquire() would block the event loop: write `lease = await lock`, or `async with lock as lease:`"
@@ -211,7 +211,7 @@ class AsyncLease(_AnyLease):
         self._cuts += 1
         self._task.cancel()
         # `asyncio.wait_for` may have dropped it. The clean-up of others has nine tenths of the remaining time.
-        if sys.version_info < (3, 12) and self._cuts < _MOST_CUTS:
+        if sys.version_info < (3, 12) and self._cuts < _MAX_CUTS:
             asyncio.get_running_loop().call_later(max(self.remaining() * 0.9, _AGAIN), self._cancel)
 
     async def __aexit__(

@@ -25,7 +25,7 @@ Duration = Union[float, timedelta]
 
 LOGGER = logging.getLogger("quorate")
 #: Ten years: more than that is a mistake, or means for ever.
-_LONGEST_SECONDS = 10 * 365 * 24 * 3600
+_MAX_SECONDS = 10 * 365 * 24 * 3600
 
 os.register_at_fork(before=_native.before_fork, after_in_parent=_native.after_fork, after_in_child=_native.forked)
 
@@ -44,7 +44,7 @@ def milliseconds(setting: str, duration: Duration) -> int:
     seconds = duration.total_seconds() if isinstance(duration, timedelta) else duration
     if isinstance(seconds, bool) or not isinstance(seconds, (int, float)):
         raise SettingError(f"{setting} = {duration!r} must be a duration: give seconds, such as 2.5, or a timedelta")
-    if not 0 <= seconds <= _LONGEST_SECONDS:
+    if not 0 <= seconds <= _MAX_SECONDS:
         raise SettingError(f"{setting} = {duration!r} must be from 0 to ten years: correct it, or leave it out")
     return math.ceil(round(seconds * 1000, 3))
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use quorate_admin::change_voters::{AssumedTtl, ChangeEvent, ChangeOutcome, ChangeSummary};
 use quorate_admin::wording::{names, some_of};
 use quorate_config::duration;
-use quorate_proto::{LONGEST_TTL, ListStage};
+use quorate_proto::{ListStage, MAX_TTL};
 use quorate_runtime::seconds;
 
 pub(super) fn heading(ChangeSummary { from, to, gone, .. }: &ChangeSummary, key_prefix: &str) -> String {
@@ -63,7 +63,7 @@ fn assumed_ttl(AssumedTtl { voters, wait, longest_seen }: &AssumedTtl) -> String
          possible ttl, {}, is assumed at {}. To shorten the wait, stop the command and give it the longest ttl of all \
          elections and locks of the key prefix as --max-ttl (in the chart: voterChange.maxTtl). The longest seen here is {}",
         seconds(*wait),
-        duration::format(LONGEST_TTL),
+        duration::format(MAX_TTL),
         names(voters),
         duration::format(*longest_seen)
     )

@@ -182,9 +182,9 @@ impl Dice {
         }
     }
 
-    fn duration(&mut self, least: Duration, most: Duration) -> Duration {
-        let span = usize::try_from(most.saturating_sub(least).as_millis()).unwrap();
-        least + Duration::from_millis(u64::try_from(self.below(span)).unwrap())
+    fn duration(&mut self, min: Duration, max: Duration) -> Duration {
+        let span = usize::try_from(max.saturating_sub(min).as_millis()).unwrap();
+        min + Duration::from_millis(u64::try_from(self.below(span)).unwrap())
     }
 }
 

@@ -13,7 +13,7 @@ const CASES: u32 = 2_000;
 /// On a busy machine; it takes well under a millisecond, and what grows without bound takes for ever.
 const SOON: Duration = Duration::from_secs(10);
 /// A refusal is for people.
-const LONGEST_REFUSAL: usize = 64 * 1024;
+const MAX_REFUSAL_BYTES: usize = 64 * 1024;
 
 /// What was found to be worth keeping, and what an attacker would try first.
 fn corpus() -> Vec<Vec<u8>> {
@@ -40,7 +40,7 @@ fn is_validated(directory: &Path, text: &[u8]) {
     let begun = boot();
     if let Err(refused) = load(&flags, &environment) {
         let told = refused.to_string();
-        assert!(!told.is_empty() && told.len() < LONGEST_REFUSAL, "{} bytes", told.len());
+        assert!(!told.is_empty() && told.len() < MAX_REFUSAL_BYTES, "{} bytes", told.len());
         let is_unprintable = |c: char| c.is_control() && c != '\n';
         assert!(!told.contains(is_unprintable), "{told:?}");
     }

@@ -12,7 +12,7 @@ use crate::http::browser::Browser;
 
 /// Long enough that nobody loses the lease on a busy machine: each hands it over.
 const TTL: Duration = Duration::from_secs(20);
-const MOST: usize = 100;
+const MAX_TENURES: usize = 100;
 const KEY: &str = "quorate:memory:notes:history";
 /// Each of them leads once in about a second, the shortest time that `POST /resign` takes.
 const CANDIDATES: usize = 8;
@@ -49,12 +49,15 @@ fn flaw(history: &Value, led: &[Led]) -> Option<String> {
     let told: Vec<Led> = history.iter().map(of).collect();
     let Some((last, ended)) = history.split_last() else { return Some("it is empty".to_owned()) };
     let unseen: Vec<_> = told.iter().filter(|one| !led.contains(one)).collect();
-    let latest = &led[led.len() - MOST + CANDIDATES + UNSEEN..];
+    let latest = &led[led.len() - MAX_TENURES + CANDIDATES + UNSEEN..];
     let missing: Vec<_> = latest.iter().filter(|one| !told.contains(one)).collect();
     let is_open = |one: &&Value| one["ended"] != "resigned" || one["from"].as_str() >= one["to"].as_str();
     let open: Vec<_> = ended.iter().filter(is_open).collect();
     let checks = [
-        ((MOST..=MOST + UNSEEN).contains(&told.len()), format!("it has {} entries", told.len())),
+        (
+            (MAX_TENURES..=MAX_TENURES + UNSEEN).contains(&told.len()),
+            format!("it has {} entries", told.len()),
+        ),
         (told.is_sorted_by_key(|(_, term)| *term), format!("it is out of order: {told:?}")),
         (unseen.len() <= UNSEEN, format!("these were not seen to lead: {unseen:?}")),
         (missing.is_empty(), format!("it lacks {missing:?}")),
@@ -95,12 +98,13 @@ fn a_voter_that_has_dropped_a_leadership_before_an_older_one_gets_it_in_place_of
     };
     // The last written comes first. At two voters the second leader wrote before the first.
     for (server, oldest) in voters.servers.iter().zip([[2, 1], [1, 2], [1, 2]]) {
-        let notes: Value = (3..=MOST).rev().chain(oldest).map(note).collect();
+        let notes: Value = (3..=MAX_TENURES).rev().chain(oldest).map(note).collect();
         server.command(&["SET", KEY, &notes.to_string()]).unwrap();
     }
     let agents = [Launch::new("agent", voters.urls(), TTL).start()];
     let (_, term) = next(&agents, &[]);
-    let latest: BTreeSet<_> = (2..=MOST as u64).chain([term]).map(|term| format!("{term} orders")).collect();
+    let latest: BTreeSet<_> =
+        (2..=MAX_TENURES as u64).chain([term]).map(|term| format!("{term} orders")).collect();
     eventually("each voter has the last hundred", || voters.servers.iter().all(|one| kept(one) == latest));
 }
 
@@ -112,7 +116,7 @@ fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_ha
     let agents: Vec<_> = (0..CANDIDATES).map(candidate).collect();
     let mut led = Vec::new();
     led.push(next(&agents, &led));
-    while led.len() < MOST + CANDIDATES {
+    while led.len() < MAX_TENURES + CANDIDATES {
         hand_over(&agents, &mut led);
     }
     let urls = voters.urls();
@@ -128,7 +132,7 @@ fn the_last_hundred_leaderships_are_shown_also_after_a_minority_of_the_voters_ha
     assert_eq!(flaw(&history(), &led), None);
     // The next leader gives the voter what it has lost. The present one would, too, after a minute.
     hand_over(&agents, &mut led);
-    eventually("the voter has it again", || kept(restarted).len() == MOST);
+    eventually("the voter has it again", || kept(restarted).len() == MAX_TENURES);
     for agent in &agents {
         becomes_complete("it shows the same", &led, || agent.status()["history"].clone());
     }

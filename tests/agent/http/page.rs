@@ -14,7 +14,7 @@ use crate::http::browser::Browser;
 /// Of a phone, a tablet and a desk.
 const WIDTHS: [u32; 3] = [360, 768, 1280];
 /// The page with its style and script, in bytes: an agent on a slow line shows it at once.
-const LARGEST: u64 = 17 * 1024;
+const MAX_PAGE_BYTES: u64 = 17 * 1024;
 /// For commands, which ask once.
 const LONG_VOTER_TIMEOUT: (&str, &str) = ("QUORATE_TIMING_VOTER_TIMEOUT", "2s");
 
@@ -67,7 +67,7 @@ fn a_browser_sees_who_leads_and_what_each_voter_holds_and_follows_a_handover_by_
     assert!(loaded.len() > 3 && loaded.iter().all(|one| one["host"] == own.as_str()), "{loaded:?}");
     let is_page = |one: &&Value| one["path"] != "/status";
     let size: u64 = loaded.iter().filter(is_page).map(|one| one["size"].as_u64().unwrap()).sum();
-    assert!(size > 0 && size <= LARGEST, "{size}: {loaded:?}");
+    assert!(size > 0 && size <= MAX_PAGE_BYTES, "{size}: {loaded:?}");
     assert!(page.complaints.is_empty(), "{:?}", page.complaints);
     let mut status = two.status();
     let _port = crash(two);

@@ -14,7 +14,7 @@ const TTL: Duration = Duration::from_secs(5);
 /// How long the log is watched for a flood.
 const WATCHED: Duration = Duration::from_secs(3);
 /// A voter whose error comes and goes, or keeps changing its kind, is logged no more often than this.
-const SHORTEST_LOG_INTERVAL: Duration = Duration::from_secs(10);
+const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
 /// Of nine voters the first five stay well.
 const WELL: usize = 5;
 
@@ -38,7 +38,7 @@ fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, t
     let log = leader.log();
     let told = lines(&log, "voter error");
     // One, unless this took so long that another one may follow.
-    let most = 1 + since(started).as_secs() / SHORTEST_LOG_INTERVAL.as_secs();
+    let max = 1 + since(started).as_secs() / MIN_LOG_INTERVAL.as_secs();
     for voter in LETTERS {
         let is_well = LETTERS[..WELL].contains(&voter);
         // On a busy machine a voter that is well can be late, too.
@@ -46,7 +46,7 @@ fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, t
             .iter()
             .filter(|line| line["voter"] == voter && !(is_well && line["kind"] == "timeout"))
             .count();
-        let allowed = if is_well { 0..=0 } else { 1..=most };
+        let allowed = if is_well { 0..=0 } else { 1..=max };
         assert!(allowed.contains(&(of_it as u64)), "{of_it} lines about {voter}:\n{log}");
     }
     assert!(lines(&log, "lost").is_empty());

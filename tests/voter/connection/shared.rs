@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use quorate::Voters;
 use quorate_local::LocalServer;
-use quorate_proto::{Ballot, LONGEST_TTL, Operation, VoterRequest, VoterResponse};
+use quorate_proto::{Ballot, MAX_TTL, Operation, VoterRequest, VoterResponse};
 use quorate_redis::{NotesAbout, Scope, Voter, VoterErrorKind};
 use quorate_testkit::candidate::{LETTERS, Voters as Servers};
 use quorate_testkit::forwarder::Forwarder;
@@ -24,7 +24,7 @@ const HASTY: Duration = Duration::from_millis(50);
 /// Enough for a voter nearby, also on a busy machine.
 const USUAL: Duration = Duration::from_millis(500);
 /// No test waits for this long.
-const ENDLESS: Duration = LONGEST_TTL;
+const ENDLESS: Duration = MAX_TTL;
 
 fn behind_a_forwarder(delay: Duration) -> (LocalServer, Forwarder, Voter) {
     let server = Version::Redis70.start();
@@ -232,8 +232,8 @@ async fn a_lock_with_a_short_ttl_on_distant_voters_ends_no_leadership() {
 #[tokio::test]
 async fn the_shortest_leadership_outlives_dead_connections() {
     let ttl = Duration::from_secs(6);
-    let (_servers, addresses, voters) = three_behind_forwarders(Duration::ZERO, LONGEST_TTL);
-    let long = voters.lock("long").ttl(LONGEST_TTL).wait(TEST_TIMEOUT).take().await.unwrap();
+    let (_servers, addresses, voters) = three_behind_forwarders(Duration::ZERO, MAX_TTL);
+    let long = voters.lock("long").ttl(MAX_TTL).wait(TEST_TIMEOUT).take().await.unwrap();
     let short = voters.lock("short").ttl(ttl).wait(TEST_TIMEOUT).take().await.unwrap();
     for address in &addresses {
         address.forget_connections();

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use quorate_local::ServerOptions;
 use quorate_proto::{
-    Ballot, ClockId, GrantTerm, HostReading, LONGEST_TTL, Observation, Operation, PollOptions,
-    RecordLocation, RecordVersion, Refusal, VoterRequest, VoterResponse,
+    Ballot, ClockId, GrantTerm, HostReading, MAX_TTL, Observation, Operation, PollOptions, RecordLocation,
+    RecordVersion, Refusal, VoterRequest, VoterResponse,
 };
 use quorate_redis::Scope;
 use quorate_testkit::on_every_server;
@@ -202,12 +202,12 @@ on_every_server! {
         let rig = Rig::new(version);
         let seen = rig.propose(1).await.seen;
         let join = |floor, waited, add| {
-            Operation::Join { instance: seen.instance, floor, add, waited, ttl: LONGEST_TTL, unused_for: Duration::ZERO }
+            Operation::Join { instance: seen.instance, floor, add, waited, ttl: MAX_TTL, unused_for: Duration::ZERO }
         };
-        rig.ask(join(Some(100), Duration::ZERO, LONGEST_TTL)).await;
+        rig.ask(join(Some(100), Duration::ZERO, MAX_TTL)).await;
         rig.taken_by(1).await;
-        assert_eq!(rig.observe().await.memory.longest_ttl, LONGEST_TTL);
-        rig.ask(join(None, LONGEST_TTL, TTL)).await;
+        assert_eq!(rig.observe().await.memory.longest_ttl, MAX_TTL);
+        rig.ask(join(None, MAX_TTL, TTL)).await;
         assert_eq!(rig.observe().await.memory.longest_ttl, TTL);
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_local::RestartData;
 use quorate_proto::{
-    Ballot, GrantTerm, LONGEST_TTL, LeaseKey, Operation, RecordLocation, Refusal, Standing, VoterResponse,
+    Ballot, GrantTerm, LeaseKey, MAX_TTL, Operation, RecordLocation, Refusal, Standing, VoterResponse,
 };
 use quorate_redis::Voter;
 use quorate_testkit::on_every_server;
@@ -221,7 +221,7 @@ on_every_server! {
                 let shown = observation(reply.response);
                 assert_eq!((shown.seen.released, has_record(&rig)), (false, false), "{field} {damaged:?}");
                 assert!(shown.seen.version <= 41 && shown.memory.highest <= 500, "{field} {damaged:?}: {shown:?}");
-                assert_eq!(shown.ttl, Some(if field == "ttl" { LONGEST_TTL } else { 2 * TTL }));
+                assert_eq!(shown.ttl, Some(if field == "ttl" { MAX_TTL } else { 2 * TTL }));
             }
         }
     }

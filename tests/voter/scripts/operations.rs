@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Ballot, GrantTerm, Instance, LONGEST_TTL, LeaseKey, Memory, Observation, Operation, RecordLocation,
+    Ballot, GrantTerm, Instance, LeaseKey, MAX_TTL, Memory, Observation, Operation, RecordLocation,
     RecordVersion, Refusal, Standing, VoterResponse, group_of,
 };
 use quorate_testkit::candidate::{boot, since};
@@ -93,7 +93,7 @@ on_every_server! {
         assert_eq!(rig.grant(1, 5, seen).await, VoterResponse::Refused(Refusal::Joining), "no floor");
         assert_eq!(rig.ask(join(instance, Some(100), 11, 0)).await, VoterResponse::Joined);
         let long = Operation::Grant {
-            ballot: Ballot(1), ttl: LONGEST_TTL, seen, key_did_not_expire: false, term: GrantTerm::Proposed(5),
+            ballot: Ballot(1), ttl: MAX_TTL, seen, key_did_not_expire: false, term: GrantTerm::Proposed(5),
         };
         assert_eq!(rig.ask(long).await, VoterResponse::Refused(Refusal::Joining), "not for so long");
         assert_eq!(rig.grant(1, 5, seen).await, VoterResponse::Granted { term: 101, version: 1 });

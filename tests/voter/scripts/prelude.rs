@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_local::RestartData;
 use quorate_proto::{
-    Ballot, GrantTerm, LONGEST_TTL, LeaseKey, Operation, RecordLocation, Refusal, Standing, TERM_LIMIT,
+    Ballot, GrantTerm, LeaseKey, MAX_TTL, Operation, RecordLocation, Refusal, Standing, TERM_LIMIT,
     VoterRequest, VoterResponse,
 };
 use quorate_redis::{Scope, Voter, VoterErrorKind};
@@ -204,7 +204,7 @@ on_every_server! {
         let rig = Rig::joined(version).await;
         for damaged in ["by hand", "-5", "600001", "18446744073709551616"] {
             rig.redis(&["HSET", rig.scope.memory_key(), ":told", damaged]);
-            assert_eq!(rig.observe().await.memory.longest_ttl, LONGEST_TTL, "{damaged}");
+            assert_eq!(rig.observe().await.memory.longest_ttl, MAX_TTL, "{damaged}");
         }
     }
 }

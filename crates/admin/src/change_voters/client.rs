@@ -7,7 +7,7 @@ use futures_util::future::join_all;
 use quorate_config::Config;
 use quorate_host::clock;
 use quorate_proto::{
-    ChangeObstacle, ChangeSettings, ChangeStep, LONGEST_TTL, ListStage, Mutation, ShownList, VoterChange,
+    ChangeObstacle, ChangeSettings, ChangeStep, ListStage, MAX_TTL, Mutation, ShownList, VoterChange,
     VoterIndex, VoterList, VoterSet,
 };
 use quorate_redis::{Reply, Survey, VoterError, VoterErrorKind, VoterLists};
@@ -22,7 +22,7 @@ use crate::wording::owned;
 /// The name in requests if none is configured. Nobody asks for its lease, so it leaves no record.
 const ELECTION: &str = "quorate-change-voters";
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
-const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
+const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct ChangeClient {
     clients: VoterClients,
@@ -69,7 +69,7 @@ impl ChangeClient {
         let first = voters.former().without(gone).iter().min_by_key(|&voter| &lists.names()[voter]);
         let (first, ttl) = (first.ok_or(ChangeError::NoFormerVoters)?, config.timing.core.ttl);
         Ok(Self {
-            timeout: clients.timeout.max(SHORTEST_TIMEOUT),
+            timeout: clients.timeout.max(MIN_TIMEOUT),
             change: VoterChange::new(ChangeSettings {
                 voters,
                 gone,
@@ -213,7 +213,7 @@ impl ChangeClient {
     /// An assumed `:told` hides all shorter ttls, so the records count, too.
     pub(super) fn longest_used_ttl(&self) -> Option<(Duration, VoterIndex, Option<&str>)> {
         let used = self.surveys().flat_map(|(voter, survey)| {
-            let told = survey.longest_ttl.filter(|&ttl| ttl < LONGEST_TTL).map(|ttl| (ttl, voter, None));
+            let told = survey.longest_ttl.filter(|&ttl| ttl < MAX_TTL).map(|ttl| (ttl, voter, None));
             let records =
                 survey.records().filter_map(move |(name, record)| Some((record.ttl?, voter, Some(name))));
             records.chain(told)

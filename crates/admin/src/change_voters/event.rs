@@ -3,7 +3,7 @@
 use std::time::Duration;
 use std::{fmt, io};
 
-use quorate_proto::{ChangeObstacle, LONGEST_TTL, ListStage, ListVersion, observer_wait};
+use quorate_proto::{ChangeObstacle, ListStage, ListVersion, MAX_TTL, observer_wait};
 
 use super::client::ChangeClient;
 
@@ -92,7 +92,7 @@ impl AssumedTtl {
         let assuming = client.assuming_voters();
         let longest_seen = client.longest_used_ttl().map_or(client.ttl, |(ttl, ..)| ttl.max(client.ttl));
         if assuming.is_empty()
-            || longest_seen >= LONGEST_TTL
+            || longest_seen >= MAX_TTL
             || client.max_ttl.is_some()
             || client.stage() == ListStage::Present
         {
@@ -103,7 +103,7 @@ impl AssumedTtl {
             ChangeObstacle::Young(missing) => Some(missing),
             _ => None,
         });
-        let wait = young.max().unwrap_or(observer_wait(LONGEST_TTL));
+        let wait = young.max().unwrap_or(observer_wait(MAX_TTL));
         Some(Self { voters: client.names(assuming), wait, longest_seen })
     }
 }

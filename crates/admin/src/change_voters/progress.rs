@@ -15,9 +15,9 @@ use super::text;
 /// large memories are not read all the time.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The longest such pause.
-const LONGEST_PAUSE: Duration = Duration::from_secs(1);
+const MAX_PAUSE: Duration = Duration::from_secs(1);
 /// How many waits are listed at a time: there may be thousands of holders.
-const MOST_LISTED: usize = 10;
+const MAX_LISTED: usize = 10;
 
 pub(super) struct Progress<'a> {
     operator: &'a mut dyn Operator,
@@ -52,13 +52,13 @@ impl<'a> Progress<'a> {
         client: &ChangeClient,
     ) -> Result<(), ChangeError> {
         let round = self.restart();
-        let pause = round.clamp(PAUSE, LONGEST_PAUSE);
+        let pause = round.clamp(PAUSE, MAX_PAUSE);
         // New voters come of age by themselves, which takes the longest ttl in use.
         let is_aging =
             waits.len() == 1 && client.obstacles().any(|(_, why)| matches!(why, ChangeObstacle::Young(_)));
         let used = self.used;
         self.used += round;
-        let (listed, more) = waits.split_at(waits.len().min(MOST_LISTED));
+        let (listed, more) = waits.split_at(waits.len().min(MAX_LISTED));
         if !waits.is_empty() && !is_aging && self.used >= self.timeout {
             let lines = listed.iter().map(Wait::to_string);
             let lines = lines.chain((!more.is_empty()).then(|| format!("and {} more", more.len())));

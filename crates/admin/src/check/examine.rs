@@ -17,7 +17,7 @@ const LOOKS: usize = 5;
 /// this is enough for a third of a second each.
 const MIN_INSPECTION_TIMEOUT: Duration = Duration::from_secs(5);
 /// The shortest timeout of polls that only measure, so that they may take longer than a candidate would wait.
-const SHORTEST_LOOK: Duration = Duration::from_millis(500);
+const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// What was found at one voter.
 pub(crate) struct Examined {
@@ -80,7 +80,7 @@ pub(crate) async fn examine(mut voters: VoterClients) -> Vec<Examined> {
     // A voter that has not responded in this time is not asked again.
     let answering = first.iter().filter(|poll| poll.round_trip.is_some());
     voters.retain(&answering.map(|poll| poll.name.as_str()).collect::<Vec<_>>());
-    voters.timeout = voter_timeout.max(SHORTEST_LOOK);
+    voters.timeout = voter_timeout.max(MIN_POLL_TIMEOUT);
     let mut looks = Vec::with_capacity(LOOKS);
     for _ in 0..LOOKS {
         looks.extend(voters.poll().await);

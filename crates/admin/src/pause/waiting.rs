@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_redis::{MOST_SLOTS, Survey, slot_name};
+use quorate_redis::{MAX_SLOTS, Survey, slot_name};
 use quorate_runtime::Leader;
 use quorate_runtime::steering::OperatorRequests;
 
@@ -25,7 +25,7 @@ struct Awaited {
 
 /// The slots of the configured name. The voters do not know its `--limit`, so these are all that it can have.
 fn slots(client: &AdminClient) -> Vec<String> {
-    (0..MOST_SLOTS).map(|slot| slot_name(&client.election, slot)).collect()
+    (0..MAX_SLOTS).map(|slot| slot_name(&client.election, slot)).collect()
 }
 
 /// Polls every slot of the configured name, in their order.

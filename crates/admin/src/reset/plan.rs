@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use quorate_proto::{LONGEST_TTL, Term, TrustServers, observer_wait, trust_of_format};
+use quorate_proto::{MAX_TTL, Term, TrustServers, observer_wait, trust_of_format};
 use quorate_redis::{Survey, VoterLists};
 use quorate_runtime::printable;
 
@@ -70,7 +70,7 @@ pub(super) fn validate(
     let in_memories = read.iter().filter_map(|(_, survey)| survey.longest_ttl);
     let longest_ttl =
         records().filter_map(|(_, record)| record.ttl).chain(in_memories).fold(own_ttl, Duration::max);
-    let wait = observer_wait(longest_ttl.min(LONGEST_TTL));
+    let wait = observer_wait(longest_ttl.min(MAX_TTL));
     let held = records().filter(|(_, record)| !record.is_released).map(|(election, _)| printable(election));
     let removable: Vec<String> =
         read.iter().filter(|(_, survey)| !survey.is_clean()).map(|(name, _)| (*name).to_owned()).collect();

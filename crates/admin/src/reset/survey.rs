@@ -16,12 +16,12 @@ const ELECTIONS_LISTENED_TO: usize = 1000;
 /// without a record. Several, because the candidates' interval may be longer than the one configured here.
 const INTERVALS_TO_LOOK_BACK: u32 = 4;
 /// The least time to look for them, if the intervals are short.
-const SHORTEST_LOOK_BACK: Duration = Duration::from_millis(500);
+const MIN_LOOK_BACK: Duration = Duration::from_millis(500);
 /// The limits of the time between two polls.
 const LOOKS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_secs(1));
 
 /// No lease depends on how soon a voter responds to these requests, so it gets at least this long.
-const SHORTEST_TIMEOUT: Duration = Duration::from_secs(1);
+const MIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What one voter stores, or why it cannot be read.
 pub type Surveyed = Response<Survey>;
@@ -36,7 +36,7 @@ impl ResetClient {
     pub(super) async fn new(config: &Config) -> Self {
         let mut voters = VoterClients::new(config);
         voters.look_up().await;
-        voters.timeout = voters.timeout.max(SHORTEST_TIMEOUT);
+        voters.timeout = voters.timeout.max(MIN_TIMEOUT);
         let timeout = voters.timeout;
         let asking = voters.ask(async |voter, scope| Some(LegacyRecords::list(voter, scope, timeout).await));
         let legacy = asking.await;
@@ -82,7 +82,7 @@ impl ResetClient {
     /// Looks for a while whether a candidate writes a new record, and returns the voter that has it.
     pub(super) async fn first_to_begin_anew(&self, at: &[&str]) -> Option<String> {
         let begun = clock::now().at;
-        let long = (self.observe_interval * INTERVALS_TO_LOOK_BACK).max(SHORTEST_LOOK_BACK);
+        let long = (self.observe_interval * INTERVALS_TO_LOOK_BACK).max(MIN_LOOK_BACK);
         loop {
             let mut surveyed = self.survey().await.into_iter();
             let anew = surveyed.find(|voter| {

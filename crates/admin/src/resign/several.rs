@@ -16,7 +16,7 @@ use super::status::{AgentStatus, SeenLeader};
 use super::waiting::{Terms, next_leaders, stopped, with_progress_notice};
 
 /// How many names go into one request: its first line has room for the longest ones, encoded.
-const NAMES_AT_ONCE: usize = 20;
+const MAX_CONCURRENT_NAMES: usize = 20;
 
 /// The handover of elections of a set.
 #[derive(Debug, Serialize)]
@@ -51,7 +51,7 @@ pub(super) async fn resign(
     let led = led(status, named);
     let asked = clock::now().at;
     // Without a name all are meant, in one request.
-    let requests = if named.is_empty() { vec![named] } else { named.chunks(NAMES_AT_ONCE).collect() };
+    let requests = if named.is_empty() { vec![named] } else { named.chunks(MAX_CONCURRENT_NAMES).collect() };
     let responses = requests.into_iter().map(|names| agent.resign(stand_back, names));
     for Answer { outcome, explanation, .. } in with_progress_notice(try_join_all(responses), progress).await?
     {

@@ -25,7 +25,7 @@ use super::server::{Connection, Peer};
 pub(crate) struct LeaseRoutes {
     pub(crate) routes: Router,
     /// Of each listener.
-    pub(crate) most_connections: usize,
+    pub(crate) max_connections: usize,
     /// Knows whether the voters respond, also while there is no election.
     pub(crate) voters_seen: ElectionHandle,
 }

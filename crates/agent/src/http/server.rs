@@ -78,7 +78,7 @@ pub async fn serve(
     let socket = socket.map(tokio::net::UnixListener::from_std).transpose()?;
     let closing = endpoints.closing.clone();
     let notices = watch::notices(endpoints.directory.clone())?;
-    let limit = endpoints.leases.as_ref().map_or(CONNECTIONS_LIMIT, |leases| leases.most_connections);
+    let limit = endpoints.leases.as_ref().map_or(CONNECTIONS_LIMIT, |leases| leases.max_connections);
     let router = answers::router(endpoints);
     let [mut of_port, mut of_socket] = [(); 2].map(|()| Connections {
         tasks: JoinSet::new(),

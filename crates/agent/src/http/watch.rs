@@ -26,7 +26,7 @@ use super::choice::ErrorResponse;
 use super::server::Connection;
 
 /// How many events may wait for the connection. Further ones wait at their elections, each of which keeps a few.
-const EVENTS_WAITING: usize = 16;
+const EVENT_QUEUE_CAPACITY: usize = 16;
 /// A watcher that takes no event for this long is cut off. The kernel accepts more only when a third of the socket's
 /// buffer is free, which takes a slow reader seconds.
 const STALL_LIMIT: Duration = Duration::from_secs(15);
@@ -58,7 +58,7 @@ pub(super) async fn watch(
         let message = "too many are watching; try again later".to_owned();
         return Ok(text_response(StatusCode::SERVICE_UNAVAILABLE, message));
     };
-    let (sender, receiver) = mpsc::channel(EVENTS_WAITING);
+    let (sender, receiver) = mpsc::channel(EVENT_QUEUE_CAPACITY);
     tokio::spawn(forward(events, sender, connection.end.clone(), endpoints.closing, place));
     let events = stream::unfold(receiver, async |mut receiver| {
         let event = receiver.recv().await?;

@@ -27,10 +27,10 @@ pub(super) const TERM: &str = "quorate.dev/term";
 const HOLDER: &str = "quorate.dev/holder";
 
 /// After this many conflicts in a row, each followed by reading and comparing again, a conflict counts as an error.
-const CONFLICTS_AT_ONCE: usize = 4;
+const MAX_IMMEDIATE_RETRIES: usize = 4;
 
 /// Shortest time between two checks of what is shown, so that a short ttl causes no more requests than the default one.
-pub(super) const SHORTEST_REST: Duration = Duration::from_secs(10);
+pub(super) const MIN_RESYNC_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Makes an object say what it should, and returns it. `change` returns what must be written, if anything. If `read` or
 /// `write` fails because somebody else has written meanwhile, this starts again.
@@ -57,7 +57,7 @@ pub(super) async fn settle<Seen, Change>(
             }
         };
         match once.await {
-            Err(error) if error.kind == GateErrorKind::Conflict && conflicts < CONFLICTS_AT_ONCE => {
+            Err(error) if error.kind == GateErrorKind::Conflict && conflicts < MAX_IMMEDIATE_RETRIES => {
                 conflicts += 1;
             }
             settled => return settled,

@@ -5,27 +5,27 @@ use std::time::Duration;
 use quorate_supervisor::gate::Backoff;
 
 /// By then a conflict or a short interruption is over, and requests at this pace are no load for an API server.
-const SHORTEST: Duration = Duration::from_millis(200);
+const MIN_PAUSE: Duration = Duration::from_millis(200);
 /// The longest delay of an update after the API server is back. Three candidates that try so often are no load either.
-const LONGEST: Duration = Duration::from_secs(10);
+const MAX_PAUSE: Duration = Duration::from_secs(10);
 
 /// A pause that doubles with each failure in a row.
 pub(super) struct Pace(Backoff);
 
 impl Default for Pace {
     fn default() -> Self {
-        Self(Backoff::new(SHORTEST, LONGEST))
+        Self(Backoff::new(MIN_PAUSE, MAX_PAUSE))
     }
 }
 
 impl Pace {
     /// Between half of the pause and all of it, so that candidates do not try together; at least what the server wants.
-    pub(super) fn next(&mut self, least: Option<Duration>) -> Duration {
+    pub(super) fn next(&mut self, min: Option<Duration>) -> Duration {
         let whole = self.0.after(Duration::ZERO);
         // Without randomness, a candidate waits for the whole pause.
         let share = getrandom::u32().map_or(1.0, |random| f64::from(random) / f64::from(u32::MAX));
         let pause = whole.mul_f64(f64::midpoint(1.0, share));
-        least.map_or(pause, |least| pause.max(least + pause / 4))
+        min.map_or(pause, |min| pause.max(min + pause / 4))
     }
 }
 
@@ -37,8 +37,8 @@ mod tests {
     fn pauses_double_up_to_their_limit_and_no_two_are_alike() {
         let mut pace = Pace::default();
         let pauses: Vec<_> = (0..8).map(|_| pace.next(None)).collect();
-        assert!(pauses[0] >= SHORTEST / 2 && pauses[0] <= SHORTEST, "{pauses:?}");
-        assert!(pauses[7] >= LONGEST / 2 && pauses[7] <= LONGEST, "{pauses:?}");
+        assert!(pauses[0] >= MIN_PAUSE / 2 && pauses[0] <= MIN_PAUSE, "{pauses:?}");
+        assert!(pauses[7] >= MAX_PAUSE / 2 && pauses[7] <= MAX_PAUSE, "{pauses:?}");
         assert_ne!(pauses[6], pauses[7], "two candidates would ask together");
     }
 

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use super::GateContext;
 use super::events::PodEvent;
 use super::follow::{DesiredObject, Publisher};
-use super::object::{SHORTEST_REST, outdated, settle, term_of, text};
+use super::object::{MIN_RESYNC_INTERVAL, outdated, settle, term_of, text};
 use super::server::RequestError;
 
 const LEADER: &str = "leader";
@@ -171,7 +171,7 @@ impl Publisher for PodPublisher {
     }
 
     fn resync_interval(&self) -> Duration {
-        self.context.ttl.max(SHORTEST_REST)
+        self.context.ttl.max(MIN_RESYNC_INTERVAL)
     }
 }
 

@@ -21,13 +21,13 @@ pub(super) struct RetryAfter(Arc<Mutex<Option<Moment>>>);
 
 /// An API server asks for seconds. A proxy that asks for hours must not keep routing on a former leader for longer than
 /// the alert `GateFailing` waits.
-pub(super) const LONGEST_WAIT: Duration = Duration::from_mins(5);
+pub(super) const MAX_WAIT: Duration = Duration::from_mins(5);
 
 impl RetryAfter {
     pub(super) fn note<B>(&self, response: &Response<B>) {
         let header = response.headers().get(RETRY_AFTER).and_then(|value| value.to_str().ok());
         if let Some(wait) = header.and_then(|text| parse(text, wall_time())) {
-            let end = clock::now().at.plus(wait.min(LONGEST_WAIT));
+            let end = clock::now().at.plus(wait.min(MAX_WAIT));
             let mut until = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             *until = Some(until.map_or(end, |until| until.latest(end)));
         }
@@ -67,6 +67,6 @@ mod tests {
         for seconds in [u64::MAX, 1] {
             retry_after.note(&Response::builder().header(RETRY_AFTER, seconds).body(()).unwrap());
         }
-        assert!(retry_after.left().is_some_and(|left| left > LONGEST_WAIT / 2 && left <= LONGEST_WAIT));
+        assert!(retry_after.left().is_some_and(|left| left > MAX_WAIT / 2 && left <= MAX_WAIT));
     }
 }

@@ -22,7 +22,7 @@ use tokio::task::{JoinHandle, spawn_blocking};
 use tower::util::MapResponseLayer;
 
 use super::proxy;
-use super::retry_after::{LONGEST_WAIT, RetryAfter};
+use super::retry_after::{MAX_WAIT, RetryAfter};
 
 /// How long one request may take, connecting included: twice what Kubernetes promises for a healthy API server.
 pub(super) const REQUEST_LIMIT: Duration = Duration::from_secs(2);
@@ -224,7 +224,7 @@ fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
             let asked = status.details.as_ref().map(|details| details.retry_after_seconds);
             let asked =
                 asked.filter(|&seconds| seconds > 0).map(|seconds| Duration::from_secs(seconds.into()));
-            let asked = asked.max(retry_after).map(|asked| asked.min(LONGEST_WAIT));
+            let asked = asked.max(retry_after).map(|asked| asked.min(MAX_WAIT));
             let wait = asked.or((kind == GateErrorKind::Throttled).then_some(THROTTLED_PAUSE));
             RequestError { kind, text: printable(&status.message) + remedy, wait }
         }

@@ -17,7 +17,7 @@ use quorate_runtime::{GateErrorKind, GateName};
 use super::GateContext;
 use super::follow::{DesiredObject, Publisher};
 use super::object::{
-    SHORTEST_REST, TERM, annotations, belongs_to, check_owner, publish, reference, term_of, text,
+    MIN_RESYNC_INTERVAL, TERM, annotations, belongs_to, check_owner, publish, reference, term_of, text,
 };
 use super::server::RequestError;
 
@@ -192,7 +192,7 @@ impl Publisher for Slices {
     }
 
     fn resync_interval(&self) -> Duration {
-        self.context.ttl.max(SHORTEST_REST)
+        self.context.ttl.max(MIN_RESYNC_INTERVAL)
     }
 }
 

@@ -17,7 +17,7 @@ use quorate_supervisor::gate::{Gate, GateKind};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::{LONGEST_PAUSE_OF_TTL, RETRY_PAUSE};
+use super::{MAX_PAUSE_OF_TTL, RETRY_PAUSE};
 
 /// What the file's thread has achieved.
 #[derive(Default)]
@@ -90,7 +90,7 @@ impl Gate for WatchedGate {
 async fn lapsed(entry: &ElectionEntry, shown: &watch::Receiver<Shown>) {
     let (handle, info) = (&entry.handle, entry.handle.candidate_info());
     // After a renewal at the last moment, a healthy file is written within this time.
-    let grace = RETRY_PAUSE.max(info.ttl / LONGEST_PAUSE_OF_TTL);
+    let grace = RETRY_PAUSE.max(info.ttl / MAX_PAUSE_OF_TTL);
     // The first deadline counts even if it never reaches the file.
     let Some(mut deadline) = handle.until() else { return std::future::pending().await };
     loop {

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use quorate_redis::InvalidText;
 
 /// The most digits that a number in a range may have.
-const MOST_DIGITS: usize = 9;
+const MAX_DIGITS: usize = 9;
 
 /// A text with any number of ranges.
 #[derive(Debug)]
@@ -95,5 +95,5 @@ impl Range {
 /// The number at the beginning, and the rest.
 fn digits(text: &str) -> Option<(&str, &str)> {
     let length = text.bytes().take_while(u8::is_ascii_digit).count();
-    (1..=MOST_DIGITS).contains(&length).then(|| text.split_at(length))
+    (1..=MAX_DIGITS).contains(&length).then(|| text.split_at(length))
 }

@@ -7,7 +7,7 @@ use super::pattern::Pattern;
 use crate::problem::shown;
 
 /// Further warnings are counted: in a generated file every line has the same mistake.
-const MOST_WARNINGS: usize = 5;
+const MAX_WARNINGS: usize = 5;
 
 const QUOTES: [char; 10] = ['"', '\'', '`', '“', '”', '„', '‘', '’', '«', '»'];
 /// What begins a comment in other formats.
@@ -52,7 +52,7 @@ const SLIPS: [Slip; 6] = [
 pub(super) fn warnings<'a>(written: impl Iterator<Item = (impl Display, &'a str)>) -> Vec<String> {
     let mut found = written.filter_map(|(place, text)| Some((place, text, slip(text)?)));
     let message = |(place, text, warning)| format!("the election \"{}\" ({place}) {warning}", shown(text));
-    let mut warnings: Vec<String> = found.by_ref().take(MOST_WARNINGS).map(message).collect();
+    let mut warnings: Vec<String> = found.by_ref().take(MAX_WARNINGS).map(message).collect();
     if let more @ 1.. = found.count() {
         warnings.push(format!("{more} more names of elections look like mistakes"));
     }

@@ -63,7 +63,7 @@ fn limits_are_checked_before_ranges_are_expanded() {
 #[test]
 fn a_name_that_is_written_twice_counts_once() {
     let text = "a{0..9999}\n".repeat(100) + "a{0..4999}\na7\n";
-    assert_eq!(file(&text).unwrap().names.len(), MOST_ELECTIONS);
+    assert_eq!(file(&text).unwrap().names.len(), MAX_ELECTIONS);
     assert_eq!(file(&(text + "b")), Err(too_many()));
 }
 
@@ -156,7 +156,7 @@ proptest! {
     #[test]
     fn any_file_gives_valid_names_or_an_error(text in r"(\PC|[{}\[\]().,#0-9 \r\n-]|\.\.|\{[0-9]{1,5}\.\.[0-9]{1,2}\}){0,30}") {
         if let Ok(read) = file(&text) {
-            prop_assert!(read.names.len() <= MOST_ELECTIONS && read.warnings.len() <= 6);
+            prop_assert!(read.names.len() <= MAX_ELECTIONS && read.warnings.len() <= 6);
             prop_assert!(read.names.iter().all(|name| check_election(name).as_ref() == Ok(name)));
         }
     }

@@ -21,7 +21,7 @@ use crate::error::{Error, NotAcquired};
 use crate::voters::Voters;
 
 /// Each name takes its own round trips, while the earlier ones are held.
-const MOST_NAMES: usize = 1000;
+const MAX_NAMES: usize = 1000;
 
 impl Voters {
     /// Describes locks on 1 to 1000 names that are taken together: both accounts of a transfer. The order of the names
@@ -201,10 +201,10 @@ impl LocksBuilder {
         let names = self.names.iter().map(check).collect::<Result<BTreeSet<_>, _>>()?;
         let remedy = match names.len() {
             0 => "give a name, or do not lock",
-            1..=MOST_NAMES => return Ok(names.into_iter().collect()),
+            1..=MAX_NAMES => return Ok(names.into_iter().collect()),
             _ => "lock one name that stands for all of them",
         };
-        Err(Error::setting("names", format!("must be 1 to {MOST_NAMES}, and are {}", names.len()), remedy))
+        Err(Error::setting("names", format!("must be 1 to {MAX_NAMES}, and are {}", names.len()), remedy))
     }
 }
 

@@ -29,7 +29,7 @@ pub struct Balancer {
 /// An adopted election is kept for this multiple of `grace_period`. The time doubles with each further adoption.
 const KEPT: u32 = 4;
 /// The limit of those doublings: by then the assigned member is unlikely ever to take the election.
-const MOST_DOUBLINGS: u32 = 6;
+const MAX_DOUBLINGS: u32 = 6;
 
 /// Instants are on a clock of the caller's choice.
 #[derive(Clone, Copy, Debug, Default)]
@@ -90,7 +90,7 @@ impl TrackedElection {
                 if now >= self.kept_until {
                     self.adopted += 1;
                 }
-                let times = KEPT * (1 << (self.adopted - 1).min(MOST_DOUBLINGS));
+                let times = KEPT * (1 << (self.adopted - 1).min(MAX_DOUBLINGS));
                 self.kept_until = now + grace_period * times;
                 Order::Campaign
             }

@@ -18,9 +18,9 @@ impl Chance {
         members.keys().nth(self.below(members.len())).copied()
     }
 
-    fn members(&mut self, most: usize) -> Members {
+    fn members(&mut self, max: usize) -> Members {
         let weights = [1, 1, 1, 2, 5];
-        (0..=self.below(most)).map(|_| (self.below(1000) as MemberId, weights[self.below(5)])).collect()
+        (0..=self.below(max)).map(|_| (self.below(1000) as MemberId, weights[self.below(5)])).collect()
     }
 }
 

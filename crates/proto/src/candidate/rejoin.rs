@@ -14,7 +14,7 @@ use crate::event::{Action, ResetKind, ResetPolicy, VoterIndex};
 use crate::planted::Bug;
 use crate::record::Operation;
 use crate::time::Moment;
-use crate::timing::LONGEST_TTL;
+use crate::timing::MAX_TTL;
 use crate::voter_set::VoterSet;
 
 /// What has become of epoch resets.
@@ -77,7 +77,7 @@ impl Rejoin {
         let floor = floor::outside_floor(cx.voters, cx.wall_ms());
         let ttl = match kind {
             // Only the unreadable voters may know the leader's ttl.
-            ResetKind::Unreadable if !cx.planted().has(Bug::UnreadableTtlIgnored) => LONGEST_TTL,
+            ResetKind::Unreadable if !cx.planted().has(Bug::UnreadableTtlIgnored) => MAX_TTL,
             _ => floor::longest_ttl_told(cx.voters),
         };
         let seed = Seed { floor, ttl, age: Duration::ZERO };
@@ -149,7 +149,7 @@ fn join(cx: &mut Context<'_>, voter: VoterIndex, seed: Seed) -> bool {
         // The age counts only as the first change of `:waited`, which proves no time to clearing up.
         add: seed.age,
         waited: Duration::ZERO,
-        ttl: seed.ttl.min(LONGEST_TTL),
+        ttl: seed.ttl.min(MAX_TTL),
         unused_for: aging::unused_for(cx.voters),
     };
     cx.ask(voter, RequestKind::Join, operation);

@@ -20,7 +20,7 @@ use crate::voter_set::VoterSet;
 
 /// How many of its own dead ballots a candidate remembers, to release them again if a voter still shows them. An
 /// older one is treated like the ballot of any crashed candidate: it has to stay unchanged for O.
-const DEAD_BALLOTS_KEPT: usize = 256;
+const MAX_DEAD_BALLOTS: usize = 256;
 
 /// What delays the next release, and which ballots were released.
 #[derive(Debug, Default)]
@@ -103,7 +103,7 @@ impl Releaser {
         is_last: bool,
     ) {
         self.is_waiting = false;
-        if self.dead_ballots.len() == DEAD_BALLOTS_KEPT {
+        if self.dead_ballots.len() == MAX_DEAD_BALLOTS {
             self.dead_ballots.pop_front();
         }
         self.dead_ballots.push_back(ballot);

@@ -49,7 +49,7 @@ pub struct Discovery<Id> {
     configured: usize,
     known: BTreeMap<Id, Known>,
     /// How many were up at once, and since when there have been fewer. A Sentinel that has lost its file lists nobody.
-    most_up: usize,
+    max_up: usize,
     fewer_since: Option<Moment>,
     is_hidden: bool,
 }
@@ -104,7 +104,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
             witnesses: Witnesses::new(configured, planted),
             configured,
             known: BTreeMap::new(),
-            most_up: 0,
+            max_up: 0,
             fewer_since: None,
             is_hidden: false,
         }
@@ -167,11 +167,11 @@ impl<Id: Clone + Ord> Discovery<Id> {
             up += usize::from(is_up);
         }
         self.known.retain(|_, known| now.observer_elapsed(known.mentioned) < GONE_AFTER);
-        if up >= self.most_up
+        if up >= self.max_up
             || now.observer_elapsed(*self.fewer_since.get_or_insert(now)) >= GONE_AFTER
             || self.has(Bug::ForgetsSentinelCount)
         {
-            (self.most_up, self.fewer_since) = (up, None);
+            (self.max_up, self.fewer_since) = (up, None);
         }
     }
 
@@ -187,7 +187,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
         let present = ids.iter().filter(|id| self.is_member(id) && is_present(id)).count();
         let by_quorum = reports.iter().map(|report| report.quorum.saturating_mul(2).saturating_sub(1)).max();
         let by_quorum = by_quorum.unwrap_or(0).min(ids.len());
-        present.max(by_quorum).max(self.most_up).max(self.configured)
+        present.max(by_quorum).max(self.max_up).max(self.configured)
     }
 
     /// If a majority cannot be asked, a configured Sentinel speaks for the peers that this process has never reached, as

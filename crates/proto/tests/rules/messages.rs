@@ -234,10 +234,10 @@ impl Lab {
         self.deliver_oldest_held(participant, usize::MAX);
     }
 
-    /// The oldest of the responses that were held back arrive now, `most` of them at most.
-    pub fn deliver_oldest_held(&mut self, participant: usize, most: usize) {
+    /// The oldest of the responses that were held back arrive now, `max` of them at most.
+    pub fn deliver_oldest_held(&mut self, participant: usize, max: usize) {
         let held = &mut self.participants[participant].held;
-        let oldest: Vec<_> = held.drain(..most.min(held.len())).collect();
+        let oldest: Vec<_> = held.drain(..max.min(held.len())).collect();
         for (request, response) in oldest {
             self.respond(participant, request, response);
         }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Action, Bug, Cooldown, GrantTerm, LONGEST_TTL, Mutation, Operation, Refusal, ResetKind, Standing,
+    Action, Bug, Cooldown, GrantTerm, MAX_TTL, Mutation, Operation, Refusal, ResetKind, Standing,
     VoterResponse, observer_wait,
 };
 
@@ -177,9 +177,9 @@ fn a_leader_with_a_longer_ttl_that_came_after_the_floor_makes_no_other_name_wait
 fn an_assumed_ttl_stays_as_long_as_a_leader_may_have_it_and_no_longer() {
     only_without(Bug::AssumedTtlForgottenEarly, |planted| {
         let mut lab = after_an_unreadable_reset(planted);
-        count(&mut lab, 1, LONGEST_TTL / 2);
-        let has_stayed = lab.observe(1).memory.longest_ttl == LONGEST_TTL;
-        count(&mut lab, 1, LONGEST_TTL);
+        count(&mut lab, 1, MAX_TTL / 2);
+        let has_stayed = lab.observe(1).memory.longest_ttl == MAX_TTL;
+        count(&mut lab, 1, MAX_TTL);
         assert!(lab.observe(1).memory.longest_ttl <= TTL);
         has_stayed
     });
@@ -191,7 +191,7 @@ fn the_ttl_of_a_holder_stays_when_the_assumed_one_goes() {
         let mut lab = after_an_unreadable_reset(planted);
         lab.start(1);
         lab.pass(TTL / 100);
-        count(&mut lab, 1, 2 * LONGEST_TTL);
+        count(&mut lab, 1, 2 * MAX_TTL);
         lab.observe(1).memory.longest_ttl == TTL
     });
 }
@@ -210,12 +210,12 @@ fn the_ttl_of_a_crashed_holder_is_reported_if_it_is_too_far_from_the_own() {
 /// No process lives long enough to count time.
 #[test]
 fn an_assumed_ttl_goes_although_all_locks_are_short() {
-    for without_floor in [3 * TTL, 2 * LONGEST_TTL] {
+    for without_floor in [3 * TTL, 2 * MAX_TTL] {
         let mut lab = idle(2, Mutation::none());
         lab.cut_for_all([0], Link::Cut);
         lab.restart_empty(1);
         assert_eq!(lab.try_lock(1, TTL, ONE_TRY), None);
-        for pause in [without_floor, LONGEST_TTL] {
+        for pause in [without_floor, MAX_TTL] {
             lab.pass(pause);
             assert!(lab.try_lock(1, TTL, Duration::from_millis(300)).is_some());
         }

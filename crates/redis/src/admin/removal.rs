@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{ELECTIONS_AT_ONCE, Stamp};
+use super::{ELECTIONS_PER_SCRIPT, Stamp};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::redis::REMOVE;
 use crate::{Scope, Voter};
@@ -70,7 +70,7 @@ impl Voter {
         let elections: BTreeMap<&str, &str> = in_memory.map(|election| (election, "")).chain(old).collect();
         let elections: Vec<_> = elections.into_iter().collect();
         let mut outcome = Removal::Removed;
-        for page in elections.chunks(ELECTIONS_AT_ONCE) {
+        for page in elections.chunks(ELECTIONS_PER_SCRIPT) {
             let (names, stamps): (Vec<&str>, Vec<&str>) = page.iter().copied().unzip();
             let arguments = [&["0", "elections", &stamp.memory][..], &stamps].concat();
             let response = self.run_admin(&REMOVE, scope, &names, &arguments, timeout).await?;

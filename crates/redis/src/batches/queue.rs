@@ -12,11 +12,11 @@ use super::ScriptReply;
 use crate::ScopedRequest;
 
 /// Commands of one lane under way at a time. One election has at most a poll, a renewal and an extra poll.
-const REQUESTS_AT_ONCE: usize = 4;
+const MAX_CONCURRENT_REQUESTS: usize = 4;
 /// The same if each is full, so that a distant voter gets enough to do.
-const FULL_REQUESTS_AT_ONCE: usize = 16;
+const MAX_CONCURRENT_FULL_REQUESTS: usize = 16;
 /// The most requests in one command: the server is blocked while it answers them, for about a millisecond.
-const MOST_TOGETHER: usize = 100;
+const MAX_BATCH_SIZE: usize = 100;
 
 #[derive(Default)]
 pub(super) struct Queue {
@@ -71,7 +71,7 @@ impl QueuedRequest {
 
 impl Queue {
     pub(super) fn push(&mut self, mut request: QueuedRequest) {
-        let has_backlog = self.waiting.len() >= MOST_TOGETHER || self.len() > self.waiting.len();
+        let has_backlog = self.waiting.len() >= MAX_BATCH_SIZE || self.len() > self.waiting.len();
         if has_backlog {
             self.last_backlog = Some(clock::now().at);
         }
@@ -106,22 +106,22 @@ impl Queue {
 
     /// Whether another command may be sent now.
     pub(super) fn has_room(&self) -> bool {
-        let most = if self.len() >= MOST_TOGETHER && !self.is_slow {
-            FULL_REQUESTS_AT_ONCE
-        } else if self.is_busy_and_near && self.len() < MOST_TOGETHER {
+        let max = if self.len() >= MAX_BATCH_SIZE && !self.is_slow {
+            MAX_CONCURRENT_FULL_REQUESTS
+        } else if self.is_busy_and_near && self.len() < MAX_BATCH_SIZE {
             1
         } else {
-            REQUESTS_AT_ONCE
+            MAX_CONCURRENT_REQUESTS
         };
-        self.under_way < most && !self.is_sending
+        self.under_way < max && !self.is_sending
     }
 
     /// The first request that waits and those that can go with it, in the order in which they came.
     pub(super) fn next(&mut self) -> Vec<QueuedRequest> {
-        let mut batch: Vec<QueuedRequest> = Vec::with_capacity(self.len().min(MOST_TOGETHER));
+        let mut batch: Vec<QueuedRequest> = Vec::with_capacity(self.len().min(MAX_BATCH_SIZE));
         for queue in [&mut self.waiting, &mut self.late, &mut self.late_polls] {
             let mut others = Vec::new();
-            while batch.len() < MOST_TOGETHER
+            while batch.len() < MAX_BATCH_SIZE
                 && let Some(waiting) = queue.pop_front()
             {
                 let is_wanted = !waiting.reply_to.is_closed();
@@ -142,7 +142,7 @@ impl Queue {
             others.into_iter().rev().for_each(|waiting| queue.push_front(waiting));
             if queue.is_empty() {
                 // It may have been large: thousands of elections renew at the same time.
-                queue.shrink_to(MOST_TOGETHER);
+                queue.shrink_to(MAX_BATCH_SIZE);
             }
         }
         self.shared += usize::from(is_shared(&batch));

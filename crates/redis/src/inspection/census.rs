@@ -13,7 +13,7 @@ use super::fields;
 use crate::{Address, Voter, VoterSettings};
 
 /// Connections that are open at the same time, so that a balancer that prefers idle servers spreads them, too.
-const AT_ONCE: usize = 4;
+const MAX_CONCURRENT: usize = 4;
 /// With the voter's own connection these are 17. They miss one of two servers, chosen at random, once in 65,536 times.
 const ROUNDS: usize = 4;
 
@@ -36,9 +36,9 @@ impl Voter {
         }
         let counting = async {
             let routes = routes(&self.root.settings).await;
-            let count = routes.len().max(AT_ONCE * ROUNDS);
+            let count = routes.len().max(MAX_CONCURRENT * ROUNDS);
             let routes: Vec<_> = routes.iter().cycle().take(count).collect();
-            for round in routes.chunks(AT_ONCE) {
+            for round in routes.chunks(MAX_CONCURRENT) {
                 let voters: Vec<_> = round
                     .iter()
                     .map(|(_, settings)| Self::new(settings.clone()).for_prefix(&self.key_prefix))

@@ -25,7 +25,7 @@ const URL_BEGINNINGS: [&str; 3] = ["redis://", "rediss://", "unix://"];
 const SLUG_OF_OTHERS: &str = "election";
 
 /// The most slots of one name. A process that waits for a slot polls all of them.
-pub const MOST_SLOTS: usize = 64;
+pub const MAX_SLOTS: usize = 64;
 
 /// The name of a slot of a lock that several may hold. Slot 0 is the lock itself, and no name depends on the number of
 /// slots. The others read `exports #1`, with a no-break space: [`check_election`] refuses that in the names of users.

@@ -13,7 +13,7 @@ use crate::settings::{Address, Credentials, Endpoint, Group};
 
 const SENTINEL_PORT: u16 = 26379;
 /// Each is asked at every renewal.
-const MOST_MEMBERS: usize = 15;
+const MAX_MEMBERS: usize = 15;
 const ENCODED_IN_NAME: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 const HOW: &str = "write redis+sentinel://s1:26379,s2:26379,s3:26379/NAME or redis+cluster://n1:6379,n2:6379,n3:6379, \
                    and percent-encode `/`, `?`, `#` and `@` in a password";
@@ -100,8 +100,8 @@ fn sentinels_use_tls(options: &Options) -> bool {
 fn members(hosts: &str, default_port: u16) -> Result<Vec<(String, u16)>, InvalidText> {
     let (mut members, mut servers) = (Vec::new(), BTreeSet::new());
     for text in hosts.split(',') {
-        if members.len() == MOST_MEMBERS {
-            return complaint(&format!("names more than {MOST_MEMBERS} hosts"), "name three or five of them");
+        if members.len() == MAX_MEMBERS {
+            return complaint(&format!("names more than {MAX_MEMBERS} hosts"), "name three or five of them");
         }
         let url = Url::parse(&format!("redis://{text}")).ok();
         let address = url.as_ref().and_then(|url| network(url, None).ok());

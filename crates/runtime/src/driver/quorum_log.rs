@@ -6,15 +6,15 @@ use quorate_proto::{Moment, Now, VoterSet};
 
 use super::reporter::Reporter;
 use crate::metrics_sink::MetricEvent;
-use crate::voter_health::SHORTEST_LOG_INTERVAL;
+use crate::voter_health::MIN_LOG_INTERVAL;
 
-/// How many changes within [`SHORTEST_LOG_INTERVAL`] are logged at once: two outages and their ends.
-const CHANGES_AT_ONCE: usize = 4;
+/// How many changes within [`MIN_LOG_INTERVAL`] are logged at once: two outages and their ends.
+const MAX_BURST: usize = 4;
 
 #[derive(Debug, Default)]
 pub(super) struct QuorumLog {
     logged: Option<bool>,
-    /// When that was, within the last [`SHORTEST_LOG_INTERVAL`].
+    /// When that was, within the last [`MIN_LOG_INTERVAL`].
     lines: VecDeque<Moment>,
 }
 
@@ -48,8 +48,8 @@ impl QuorumLog {
         if self.logged == Some(is_quorate) || is_too_early {
             return false;
         }
-        self.lines.retain(|&logged| now.leader_elapsed(logged) < SHORTEST_LOG_INTERVAL);
-        if self.lines.len() >= CHANGES_AT_ONCE {
+        self.lines.retain(|&logged| now.leader_elapsed(logged) < MIN_LOG_INTERVAL);
+        if self.lines.len() >= MAX_BURST {
             return false;
         }
         self.lines.reserve_exact(1);
@@ -71,7 +71,7 @@ mod tests {
         assert!(!log.is_due(at(0), false, false), "not all were asked");
         // Half a second each, for six seconds.
         let logged = (0..12).filter(|&turn| log.is_due(at(5 * turn), turn % 2 == 0, true)).count();
-        assert_eq!((logged, log.logged), (CHANGES_AT_ONCE, Some(false)));
+        assert_eq!((logged, log.logged), (MAX_BURST, Some(false)));
         assert!(!log.is_due(at(60), true, true));
         assert!(log.is_due(at(120), true, true), "it lasted");
     }

@@ -11,14 +11,14 @@ use crate::steering::EventPort;
 /// How many events a watcher may lag behind before it is dropped. A change of leader makes two or three, so this covers
 /// a quarter of a minute of the fastest changes that the election's pauses allow at the shortest ttl. Each watched
 /// election needs this memory, and there may be thousands.
-const EVENTS_KEPT: usize = 16;
+const MAX_EVENT_LAG: usize = 16;
 
 impl ElectionHandle {
     /// The present state as an event, and all events from now on, without a gap between the two.
     #[must_use]
     pub fn watch(&self, now: Moment) -> (ElectionEvent, broadcast::Receiver<ElectionEvent>) {
         let observations = self.observations();
-        let receiver = self.shared.events.get_or_init(|| broadcast::Sender::new(EVENTS_KEPT)).subscribe();
+        let receiver = self.shared.events.get_or_init(|| broadcast::Sender::new(MAX_EVENT_LAG)).subscribe();
         let claim = self.claim().filter(|claim| claim.holds(now));
         let kind = match &claim {
             Some(claim) if claim.leads_before_soft(now) => ElectionEventKind::Elected,

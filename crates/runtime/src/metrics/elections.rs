@@ -19,7 +19,7 @@ pub(super) struct ElectionSeries {
     leaderless: Gauge,
     leaderless_time: Gauge,
     /// With more elections than this, none has series of its own.
-    most_named: usize,
+    max_named: usize,
     seen: BTreeMap<String, LastScrape>,
 }
 
@@ -40,14 +40,14 @@ struct Named {
 }
 
 impl ElectionSeries {
-    pub(super) fn new(families: &Families, info: &CandidateInfo, most_named: usize) -> MetricResult<Self> {
+    pub(super) fn new(families: &Families, info: &CandidateInfo, max_named: usize) -> MetricResult<Self> {
         let gauge = |family: &GaugeVec| family.get_metric_with_label_values(&[&info.election]);
         Ok(Self {
             size: gauge(&families.set_size)?,
             led: gauge(&families.set_led)?,
             leaderless: gauge(&families.set_leaderless)?,
             leaderless_time: gauge(&families.set_leaderless_time)?,
-            most_named,
+            max_named,
             seen: BTreeMap::new(),
         })
     }
@@ -58,7 +58,7 @@ impl ElectionSeries {
         elections: &[ElectionHandle],
         now: Now,
     ) -> MetricResult<()> {
-        let is_named = elections.len() <= self.most_named;
+        let is_named = elections.len() <= self.max_named;
         let mut before = std::mem::take(&mut self.seen);
         let (mut led, mut leaderless, mut longest) = (0, 0, Duration::ZERO);
         for handle in elections {

@@ -13,7 +13,7 @@ use crate::ElectionSettings;
 use crate::steering::Change;
 
 /// How many elections start at once. The others follow in batches, so that the polls of thousands are spread over time.
-const START_AT_ONCE: usize = 2500;
+const START_BATCH_SIZE: usize = 2500;
 
 /// Hands out an election for each name, and ends those whose names are removed.
 pub struct ElectionSet {
@@ -54,7 +54,7 @@ impl ElectionSet {
         }
         let elections = self.started.len() + self.waiting.len();
         let Some(name) = self.waiting.pop_front() else { return pending().await };
-        self.batch = (self.batch + 1) % START_AT_ONCE;
+        self.batch = (self.batch + 1) % START_BATCH_SIZE;
         if self.batch == 0 {
             self.next_batch = Some(clock::now().at.plus(self.template.timing.observe_interval));
         }

@@ -7,7 +7,7 @@ use futures_util::stream::{FuturesUnordered, StreamExt};
 use quorate_redis::Notification;
 use tokio::sync::mpsc;
 
-use crate::{NOTIFICATIONS_WAITING, ScopedVoter};
+use crate::{NOTIFICATION_QUEUE_CAPACITY, ScopedVoter};
 
 /// Clones share the subscriptions.
 #[derive(Clone)]
@@ -22,7 +22,7 @@ impl ReleaseListener {
     pub(super) fn new(
         voters: impl Iterator<Item = ScopedVoter>,
     ) -> (Self, mpsc::Receiver<Box<Notification>>) {
-        let (notification, notifications) = mpsc::channel(NOTIFICATIONS_WAITING);
+        let (notification, notifications) = mpsc::channel(NOTIFICATION_QUEUE_CAPACITY);
         (Self { voters: voters.collect(), notification, is_subscribed: Arc::default() }, notifications)
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use quorate_proto::{Term, whole_ms};
-use quorate_redis::{MOST_NOTES, VoterError};
+use quorate_redis::{MAX_NOTES, VoterError};
 
 use super::operator_requests::Pause;
 use super::rule::{HandoverDelay, HandoverReason, Placement};
@@ -110,6 +110,6 @@ pub(super) fn placement(handle: &ElectionHandle, placement: Placement, delay: Op
 }
 
 pub(super) fn full_roster(election: &str) {
-    tracing::warn!(%election, max = MOST_NOTES,
+    tracing::warn!(%election, max = MAX_NOTES,
         "the list of candidates is full: with further ones, switchovers and priorities may fail, and a pause takes longer");
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use quorate_proto::Term;
-use quorate_redis::{LONGEST_LAST, Note};
+use quorate_redis::{MAX_NOTE_TTL, Note};
 use serde::{Deserialize, Serialize};
 
 use crate::events::{printable, rfc3339};
@@ -60,7 +60,7 @@ impl Tenure {
             |tenure| tenure.identity = tenure.identity.chars().take(SHORTENED).chain(['…']).collect(),
         ];
         let text = super::fitted(self, &shorten);
-        Note { name: format!("{} {}", self.term, self.election), text, left: LONGEST_LAST }
+        Note { name: format!("{} {}", self.term, self.election), text, left: MAX_NOTE_TTL }
     }
 
     fn read(note: &Note) -> Option<Self> {
@@ -166,7 +166,7 @@ pub(super) fn concluded(mut all: Vec<Tenure>) -> Vec<Tenure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use quorate_redis::LONGEST_NOTE;
+    use quorate_redis::MAX_NOTE_BYTES;
 
     fn tenure(election: &str, term: Term, to: Option<&str>) -> Tenure {
         Tenure {
@@ -217,14 +217,14 @@ mod tests {
             ..tenure("", 1, Some("2026-01-02T03:04:11.000Z"))
         };
         let note = longest.note();
-        assert!(note.text.len() <= LONGEST_NOTE, "{}", note.text.len());
+        assert!(note.text.len() <= MAX_NOTE_BYTES, "{}", note.text.len());
         let shown = merged(&[vec![note]]);
         assert_eq!((shown[0].election.len(), shown[0].identity.chars().count()), (200, SHORTENED + 1));
     }
 
     #[test]
     fn what_a_voter_has_may_be_anything() {
-        let note = |text: &str| Note { name: "7 a".to_owned(), text: text.to_owned(), left: LONGEST_LAST };
+        let note = |text: &str| Note { name: "7 a".to_owned(), text: text.to_owned(), left: MAX_NOTE_TTL };
         let odd = Tenure { nobody_led_ms: Some(-1e300), from: "soon".to_owned(), ..tenure("a", 9, None) };
         let responses = [vec![note("{}"), note("x"), odd.note(), tenure("a", 8, None).note()]];
         let shown = merged(&responses);

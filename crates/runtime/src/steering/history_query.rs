@@ -9,7 +9,7 @@ use quorate_redis::Note;
 
 use super::history::{Tenure, election_of, merged};
 use super::note_store::{Bucket, NoteStore};
-use super::recording::{BUCKETS_AT_ONCE, READ_DELAY};
+use super::recording::{MAX_CONCURRENT_BUCKETS, READ_DELAY};
 
 /// The latest leaderships of an election, or of all of the key prefix, oldest first. `None` if no quorum of voters
 /// responds.
@@ -17,7 +17,7 @@ pub async fn read(note_store: &NoteStore, election: Option<&str>) -> Option<Vec<
     let buckets: Vec<_> =
         election.map_or_else(|| Bucket::all().collect(), |one| vec![Bucket::Singles, Bucket::of_set(one)]);
     let mut reading =
-        stream::iter(buckets).map(|bucket| note_store.history(bucket, &[])).buffered(BUCKETS_AT_ONCE);
+        stream::iter(buckets).map(|bucket| note_store.history(bucket, &[])).buffered(MAX_CONCURRENT_BUCKETS);
     let mut all = Vec::new();
     while let Some(responses) = reading.next().await {
         if !note_store.is_quorum(&responses) {
@@ -54,7 +54,7 @@ pub(super) async fn read_elsewhere(
     let buckets: BTreeSet<_> = elections.iter().map(other).collect();
     let reads: Vec<_> =
         buckets.into_iter().map(|bucket| note_store.history_within(bucket, &[], grace)).collect();
-    let responses: Vec<_> = stream::iter(reads).buffer_unordered(BUCKETS_AT_ONCE).concat().await;
+    let responses: Vec<_> = stream::iter(reads).buffer_unordered(MAX_CONCURRENT_BUCKETS).concat().await;
     let notes = responses.into_iter().flat_map(|(_, notes)| notes);
     notes.filter(|note| election_of(note).is_some_and(|name| elections.contains(name))).collect()
 }

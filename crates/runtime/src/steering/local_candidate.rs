@@ -14,7 +14,7 @@ use crate::handle::ElectionHandle;
 use crate::status::Phase;
 
 /// A candidate whose requests take longer than half of the voter timeout would lose leases.
-const FARTHEST_OF_TIMEOUT: u32 = 2;
+const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
 /// How many slow polls in a row count: one slow response means nothing.
 const FAR_POLLS: u32 = 4;
 /// How long a new candidate does not report that it reaches no majority of the voters: it has sent them only its first
@@ -75,7 +75,7 @@ impl LocalCandidate {
             failback,
             begun: clock::now().at,
             able_since: None,
-            farthest: voter_timeout / FARTHEST_OF_TIMEOUT,
+            farthest: voter_timeout / MAX_ROUND_TRIP_OF_TIMEOUT,
             far_polls: (Duration::ZERO, 0),
             is_withdrawn: false,
             wants_share: true,

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use quorate_proto::{Moment, Now, whole_ms};
-use quorate_redis::{MOST_NOTES, Note};
+use quorate_redis::{MAX_NOTES, Note};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
@@ -98,7 +98,7 @@ impl OperatorRequests {
     /// Whether there are so many that voters could lose one.
     #[must_use]
     pub fn is_full(&self, now: Moment) -> bool {
-        self.0.values().filter(|known| now.is_before(known.ends)).count() >= MOST_NOTES * 9 / 10
+        self.0.values().filter(|known| now.is_before(known.ends)).count() >= MAX_NOTES * 9 / 10
     }
 
     /// The pause of this election, and when it ends.

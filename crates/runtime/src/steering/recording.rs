@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt};
 use quorate_host::clock;
 use quorate_proto::{Moment, Term};
-use quorate_redis::{MOST_NOTES, Note};
+use quorate_redis::{MAX_NOTES, Note};
 use tokio::sync::{mpsc, oneshot};
 
 use super::LAST_NOTES;
@@ -24,9 +24,9 @@ const WRITE_DELAY: Duration = Duration::from_millis(300);
 pub(super) const READ_DELAY: Duration = Duration::from_secs(1);
 /// How many times a candidate reads after a change while leaders have yet to write: one on a busy host is late, and one
 /// that has crashed, or is of an earlier version, never writes.
-const MOST_REREADS: u32 = 20;
+const MAX_REREADS: u32 = 20;
 /// The same for a bucket of sets, in which some leader has nearly always crashed.
-const MOST_REREADS_OF_SETS: u32 = 2;
+const MAX_REREADS_OF_SETS: u32 = 2;
 /// All members of a set read after each change, so for each of so many they wait once more.
 const MEMBERS_PER_READ_DELAY: usize = 10;
 /// About how long the voters need for each of many elections.
@@ -41,9 +41,9 @@ const REVIEW: Duration = Duration::from_mins(1);
 const REVIEW_IN_PAUSE: Duration = Duration::from_secs(15);
 
 /// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
-const MOST_OF_ONE: usize = 10;
+const MAX_PER_ELECTION: usize = 10;
 /// How many buckets are read or written at a time.
-pub(super) const BUCKETS_AT_ONCE: usize = 8;
+pub(super) const MAX_CONCURRENT_BUCKETS: usize = 8;
 
 /// What the recorder learns about the elections of a scheduler.
 pub(super) enum Recorded {
@@ -130,7 +130,7 @@ impl Buckets {
             }
             () = tokio::time::sleep(left.unwrap_or_default()), if left.is_some() => {
                 let now = clock::now().at;
-                self.write(note_store, BUCKETS_AT_ONCE, note_store.timeout(), |bucket| bucket.is_due(now)).await;
+                self.write(note_store, MAX_CONCURRENT_BUCKETS, note_store.timeout(), |bucket| bucket.is_due(now)).await;
             }
             else => {}
         }
@@ -138,7 +138,7 @@ impl Buckets {
 
     async fn flush(&mut self, note_store: &NoteStore) {
         let unwritten = self.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
-        if unwritten > MOST_NOTES {
+        if unwritten > MAX_NOTES {
             // The successors are being elected, which keeps the voters busy.
             let wait = ELECTION_TAKES.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
             tokio::time::sleep(wait.min(READ_DELAY)).await;
@@ -268,7 +268,7 @@ impl BucketRecorder {
     fn queue(&mut self, tenure: Tenure) {
         self.unwritten.retain(|before| (before.term, &before.election) != (tenure.term, &tenure.election));
         // Voters may refuse notes for ever. They keep no more than this anyway.
-        if self.unwritten.len() == MOST_NOTES {
+        if self.unwritten.len() == MAX_NOTES {
             self.unwritten.remove(0);
         }
         self.unwritten.push(tenure);
@@ -289,23 +289,23 @@ impl BucketRecorder {
             all.filter(|note| election_of(note).is_some_and(|name| self.elections.contains_key(name))),
         );
         let surplus =
-            take_surplus(&mut history, if bucket == Bucket::Singles { MOST_NOTES } else { MOST_OF_ONE });
+            take_surplus(&mut history, if bucket == Bucket::Singles { MAX_NOTES } else { MAX_PER_ELECTION });
         self.known = history.iter().map(Tenure::note).collect();
         let split = self.maybe_split(&history);
         if !split.is_empty() {
             let read = read_elsewhere(note_store, bucket, split, grace).await;
             let ours = |note: &&Note| election_of(note).is_some_and(|name| self.elections.contains_key(name));
             let mut elsewhere = gathered(read.iter().chain(&self.elsewhere).filter(ours));
-            take_surplus(&mut elsewhere, MOST_OF_ONE);
+            take_surplus(&mut elsewhere, MAX_PER_ELECTION);
             self.elsewhere = elsewhere.iter().map(Tenure::note).collect();
             history = gathered(self.known.iter().chain(&self.elsewhere));
         }
         // Leaderships that a full bucket has dropped never appear.
         let has_room =
-            bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MOST_NOTES);
+            bucket == Bucket::Singles || responses.iter().all(|(_, notes)| notes.len() < MAX_NOTES);
         self.reads += 1;
-        let most_rereads = if bucket == Bucket::Singles { MOST_REREADS } else { MOST_REREADS_OF_SETS };
-        let is_late = self.show(history, &elected) && has_room && self.reads <= most_rereads;
+        let max_rereads = if bucket == Bucket::Singles { MAX_REREADS } else { MAX_REREADS_OF_SETS };
+        let is_late = self.show(history, &elected) && has_room && self.reads <= max_rereads;
         // The leader gives voters back what they have lost; in a pause, everybody does.
         let is_keeper =
             !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);

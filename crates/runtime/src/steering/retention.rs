@@ -1,19 +1,19 @@
 //! Which leaderships the voters keep, and what a voter needs to have these.
 
-use quorate_redis::{MOST_NOTES, Note};
+use quorate_redis::{MAX_NOTES, Note};
 
 use super::history::{Tenure, has_end};
 
-/// Keeps the latest `most` leaderships of each election, and as many as a bucket holds. Returns those beyond `most`.
+/// Keeps the latest `max` leaderships of each election, and as many as a bucket holds. Returns those beyond `max`.
 /// `history` is sorted by election and term.
-pub(super) fn take_surplus(history: &mut Vec<Tenure>, most: usize) -> Vec<Note> {
+pub(super) fn take_surplus(history: &mut Vec<Tenure>, max: usize) -> Vec<Note> {
     let by_election = history.chunk_by(|one, other| one.election == other.election);
     let surplus: Vec<_> =
-        by_election.flat_map(|all| &all[..all.len().saturating_sub(most)]).cloned().collect();
+        by_election.flat_map(|all| &all[..all.len().saturating_sub(max)]).cloned().collect();
     history.retain(|tenure| !surplus.contains(tenure));
     let mut begins: Vec<_> = history.iter().map(|tenure| tenure.from.clone()).collect();
     begins.sort_unstable();
-    if let Some(oldest) = begins.len().checked_sub(MOST_NOTES + 1).map(|dropped| &begins[dropped + 1]) {
+    if let Some(oldest) = begins.len().checked_sub(MAX_NOTES + 1).map(|dropped| &begins[dropped + 1]) {
         history.retain(|tenure| tenure.from >= *oldest);
     }
     surplus.iter().map(Tenure::note).collect()
@@ -38,7 +38,7 @@ pub(super) fn removals(surplus: &[Note], notes: &[Note]) -> Vec<Note> {
 fn lacking(known: &[Note], notes: &[Note]) -> Vec<Note> {
     let present = |note: &Note| notes.iter().find(|present| present.name == note.name);
     let absent = known.iter().filter(|note| present(note).is_none()).count();
-    if notes.len() + absent > MOST_NOTES {
+    if notes.len() + absent > MAX_NOTES {
         return Vec::new();
     }
     // A candidate that had not read the end yet may have given the voter its note first.

@@ -8,7 +8,7 @@ use quorate_proto::Moment;
 /// How many ttls to wait after one try before the next. The wait doubles each time …
 const TTLS_BETWEEN: u32 = 6;
 /// … but no more often than this.
-const MOST_DOUBLINGS: u32 = 6;
+const MAX_DOUBLINGS: u32 = 6;
 
 #[derive(Debug, Default)]
 pub(super) struct Retries {
@@ -27,7 +27,7 @@ impl Retries {
 
     /// Notes a try. Returns the wait before the next one.
     pub(super) fn begin(&mut self, now: Moment, ttl: Duration) -> Duration {
-        self.wait = ttl * TTLS_BETWEEN * (1 << self.in_a_row.min(MOST_DOUBLINGS));
+        self.wait = ttl * TTLS_BETWEEN * (1 << self.in_a_row.min(MAX_DOUBLINGS));
         self.next = now.plus(self.wait);
         self.in_a_row += 1;
         self.wait

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_proto::balance::MemberId;
 use quorate_proto::{Moment, Term};
-use quorate_redis::{MOST_NOTES, Note};
+use quorate_redis::{MAX_NOTES, Note};
 use serde::{Deserialize, Serialize};
 
 use super::local_candidate::{HANDING_OVER, member};
@@ -145,7 +145,7 @@ impl Roster {
 
     /// Whether there are so many candidates that voters may drop the notes of some.
     pub(super) fn is_full(&self) -> bool {
-        self.0.len() >= MOST_NOTES
+        self.0.len() >= MAX_NOTES
     }
 
     /// How many notes a candidate had written, if it is known.
@@ -181,7 +181,7 @@ impl Roster {
 mod tests {
     #![expect(clippy::unwrap_used, reason = "a test that fails may panic")]
     use super::*;
-    use quorate_redis::LONGEST_NOTE;
+    use quorate_redis::MAX_NOTE_BYTES;
 
     #[test]
     fn of_each_candidate_the_latest_note_counts_until_it_ends() {
@@ -212,7 +212,7 @@ mod tests {
             ..CandidateStatus::default()
         };
         let note = candidate.note(Duration::from_secs(1));
-        assert!(note.text.len() <= LONGEST_NOTE, "{}", note.text.len());
+        assert!(note.text.len() <= MAX_NOTE_BYTES, "{}", note.text.len());
         assert_eq!(CandidateStatus::read(&note).unwrap().identity, candidate.identity);
     }
 }

@@ -16,7 +16,7 @@ use super::roster::CandidateStatus;
 /// notification is lost, and an election with a slow voter.
 const PRIORITY_WAITS_OF_TTL: u32 = 5;
 /// How many levels of priority are waited for at most, so that somebody leads within a ttl.
-const MOST_LEVELS: u32 = 4;
+const MAX_LEVELS: u32 = 4;
 /// The part of the ttl for which it is left to the candidate that an operator has chosen.
 const SWITCHOVER_WAITS_OF_TTL: u32 = 2;
 /// The part of the ttl for which it is also left to a proven revision. Not for ever: their notes outlive a crash.
@@ -120,7 +120,7 @@ impl<'a> Rivals<'a> {
         let able: Vec<_> = all.filter(|one| one.id != me.id && one.unable.is_none()).collect();
         let preferred: Vec<_> = able.iter().copied().filter(|one| one.priority > me.priority).collect();
         let levels: BTreeSet<u16> = preferred.iter().map(|one| one.priority).collect();
-        let levels = u32::try_from(levels.len()).unwrap_or(MOST_LEVELS).min(MOST_LEVELS);
+        let levels = u32::try_from(levels.len()).unwrap_or(MAX_LEVELS).min(MAX_LEVELS);
         Self { me, able, preferred, levels }
     }
 

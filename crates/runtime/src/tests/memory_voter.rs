@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use quorate_model::{Caller, Server, VoterModel};
-use quorate_proto::{LONGEST_TTL, Moment, Mutation, Operation, ServerLife, VoterRequest, VoterResponse};
+use quorate_proto::{MAX_TTL, Moment, Mutation, Operation, ServerLife, VoterRequest, VoterResponse};
 use quorate_redis::{Details, Reply};
 
 use super::{BoxFuture, Notification, TTL, VoterPort, clock, mpsc};
@@ -33,7 +33,7 @@ impl MemoryVoter {
         let ask = |operation| self.response(&VoterRequest::from(operation), "");
         let response = ask(Operation::observe(Some(1)));
         let VoterResponse::Observed(seen) = response else { panic!("{response:?}") };
-        let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * LONGEST_TTL);
+        let (instance, floor, add) = (seen.memory.instance, Some(1), 2 * MAX_TTL);
         let join = Operation::Join {
             instance,
             floor,

@@ -117,7 +117,7 @@ fn script(line: &[u8], path: &Path) -> Option<String> {
 /// x86-64 and ARM64.
 fn loader(file: &File, header: &[u8]) -> Option<Vec<u8>> {
     const INTERP: u64 = 3;
-    const LONGEST_PATH: usize = 4096;
+    const MAX_PATH_BYTES: usize = 4096;
     if !header.starts_with(b"\x7FELF\x02\x01") {
         return None;
     }
@@ -128,7 +128,8 @@ fn loader(file: &File, header: &[u8]) -> Option<Vec<u8>> {
         let mut entry = [0; 56];
         file.read_exact_at(&mut entry, table.checked_add(index * size)?).ok()?;
         (number(&entry[..4]) == INTERP).then_some(())?;
-        let length = usize::try_from(number(&entry[32..40])).ok().filter(|length| *length <= LONGEST_PATH)?;
+        let length =
+            usize::try_from(number(&entry[32..40])).ok().filter(|length| *length <= MAX_PATH_BYTES)?;
         let mut path = vec![0; length];
         file.read_exact_at(&mut path, number(&entry[8..16])).ok()?;
         path.truncate(path.iter().position(|&byte| byte == 0)?);

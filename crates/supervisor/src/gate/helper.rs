@@ -16,7 +16,7 @@ use super::runner::{Environment, set_environment};
 use crate::guardian::{CANNOT_RUN, Isolation, Task, code, work_command};
 
 /// How much of a command's last line is logged, in bytes.
-const LONGEST_LINE: u64 = 300;
+const MAX_LINE_BYTES: u64 = 300;
 
 /// Starts helpers, on the thread of its starter only.
 pub(super) struct Helpers {
@@ -80,11 +80,11 @@ fn capture_output(command: &mut Command) -> io::Result<File> {
     Ok(output)
 }
 
-/// The last line that is not blank, cut to [`LONGEST_LINE`].
+/// The last line that is not blank, cut to [`MAX_LINE_BYTES`].
 fn last_line(output: &File) -> Option<String> {
     let length = output.metadata().ok()?.len();
-    let mut end = vec![0; usize::try_from(length.min(LONGEST_LINE)).ok()?];
-    output.read_exact_at(&mut end, length.saturating_sub(LONGEST_LINE)).ok()?;
+    let mut end = vec![0; usize::try_from(length.min(MAX_LINE_BYTES)).ok()?];
+    output.read_exact_at(&mut end, length.saturating_sub(MAX_LINE_BYTES)).ok()?;
     let text = String::from_utf8_lossy(&end);
     let line = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
     Some(line.chars().filter(|c| !c.is_control()).collect())

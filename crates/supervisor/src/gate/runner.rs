@@ -38,7 +38,9 @@ use tokio_util::sync::CancellationToken;
 use super::children::Children;
 use super::fence::Fence;
 use super::signal_forwarding::{Forwards, stops_standby};
-use super::{Election, Gate, GateCommand, GateKind, Leadership, LeaseName, ORDERS_WAITING, thread, threaded};
+use super::{
+    COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, LeaseName, thread, threaded,
+};
 use crate::guardian::{DeadlineSender, work_command};
 use crate::processes::ProcessExit;
 use work::ProcessTree;
@@ -93,7 +95,7 @@ pub fn start(
     shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
-    let (orders, receiver) = mpsc::channel(ORDERS_WAITING);
+    let (orders, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
     let (decided, outcome) = oneshot::channel();
     let begin = move || Runner::new(plan, election, shutdown, deadline_sender, receiver, decided);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;

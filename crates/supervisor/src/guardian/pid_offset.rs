@@ -12,7 +12,7 @@ const LAST: &str = "/proc/sys/kernel/ns_last_pid";
 /// Every kernel has these numbers by default; its limit is 32,768.
 const NUMBERS: Range<u32> = 1_000..30_000;
 /// Threads get numbers from the same sequence. To start this many takes a few milliseconds.
-const MOST_THREADS: u32 = 500;
+const MAX_THREADS: u32 = 500;
 
 /// Whether this process is the entry point of a container, or one of its first.
 pub(super) fn have_just_begun() -> bool {
@@ -28,7 +28,7 @@ pub(super) fn begin_anywhere() {
         return;
     }
     // Most containers may not write to this file.
-    for _ in 0..random % MOST_THREADS {
+    for _ in 0..random % MAX_THREADS {
         let Ok(thread) = thread::Builder::new().spawn(|| {}) else { return };
         // The thread does nothing that could fail.
         let _ = thread.join();

@@ -22,7 +22,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::Commands;
 use super::link::{Assignment, ChildOutcome, FromChild, Link, ToChild};
 use crate::gate::runner::{Backoffs, ExecOutcome, OnExit, OnLost, Report};
-use crate::gate::{Election, Gate, GateCommand, GateKind, Leadership, ORDERS_WAITING, threaded};
+use crate::gate::{COMMAND_QUEUE_CAPACITY, Election, Gate, GateCommand, GateKind, Leadership, threaded};
 use crate::processes::ProcessExit;
 
 /// The code of a command that was killed.
@@ -61,7 +61,7 @@ impl ElectionCommand {
     /// Also returns the gate for the election.
     pub(super) fn new(commands: Arc<Commands>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
         let leadership = election.leadership();
-        let (sender, orders) = mpsc::channel(ORDERS_WAITING);
+        let (sender, orders) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         let gate = threaded(GateKind::Command, move |order| drop(sender.try_send(order)), None);
         let backoffs = commands.plan.command.backoffs;
         (gate, Self { commands, election, leadership, orders, backoffs, next_start: Moment::default() })

@@ -18,7 +18,7 @@ use crate::gate::LeaseName;
 use crate::gate::runner::{CommandPlan, Report};
 
 /// If more bytes than this wait behind the kernel's buffer, the other side has not read for hundreds of messages.
-const LONGEST_BACKLOG: usize = 4096;
+const MAX_BACKLOG_BYTES: usize = 4096;
 
 /// A message from the parent.
 #[derive(Debug, Serialize, Deserialize)]
@@ -93,7 +93,7 @@ impl<In: DeserializeOwned, Out: Serialize> Link<In, Out> {
 
     /// Whether the other side does not read, so that messages that can be left out should be.
     pub(super) fn is_congested(&self) -> bool {
-        self.backlog.len() > LONGEST_BACKLOG
+        self.backlog.len() > MAX_BACKLOG_BYTES
     }
 
     /// Sends nothing any more. The other side reads the end of the connection, and can still write.

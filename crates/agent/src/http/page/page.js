@@ -5,7 +5,7 @@ const INTERVAL_MS = 1000;
 // A suspended agent keeps connections open without a response.
 const TIMEOUT_MS = 5000;
 // More rows would only cost time: the filter finds the other elections.
-const MOST_ROWS = 200;
+const MAX_ROWS = 200;
 const FAILURES_SHOWN_MS = 5 * 60 * 1000;
 
 const find = (id) => document.getElementById(id);
@@ -218,14 +218,14 @@ const showSet = (status) => {
   const texts = (one) => [one.election, one.leader ? leaderText(one) : 'nobody', one.phase];
   const found = elections.filter((one) => texts(one).some((text) => text.toLowerCase().includes(wanted)));
   found.sort((a, b) => order.compare(a.election, b.election));
-  fill('elections', found.slice(0, MOST_ROWS).map((one) => [
+  fill('elections', found.slice(0, MAX_ROWS).map((one) => [
     [one.election, 'name', address(one.election)],
     [texts(one)[1], one.leader && isWorking(one) ? 'name' : 'bad'],
     one.phase,
     String(one.leader?.term ?? ''),
   ]));
   find('elections').hidden = false;
-  put(find('shown'), `${Math.min(found.length, MOST_ROWS)} of ${elections.length} are shown`);
+  put(find('shown'), `${Math.min(found.length, MAX_ROWS)} of ${elections.length} are shown`);
 };
 
 let latest;

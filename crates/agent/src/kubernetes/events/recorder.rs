@@ -19,7 +19,7 @@ use crate::kubernetes::object::wall_time;
 
 /// The most Events of one reason in a [`PERIOD`]: more than a single election makes, and about a screen of `kubectl
 /// describe`.
-const MOST_PER_REASON: u32 = 30;
+const MAX_PER_REASON: u32 = 30;
 const PERIOD: Duration = Duration::from_mins(1);
 /// How many may wait: room for the most of four reasons at once.
 const WAITING: usize = 128;
@@ -105,7 +105,7 @@ impl RateLimit {
         if now.observer_elapsed(*begun) >= PERIOD {
             (*begun, *count) = (now, 0);
         }
-        let is_admitted = *count < MOST_PER_REASON;
+        let is_admitted = *count < MAX_PER_REASON;
         if is_admitted {
             *count += 1;
         } else {

@@ -10,7 +10,7 @@ const MAX_IN_FLIGHT: usize = 2;
 /// them cannot cause endless polls. A race for a released lease takes a handful.
 const MAX_NOTIFIED_POLLS: u8 = 16;
 /// How many round trips are kept. The quickest counts as the usual one, because others may have met a busy moment.
-const ROUND_TRIPS_KEPT: usize = 4;
+const MAX_ROUND_TRIPS: usize = 4;
 
 /// Consecutive polls without a response from the voter that shows a floor.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +54,7 @@ pub(in crate::candidate) struct Polls {
     /// How many polls notifications have caused since the last round.
     notified: u8,
     /// Of the last polls that were answered, the newest first.
-    round_trips: Option<[Duration; ROUND_TRIPS_KEPT]>,
+    round_trips: Option<[Duration; MAX_ROUND_TRIPS]>,
 }
 
 impl Polls {
@@ -233,7 +233,7 @@ impl Polls {
     }
 
     fn note_round_trip(&mut self, took: Duration) {
-        let round_trips = self.round_trips.get_or_insert([took; ROUND_TRIPS_KEPT]);
+        let round_trips = self.round_trips.get_or_insert([took; MAX_ROUND_TRIPS]);
         round_trips.rotate_right(1);
         round_trips[0] = took;
     }

@@ -11,7 +11,7 @@ fn while_voters_refuse_notes_no_more_leaderships_are_kept_than_they_would_keep()
         record.queue(Tenure { term, ..Tenure::default() });
         record.queue(Tenure { term, to: Some(String::new()), ..Tenure::default() });
     }
-    assert_eq!((record.unwritten.len(), record.unwritten[0].term), (MOST_NOTES, 51));
+    assert_eq!((record.unwritten.len(), record.unwritten[0].term), (MAX_NOTES, 51));
 }
 
 #[test]

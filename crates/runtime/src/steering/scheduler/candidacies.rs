@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use quorate_host::clock;
 use quorate_proto::Moment;
-use quorate_redis::{MOST_NOTES, Note};
+use quorate_redis::{MAX_NOTES, Note};
 
 use super::timetable::Timetable;
 use super::{CandidacyId, uptime};
@@ -73,7 +73,7 @@ impl Candidacies {
 
     pub(super) fn add(&mut self, id: CandidacyId, steering: Box<Steering>) {
         let now = uptime(clock::now().at);
-        let is_in_singles = !steering.is_set() && self.singles < MOST_NOTES;
+        let is_in_singles = !steering.is_set() && self.singles < MAX_NOTES;
         self.singles += usize::from(is_in_singles);
         let read = ReadState::Idle(now);
         self.entries.insert(id, Entry { steering, read, checked: now, needs_decision: false, is_in_singles });

@@ -132,8 +132,8 @@ pub enum ManifestError {
 impl ContainerProbe {
     /// The time from the start of the work until so many attempts are over, if each takes as long as it may.
     pub(super) fn time_for(&self, attempts: u32) -> Duration {
-        const LONGEST: Duration = Duration::from_hours(24 * 365);
-        self.initial_delay + self.period.max(self.timeout).saturating_mul(attempts).min(LONGEST)
+        const MAX_DURATION: Duration = Duration::from_hours(24 * 365);
+        self.initial_delay + self.period.max(self.timeout).saturating_mul(attempts).min(MAX_DURATION)
     }
 }
 

@@ -10,7 +10,7 @@ use quorate_proto::Term;
 /// Has a word `NAME:TERM` for each `exec` above, with the name as a DNS label.
 const VARIABLE: &str = "QUORATE_HELD";
 /// A job that schedules itself with its own environment would make the variable grow without limit.
-const MOST_LEASES: usize = 32;
+const MAX_LEASES: usize = 32;
 
 /// The leases of the `exec` processes above this one, from the outermost.
 pub struct OuterLeases(Vec<String>);
@@ -19,7 +19,7 @@ pub struct OuterLeases(Vec<String>);
 pub(super) fn variable(label: &str, term: Term) -> (String, Option<OsString>) {
     let OuterLeases(mut leases) = OuterLeases::inherited();
     leases.push(word(label, term));
-    (VARIABLE.to_owned(), Some(leases[leases.len().saturating_sub(MOST_LEASES)..].join(" ").into()))
+    (VARIABLE.to_owned(), Some(leases[leases.len().saturating_sub(MAX_LEASES)..].join(" ").into()))
 }
 
 fn word(label: &str, term: Term) -> String {

@@ -16,7 +16,7 @@ use crate::gate::Backoff;
 /// that fails at once neither spins nor keeps other candidates from trying.
 const PAUSES_AFTER_EXIT: (Duration, Duration) = (Duration::from_secs(1), Duration::from_mins(1));
 /// The pause after unhealthy work grows up to this many times the configured one.
-const LONGEST_HEALTH_PAUSE: u32 = 16;
+const MAX_HEALTH_PAUSE: u32 = 16;
 
 /// The growing pauses of one election's command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,7 +34,7 @@ impl Backoffs {
         let (shortest, longest) = PAUSES_AFTER_EXIT;
         Self {
             exit: Backoff::new(shortest, longest),
-            health: Backoff::new(health_pause, health_pause.saturating_mul(LONGEST_HEALTH_PAUSE)),
+            health: Backoff::new(health_pause, health_pause.saturating_mul(MAX_HEALTH_PAUSE)),
         }
     }
 }
