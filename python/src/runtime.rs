@@ -30,7 +30,7 @@ const MAX_STEP: Duration = Duration::from_secs(1);
 const LAST_RELEASES: Duration = Duration::from_secs(1);
 /// How long it then waits for the last notes of candidates, which the library limits to 200 ms. All of it passes only
 /// if a daemon thread keeps a leadership.
-const LAST_NOTES: Duration = Duration::from_millis(500);
+const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(500);
 /// The interpreter ends. A thread that attached to it from now on could crash the process.
 static IS_CLOSED: AtomicBool = AtomicBool::new(false);
 /// How many logs may wait for Python. More are dropped: a program that cannot keep up has seen enough of them.
@@ -277,7 +277,8 @@ pub fn close(py: Python<'_>, is_work_over: bool) {
             }
         }
         // A lease that is not released by then expires, and so does the note about a candidate.
-        for (tasks, limit) in [(&service.releases, LAST_RELEASES), (&service.candidates, LAST_NOTES)] {
+        for (tasks, limit) in [(&service.releases, LAST_RELEASES), (&service.candidates, LAST_NOTES_TIMEOUT)]
+        {
             tasks.close();
             let _ = service.within_runtime(|| service.runtime.block_on(timeout(limit, tasks.wait())));
         }

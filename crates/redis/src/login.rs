@@ -11,7 +11,7 @@ use super::settings::{Address, PasswordSource, Passwords, secret_in};
 use super::{ConnectedVoter, lock, transport};
 
 /// Between two readings of a password file.
-const READ_EVERY: Duration = Duration::from_secs(1);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 /// After a password that the server has refused: the file may change before the server does.
 const PAUSE_AFTER_REFUSAL: Duration = Duration::from_secs(10);
 
@@ -83,9 +83,9 @@ struct PasswordFollower {
 impl PasswordFollower {
     /// Ends with the connection. A refused `AUTH` leaves the connection logged in as it was.
     async fn follow(self, connection: Weak<VoterConnection>, mut sent: Secret) {
-        let (mut pause, mut refused) = (READ_EVERY, None);
+        let (mut pause, mut refused) = (RELOAD_INTERVAL, None);
         while connection.strong_count() > 0 {
-            tokio::time::sleep(std::mem::replace(&mut pause, READ_EVERY)).await;
+            tokio::time::sleep(std::mem::replace(&mut pause, RELOAD_INTERVAL)).await;
             let Some(password) = secret_in(&self.file).await.ok().filter(|password| *password != sent) else {
                 continue;
             };

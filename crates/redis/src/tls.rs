@@ -26,7 +26,7 @@ use super::error::{VoterError, VoterErrorKind};
 use super::settings::{TlsIdentity, TlsSettings};
 
 /// Reading the system's store takes longer than a request may, and an unreachable voter is dialled repeatedly.
-const SYSTEM_ROOTS_KEPT: Duration = Duration::from_mins(1);
+const SYSTEM_ROOTS_TTL: Duration = Duration::from_mins(1);
 
 /// The operating system's authorities, and when they were read.
 struct Kept {
@@ -117,7 +117,7 @@ async fn roots_of(file: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer
 async fn system_roots() -> Result<Arc<RootCertStore>, VoterError> {
     // No mutex: if the program forked while a thread reads, the child would wait for that thread forever.
     static KEPT: ArcSwapOption<Kept> = ArcSwapOption::const_empty();
-    let read = tokio::task::spawn_blocking(|| kept_or_read(&KEPT, SYSTEM_ROOTS_KEPT)).await;
+    let read = tokio::task::spawn_blocking(|| kept_or_read(&KEPT, SYSTEM_ROOTS_TTL)).await;
     read.map_err(|error| tls_error(error.to_string()))?
 }
 
@@ -162,7 +162,7 @@ mod tests {
     fn the_authorities_of_the_system_are_not_read_at_every_connection() {
         let kept = ArcSwapOption::const_empty();
         let read = |longest| kept_or_read(&kept, longest);
-        let (Ok(first), Ok(second)) = (read(SYSTEM_ROOTS_KEPT), read(SYSTEM_ROOTS_KEPT)) else {
+        let (Ok(first), Ok(second)) = (read(SYSTEM_ROOTS_TTL), read(SYSTEM_ROOTS_TTL)) else {
             // Only a machine that has none cannot show it.
             assert!(rustls_native_certs::load_native_certs().certs.is_empty());
             return;

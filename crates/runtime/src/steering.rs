@@ -62,14 +62,14 @@ use super::handle::ElectionHandle;
 /// for those that missed the notification.
 const MAX_INTERVAL: Duration = Duration::from_secs(10);
 /// How many intervals a note about a candidate lasts: two updates may be missed.
-const MISSED: u32 = 3;
+const NOTE_TTL_INTERVALS: u32 = 3;
 /// How many voter timeouts a new candidate waits for the notes before it asks for the lease. So a pause outlasts the
 /// restart of all candidates.
 const FIRST_READ_TIMEOUTS: u32 = 4;
 /// How many voter timeouts it may take to read the notes if voters are silent: for the present read and the next.
 const DEAF_TIMEOUTS: u32 = 3;
 /// How long it may take to write the last notes of a process.
-const LAST_NOTES: Duration = Duration::from_millis(200);
+const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// An election of a candidacy. Two may have one name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

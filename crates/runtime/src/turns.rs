@@ -20,15 +20,15 @@ use crate::driver::candidate_span;
 use crate::node::ReleaseListener;
 
 /// How often a waiter checks on the first one. With the grace of `queue.lua` this is what a stopped waiter costs.
-const CHECK_EVERY: Duration = Duration::from_millis(200);
+const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Far back in a long queue it checks less often: all together send a few hundred requests a second at most.
-const CHECK_EVERY_PER_PLACE: Duration = Duration::from_millis(4);
+const CHECK_INTERVAL_PER_PLACE: Duration = Duration::from_millis(4);
 /// The longest time between two visits, well within the time that a queue lasts.
-const VISIT_EVERY: Duration = Duration::from_secs(2);
+const MAX_VISIT_INTERVAL: Duration = Duration::from_secs(2);
 /// How long to wait for the queue's voter, besides four round trips. A free lock is delayed by this if that voter hangs.
 const QUEUE_TIMEOUT: Duration = Duration::from_millis(250);
 /// For how long the queues of the next voter are used after a failure.
-const AVOID_FOR: Duration = Duration::from_secs(10);
+const FAILURE_COOLDOWN: Duration = Duration::from_secs(10);
 /// How many names that it has held a process remembers at most.
 const MAX_RECENT_NAMES: usize = 256;
 
@@ -63,7 +63,7 @@ impl Queues {
     fn voters_in_order(&self, voters: &[ScopedVoter]) -> Vec<usize> {
         let (now, failed) = (clock::now().at, self.failed.lock().unwrap_or_else(PoisonError::into_inner));
         let has_failed =
-            |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < AVOID_FOR);
+            |index: &usize| failed[*index].is_some_and(|at| now.observer_elapsed(at) < FAILURE_COOLDOWN);
         // Before a change of voters begins, processes that lack the new ones may wait, too.
         let deciding = voters.first().map(|one| one.scope.lists().list().deciding()).unwrap_or_default();
         let mut all: Vec<_> = deciding.iter().filter(|&index| !voters[index].voter.is_silent()).collect();
@@ -145,7 +145,7 @@ impl Turns {
         let now = clock::now().at;
         let unchanged = self.idle.filter(|&(_, before)| Some(before) == term);
         self.idle = unchanged.or(term.map(|term| (now, term)));
-        if unchanged.is_some_and(|(since, _)| now.observer_elapsed(since) > limit + CHECK_EVERY) {
+        if unchanged.is_some_and(|(since, _)| now.observer_elapsed(since) > limit + CHECK_INTERVAL) {
             self.stop_waiting.cancel();
         }
     }
@@ -242,7 +242,7 @@ impl Waiter {
             return Ok(());
         }
         self.give_turn().await;
-        while tokio::time::timeout(VISIT_EVERY, self.left.cancelled()).await.is_err() {
+        while tokio::time::timeout(MAX_VISIT_INTERVAL, self.left.cancelled()).await.is_err() {
             // If it fails, later waiters may begin a queue of their own.
             let _ = ticket.visit(QueueVisit::Stay, timeout).await;
         }
@@ -257,7 +257,7 @@ impl Waiter {
             return false;
         }
         self.report(QueueNews::Behind);
-        let usual = (CHECK_EVERY_PER_PLACE * ahead).clamp(CHECK_EVERY, VISIT_EVERY);
+        let usual = (CHECK_INTERVAL_PER_PLACE * ahead).clamp(CHECK_INTERVAL, MAX_VISIT_INTERVAL);
         let mut check = pin!(tokio::time::sleep(check_in.unwrap_or(usual)));
         let mut is_second = ahead == 1;
         loop {

@@ -17,7 +17,7 @@ use super::{
 #[test]
 fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_ends_by_itself() {
     const TTL: Duration = Duration::from_secs(5);
-    const LASTS: Duration = Duration::from_secs(15);
+    const REQUEST_TTL: Duration = Duration::from_secs(15);
     const REASON: &str = "upgrade of the database";
     let voters = Voters::experienced(3, TTL);
     let directory = tempfile::tempdir().unwrap();
@@ -67,7 +67,7 @@ fn in_a_pause_the_work_stops_in_all_clusters_and_everybody_sees_why_until_it_end
     assert!(job.0 == Some(75) && job.1.contains("not elected: paused by ann@"), "{job:?}");
 
     eventually("somebody leads again", || worker.leads() || standby.leads());
-    assert!(since(begun) >= LASTS, "{:?}", since(begun));
+    assert!(since(begun) >= REQUEST_TTL, "{:?}", since(begun));
     for agent in [&worker, &standby] {
         eventually("it knows that the pause is over", || agent.status()["pause"].is_null());
         assert!(agent.metric("quorate_paused").abs() < 0.1);

@@ -23,7 +23,7 @@ const TTLS_TO_DECIDE: u32 = 5;
 
 /// A term that is older than this belongs to an earlier run, however long the hold is: cron starts a job at most once a
 /// minute, and a host may be some seconds late.
-const OLDEST_OF_THIS_RUN: Duration = Duration::from_secs(50);
+const MAX_TERM_AGE_IN_RUN: Duration = Duration::from_secs(50);
 
 /// Returns when waiting is over, but never while this candidate leads. `hold` is `--hold-at-least`. `slots` has the
 /// election, or each of those of which any one will do.
@@ -128,7 +128,7 @@ fn explain(handle: &ElectionHandle, wait: Option<Wait>, begun_wall_us: u64, hold
 /// between the clocks cancels out. Without a hold the command is no periodic job, and a long holder is nothing special.
 fn age_of_earlier_run(term: Term, begun_wall_us: u64, hold: Duration) -> Option<Duration> {
     let age = Duration::from_micros(begun_wall_us).checked_sub(Duration::from_millis(term))?;
-    (!hold.is_zero() && age > (hold / 2).min(OLDEST_OF_THIS_RUN)).then_some(age)
+    (!hold.is_zero() && age > (hold / 2).min(MAX_TERM_AGE_IN_RUN)).then_some(age)
 }
 
 fn names(snapshot: &Snapshot, are_meant: impl Fn(&VoterStatus) -> bool) -> String {

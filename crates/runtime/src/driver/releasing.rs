@@ -13,10 +13,10 @@ use crate::metrics_sink::OperationKind;
 
 /// A leader that hands over releases a quorum of voters first, and the rest this much later. On a local network the
 /// next leader is elected by then, and releases that it does not need take no CPU time from the election (ADR 0005).
-pub(super) const REST_WAITS: Duration = Duration::from_millis(5);
-/// Only voters with at most this round trip let the rest wait. An election at others outlasts [`REST_WAITS`], and the
+pub(super) const REMAINING_RELEASES_DELAY: Duration = Duration::from_millis(5);
+/// Only voters with at most this round trip let the rest wait. An election at others outlasts [`REMAINING_RELEASES_DELAY`], and the
 /// rest may be nearer.
-const NEAR: Duration = Duration::from_millis(2);
+const MAX_NEAR_ROUND_TRIP: Duration = Duration::from_millis(2);
 
 /// A leadership whose lease is being released.
 pub(super) struct Releasing {
@@ -53,7 +53,10 @@ impl Releasing {
                 && observation.is_some_and(|shown| can_vote_without(self.ballot, &shown))
         };
         let others: VoterSet = self.asked.iter().filter(can_elect).collect();
-        core.list().for_leases().is_quorum(others.among(core.voters_within(NEAR))).then_some(REST_WAITS)
+        core.list()
+            .for_leases()
+            .is_quorum(others.among(core.voters_within(MAX_NEAR_ROUND_TRIP)))
+            .then_some(REMAINING_RELEASES_DELAY)
     }
 
     /// Notes the end of a request. It may be the release after which another candidate can be elected.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use quorate_proto::{Moment, Timing};
 
-use super::releasing::REST_WAITS;
+use super::releasing::REMAINING_RELEASES_DELAY;
 use super::reporter::Reporter;
 
 pub(super) struct Shutdown {
@@ -44,7 +44,7 @@ impl Shutdown {
 
     /// Until when to wait for a release that has not been sent yet, counted from the first call. `None` if none is owed.
     pub(super) fn release_deadline(&mut self, now: Moment, timing: &Timing) -> Option<Moment> {
-        let deadline = now.plus(REST_WAITS + timing.voter_timeout);
+        let deadline = now.plus(REMAINING_RELEASES_DELAY + timing.voter_timeout);
         self.owes_release.then(|| *self.release_deadline.get_or_insert(deadline))
     }
 }

@@ -20,16 +20,18 @@ use super::known_requests::{KnownRequests, NewRequests};
 use super::local_candidate::LocalCandidate;
 use super::note_store::{Announcement, NoteStore, NotesRead};
 use super::notice::NOTICE;
-use super::pacing::{NextRead, SETTLING, TICK};
+use super::pacing::{DEBOUNCE, NextRead, TICK};
 use super::placing::{Knowledge, PendingActions, SteeringEntries};
 use super::rebalancer::{MembersRead, Rebalancer};
 use super::rollout::{Move, Rollout};
 use super::work_steering::{Notes, WorkSteering};
-use super::{Change, MISSED, SteeringSettings, Switcher, all_have_read_after, first_read_limit, interval};
+use super::{
+    Change, NOTE_TTL_INTERVALS, SteeringSettings, Switcher, all_have_read_after, first_read_limit, interval,
+};
 use crate::directory::{Directory, Mode};
 
 /// How long a note lasts by which a process that ends passes on what it knows of its revision.
-const LAST_NOTE_LASTS: Duration = Duration::from_secs(1);
+const LAST_NOTE_TTL: Duration = Duration::from_secs(1);
 
 pub(super) struct Steering {
     /// Replaced when the names change, because the list of candidates belongs to the names.
@@ -243,7 +245,7 @@ impl Steering {
             self.work.as_mut().is_some_and(|work| work.awaits_leader(&self.entries, roster, regular, now));
         match (*has_quorum, self.pending_actions) {
             (_, PendingActions { calls: true, .. }) => NextRead::News(Duration::ZERO),
-            (true, _) if self.is_note_outdated => NextRead::News(SETTLING),
+            (true, _) if self.is_note_outdated => NextRead::News(DEBOUNCE),
             (_, PendingActions { gives_notice: true, .. }) => {
                 waiting(NOTICE.max(self.rebalancer.as_deref().map_or(NOTICE, Rebalancer::shortest_interval)))
             }
@@ -265,7 +267,7 @@ impl Steering {
 
     /// How long its notes last.
     fn note_lifetime(&self) -> Duration {
-        self.interval().max(interval(self.directory.candidate_info().ttl)) * MISSED
+        self.interval().max(interval(self.directory.candidate_info().ttl)) * NOTE_TTL_INTERVALS
     }
 
     /// Returns what has to be done before the next note is written, if anything. Call it again after that.
@@ -369,7 +371,7 @@ impl Steering {
         self.unlisted.cancel();
         let has_news = self.work.as_deref_mut().is_some_and(WorkSteering::take_news);
         let note =
-            if has_news { self.local.last_note(LAST_NOTE_LASTS) } else { self.local.candidate.farewell() };
+            if has_news { self.local.last_note(LAST_NOTE_TTL) } else { self.local.candidate.farewell() };
         (self.note_store.announcement(Some(note)), has_news)
     }
 

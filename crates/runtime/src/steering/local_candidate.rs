@@ -19,7 +19,7 @@ const MAX_ROUND_TRIP_OF_TIMEOUT: u32 = 2;
 const FAR_POLLS: u32 = 4;
 /// How long a new candidate does not report that it reaches no majority of the voters: it has sent them only its first
 /// note. Nor that it does not campaign: a program starts an election first, and campaigns then.
-const BEGINNING: Duration = Duration::from_millis(500);
+const STARTUP_GRACE_PERIOD: Duration = Duration::from_millis(500);
 
 /// The priority of a candidate, and its failback.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -120,7 +120,7 @@ impl LocalCandidate {
         now: Moment,
     ) -> bool {
         let only = entries.iter().next().filter(|_| entries.len() == 1);
-        let has_begun = now.observer_elapsed(self.begun) >= BEGINNING;
+        let has_begun = now.observer_elapsed(self.begun) >= STARTUP_GRACE_PERIOD;
         let unable = (self.is_withdrawn.then_some(ENDING))
             .or_else(|| only.and_then(|entry| why_not_this(entry, has_begun, now)))
             .or_else(|| {

@@ -17,12 +17,12 @@ pub use self::kinds::{Pause, Switchover, SwitchoverCause};
 use crate::events::printable;
 
 /// How long an ended request is remembered: a voter that was away, or whose clock is behind, may still show it.
-pub(super) const REMEMBERED: Duration = Duration::from_hours(2);
+pub(super) const TOMBSTONE_TTL: Duration = Duration::from_hours(2);
 /// How much longer the note that ends a pause lasts than the pause.
-const OUTLIVES_BY: Duration = Duration::from_mins(10);
+const TOMBSTONE_EXTRA_TTL: Duration = Duration::from_mins(10);
 /// How long the note that ends a switchover lasts. All candidates have read it by then, and remember it. There may be
 /// one for each of many elections, so it must not stay for long.
-const END_OF_SWITCHOVER_LASTS: Duration = Duration::from_mins(1);
+const SWITCHOVER_TOMBSTONE_TTL: Duration = Duration::from_mins(1);
 
 /// What a note says.
 #[derive(Serialize, Deserialize)]
@@ -58,7 +58,7 @@ fn switchover_of(election: &str) -> String {
 impl OperatorRequests {
     /// Adds the notes of a voter. Returns the election of each one that is new; `None` for a pause of all.
     pub(super) fn learn<'a>(&mut self, now: Moment, notes: &'a [Note]) -> Vec<Option<&'a str>> {
-        self.0.retain(|_, known| now.observer_elapsed(known.ends) < REMEMBERED);
+        self.0.retain(|_, known| now.observer_elapsed(known.ends) < TOMBSTONE_TTL);
         let mut elections = Vec::new();
         for Note { name, text, left } in notes {
             let known = self.0.get(name);
@@ -184,12 +184,12 @@ impl OperatorRequests {
     pub fn to_end_switchover(&self, now: Now, election: &str) -> Note {
         // The next number, whatever the clock says: an operator may be writing a new request now, which is to count.
         let now = Now { wall_us: 0, ..now };
-        Note { left: END_OF_SWITCHOVER_LASTS, ..self.to_end(now, switchover_of(election)) }
+        Note { left: SWITCHOVER_TOMBSTONE_TTL, ..self.to_end(now, switchover_of(election)) }
     }
 
     fn to_end(&self, now: Now, name: String) -> Note {
         let note = self.note(now, name, None::<&()>, Duration::ZERO);
-        Note { left: note.left + OUTLIVES_BY, ..note }
+        Note { left: note.left + TOMBSTONE_EXTRA_TTL, ..note }
     }
 
     /// The note that withdraws this one.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// An operator request is written to all voters at once. A notified candidate waits this long for the other voters.
 /// Events and new elections come in bursts, too.
-pub(super) const SETTLING: Duration = Duration::from_millis(10);
+pub(super) const DEBOUNCE: Duration = Duration::from_millis(10);
 /// Interval of checks that need no voter: whether a candidate is able to lead, and what has expired.
 pub(super) const TICK: Duration = Duration::from_millis(500);
 /// A check looks at each election of a set for about a microsecond, which is 2 % of this.

@@ -12,9 +12,9 @@ use super::note_store::NoteStore;
 use super::placing::{SteeringEntries, SteeringEntry};
 use super::retries::Retries;
 use super::roster::Roster;
-use super::{MISSED, local_candidate};
+use super::{NOTE_TTL_INTERVALS, local_candidate};
 
-/// How many notes a member writes per ttl. A note lasts for [`MISSED`] intervals, which is less than a ttl. So when the
+/// How many notes a member writes per ttl. A note lasts for [`NOTE_TTL_INTERVALS`] intervals, which is less than a ttl. So when the
 /// lease of a crashed member ends, the others know already which of them takes over.
 const NOTES_PER_TTL: u32 = 4;
 /// In a large group each member writes less often, so that a voter gets at most a hundred of these notes a second.
@@ -116,7 +116,7 @@ impl Rebalancer {
 
     /// An empty text removes the note.
     fn note(&self, text: String) -> Note {
-        Note { name: local_candidate::id(self.member), text, left: self.interval() * MISSED }
+        Note { name: local_candidate::id(self.member), text, left: self.interval() * NOTE_TTL_INTERVALS }
     }
 
     /// Whether this process does without a share for a while, because all its work has failed and that of others lasts.
@@ -170,7 +170,7 @@ impl Rebalancer {
         now: Moment,
     ) {
         // After this time no member counts a crashed one any more, even if it read the note just before the end.
-        let grace_period = self.interval() * (MISSED + 1);
+        let grace_period = self.interval() * (NOTE_TTL_INTERVALS + 1);
         let Some(balancer) = self.balancer.as_mut().filter(|_| entries.len() == self.elections) else {
             return;
         };

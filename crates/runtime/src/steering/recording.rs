@@ -10,7 +10,7 @@ use quorate_proto::{Moment, Term};
 use quorate_redis::{MAX_NOTES, Note};
 use tokio::sync::{mpsc, oneshot};
 
-use super::LAST_NOTES;
+use super::LAST_NOTES_TIMEOUT;
 use super::history::{Tenure, concluded, election_of, gathered};
 use super::history_query::read_elsewhere;
 use super::note_store::{Bucket, NoteStore};
@@ -30,15 +30,15 @@ const MAX_REREADS_OF_SETS: u32 = 2;
 /// All members of a set read after each change, so for each of so many they wait once more.
 const MEMBERS_PER_READ_DELAY: usize = 10;
 /// About how long the voters need for each of many elections.
-const ELECTION_TAKES: Duration = Duration::from_millis(1);
-/// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES`], which cancels it.
+const TIME_PER_ELECTION: Duration = Duration::from_millis(1);
+/// How long a flush waits for the other voters after a quorum. Well below [`LAST_NOTES_TIMEOUT`], which cancels it.
 const FLUSH_GRACE: Duration = Duration::from_millis(50);
 /// Interval of attempts to write while fewer than a quorum of voters respond.
-const RETRY: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// How often a leader checks whether the voters still have the history. A voter that has lost its data gets it again.
-const REVIEW: Duration = Duration::from_mins(1);
+const RESYNC_INTERVAL: Duration = Duration::from_mins(1);
 /// The same for every candidate in a pause, when voters may be restarted one soon after the other.
-const REVIEW_IN_PAUSE: Duration = Duration::from_secs(15);
+const PAUSED_RESYNC_INTERVAL: Duration = Duration::from_secs(15);
 
 /// How many leaderships are kept of each election of a set, so that one that churns does not push out the others.
 const MAX_PER_ELECTION: usize = 10;
@@ -140,14 +140,14 @@ impl Buckets {
         let unwritten = self.all.values().map(|bucket| bucket.unwritten.len()).sum::<usize>();
         if unwritten > MAX_NOTES {
             // The successors are being elected, which keeps the voters busy.
-            let wait = ELECTION_TAKES.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
+            let wait = TIME_PER_ELECTION.saturating_mul(u32::try_from(unwritten).unwrap_or(u32::MAX));
             tokio::time::sleep(wait.min(READ_DELAY)).await;
         }
         // All at once: each waits for a silent voter. What is due may have been interrupted by this flush.
         let now = clock::now().at;
         let is_meant = |bucket: &BucketRecorder| !bucket.unwritten.is_empty() || bucket.is_due(now);
         let writing = self.write(note_store, usize::MAX, FLUSH_GRACE, is_meant);
-        let _ = tokio::time::timeout(LAST_NOTES, writing).await;
+        let _ = tokio::time::timeout(LAST_NOTES_TIMEOUT, writing).await;
         self.all.retain(|_, bucket| !bucket.elections.is_empty() || !bucket.unwritten.is_empty());
     }
 
@@ -279,7 +279,7 @@ impl BucketRecorder {
         let notes: Vec<_> = self.unwritten.iter().map(Tenure::note).collect();
         let responses = note_store.history_within(bucket, &notes, grace).await;
         if !note_store.is_quorum(&responses) {
-            self.due = Some(clock::now().at.plus(RETRY));
+            self.due = Some(clock::now().at.plus(RETRY_INTERVAL));
             return;
         }
         let mut elected = std::mem::take(&mut self.unwritten);
@@ -309,7 +309,8 @@ impl BucketRecorder {
         // The leader gives voters back what they have lost; in a pause, everybody does.
         let is_keeper =
             !self.leads.is_empty() || self.elections.values().flatten().any(ElectionHandle::is_paused);
-        let review = is_keeper.then_some(if self.leads.is_empty() { REVIEW_IN_PAUSE } else { REVIEW });
+        let review =
+            is_keeper.then_some(if self.leads.is_empty() { PAUSED_RESYNC_INTERVAL } else { RESYNC_INTERVAL });
         let wait =
             if is_late || !elected.is_empty() { Some(READ_DELAY + self.further_delay) } else { review };
         // After an election the leader before may be writing down its end, which must stay. The next call follows soon.

@@ -22,10 +22,10 @@ use tokio::time::{sleep, timeout};
 use self::candidacies::Candidacies;
 use super::candidacy::Steering;
 use super::note_store::{NoteStore, NotesRead, Reading};
-use super::pacing::{self, SETTLING, TICK};
+use super::pacing::{self, DEBOUNCE, TICK};
 use super::rebalancer::MembersRead;
 use super::recording::Recorder;
-use super::{Change, LAST_NOTES};
+use super::{Change, LAST_NOTES_TIMEOUT};
 
 /// How many candidacies share a request. The server is blocked while it answers, for a few milliseconds.
 const MAX_BATCH: usize = 100;
@@ -182,7 +182,7 @@ impl Scheduler {
 
     /// The requests are read at once. The notes of all candidacies follow as soon as the voters can bear that.
     fn on_notification(&mut self) {
-        let settled = uptime(clock::now().at) + SETTLING;
+        let settled = uptime(clock::now().at) + DEBOUNCE;
         self.read_requests_at(settled);
         self.round_due.get_or_insert(settled.max(self.last_round + pacing::read_gap(self.candidacies.len())));
     }
@@ -335,7 +335,7 @@ impl Scheduler {
                 unlisting.all().await;
             };
             // If that takes too long, the notes expire.
-            let _ = timeout(LAST_NOTES, async { tokio::join!(unlisting, join_all(leaving)) }).await;
+            let _ = timeout(LAST_NOTES_TIMEOUT, async { tokio::join!(unlisting, join_all(leaving)) }).await;
         };
         let recording = self.candidacies.recorder.flush();
         self.farewells.push(Box::pin(async move {

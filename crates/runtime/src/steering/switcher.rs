@@ -125,13 +125,13 @@ mod tests {
     use futures_util::FutureExt;
 
     use super::*;
-    use crate::steering::switching::LASTS;
+    use crate::steering::switching::REQUEST_TTL;
 
     #[test]
     fn a_request_behind_too_many_others_is_told_so() {
         let (switcher, waiting) = switchover_channel();
         let order = SwitchoverRequest { to: "b".to_owned(), by: "ann".to_owned(), is_dry_run: false };
-        let info = crate::CandidateInfo::example("orders", LASTS);
+        let info = crate::CandidateInfo::example("orders", REQUEST_TTL);
         let election = ElectionHandle::new(info, clock::now());
         let ask = || switcher.switch(&election, order.clone()).now_or_never().map(Result::unwrap_err);
         assert!((0..MAX_WAITING).all(|_| ask().is_none()));

@@ -8,16 +8,18 @@ use quorate_proto::Term;
 use super::all_have_read_after;
 use super::history::{Tenure, gap_text};
 use super::note_store::NoteStore;
-use super::operator_requests::{OperatorRequests, REMEMBERED, Switchover};
+use super::operator_requests::{OperatorRequests, Switchover, TOMBSTONE_TTL};
 use super::refusal::SwitchoverError;
 use super::roster::{CandidateStatus, Roster};
 use super::work_wait::WorkOutcome;
 use crate::events::Leader;
 
 /// How long the request lasts: the longest `timing.drainTimeout` plus the longest ttl. It ends when another one leads.
-pub(super) const LASTS: Duration = Duration::from_mins(70);
-const _: () =
-    assert!(LASTS.as_secs() <= REMEMBERED.as_secs(), "or a voter that was away could bring one back");
+pub(super) const REQUEST_TTL: Duration = Duration::from_mins(70);
+const _: () = assert!(
+    REQUEST_TTL.as_secs() <= TOMBSTONE_TTL.as_secs(),
+    "or a voter that was away could bring one back"
+);
 /// Interval of checks for the response of a candidate.
 const LOOK_INTERVAL: Duration = Duration::from_millis(30);
 
@@ -169,7 +171,7 @@ pub(super) async fn publish(
         let SwitchoverPlan { from, to } = &plan;
         let (to, identity, by) = (to.id.clone(), to.identity.clone(), order.by.clone());
         let switchover = Switchover { to, identity, term: from.term, by, cause: None };
-        let request = requests.to_switch(clock::now(), election, &switchover, LASTS);
+        let request = requests.to_switch(clock::now(), election, &switchover, REQUEST_TTL);
         let unwritten = note_store.publish(&request).await;
         if !note_store.is_written(&unwritten) {
             note_store.publish(&OperatorRequests::to_undo(&request)).await;

@@ -14,7 +14,7 @@ use super::rollout::{
     Facts, Ledger, Move, OtherElection, RevisionNote, RevisionStanding, RevisionStatus, Rollout, WorkPolicy,
 };
 use super::roster::{CandidateStatus, Roster};
-use super::switching::LASTS;
+use super::switching::REQUEST_TTL;
 use super::work_note::{OwnWork, WorkNote};
 use crate::WorkState;
 use crate::directory::Directory;
@@ -186,7 +186,7 @@ impl WorkSteering {
         }
         let by = self.directory.candidate_info().identity.clone();
         let switchover = Switchover { to: to.id, identity: to.identity, term, by, cause: Some(cause) };
-        Some(requests.to_switch(now, &election, &switchover, LASTS))
+        Some(requests.to_switch(now, &election, &switchover, REQUEST_TTL))
     }
 
     fn log_standing(&self, status: &RevisionStatus, before: Option<&RevisionStatus>) {

@@ -26,8 +26,8 @@ fn further_changes_do_not_put_off_a_write() {
 #[test]
 fn the_notes_are_read_again_until_the_present_leader_and_the_one_before_have_written() {
     let begun = clock::now();
-    let handle = ElectionHandle::new(CandidateInfo::example("orders", RETRY), begun);
-    handle.elected(begun, 7, begun.at.plus(REVIEW), ElectionReason::Vacant);
+    let handle = ElectionHandle::new(CandidateInfo::example("orders", RETRY_INTERVAL), begun);
+    handle.elected(begun, 7, begun.at.plus(RESYNC_INTERVAL), ElectionReason::Vacant);
     let tenure = |term, ended: Option<&str>| Tenure {
         term,
         to: ended.map(|_| String::new()),

@@ -13,7 +13,7 @@ use super::{Facts, Move, OtherElection, Revision, WorkPolicy};
 use crate::steering::digest::Digest;
 use crate::steering::operator_requests::SwitchoverCause;
 use crate::steering::roster::CandidateStatus;
-use crate::steering::{MISSED, interval};
+use crate::steering::{NOTE_TTL_INTERVALS, interval};
 use crate::{CandidateInfo, WorkState};
 
 /// How often a revision may interrupt ready work.
@@ -26,9 +26,9 @@ const MAX_DOUBLINGS: u32 = 6;
 const ANNOUNCEMENT: Duration = Duration::from_millis(400);
 /// A proven revision without candidates is forgotten after this time, so that a rollback has to show that it still
 /// works. An old pod that is recreated during a rollout is back sooner.
-const PROOF_LASTS: Duration = Duration::from_mins(1);
+const PROOF_TTL: Duration = Duration::from_mins(1);
 /// The same for a revision that has failed, which may be rolled out again. Twice the kubelet's longest back-off.
-const FAILURE_LASTS: Duration = Duration::from_mins(10);
+const FAILURE_TTL: Duration = Duration::from_mins(10);
 /// After a longer time without a step the voters were out of reach, and nobody is known to have been absent.
 const MAX_STEP: Duration = Duration::from_secs(5);
 
@@ -218,7 +218,7 @@ impl Trials {
         let mut seen = BTreeMap::new();
         for (revision, record) in self.ledger.clone().iter() {
             let last_seen = self.seen.get(&revision).copied().filter(|_| !record.is_blank()).unwrap_or(now);
-            let lasts = if record.is_proven() { PROOF_LASTS } else { FAILURE_LASTS };
+            let lasts = if record.is_proven() { PROOF_TTL } else { FAILURE_TTL };
             if has_proven && now.observer_elapsed(last_seen) >= lasts {
                 self.ledger.record_mut(revision).forget();
             }
@@ -268,8 +268,8 @@ impl Trials {
             CandidateStatus::of_leader(facts.others.iter().copied(), election.election, leader)
         else {
             // The voters may have lost the leader's note, which it writes again within an interval.
-            let is_unlisted = election.led_for >= interval(self.ttl) * MISSED
-                && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * MISSED;
+            let is_unlisted = election.led_for >= interval(self.ttl) * NOTE_TTL_INTERVALS
+                && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * NOTE_TTL_INTERVALS;
             return if is_unlisted { Opening::Closed } else { Opening::Unknown };
         };
         // A release that lowers the priority would wait for ever.

@@ -15,7 +15,7 @@ use crate::steering::candidacy::{Need, Steering};
 use crate::steering::change_log::ChangeLog;
 use crate::steering::known_requests::KnownRequests;
 use crate::steering::note_store::Bucket;
-use crate::steering::pacing::{self, SETTLING};
+use crate::steering::pacing::{self, DEBOUNCE};
 use crate::steering::recording::{Recorded, Recorder};
 
 /// Up to so many candidacies, each logs its own lines. With more, one line has the changes of all.
@@ -113,8 +113,8 @@ impl Candidacies {
         let earliest = entry.checked + pacing::check_gap(entry.steering.elections());
         match need {
             Need::Check => self.checks.add(id, earliest.max(now)),
-            Need::Decision => self.checks.add(id, earliest.max(now + SETTLING)),
-            Need::Read => self.read_at(id, earliest.max(now + SETTLING)),
+            Need::Decision => self.checks.add(id, earliest.max(now + DEBOUNCE)),
+            Need::Read => self.read_at(id, earliest.max(now + DEBOUNCE)),
         }
     }
 

@@ -17,7 +17,7 @@ use super::handler::{Handlers, Verdict};
 use super::manifest::ContainerProbe;
 
 /// Between two attempts while work is starting. It is the shortest period that Kubernetes has.
-const EAGER_PERIOD: Duration = Duration::from_secs(1);
+const STARTUP_PERIOD: Duration = Duration::from_secs(1);
 
 /// Why work is given up.
 pub(in crate::gate) struct Failure {
@@ -97,7 +97,7 @@ impl<'a> Prober<'a> {
 
     async fn until_started(mut self) -> Result<(), Failure> {
         let allowance = self.probe.period.saturating_mul(self.probe.failure_threshold);
-        let (begun, mut ticks) = (clock::now().at, ticks(EAGER_PERIOD));
+        let (begun, mut ticks) = (clock::now().at, ticks(STARTUP_PERIOD));
         loop {
             ticks.tick().await;
             self.attempt().await;
@@ -122,7 +122,7 @@ impl<'a> Prober<'a> {
     }
 
     async fn until_passed(&mut self) {
-        let mut ticks = ticks(EAGER_PERIOD);
+        let mut ticks = ticks(STARTUP_PERIOD);
         while self.passed == 0 {
             ticks.tick().await;
             self.attempt().await;

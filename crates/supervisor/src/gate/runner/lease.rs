@@ -11,7 +11,7 @@ use super::stopping::Limit;
 use super::{GateCommand, Report, Runner};
 
 /// Killed processes that outlive this part of the fence margin are logged. After half of it the fence kills this one.
-const STUBBORN_PART: u32 = 4;
+const EXIT_TIMEOUT_PART: u32 = 4;
 
 pub(super) struct Lease {
     pub(super) term: Term,
@@ -24,7 +24,7 @@ pub(super) struct Lease {
 impl Lease {
     /// How long killed processes may take to exit before that is logged.
     pub(super) fn exit_timeout(&self) -> Duration {
-        self.claim.until.leader_elapsed(self.claim.hard) / STUBBORN_PART
+        self.claim.until.leader_elapsed(self.claim.hard) / EXIT_TIMEOUT_PART
     }
 }
 
