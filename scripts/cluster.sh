@@ -9,7 +9,7 @@
 #   reach PORT              says an address in it that leads to this port of the host's loopback until standard input ends
 #   load ARCHIVE…           an image on every node, from an OCI archive
 #   stop PART, start PART   etcd, apiserver, controllers, scheduler, dns; kubelet-1, containerd-1, proxy-1 and -2
-#   cut NODE, mend NODE     1 or 2: nothing that it sends or is sent arrives, or does again
+#   cut NODE, repair NODE   1 or 2: nothing that it sends or is sent arrives, or does again
 #   on NODE COMMAND…        a command in the namespaces of a node
 #   remains                 what there is of it; fails where there is anything
 set -euo pipefail
@@ -75,7 +75,7 @@ case $verb in
         shift
         load "$@"
         ;;
-    stop | start | cut | mend | on) inside "$@" ;;
+    stop | start | cut | repair | on) inside "$@" ;;
     remains) remains ;;
     *) usage ;;
 esac

@@ -56,7 +56,7 @@ pub enum FaultKind {
     /// A candidate is cut off from several voters.
     Isolation,
     /// A candidate is flooded with release notifications.
-    HintFlood,
+    NotificationFlood,
     /// Lease keys vanish, and false notifications name the present version of each record, or the next.
     FalseRelease,
 }
@@ -87,7 +87,7 @@ impl FaultKind {
         Self::Demotion,
         Self::LinkCut,
         Self::Isolation,
-        Self::HintFlood,
+        Self::NotificationFlood,
         Self::FalseRelease,
     ];
 
@@ -118,7 +118,7 @@ impl FaultKind {
             Self::Demotion => "voters are replicas for a while",
             Self::LinkCut => "links cut, one way or both",
             Self::Isolation => "candidates cut off from several voters",
-            Self::HintFlood => "floods of false release notifications",
+            Self::NotificationFlood => "floods of false release notifications",
             Self::FalseRelease => "lease keys vanish, with false notifications of the present version",
         }
     }

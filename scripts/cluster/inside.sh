@@ -40,7 +40,7 @@ case $verb in
     start) start_part "$@" ;;
     stop) stop_part "$@" ;;
     cut) cut_node "$@" ;;
-    mend) mend_node "$@" ;;
+    repair) repair_node "$@" ;;
     on)
         node=$1
         shift

@@ -20,7 +20,7 @@ hold_node() { # node
     local pid other=$((3 - $1))
     pid=$(recorded "/run/cluster/pids/node-$1")
     ip link add "node-$1" type veth peer name eth0 netns "$pid"
-    mend_node "$1"
+    repair_node "$1"
     ip link set "node-$1" up
     ip route add "$NET.$1.0/24" via "$NET.0.1$1"
     on_node "$1" ip addr add "$NET.0.1$1/24" dev eth0
@@ -46,7 +46,7 @@ on_node() { # node, command…
 
 # Off the bridge a node is as behind a torn cable: what it sends leaves and never arrives.
 cut_node() { ip link set "node-$1" nomaster; }
-mend_node() { ip link set "node-$1" master br0; }
+repair_node() { ip link set "node-$1" master br0; }
 
 load() { # node; an image on standard input
     on_node "$1" ctr --namespace k8s.io images import - >/dev/null

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use change::Change;
-use faults::{Count, Dice};
+use faults::{Count, Rng};
 use observer::Observer;
 use quorate_testkit::candidate::{boot, eventually, since};
 use quorate_testkit::lockers::Holds;
@@ -49,7 +49,7 @@ fn seed() -> u64 {
 
 struct Run {
     world: World,
-    dice: Dice,
+    rng: Rng,
     stalls: Stalls,
     /// One for all rounds: terms grow through resets, too.
     resource: Arc<Resource>,
@@ -72,7 +72,7 @@ impl Run {
     fn new(seed: u64) -> Self {
         let run = Self {
             world: World::new(),
-            dice: Dice::of_seed(seed),
+            rng: Rng::of_seed(seed),
             stalls: Stalls::measure(),
             resource: Arc::default(),
             holds: Holds::default(),
@@ -111,9 +111,9 @@ impl Run {
     }
 
     fn storm(&mut self, changes_voters: bool, resets: bool) {
-        let Self { world, dice, holds, totals, .. } = self;
-        let change = changes_voters.then(|| Change::begin(world, holds, dice, &mut totals.faults));
-        faults::storm(world, dice, STORM, &mut totals.faults);
+        let Self { world, rng, holds, totals, .. } = self;
+        let change = changes_voters.then(|| Change::begin(world, holds, rng, &mut totals.faults));
+        faults::storm(world, rng, STORM, &mut totals.faults);
         self.totals.slowest_recovery = self.totals.slowest_recovery.max(self.recover());
         if let Some(change) = change {
             change.finish(&mut self.world, &self.holds);
@@ -128,7 +128,7 @@ impl Run {
     /// The faults last until another candidate leads.
     fn outage(&mut self) {
         let leader = liveness::leader(&self.world, &self.stalls).candidate;
-        let faults = faults::outage(&mut self.dice, leader, self.world.present);
+        let faults = faults::outage(&mut self.rng, leader, self.world.present);
         for fault in &faults {
             fault.begin(&mut self.world, &mut self.totals.faults);
         }
@@ -170,10 +170,10 @@ fn go_on_for(whole: Duration, seed: u64) {
     }
     let Totals { faults, responses, events, validities, quiet, slowest_recovery, slowest_failover } =
         run.totals;
-    let (struck, took) = (faults.values().sum::<usize>(), since(begun).as_secs());
+    let (injected, took) = (faults.values().sum::<usize>(), since(begun).as_secs());
     let (acts, refused) = run.resource.counts();
     println!(
-        "{struck} faults in {storms} storms survived in {took} s, never two leaders by {responses} answers,"
+        "{injected} faults in {storms} storms survived in {took} s, never two leaders by {responses} answers,"
     );
     println!("{events} events and {acts} acts; {refused} late acts refused;");
     println!("a lock held {} times while the voters changed, never by two;", run.holds.count());

@@ -20,7 +20,7 @@ const TTL: Duration = Duration::from_secs(4);
 const THEIR_TTL: Duration = Duration::from_secs(2);
 
 /// Makes one test of each of their locks from one body.
-macro_rules! beside_every_lock {
+macro_rules! next_to_every_lock {
     ($(#[$meta:meta])* fn $name:ident($kind:ident) $body:block) => {
         $(#[$meta])*
         mod $name {
@@ -66,7 +66,7 @@ fn start_and_see_the_lock(voters: &Voters) -> Agent {
     agent
 }
 
-beside_every_lock! {
+next_to_every_lock! {
     fn their_lock_keeps_quorate_from_leading_until_it_is_given_back(kind) {
         let voters = Voters::experienced(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
@@ -81,7 +81,7 @@ beside_every_lock! {
     }
 }
 
-beside_every_lock! {
+next_to_every_lock! {
     fn their_lock_keeps_quorate_from_leading_until_its_ttl_has_passed(kind) {
         let voters = Voters::experienced(kind.voters(), TTL);
         let mut lock = Lock::of(kind, &voters);
@@ -101,7 +101,7 @@ beside_every_lock! {
     }
 }
 
-beside_every_lock! {
+next_to_every_lock! {
     fn while_quorate_leads_they_get_no_lock_and_afterwards_they_do(kind) {
         let voters = Voters::experienced(kind.voters(), TTL);
         let agent = start(&voters, "quorate");

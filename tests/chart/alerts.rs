@@ -8,7 +8,7 @@ use quorate_testkit::candidate::{Launch, Voters, eventually};
 use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
-use super::harness::{IN_THE_BOX, chart, in_the_box, object, package, template, tool};
+use super::harness::{BUNDLED_VOTERS, chart, in_the_box, object, package, template, tool};
 
 /// The rules of an election `l`, with what else is set.
 pub fn spec(more: &[&str]) -> Value {
@@ -183,7 +183,7 @@ fn a_setting_that_would_be_ignored_or_never_clear_is_refused() {
         ("LeaseChurn.window=5s", "take 10s to 24h"),
     ] {
         let set = format!("--set=prometheusRule.enabled=true,prometheusRule.alerts.{setting}");
-        let refusal = template("helm-4", &chart(), &[&IN_THE_BOX[..], &[&set]].concat()).unwrap_err();
+        let refusal = template("helm-4", &chart(), &[&BUNDLED_VOTERS[..], &[&set]].concat()).unwrap_err();
         assert!(refusal.contains(setting) && refusal.contains(reason), "{refusal}");
     }
 }

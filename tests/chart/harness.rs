@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 pub const VERSIONS: [&str; 3] = ["1.29", "1.33", "1.36"];
 pub const HELMS: [&str; 2] = ["helm-3", "helm-4"];
 /// A release that renders with nothing but voters in the box.
-pub const IN_THE_BOX: [&str; 2] = ["--set", "bundledVoters.enabled=true"];
+pub const BUNDLED_VOTERS: [&str; 2] = ["--set", "bundledVoters.enabled=true"];
 
 pub fn package() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -70,7 +70,7 @@ pub fn rendered<S: AsRef<OsStr>>(helm: &str, more: &[S]) -> String {
 
 /// What is rendered with bundled voters, and more.
 pub fn in_the_box(helm: &str, more: &[&str]) -> Vec<Value> {
-    objects(&rendered(helm, &[&IN_THE_BOX[..], more].concat()))
+    objects(&rendered(helm, &[&BUNDLED_VOTERS[..], more].concat()))
 }
 
 /// What is rendered with a file of `ci`, and more.

@@ -7,7 +7,9 @@ use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::configuration::assert_taken;
-use super::harness::{HELMS, IN_THE_BOX, chart, object, objects, rendered_with, template, tool, validate};
+use super::harness::{
+    BUNDLED_VOTERS, HELMS, chart, object, objects, rendered_with, template, tool, validate,
+};
 
 const NAMES: [&str; 8] = [
     "orders-writer",
@@ -58,7 +60,7 @@ fn a_name_is_text_in_the_configuration_and_in_the_alerts_and_encoded_in_the_leas
 #[test]
 fn a_release_may_be_called_off_or_2024() {
     for (helm, release) in [(HELMS[0], "off"), (HELMS[1], "2024")] {
-        let text = said(tool(helm).args(["template", release]).arg(chart()).args(IN_THE_BOX));
+        let text = said(tool(helm).args(["template", release]).arg(chart()).args(BUNDLED_VOTERS));
         validate(&text, &[]).unwrap();
         let is_text = |one: &Value| one["metadata"]["labels"]["app.kubernetes.io/instance"] == release;
         assert!(objects(&text).iter().all(is_text), "{text}");
@@ -79,7 +81,7 @@ fn what_the_binary_would_refuse_is_refused_before_there_is_a_pod() {
         assert!(quorate_redis::check_election(name).is_err());
         for helm in HELMS {
             let set = format!("election={}", json!(name));
-            let arguments = [IN_THE_BOX[0], IN_THE_BOX[1], "--set-json", &set];
+            let arguments = [BUNDLED_VOTERS[0], BUNDLED_VOTERS[1], "--set-json", &set];
             let error = template(helm, &chart(), &arguments).unwrap_err();
             assert!(error.contains(told), "{name:?}: {error}");
         }

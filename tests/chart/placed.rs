@@ -6,7 +6,9 @@ use std::fs;
 use quorate_testkit::process::said;
 use serde_json::Value;
 
-use super::harness::{IN_THE_BOX, chart, in_the_box, object, objects, package, rendered_with, tool, values};
+use super::harness::{
+    BUNDLED_VOTERS, chart, in_the_box, object, objects, package, rendered_with, tool, values,
+};
 use super::sidecar::Consumer;
 
 fn name(object: &Value) -> &str {
@@ -19,7 +21,8 @@ fn voters_get_pods_whatever_the_length_of_the_release_name() {
     let mut names = BTreeSet::new();
     for length in [38, 39, 40, 41, 53] {
         let release = "r".repeat(length);
-        let all = objects(&said(tool("helm-4").args(["template", &release]).arg(chart()).args(IN_THE_BOX)));
+        let all =
+            objects(&said(tool("helm-4").args(["template", &release]).arg(chart()).args(BUNDLED_VOTERS)));
         assert!(all.iter().all(|one| name(one).len() <= 63), "{length}");
         let full = format!("{release}-quorate");
         let full = &full[..full.len().min(49)];

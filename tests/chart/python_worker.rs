@@ -14,7 +14,7 @@ use super::harness::object;
 const TTL: Duration = Duration::from_secs(10);
 
 /// A worker, and the file that it prints to.
-fn work_beside(agent: &Agent, folder: &std::path::Path) -> (Running, PathBuf) {
+fn work_next_to(agent: &Agent, folder: &std::path::Path) -> (Running, PathBuf) {
     let all = example("python-worker.yaml");
     let script = object(&all, "ConfigMap", "")["data"]["worker.py"].as_str().unwrap();
     let printed = folder.join(&agent.identity);
@@ -35,7 +35,7 @@ fn it_works_beside_the_leader_alone_and_then_beside_the_next_one() {
     let standby = Launch::new("standby", voters.urls(), TTL).start();
     eventually("it is seen", || standby.sees("leader"));
     let ((_first, told_first), (_second, told_second)) =
-        (work_beside(&leader, folder.path()), work_beside(&standby, folder.path()));
+        (work_next_to(&leader, folder.path()), work_next_to(&standby, folder.path()));
     let printed = |path: &PathBuf| fs::read_to_string(path).unwrap();
 
     let line = format!("term {}: one report more\n", leader.term().unwrap());

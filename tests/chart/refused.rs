@@ -1,8 +1,8 @@
 //! Values that are refused: by a guard, with what to do, or by the schema, which names the value.
 
-use super::harness::{HELMS, IN_THE_BOX, chart, template};
+use super::harness::{BUNDLED_VOTERS, HELMS, chart, template};
 
-/// Values besides [`IN_THE_BOX`], and words that the sentence must have.
+/// Values besides [`BUNDLED_VOTERS`], and words that the sentence must have.
 const WITH_BUNDLED_VOTERS: &[(&[&str], &[&str])] = &[
     (&["extraArgs={--election,other}"], &["extraArgs has --election", "set election"]),
     (&["extraArgs[0]=--ttl=100ms"], &["extraArgs has --ttl", "set timing.ttl"]),
@@ -113,7 +113,7 @@ const WORK: &str = "mode=exec,work.image.repository=orders,work.image.tag=v1,wor
 
 #[test]
 fn bad_values_get_a_sentence() {
-    let with_bundled = WITH_BUNDLED_VOTERS.iter().map(|case| (&IN_THE_BOX[..], case));
+    let with_bundled = WITH_BUNDLED_VOTERS.iter().map(|case| (&BUNDLED_VOTERS[..], case));
     for (first, (values, words)) in with_bundled.chain(WITH_OWN_VOTERS.iter().map(|case| (&[][..], case))) {
         let more = values.iter().flat_map(|value| ["--set", value]);
         let arguments: Vec<_> = first.iter().copied().chain(more).collect();

@@ -6,7 +6,7 @@ use quorate_testkit::process::said;
 use serde_json::{Value, json};
 
 use super::harness::{
-    HELMS, IN_THE_BOX, assert_restricted, chart, copied, in_the_box, object, objects, package, pods,
+    BUNDLED_VOTERS, HELMS, assert_restricted, chart, copied, in_the_box, object, objects, package, pods,
     rendered, rendered_with, tool, validate, values, values_files,
 };
 
@@ -184,11 +184,11 @@ fn readiness_of_the_leader_alone_rolls_without_waiting_and_has_no_budget() {
 /// soft constraint over zones switches off a soft one over hosts. So a preference for other hosts is an affinity.
 #[test]
 fn pods_are_spread_over_hosts_also_where_nodes_have_no_zone() {
-    let soft_hosts = [&IN_THE_BOX[..], &["--set", "spread.hosts=ScheduleAnyway"]].concat();
+    let soft_hosts = [&BUNDLED_VOTERS[..], &["--set", "spread.hosts=ScheduleAnyway"]].concat();
     for (kind, component, arguments, is_required) in [
         // A voter that finds no other node must not stay Pending.
-        ("StatefulSet", "voter", &IN_THE_BOX[..], false),
-        ("Deployment", "candidate", &IN_THE_BOX, true),
+        ("StatefulSet", "voter", &BUNDLED_VOTERS[..], false),
+        ("Deployment", "candidate", &BUNDLED_VOTERS, true),
         ("Deployment", "candidate", &soft_hosts, false),
     ] {
         let all = objects(&rendered("helm-4", arguments));
@@ -225,7 +225,7 @@ fn a_preference_for_other_hosts_joins_an_affinity_of_ones_own() {
         let with = |hosts: &str| {
             let hosts = format!("spread.hosts={hosts}");
             let all =
-                rendered(helm, &[&IN_THE_BOX[..], &["--set", &hosts, "--set-json", &affinity]].concat());
+                rendered(helm, &[&BUNDLED_VOTERS[..], &["--set", &hosts, "--set-json", &affinity]].concat());
             object(&objects(&all), "Deployment", "")["spec"]["template"]["spec"].clone()
         };
         assert_eq!(with("none")["affinity"], own);
@@ -315,7 +315,7 @@ fn an_upgrade_of_the_chart_alone_leaves_the_voters_be() {
     let before = in_the_box("helm-4", &[]);
     let text = std::fs::read_to_string(chart.join("Chart.yaml")).unwrap();
     std::fs::write(chart.join("Chart.yaml"), text.replace("ersion: 0.2.0", "ersion: 9.9.9")).unwrap();
-    let after = objects(&super::harness::template("helm-4", &chart, &IN_THE_BOX).unwrap());
+    let after = objects(&super::harness::template("helm-4", &chart, &BUNDLED_VOTERS).unwrap());
     let template = |all: &[Value], kind, ending| object(all, kind, ending)["spec"]["template"].clone();
     assert_eq!(template(&before, "StatefulSet", "-voter"), template(&after, "StatefulSet", "-voter"));
     assert_ne!(

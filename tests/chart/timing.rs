@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::harness::{HELMS, IN_THE_BOX, chart, template};
+use super::harness::{BUNDLED_VOTERS, HELMS, chart, template};
 
 const TIMINGS: [&[(&str, &str)]; 22] = [
     &[("ttl", "1s")],
@@ -51,7 +51,7 @@ fn the_chart_and_the_candidates_take_the_same_timings() {
         let told = refused(timing);
         let values: Vec<_> = timing.iter().map(|(key, value)| format!("timing.{key}={value}")).collect();
         let values = values.join(",");
-        let arguments = [IN_THE_BOX[0], IN_THE_BOX[1], "--set", &values];
+        let arguments = [BUNDLED_VOTERS[0], BUNDLED_VOTERS[1], "--set", &values];
         let error = template(HELMS[number % 2], &chart(), &arguments).err();
         assert_eq!(error.is_some(), told.is_some(), "{values}: {told:?}, {error:?}");
         assert!(error.is_none_or(|error| error.contains("quorate: timing")), "{values}");

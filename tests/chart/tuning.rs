@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::harness::{HELMS, IN_THE_BOX, chart, object, tool};
+use super::harness::{BUNDLED_VOTERS, HELMS, chart, object, tool};
 use super::platforms::with;
 
 fn bundled(helm: &str, mut values: Value) -> Vec<Value> {
@@ -108,7 +108,7 @@ fn resources_reach_wrapped_work_but_the_default_limit_does_not() {
 fn the_notes_lead_to_the_next_step_and_warn() {
     let notes = |set: &str| {
         let mut helm = tool("helm-4");
-        helm.args(["install", "leader", "--dry-run=client", "--set", set]).arg(chart()).args(IN_THE_BOX);
+        helm.args(["install", "leader", "--dry-run=client", "--set", set]).arg(chart()).args(BUNDLED_VOTERS);
         let text = quorate_testkit::process::said(&mut helm);
         text.split_once("\nNOTES:\n").unwrap().1.to_owned()
     };

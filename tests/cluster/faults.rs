@@ -97,7 +97,7 @@ fn the_leader_of_a_node_that_is_cut_off_stops_before_the_next_one_leads() {
     let onlookers = Onlookers::of(&ours, &space, CANDIDATES);
     eventually("they see who leads", TEST_TIMEOUT, || onlookers.newest().is_some());
     let former = onlookers.newest().unwrap();
-    let undo = Undo(&ours, ["mend", "2"]);
+    let undo = Undo(&ours, ["repair", "2"]);
     ours.run(&["cut", "2"]);
     eventually("somebody leads on the other side", TEST_TIMEOUT, || {
         onlookers.newest().unwrap().term > former.term

@@ -70,16 +70,16 @@ impl Drop for Reached {
 }
 
 /// A second cluster, ended however the test ends. What it takes of the machine, and leaves there, concerns other tests.
-pub struct Beside(pub Ours);
+pub struct SecondCluster(pub Ours);
 
-impl Beside {
+impl SecondCluster {
     pub fn or_not_tested(what: &str) -> Option<Self> {
         let first = Ours::alone_or_not_tested(what)?;
         Some(Self(Ours { name: "beside".to_owned(), ..first }))
     }
 }
 
-impl Drop for Beside {
+impl Drop for SecondCluster {
     fn drop(&mut self) {
         let _ = self.0.script(&["down"]).output();
     }

@@ -7,7 +7,7 @@ use quorate_testkit::candidate::{LETTERS, Voters, boot, since};
 use super::gates::routed;
 use super::kubernetes::{Space, TEST_TIMEOUT, eventually};
 use super::onlookers::Onlookers;
-use super::ours::{Beside, Ours, Reached};
+use super::ours::{Ours, Reached, SecondCluster};
 use super::release::{HELMS, Release};
 use super::watch::CANDIDATES;
 
@@ -30,7 +30,7 @@ impl<'a> CutOff<'a> {
 impl Drop for CutOff<'_> {
     fn drop(&mut self) {
         for node in ["1", "2"] {
-            let _ = self.0.script(&["mend", node]).output();
+            let _ = self.0.script(&["repair", node]).output();
         }
     }
 }
@@ -49,9 +49,9 @@ fn install<'a>(space: &'a Space, voters: &[Reached]) -> Release<'a> {
 
 #[test]
 fn the_passive_cluster_takes_over_when_the_active_one_is_cut_off_and_its_service_follows() {
-    let Some(beside) = Beside::or_not_tested("one election over two clusters") else { return };
+    let Some(second_cluster) = SecondCluster::or_not_tested("one election over two clusters") else { return };
     let active = Ours::or_not_tested("one election over two clusters").unwrap();
-    let passive = &beside.0;
+    let passive = &second_cluster.0;
     passive.run(&["up"]);
     let voters = Voters::experienced(3, TTL);
     let spaces = [&active, passive].map(|cluster| Space::of(cluster.kubeconfig(), "two"));

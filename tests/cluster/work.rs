@@ -68,11 +68,11 @@ impl Team {
     }
 
     /// Waits for an act of a later term than this, and tells how long it took.
-    fn succeeded(&self, former: &Act, struck: Duration) -> Duration {
+    fn succeeded(&self, former: &Act, injected: Duration) -> Duration {
         eventually("the next one acts", TEST_TIMEOUT, || {
             self.last().is_some_and(|act| act.term > former.term)
         });
-        since(struck)
+        since(injected)
     }
 
     /// What was done in an older term after the first act of a newer one.
@@ -157,7 +157,7 @@ fn began(pid: Pid) -> Option<u64> {
 
 /// What the node does to the container of the one that acts.
 #[derive(Debug, Clone, Copy)]
-enum Strike {
+enum InjectedFault {
     KillAll,
     KillElector,
     StopElector,
@@ -166,8 +166,8 @@ enum Strike {
     FillMemory,
 }
 
-impl Strike {
-    fn befalls(self, team: &Team, pod: &str) -> Container {
+impl InjectedFault {
+    fn apply_to(self, team: &Team, pod: &str) -> Container {
         let container = Container::of(&team.space, pod);
         match self {
             Self::KillAll => container.signal(Signal::SIGKILL),
@@ -199,46 +199,46 @@ impl Strike {
     }
 }
 
-fn nothing_acts_late(strike: Strike) {
+fn nothing_acts_late(injected_fault: InjectedFault) {
     if Ours::or_not_tested("what a node does to a container").is_none() {
         return;
     }
     let team = Team::new("exec", include_str!("exec.yaml"));
     let former = team.last().unwrap();
-    let struck = boot();
-    let container = strike.befalls(&team, &former.pod);
-    let took = team.succeeded(&former, struck);
-    strike.is_over(&container);
+    let injected = boot();
+    let container = injected_fault.apply_to(&team, &former.pod);
+    let took = team.succeeded(&former, injected);
+    injected_fault.is_over(&container);
     // The old one would act now, if it could.
     std::thread::sleep(Duration::from_secs(3));
-    println!("measured: {strike:?}: the next one was seen to act after {took:.1?}");
+    println!("measured: {injected_fault:?}: the next one was seen to act after {took:.1?}");
     // The container has no PID namespace for the command. Its one child, which was held with the guardian, may send its one act
     // before it is killed (docs/exec.md, "What can survive"). A resource that compares terms refuses it.
-    let were_all_held = matches!(strike, Strike::Freeze | Strike::StopAll);
+    let were_all_held = matches!(injected_fault, InjectedFault::Freeze | InjectedFault::StopAll);
     let late = team.late();
-    assert!(late.len() <= usize::from(were_all_held), "{strike:?}: {late:?}");
+    assert!(late.len() <= usize::from(were_all_held), "{injected_fault:?}: {late:?}");
 }
 
 #[test]
 fn exec_whose_container_is_killed_from_the_node_acts_no_more() {
-    nothing_acts_late(Strike::KillAll);
+    nothing_acts_late(InjectedFault::KillAll);
 }
 
 #[test]
 fn exec_whose_elector_is_killed_or_stopped_acts_no_more() {
-    nothing_acts_late(Strike::KillElector);
-    nothing_acts_late(Strike::StopElector);
+    nothing_acts_late(InjectedFault::KillElector);
+    nothing_acts_late(InjectedFault::StopElector);
 }
 
 #[test]
 fn exec_whose_container_is_frozen_or_stopped_past_its_ttl_acts_at_most_once_more() {
-    nothing_acts_late(Strike::Freeze);
-    nothing_acts_late(Strike::StopAll);
+    nothing_acts_late(InjectedFault::Freeze);
+    nothing_acts_late(InjectedFault::StopAll);
 }
 
 #[test]
 fn exec_whose_container_runs_out_of_memory_acts_no_more() {
-    nothing_acts_late(Strike::FillMemory);
+    nothing_acts_late(InjectedFault::FillMemory);
 }
 
 #[test]

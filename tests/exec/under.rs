@@ -106,7 +106,7 @@ fn a_service_that_is_killed_for_making_a_namespace_makes_none() {
 }
 
 /// In a network of its own, in which somebody has the default port.
-fn beside_another(arguments: &[&str]) -> Output {
+fn next_to_another(arguments: &[&str]) -> Output {
     let taken = "import socket, subprocess, sys; taken = socket.create_server((\"\", 9797)); \
                  sys.exit(subprocess.run(sys.argv[1:]).returncode)";
     let voters =
@@ -168,12 +168,12 @@ fn a_second_exec_on_a_host_takes_another_port_unless_one_was_chosen() {
         return;
     }
     let job = ["--acquire-timeout", "0", "--", "true"];
-    let output = beside_another(&[&["exec"], &job[..]].concat());
+    let output = next_to_another(&[&["exec"], &job[..]].concat());
     let log = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(69), "there are no voters: {log}");
     assert_eq!(count(&log, "another process has the default port"), 1, "{log}");
     for arguments in [[&["exec", "--listen", "[::]:9797"], &job[..]].concat(), vec!["run"]] {
-        let output = beside_another(&arguments);
+        let output = next_to_another(&arguments);
         let said = String::from_utf8(output.stderr).unwrap();
         assert!(output.status.code() == Some(1) && said.contains("cannot be bound"), "{said}");
     }

@@ -21,7 +21,7 @@ impl Administer for Rig {
     }
 
     async fn remove(&self, survey: &Survey) -> Removal {
-        self.voter.remove(&self.scope, survey.stamp(), TEST_TIMEOUT).await.unwrap()
+        self.voter.remove(&self.scope, survey.fingerprint(), TEST_TIMEOUT).await.unwrap()
     }
 
     fn exists(&self, key: &str) -> bool {
@@ -63,7 +63,7 @@ on_every_server! {
         assert_eq!((orders.is_released, orders.ttl, orders.who.as_str()), (false, Some(TTL), WHO));
         assert_eq!((orders.holder.clone(), orders.term), (Ballot(1).to_string(), Some(101)));
         assert_eq!((survey.key, survey.is_complete, survey.has_floor), (SurveyedKey::Ours, true, true));
-        assert_eq!(rig.survey().await.stamp(), survey.stamp(), "nothing happened");
+        assert_eq!(rig.survey().await.fingerprint(), survey.fingerprint(), "nothing happened");
         assert_eq!(rig.everything(), before);
     }
 }
@@ -113,12 +113,12 @@ on_every_server! {
         rig.other("orders");
         let survey = rig.survey().await;
         assert!(!survey.is_complete && survey.records().next().is_none());
-        assert_eq!(rig.survey().await.stamp(), survey.stamp(), "nothing was written");
+        assert_eq!(rig.survey().await.fingerprint(), survey.fingerprint(), "nothing was written");
         let confirm = Operation::Confirm { ballot: Ballot(2), term: 102, ttl: TTL };
         let request = VoterRequest::from(confirm);
         let billing = Scope::new("quorate", "billing", NAMES, "a");
         candidate.ask(&billing, &request, WHO, TEST_TIMEOUT).await;
-        assert_ne!(rig.survey().await.stamp(), survey.stamp());
+        assert_ne!(rig.survey().await.fingerprint(), survey.fingerprint());
         assert_eq!(rig.remove(&survey).await, Removal::Changed);
         let survey = rig.survey().await;
         assert_eq!(rig.remove(&survey).await, Removal::Removed);
@@ -174,7 +174,7 @@ on_every_server! {
         rig.server.replicate(Some(&primary.server)).unwrap();
         let error = rig.voter.survey(&rig.scope, None, TEST_TIMEOUT).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
-        let error = rig.voter.remove(&rig.scope, survey.stamp(), TEST_TIMEOUT).await.unwrap_err();
+        let error = rig.voter.remove(&rig.scope, survey.fingerprint(), TEST_TIMEOUT).await.unwrap_err();
         assert!(matches!(error.kind, VoterErrorKind::Replica | VoterErrorKind::ReadOnly), "{error}");
         assert!(primary.exists(primary.scope.memory_key()));
     }
@@ -197,7 +197,7 @@ on_every_server! {
 on_every_server! {
     async fn whoever_listens_to_hints_is_counted(version) {
         let rig = Rig::new(version);
-        let (tell, _hints) = tokio::sync::mpsc::channel(1);
+        let (tell, _notifications) = tokio::sync::mpsc::channel(1);
         assert_eq!(rig.voter.listeners(&rig.scope, ["billing", "orders"], TEST_TIMEOUT).await.unwrap().own, 0);
         let other = Voter::new(settings(&rig.server.url()));
         other.listen(&Scope::new("quorate", "orders", NAMES, "a"), tell);
@@ -253,8 +253,8 @@ on_every_server! {
             assert_ne!(rights, RIGHTS);
             assert_eq!(inspected(version, &rights).await.lacking, [right]);
         }
-        assert!(!inspected(version, FORMER_RIGHTS).await.may_tidy, "a right that programs of format 1 did not need");
-        assert!(inspected(version, RIGHTS).await.may_tidy);
+        assert!(!inspected(version, FORMER_RIGHTS).await.may_clean_up, "a right that programs of format 1 did not need");
+        assert!(inspected(version, RIGHTS).await.may_clean_up);
         let deaf = inspected(version, &RIGHTS.replace("+subscribe ", "")).await;
         assert_eq!((deaf.lacking.len(), deaf.subscription_error.unwrap().kind), (0, VoterErrorKind::NoPerm));
         let counting = inspected(version, &format!("{RIGHTS} +pubsub|numsub")).await;

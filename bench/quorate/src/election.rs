@@ -168,7 +168,7 @@ impl Bench {
             Arc::new(Stamped { voter, stamps: Arc::clone(&stamps) })
         });
         let shutdown = CancellationToken::new();
-        let (_hints, notifications) = mpsc::channel(1);
+        let (_notifications, notifications) = mpsc::channel(1);
         let surroundings = Dependencies {
             voters: voters.collect(),
             notifications,

@@ -137,7 +137,7 @@ fn relay_connection(client: &TcpStream, to: SocketAddr, delay: Duration) -> io::
 /// Packets are under way side by side, so that the delay of one does not add to that of the next. A thread sleeps more
 /// exactly than tokio's timers, which count milliseconds.
 fn copy_delayed(mut from: &TcpStream, mut to: &TcpStream, delay: Duration) -> io::Result<()> {
-    let (send, under_way) = channel();
+    let (send, in_flight) = channel();
     thread::scope(|scope| {
         scope.spawn(move || {
             let mut buffer = vec![0; 65_536];
@@ -145,7 +145,7 @@ fn copy_delayed(mut from: &TcpStream, mut to: &TcpStream, delay: Duration) -> io
                 && send.send((Instant::now() + delay, buffer[..length].to_vec())).is_ok()
             {}
         });
-        under_way.into_iter().try_for_each(|(due, bytes)| {
+        in_flight.into_iter().try_for_each(|(due, bytes)| {
             thread::sleep(due.saturating_duration_since(Instant::now()));
             to.write_all(&bytes)
         })

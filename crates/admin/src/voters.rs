@@ -56,7 +56,7 @@ fn scoped(config: &Config) -> Vec<ScopedVoter> {
 
 /// The other voters that have the same identifier as this one, such as that of the server's process: then they are two
 /// names of one server. Each voter comes with its identifier, if that is known.
-pub(crate) fn twins<'a, Id: PartialEq>(
+pub(crate) fn duplicates<'a, Id: PartialEq>(
     name: &str,
     all: impl Iterator<Item = (&'a str, Option<Id>)> + Clone,
 ) -> Vec<&'a str> {

@@ -56,7 +56,7 @@ struct StatusDocuments {
 
 /// The file. A thread of its own keeps it up to date until this and all its gates are dropped, and then removes it.
 pub struct StatusFile {
-    orders: mpsc::UnboundedSender<(String, GateCommand)>,
+    gate_commands: mpsc::UnboundedSender<(String, GateCommand)>,
     directory: Directory,
     shown: watch::Receiver<Shown>,
 }
@@ -69,7 +69,7 @@ impl StatusFile {
     /// The file cannot be written, or the system gives no thread.
     pub fn start(path: PathBuf, directory: Directory) -> io::Result<(Self, oneshot::Receiver<()>)> {
         // Each election waits for "closed" before it opens again, so at most two commands of each are queued.
-        let (orders, receiver) = mpsc::unbounded_channel();
+        let (gate_commands, receiver) = mpsc::unbounded_channel();
         let (removed, is_removed) = oneshot::channel();
         let changes = directory.follow(changes).boxed();
         let mut writer = Writer::new(path, directory.clone());
@@ -83,15 +83,18 @@ impl StatusFile {
             // The receiver may be gone.
             let _ = removed.send(());
         })?;
-        Ok((Self { orders, directory, shown }, is_removed))
+        Ok((Self { gate_commands, directory, shown }, is_removed))
     }
 
     /// The gate that shows the leadership of this election. It must be opened within a runtime.
     #[must_use]
     pub fn gate(&self, election: &str) -> Box<dyn Gate> {
-        let (name, orders) = (election.to_owned(), self.orders.clone());
-        let writer =
-            threaded(GateKind::StatusFile, move |order| drop(orders.send((name.clone(), order))), None);
+        let (name, gate_commands) = (election.to_owned(), self.gate_commands.clone());
+        let writer = threaded(
+            GateKind::StatusFile,
+            move |order| drop(gate_commands.send((name.clone(), order))),
+            None,
+        );
         Box::new(WatchedGate::new(writer, election.to_owned(), self.directory.clone(), self.shown.clone()))
     }
 }
@@ -147,7 +150,7 @@ impl Writer {
 
     async fn keep(
         mut self,
-        mut orders: mpsc::UnboundedReceiver<(String, GateCommand)>,
+        mut gate_commands: mpsc::UnboundedReceiver<(String, GateCommand)>,
         mut changes: BoxStream<'static, ()>,
         mut alarm: Alarm,
     ) {
@@ -158,9 +161,9 @@ impl Writer {
             let pause = self.pause().saturating_sub(now.observer_elapsed(written_at));
             tokio::select! {
                 biased;
-                order = orders.recv() => {
+                order = gate_commands.recv() => {
                     let Some(order) = order else { break };
-                    let more = std::iter::from_fn(|| orders.try_recv().ok());
+                    let more = std::iter::from_fn(|| gate_commands.try_recv().ok());
                     let closing: Vec<_> = std::iter::once(order).chain(more).filter_map(|order| self.apply_command(order)).collect();
                     self.take_back(closing, &mut alarm).await;
                 }

@@ -4,9 +4,9 @@
 //! ranges are expanded, so that a small file cannot take much memory or time.
 
 mod pattern;
-mod slips;
 #[cfg(test)]
 mod tests;
+mod typos;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -104,7 +104,7 @@ pub(super) fn elections(
         (Some(election), None) => {
             let refuse = |InvalidText { rule, remedy }| validator.refuse("election", rule, remedy);
             let texts = election.value.split(LIST);
-            warnings.extend(slips::warnings(texts.clone().map(|text| (&election.origin, text))));
+            warnings.extend(typos::warnings(texts.clone().map(|text| (&election.origin, text))));
             if !election.value.contains(LIST) && !Pattern::parse(&election.value).has_range() {
                 return check_election(&election.value).map_err(refuse).ok().map(|name| (name, None));
             }
@@ -142,7 +142,7 @@ fn parse_file(path: &Path, text: &str) -> Result<ElectionNames, InvalidText> {
     let lines = lines.filter(|(line, _)| !line.is_empty() && !line.starts_with('#'));
     let names = names(lines.clone().map(|(line, _)| line))?;
     let located = lines.map(|(line, number)| (format!("{}:{number}", path.display()), line));
-    Ok(ElectionNames { names, warnings: slips::warnings(located) })
+    Ok(ElectionNames { names, warnings: typos::warnings(located) })
 }
 
 /// Expands ranges, and checks the names.

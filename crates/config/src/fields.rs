@@ -5,9 +5,7 @@ use std::path::PathBuf;
 
 use quorate_host::files;
 use quorate_proto::{ResetPolicy, TrustServers};
-use quorate_redis::{
-    DEFAULT_KEY_PREFIX, InvalidText, check_election, check_key_prefix, check_text_for_people,
-};
+use quorate_redis::{DEFAULT_KEY_PREFIX, InvalidText, check_display_text, check_election, check_key_prefix};
 use quorate_settings::would_never_halt;
 
 use super::keys::{HARD_FENCE, WATCHDOG};
@@ -29,12 +27,9 @@ pub(super) fn key_prefix(validator: &mut Validator<'_>) -> Option<String> {
 }
 
 /// The text, if one is given and valid.
-pub(super) fn name_for_people(
-    validator: &mut Validator<'_>,
-    key: &str,
-) -> Result<Option<String>, ProblemNoted> {
+pub(super) fn display_name(validator: &mut Validator<'_>, key: &str) -> Result<Option<String>, ProblemNoted> {
     let Some(entry) = validator.text(key) else { return Ok(None) };
-    fit(validator, key, check_text_for_people(&entry.value)).ok_or(ProblemNoted)?;
+    fit(validator, key, check_display_text(&entry.value)).ok_or(ProblemNoted)?;
     Ok(Some(entry.value.clone()))
 }
 

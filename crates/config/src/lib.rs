@@ -237,7 +237,7 @@ pub fn load_own_agent(flags: &Flags, environment: &Environment) -> Result<OwnAge
         None => BTreeSet::from([name]),
     };
     let elections = elections.map(names).unwrap_or_default();
-    let identity = fields::name_for_people(&mut validator, "identity").unwrap_or_default();
+    let identity = fields::display_name(&mut validator, "identity").unwrap_or_default();
     problems.into_result()?;
     let http = http.ok_or_else(|| Problem::new("http", "could not be judged", "report this as a bug"))?;
     Ok(OwnAgent { http, elections, identity })
@@ -309,9 +309,9 @@ fn validate(
     let (priority, failback) = (preference::priority(&mut validator), preference::failback(&mut validator));
     let key_prefix = fields::key_prefix(&mut validator);
     let default_identity = environment.text("POD_NAME").or(environment.host_name());
-    let identity = fields::name_for_people(&mut validator, "identity");
-    let cluster = fields::name_for_people(&mut validator, "cluster");
-    let advertise = fields::name_for_people(&mut validator, "advertise");
+    let identity = fields::display_name(&mut validator, "identity");
+    let cluster = fields::display_name(&mut validator, "cluster");
+    let advertise = fields::display_name(&mut validator, "advertise");
     let allow_single = validator.switch("allowSingleVoter", false);
     let timing = timing::validate(&mut validator);
     let readiness = validator.choice("readiness", Readiness::default(), Readiness::ALL, Readiness::word);

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_host::style::Mark;
 
 use super::cluster::NAMES;
-use super::leadership_log::{Incarnation, LeadershipLog, Reign};
+use super::leadership_log::{Incarnation, LeadershipLog, ObservedTerm};
 use super::printer::{Printer, Row, WIDTH};
 
 /// What the names leave of a line.
@@ -38,7 +38,7 @@ pub(super) fn timeline(printer: &mut Printer, leaderships: &LeadershipLog) -> io
         {
             cells[cell(*from)..=cell(*to)].fill('·');
         }
-        for Reign { begun, last_yes, .. } in
+        for ObservedTerm { begun, last_yes, .. } in
             leaderships.reigns.iter().filter(|reign| reign.candidate == candidate)
         {
             cells[cell(*begun)..=cell(last_yes.1.max(*begun))].fill('█');

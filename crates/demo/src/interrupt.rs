@@ -12,13 +12,13 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 pub(super) struct Interrupt(Arc<AtomicBool>);
 
 impl Interrupt {
-    /// Listens for SIGINT, SIGTERM and SIGHUP for the rest of the process. `farewell` is called before a second signal
+    /// Listens for SIGINT, SIGTERM and SIGHUP for the rest of the process. `stop_signal` is called before a second signal
     /// other than SIGHUP ends the process.
     ///
     /// # Errors
     ///
     /// Errors of the system.
-    pub(super) fn listen(farewell: fn()) -> anyhow::Result<Self> {
+    pub(super) fn listen(stop_signal: fn()) -> anyhow::Result<Self> {
         let runtime = runtime::Builder::new_current_thread().enable_io().build().context("no runtime")?;
         let heard = {
             let _inside = runtime.enter();
@@ -29,7 +29,7 @@ impl Interrupt {
         let told = Arc::clone(&flag);
         std::thread::Builder::new()
             .name("demo-signals".to_owned())
-            .spawn(move || runtime.block_on(follow(heard, &told, farewell)))
+            .spawn(move || runtime.block_on(follow(heard, &told, stop_signal)))
             .context("no thread for signals")?;
         Ok(Self(flag))
     }
@@ -39,7 +39,7 @@ impl Interrupt {
     }
 }
 
-async fn follow([mut int, mut term, mut hangup]: [Signal; 3], told: &AtomicBool, farewell: fn()) {
+async fn follow([mut int, mut term, mut hangup]: [Signal; 3], told: &AtomicBool, stop_signal: fn()) {
     loop {
         let number = tokio::select! {
             _ = int.recv() => SignalKind::interrupt().as_raw_value(),
@@ -48,7 +48,7 @@ async fn follow([mut int, mut term, mut hangup]: [Signal; 3], told: &AtomicBool,
         };
         // A terminal that closes may send two hangups, the shell's and the kernel's: nobody is impatient.
         if told.swap(true, Ordering::Relaxed) && number != SignalKind::hangup().as_raw_value() {
-            farewell();
+            stop_signal();
             // Servers and candidates are killed by their watchers.
             std::process::exit(128 + number);
         }

@@ -22,7 +22,7 @@ pub(super) struct Sample {
 
 /// One leadership, as far as it was seen.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Reign {
+pub(super) struct ObservedTerm {
     pub(super) candidate: usize,
     pub(super) term: Term,
     /// When the first request was sent whose response had validity.
@@ -49,7 +49,7 @@ pub(super) struct Incarnation {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct LeadershipLog {
-    pub(super) reigns: Vec<Reign>,
+    pub(super) reigns: Vec<ObservedTerm>,
     pub(super) incarnations: Vec<Incarnation>,
     pub(super) responses: [u64; NAMES.len()],
     latest: [Option<Sample>; NAMES.len()],
@@ -77,7 +77,7 @@ impl LeadershipLog {
         }
         // With validity the term is the candidate's own, without it that of another leader.
         let Some(term) = response.term.filter(|_| response.validity > Duration::ZERO) else { return };
-        let is_it = |reign: &&mut Reign| reign.candidate == candidate && reign.term == term;
+        let is_it = |reign: &&mut ObservedTerm| reign.candidate == candidate && reign.term == term;
         let known = self.reigns.iter_mut().find(is_it);
         let until = sent + response.validity;
         let (yes, last_yes) =
@@ -88,7 +88,7 @@ impl LeadershipLog {
             reign.last_yes = reign.last_yes.max(last_yes);
             reign.until = reign.until.max(until);
         } else {
-            self.reigns.push(Reign {
+            self.reigns.push(ObservedTerm {
                 candidate,
                 term,
                 asked: sent,
@@ -102,8 +102,8 @@ impl LeadershipLog {
     }
 
     /// The leadership of the candidate whose latest response said "I lead".
-    pub(super) fn leader(&self) -> Option<Reign> {
-        let is_leading = |reign: &&Reign| {
+    pub(super) fn leader(&self) -> Option<ObservedTerm> {
+        let is_leading = |reign: &&ObservedTerm| {
             let latest = self.latest[reign.candidate].map(|sample| sample.response);
             latest.is_some_and(|response| response.code == 200 && response.term == Some(reign.term))
         };
@@ -111,8 +111,8 @@ impl LeadershipLog {
     }
 
     /// What is known of the leadership now, and whether its candidate's latest response still claimed it.
-    pub(super) fn again(&self, reign: Reign) -> (Reign, bool) {
-        let is_it = |known: &&Reign| known.candidate == reign.candidate && known.term == reign.term;
+    pub(super) fn again(&self, reign: ObservedTerm) -> (ObservedTerm, bool) {
+        let is_it = |known: &&ObservedTerm| known.candidate == reign.candidate && known.term == reign.term;
         let known = self.reigns.iter().find(is_it).copied().unwrap_or(reign);
         let latest = self.latest[reign.candidate].map(|sample| sample.response);
         let still_claims = |response: LeaderzResponse| {
@@ -123,7 +123,7 @@ impl LeadershipLog {
 
     /// The first violation of two promises: at most one leader at any instant, and terms that grow.
     pub(super) fn violation(&self) -> Option<String> {
-        let mut reigns: Vec<&Reign> = self.reigns.iter().collect();
+        let mut reigns: Vec<&ObservedTerm> = self.reigns.iter().collect();
         reigns.sort_by_key(|reign| reign.begun);
         let pairs =
             reigns.iter().enumerate().flat_map(|(n, first)| reigns[n + 1..].iter().map(move |b| (first, b)));

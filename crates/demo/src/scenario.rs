@@ -6,13 +6,13 @@
 use std::time::Duration;
 
 use super::cluster::{Act, NAMES, Stop, VOTERS};
-use super::leadership_log::Reign;
+use super::leadership_log::ObservedTerm;
 use super::printer::Row;
 use super::scripted::ScriptedDemo;
 use super::times::{now, precise, shown};
 
 /// The leadership after a step, and the step's row in the table at the end.
-type StepResult = (Reign, Row);
+type StepResult = (ObservedTerm, Row);
 
 const V1: usize = 0;
 const V2: usize = 1;
@@ -29,7 +29,7 @@ pub(super) fn play(demo: &mut ScriptedDemo, rows: &mut Vec<Row>) -> Result<(), S
         third_voter_down,
         voters_back,
         voter_forgets,
-        one_dead_one_forgetful,
+        one_dead_one_without_data,
     ];
     let (mut reign, row) = elect(demo)?;
     rows.push(row);
@@ -74,7 +74,7 @@ fn elect(demo: &mut ScriptedDemo) -> Result<StepResult, Stop> {
     Ok((reign, Row::within("election over new voters", limit, took)))
 }
 
-fn hand_over(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
+fn hand_over(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = "A leader that gets SIGTERM first stops its work, then releases the lease and notifies the \
                   others. Nobody has to wait until the lease expires.";
@@ -98,7 +98,7 @@ fn hand_over(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
     Ok((new, Row::within("clean handover (SIGTERM)", times.hand_over_limit, took)))
 }
 
-fn crash(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
+fn crash(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = format!(
         "A killed leader cannot release its lease. The others must see its records unchanged for O = {}; the \
@@ -135,7 +135,7 @@ fn crash(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
     Ok((new, Row { what: "crash (SIGKILL), since last renewal", promised, seen: precise(after_renewal) }))
 }
 
-fn two_voters_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
+fn two_voters_down(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<StepResult, Stop> {
     let lesson = "Three are still a majority, and a leader waits for no others: renewals count as soon as three voters \
                   have answered.";
     demo.printer.step(4, "Two of the five voters down: SIGKILL to v1 and v2", lesson)?;
@@ -153,7 +153,7 @@ fn two_voters_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, 
     Ok((reign, same_leader("two of five voters down")))
 }
 
-fn third_voter_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
+fn third_voter_down(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = "With two of five a leader cannot know whether the other three have elected somebody else, so it must \
                   stop, by itself and in time. v3 is frozen: its connections stay open and nothing is answered, the \
@@ -190,7 +190,7 @@ fn third_voter_down(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult,
     Ok((reign, Row { what: "three of five voters down", promised, seen }))
 }
 
-fn voters_back(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> {
+fn voters_back(demo: &mut ScriptedDemo, old: ObservedTerm) -> Result<StepResult, Stop> {
     let times = demo.times;
     let lesson = "v3 goes on where it stood, v1 and v2 are restarted empty. Three that have their data are a \
                   majority: they elect a leader, and the leader lets the other two vote again.";
@@ -215,7 +215,7 @@ fn voters_back(demo: &mut ScriptedDemo, old: Reign) -> Result<StepResult, Stop> 
     Ok((new, Row::within("voters back: a leader again", times.election_limit, took)))
 }
 
-fn voter_forgets(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
+fn voter_forgets(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<StepResult, Stop> {
     let lesson = format!(
         "v4 had granted the lease and has now lost its data: plain Redlock would count its vote for anybody. \
          Here it may not vote until the leader, which has just proved its majority, lets it rejoin: within two \
@@ -234,7 +234,7 @@ fn voter_forgets(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, St
     Ok((reign, Row::within("voter restarted empty: re-joined", demo.times.rejoin_limit, took)))
 }
 
-fn one_dead_one_forgetful(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepResult, Stop> {
+fn one_dead_one_without_data(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<StepResult, Stop> {
     let lesson = "Three have their data: exactly a majority, and all that the leader needs to keep its lease \
                   and to let the other one rejoin.";
     demo.printer.step(8, "One voter dead and another one empty: v1 killed, v5 restarted", lesson)?;
@@ -253,7 +253,7 @@ fn one_dead_one_forgetful(demo: &mut ScriptedDemo, reign: Reign) -> Result<StepR
 }
 
 /// Restarts a voter without its data. Within two renewals it must be a member again, with the lease.
-fn rejoins(demo: &mut ScriptedDemo, reign: Reign, voter: usize) -> Result<Duration, Stop> {
+fn rejoins(demo: &mut ScriptedDemo, reign: ObservedTerm, voter: usize) -> Result<Duration, Stop> {
     demo.voter(voter, Act::StartEmpty)?;
     let up = now();
     let what = format!("{} votes again", VOTERS[voter]);
@@ -263,7 +263,7 @@ fn rejoins(demo: &mut ScriptedDemo, reign: Reign, voter: usize) -> Result<Durati
 }
 
 /// Checks that the leadership goes on for [`super::times::Times::hold`]. Counts the responses that said so, and all.
-fn stays(demo: &mut ScriptedDemo, reign: Reign) -> Result<(u64, u64), Stop> {
+fn stays(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<(u64, u64), Stop> {
     let counts = |demo: &ScriptedDemo| {
         let leaderships = demo.leaderships();
         (leaderships.again(reign).0.yes, leaderships.responses[reign.candidate])
@@ -274,11 +274,11 @@ fn stays(demo: &mut ScriptedDemo, reign: Reign) -> Result<(u64, u64), Stop> {
     Ok((yes_then - yes, all_then - all))
 }
 
-fn calm(demo: &mut ScriptedDemo, reign: Reign) -> Result<(), Stop> {
+fn calm(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<(), Stop> {
     goes_on(demo, reign, demo.times.calm)
 }
 
-fn goes_on(demo: &mut ScriptedDemo, reign: Reign, duration: Duration) -> Result<(), Stop> {
+fn goes_on(demo: &mut ScriptedDemo, reign: ObservedTerm, duration: Duration) -> Result<(), Stop> {
     let what = format!("{} leads and renews", name(reign));
     demo.hold(&what, duration, |leaderships| match (leaderships.again(reign).1, leaderships.leader()) {
         (true, None) => Ok(()),
@@ -287,7 +287,7 @@ fn goes_on(demo: &mut ScriptedDemo, reign: Reign, duration: Duration) -> Result<
     })
 }
 
-fn stays_now(demo: &ScriptedDemo, reign: Reign) -> Result<(), Stop> {
+fn stays_now(demo: &ScriptedDemo, reign: ObservedTerm) -> Result<(), Stop> {
     let leader = demo.leaderships().leader();
     match leader {
         Some(leader) if leader.term == reign.term => Ok(()),
@@ -295,7 +295,7 @@ fn stays_now(demo: &ScriptedDemo, reign: Reign) -> Result<(), Stop> {
     }
 }
 
-fn changed(reign: Reign, leader: Option<Reign>) -> String {
+fn changed(reign: ObservedTerm, leader: Option<ObservedTerm>) -> String {
     let now = leader.map_or_else(
         || "nobody leads".to_owned(),
         |leader| format!("{} leads term {}", name(leader), leader.term),
@@ -307,7 +307,7 @@ fn same_leader(what: &'static str) -> Row {
     Row { what, promised: "same leader, same term".to_owned(), seen: "same".to_owned() }
 }
 
-fn again(demo: &mut ScriptedDemo, reign: Reign) -> Result<(), Stop> {
+fn again(demo: &mut ScriptedDemo, reign: ObservedTerm) -> Result<(), Stop> {
     demo.candidate(reign.candidate, Act::Start)?;
     demo.all_ready()
 }
@@ -316,6 +316,6 @@ fn broken<T>(message: String) -> Result<T, Stop> {
     Err(Stop::Broken(message))
 }
 
-fn name(reign: Reign) -> &'static str {
+fn name(reign: ObservedTerm) -> &'static str {
     NAMES[reign.candidate]
 }

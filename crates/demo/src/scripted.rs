@@ -12,7 +12,7 @@ use quorate_proto::Term;
 use super::ask::HttpConnection;
 use super::cluster::{Act, Actor, Cluster, MEMORY, NAMES, RECORD, Stop};
 use super::interrupt::Interrupt;
-use super::leadership_log::{LeadershipLog, Reign, Sample};
+use super::leadership_log::{LeadershipLog, ObservedTerm, Sample};
 use super::poller::Poller;
 use super::printer::Printer;
 use super::times::{LOOK_INTERVAL, SAMPLE_INTERVAL, START_LIMIT, TTL, Times, now, shown};
@@ -154,7 +154,7 @@ impl ScriptedDemo {
     }
 
     /// Waits for a leader of a term above `after`.
-    pub(super) fn next_leader(&mut self, after: Term, limit: Duration) -> Result<Reign, Stop> {
+    pub(super) fn next_leader(&mut self, after: Term, limit: Duration) -> Result<ObservedTerm, Stop> {
         let reign = self.until("a new leader", limit, |demo| {
             demo.leaderships().leader().filter(|reign| reign.term != after)
         })?;

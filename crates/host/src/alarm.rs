@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use self::timer_queue::{Ring, TimerQueue};
+use self::timer_queue::{TimerKey, TimerQueue};
 
 /// The shortest wait. It leaves the processor to other tasks even if the core always wants to wake now, and 50 µs are
 /// well below the round trip to any voter.
@@ -30,7 +30,7 @@ pub struct Alarm {
 struct Armed {
     /// The requested instant.
     instant: Moment,
-    ring: Ring,
+    timer_key: TimerKey,
     /// What the queue wakes.
     waker: Waker,
 }
@@ -55,28 +55,28 @@ impl Alarm {
         if self.armed.as_ref().is_some_and(|armed| armed.instant != instant) {
             self.disarm();
         }
-        poll_fn(|context| self.poll_ring(instant, now, context.waker())).await?;
+        poll_fn(|context| self.poll_fired(instant, now, context.waker())).await?;
         self.armed = None;
         Ok(())
     }
 
     /// Locks the queue only to add the alarm: thousands of elections come here at the same instant.
-    fn poll_ring(&mut self, instant: Moment, now: Moment, waker: &Waker) -> Poll<io::Result<()>> {
+    fn poll_fired(&mut self, instant: Moment, now: Moment, waker: &Waker) -> Poll<io::Result<()>> {
         let boot_ns = match &self.armed {
-            Some(armed) if self.timer_queue.has_rung(armed.ring) => return Poll::Ready(Ok(())),
+            Some(armed) if self.timer_queue.has_fired(armed.timer_key) => return Poll::Ready(Ok(())),
             Some(armed) if armed.waker.will_wake(waker) => return Poll::Pending,
-            Some(armed) => armed.ring.0,
+            Some(armed) => armed.timer_key.0,
             None => now.plus(pause(instant, now)).boot_ns(),
         };
         self.disarm();
-        let ring = self.timer_queue.add(boot_ns, waker.clone())?;
-        self.armed = Some(Armed { instant, ring, waker: waker.clone() });
+        let timer_key = self.timer_queue.add(boot_ns, waker.clone())?;
+        self.armed = Some(Armed { instant, timer_key, waker: waker.clone() });
         Poll::Pending
     }
 
     fn disarm(&mut self) {
-        if let Some(Armed { ring, .. }) = self.armed.take() {
-            self.timer_queue.remove(ring);
+        if let Some(Armed { timer_key, .. }) = self.armed.take() {
+            self.timer_queue.remove(timer_key);
         }
     }
 }

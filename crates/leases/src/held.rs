@@ -90,16 +90,16 @@ impl Held {
             own = *latest;
         });
         let mut keeps = self.keeps.subscribe();
-        let news = async {
+        let update = async {
             while *keeps.borrow_and_update() == own
-                && !self.decide(|lease, now, claim| lease.has_news(now, claim))
+                && !self.decide(|lease, now, claim| lease.has_update(now, claim))
             {
                 // Cannot fail: `self` has the sender.
                 let _ = keeps.changed().await;
             }
         };
         if !timeout.is_zero() {
-            let _ = tokio::time::timeout(timeout.min(self.ttl / 2), news).await;
+            let _ = tokio::time::timeout(timeout.min(self.ttl / 2), update).await;
         }
         self.promise(received)
     }

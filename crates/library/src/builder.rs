@@ -7,7 +7,7 @@ use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use quorate_proto::{DEFAULT_TTL, LeasePolicy, ResetPolicy, Timing};
-use quorate_redis::{DEFAULT_KEY_PREFIX, check_election, check_key_prefix, check_text_for_people, slot_name};
+use quorate_redis::{DEFAULT_KEY_PREFIX, check_display_text, check_election, check_key_prefix, slot_name};
 use quorate_runtime::{
     self as driver, CandidateInfo, Directory, ElectionSet, LockLog, Margins, MetricsSink, Mode, Preference,
 };
@@ -280,7 +280,7 @@ impl ElectionBuilder {
             [("identity", &self.identity), ("cluster", &self.cluster), ("address", &self.address)]
         {
             let text = text.as_deref().unwrap_or_default();
-            check_text_for_people(text).map_err(|unfit| Error::unfit(setting, text, unfit))?;
+            check_display_text(text).map_err(|unfit| Error::unfit(setting, text, unfit))?;
         }
         let (timing, margins) = self.timing()?;
         if let Some(configured) = &self.configured {

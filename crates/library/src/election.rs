@@ -186,13 +186,14 @@ impl Election {
                 campaign.won();
                 return Ok(Some(Leadership::new(term, Arc::clone(inner))));
             }
-            let ElectionProgress { foreign, is_outvoted, is_taken, is_queued, is_hopeless, .. } =
+            let ElectionProgress { foreign, is_outvoted, is_taken, is_queued, cannot_succeed, .. } =
                 progress.borrow_and_update().clone();
             // Next to a majority with this candidate's list, the odd voter only counts while it shows a holder.
             if let Some(foreign) = foreign.filter(|_| is_outvoted || give_up != GiveUp::Never) {
                 return Err(inner.in_vain(&foreign));
             }
-            if (is_taken || is_queued) && give_up != GiveUp::Never || is_hopeless && give_up == GiveUp::AtOnce
+            if (is_taken || is_queued) && give_up != GiveUp::Never
+                || cannot_succeed && give_up == GiveUp::AtOnce
             {
                 return Ok(None);
             }

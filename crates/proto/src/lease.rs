@@ -145,7 +145,7 @@ impl Lease {
 
     /// Whether a `keep` would tell the client something new. Call [`check`](Self::check) first.
     #[must_use]
-    pub fn has_news(&self, now: Moment, claim: Option<Deadlines>) -> bool {
+    pub fn has_update(&self, now: Moment, claim: Option<Deadlines>) -> bool {
         self.is_over(now)
             || self.stopping.is_some_and(|stopping| !stopping.is_told)
             || self.extended(claim) != self.promised

@@ -23,7 +23,7 @@ pub(super) struct Entry {
 pub(super) struct Ledger {
     entries: Vec<Option<Entry>>,
     /// When the request was sent that last removed the voter's entry; acknowledgements of older requests are outdated.
-    struck: Vec<Option<Moment>>,
+    removed_at: Vec<Option<Moment>>,
     list: VoterList,
     planted: Mutation,
 }
@@ -31,7 +31,7 @@ pub(super) struct Ledger {
 impl Ledger {
     pub(super) fn new(list: VoterList, planted: Mutation) -> Self {
         let voters = list.all().len();
-        Self { entries: vec![None; voters], struck: vec![None; voters], list, planted }
+        Self { entries: vec![None; voters], removed_at: vec![None; voters], list, planted }
     }
 
     /// Counts the same entries by a later version of the lists.
@@ -48,13 +48,13 @@ impl Ledger {
     }
 
     /// Removes a voter's entry, because a request sent at `sent` was denied, or is an adopt.
-    pub(super) fn strike(&mut self, voter: VoterIndex, sent: Moment) {
+    pub(super) fn remove_entry(&mut self, voter: VoterIndex, sent: Moment) {
         self.entries[voter] = None;
-        self.struck[voter] = Some(self.struck[voter].map_or(sent, |before| before.latest(sent)));
+        self.removed_at[voter] = Some(self.removed_at[voter].map_or(sent, |before| before.latest(sent)));
     }
 
     fn is_outdated(&self, voter: VoterIndex, sent: Moment) -> bool {
-        self.struck[voter].is_some_and(|struck| sent.is_before(struck))
+        self.removed_at[voter].is_some_and(|removed_at| sent.is_before(removed_at))
     }
 
     /// The voter acknowledged a grant or an adopt, or was verified.

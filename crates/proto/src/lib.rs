@@ -54,4 +54,4 @@ pub use trust::{TRUST_REMEDY, TrustServers};
 pub use voter_change::{ChangeObstacle, ChangeSettings, ChangeStep, VoterChange};
 pub use voter_list::{VoterList, quorum_of};
 pub use voter_set::{MAX_VOTERS, VoterSet};
-pub use witnesses::{Discovery, Peer, Primary, SentinelReport, Testimony, Witnesses};
+pub use witnesses::{Discovery, Peer, Primary, SentinelReport, WitnessReport, Witnesses};

@@ -173,7 +173,7 @@ bugs! {
     /// A voter keeps its floor, age and records under another name.
     RenamedWithItsData,
     /// A voter counts as none for good, because a dead one has once shown the same server.
-    SilentTwinKept,
+    SilentDuplicateKept,
     /// A lock waits as long as an election before it takes voters for unreadable.
     LockWaitsForUnreadable,
     /// A client counts its lease from the agent's response, not from before its request.

@@ -219,15 +219,15 @@ impl VoterChange {
             // Candidates that have the present list alone give no floor to a voter that is back with an earlier value.
             VoterResponse::Observed(_) | VoterResponse::Amnesia if is_over => None,
             VoterResponse::Observed(shown) => {
-                let is_twin = |&other: &VoterIndex| {
+                let is_duplicate = |&other: &VoterIndex| {
                     other != voter
                         && self.shown[other].is_some_and(|theirs| theirs.run.process == shown.run.process)
                 };
                 let missing = shown.memory.missing_age(self.longest_ttl());
                 let minds_age =
                     self.list.version().stage == ListStage::Former && self.list.present().contains(voter);
-                if let Some(twin) = self.living().iter().find(is_twin) {
-                    Some(ChangeObstacle::SameServer(twin))
+                if let Some(duplicate) = self.living().iter().find(is_duplicate) {
+                    Some(ChangeObstacle::SameServer(duplicate))
                 } else if !shown.memory.has_floor && !planted.has(Bug::MarkedWithoutFloor) {
                     Some(ChangeObstacle::NoFloor)
                 } else {

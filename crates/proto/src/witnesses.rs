@@ -27,7 +27,7 @@ pub struct Primary<Id> {
 
 /// The answer of one witness.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Testimony<Id> {
+pub struct WitnessReport<Id> {
     /// The identifier that the witness gives itself. Two addresses may lead to one witness.
     pub witness: Id,
     /// Whom it names.
@@ -76,7 +76,7 @@ impl Witnesses {
     pub fn verdict<'a, Id: Eq>(
         &mut self,
         now: Moment,
-        answers: &'a [Testimony<Id>],
+        answers: &'a [WitnessReport<Id>],
     ) -> Option<&'a Primary<Id>> {
         let newest = &answers.iter().max_by_key(|answer| answer.primary.epoch)?.primary;
         let have_begun_anew = support(answers, newest) == self.count
@@ -93,8 +93,8 @@ impl Witnesses {
 }
 
 /// How many different witnesses name this primary.
-fn support<Id: Eq>(answers: &[Testimony<Id>], primary: &Primary<Id>) -> usize {
-    let is_first = |&(index, answer): &(usize, &Testimony<Id>)| {
+fn support<Id: Eq>(answers: &[WitnessReport<Id>], primary: &Primary<Id>) -> usize {
+    let is_first = |&(index, answer): &(usize, &WitnessReport<Id>)| {
         answers[..index].iter().all(|earlier| earlier.witness != answer.witness)
     };
     answers.iter().enumerate().filter(is_first).filter(|(_, answer)| answer.primary == *primary).count()

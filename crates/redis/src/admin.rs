@@ -18,7 +18,7 @@ pub use self::listeners::Listeners;
 pub use self::removal::Removal;
 pub(crate) use self::survey::Owner;
 use self::survey::surveyed;
-pub use self::survey::{Stamp, Survey, SurveyedKey, SurveyedRecord};
+pub use self::survey::{Fingerprint, Survey, SurveyedKey, SurveyedRecord};
 
 /// Elections that one script reads or removes at most.
 const ELECTIONS_PER_SCRIPT: usize = 100;
@@ -58,7 +58,7 @@ impl Voter {
             }
         }
         let mut survey = survey.ok_or_else(|| VoterError::new(VoterErrorKind::Malformed))?;
-        survey.stamp.fields = fields;
+        survey.fingerprint.fields = fields;
         Ok(survey)
     }
 

@@ -101,8 +101,8 @@ impl VoterConnection {
                 state.released.push(ballot);
             }
             let may_go = state.has_room();
-            let is_only_one = state.under_way == 0;
-            state.under_way += usize::from(may_go);
+            let is_only_one = state.in_flight == 0;
+            state.in_flight += usize::from(may_go);
             state.is_sending |= may_go;
             if may_go && is_only_one && !matches!(asked.request.operation, Operation::Observe { .. }) {
                 drop(state);
@@ -153,7 +153,7 @@ fn go_on(queue: &QueueHandle, mut state: MutexGuard<'_, Queue>) {
     }
     let batch = state.next();
     if !batch.is_empty() {
-        state.under_way += 1;
+        state.in_flight += 1;
         state.is_sending = true;
         drop(state);
         runtime.spawn(InFlightPermit::new(queue, &batch).take(batch, Unsent(queue.clone())));
@@ -273,7 +273,7 @@ impl Drop for InFlightPermit {
                 state.released.clear();
             }
         }
-        state.under_way -= 1;
+        state.in_flight -= 1;
         go_on(&self.queue, state);
         for (waiting, reply) in taken_back {
             let _ = waiting.reply_to.send(reply);

@@ -230,7 +230,7 @@ impl Members {
         last: Option<&MemberAnswer>,
     ) -> Option<&'a MemberAnswer> {
         let ours = newest(answers.iter().filter(|answer| self.is_configured(&answer.address))).or(last)?;
-        let is_ours = |id: &String| *id == ours.testimony.witness || ours.ids.contains(id);
+        let is_ours = |id: &String| *id == ours.witness_report.witness || ours.ids.contains(id);
         newest(answers.iter().filter(|Answer { address, result, .. }| {
             self.is_configured(address) || result.as_ref().is_ok_and(|answer| answer.ids.iter().any(is_ours))
         }))
@@ -245,7 +245,9 @@ impl Members {
         Box::pin(async move {
             let mut result = member::ask(&member, &self.group, self.slot, timeout).await;
             // The address of a dead Sentinel may now be that of another deployment, whose epochs say nothing.
-            if result.as_ref().is_ok_and(|said| peer.as_ref().is_some_and(|id| *id != said.testimony.witness))
+            if result
+                .as_ref()
+                .is_ok_and(|said| peer.as_ref().is_some_and(|id| *id != said.witness_report.witness))
             {
                 result = Err(VoterError::new(VoterErrorKind::Witnesses)
                     .with_problem("another Sentinel responds there than the one that was listed")
@@ -272,11 +274,11 @@ impl Members {
         }
         let highest = lock(&self.rule).witnesses().highest_epoch();
         let said = answers.iter().map(|(member, answer)| match answer {
-            Ok(MemberAnswer { testimony, address, .. }) if testimony.primary.epoch < highest => {
+            Ok(MemberAnswer { witness_report, address, .. }) if witness_report.primary.epoch < highest => {
                 format!(
                     "{member} names {} of epoch {}, but epoch {highest} was seen",
                     address.server(),
-                    testimony.primary.epoch
+                    witness_report.primary.epoch
                 )
             }
             Ok(answer) => format!("{member} names {}", answer.address.server()),
@@ -325,5 +327,5 @@ fn newest<'a>(answers: impl IntoIterator<Item = &'a Answer>) -> Option<&'a Membe
     answers
         .into_iter()
         .filter_map(|answer| answer.result.as_ref().ok())
-        .max_by_key(|answer| answer.testimony.primary.epoch)
+        .max_by_key(|answer| answer.witness_report.primary.epoch)
 }

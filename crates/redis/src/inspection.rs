@@ -3,7 +3,7 @@
 //! Nothing is written. Rights are tested by commands that fail or do nothing after the server has checked the rights
 //! (probe.lua): the documented user may not call `ACL DRYRUN`, and Redis 6.2 does not have it.
 
-mod census;
+mod backends;
 mod diagnosis;
 mod sentinel;
 
@@ -19,7 +19,7 @@ use super::error::{VoterError, VoterErrorKind};
 use super::redis::{PROBE, VoterConnection};
 use super::{Scope, Voter, products};
 
-pub use self::census::ServerBehind;
+pub use self::backends::Backend;
 
 /// After this time without a result the search for a cause begins, so that a silent server costs one timeout, not two.
 const HEAD_START: Duration = Duration::from_secs(1);
@@ -36,7 +36,7 @@ pub struct Inspection {
     /// The rights that the user lacks, as in an ACL.
     pub lacking: Vec<String>,
     /// Whether the user may clean up old records (`HSCAN`, `HDEL`); nothing else depends on that.
-    pub may_tidy: bool,
+    pub may_clean_up: bool,
     /// Commands that are allowed and fail nevertheless, and why.
     pub failing: Vec<(String, VoterError)>,
     /// `repl-backlog-ttl` in seconds; `None` if the server does not say.
@@ -48,21 +48,21 @@ pub struct Inspection {
 }
 
 /// Rights that the first release did not need.
-const TIDYING: [&str; 2] = ["+hdel", "+hscan"];
+const CLEANUP_RIGHTS: [&str; 2] = ["+hdel", "+hscan"];
 /// The right to notify others of a release. The scripts go on without it.
-const NOTIFYING: &str = "+publish";
+const NOTIFY_RIGHT: &str = "+publish";
 
 impl Inspection {
     /// The missing rights without which the voter does not vote.
     #[must_use]
     pub fn lacking_to_vote(&self) -> Vec<&str> {
-        self.lacking.iter().map(String::as_str).filter(|right| *right != NOTIFYING).collect()
+        self.lacking.iter().map(String::as_str).filter(|right| *right != NOTIFY_RIGHT).collect()
     }
 
     /// Whether the user may notify others of a release.
     #[must_use]
     pub fn may_notify(&self) -> bool {
-        !self.lacking.iter().any(|right| right == NOTIFYING)
+        !self.lacking.iter().any(|right| right == NOTIFY_RIGHT)
     }
 }
 
@@ -101,9 +101,9 @@ impl Voter {
             let facts = facts(connection, &mut lacking).await?;
             let clock_offset_us = offset_us(&facts, asked, clock::now().at);
             let mut failing = rights(connection, scope, &mut lacking).await?;
-            let may_tidy = !lacking.iter().any(|right| TIDYING.contains(&right.as_str()));
-            lacking.retain(|right| !TIDYING.contains(&right.as_str()));
-            let channels = [scope.hint_channel().to_owned()];
+            let may_clean_up = !lacking.iter().any(|right| CLEANUP_RIGHTS.contains(&right.as_str()));
+            lacking.retain(|right| !CLEANUP_RIGHTS.contains(&right.as_str()));
+            let channels = [scope.notification_channel().to_owned()];
             let listeners = connection.listeners(&channels).await.ok();
             let backlog_ttl = connection.backlog_ttl().await;
             let deaf = connection.subscribe(&channels).await.err();
@@ -120,7 +120,7 @@ impl Voter {
                 facts,
                 clock_offset_us,
                 lacking,
-                may_tidy,
+                may_clean_up,
                 failing,
                 backlog_ttl,
                 subscription_error: deaf,
@@ -170,7 +170,7 @@ async fn rights(
 ) -> Result<Vec<(String, VoterError)>, VoterError> {
     let keys = [scope.memory_key(), scope.record_key(), scope.lease_key()];
     let all_keys = format!("~{}*", connection.naming.key(scope.prefix()));
-    let refused = match connection.run_admin(&PROBE, &keys, &[scope.hint_channel()]).await {
+    let refused = match connection.run_admin(&PROBE, &keys, &[scope.notification_channel()]).await {
         Ok(refused) => refused,
         Err(failure) if failure.kind == VoterErrorKind::NoPerm && failure.advice().0.contains("key") => {
             lacking.push(all_keys);
@@ -188,7 +188,7 @@ async fn rights(
             Some(Denial::Place) => lacking.push(all_keys.clone()),
             None => {
                 let (code, message) = error.split_once(' ').unwrap_or((error, ""));
-                let error = products::trouble_of_script(code, message);
+                let error = products::classify_script_error(code, message);
                 let error = if error.is_disabled_command() { VoterError::disabled(command) } else { error };
                 if failing.iter().all(|(known, _)| known != command) {
                     failing.push((command.clone(), error));

@@ -100,7 +100,7 @@ impl ConnectedVoter {
                 self.is_cluster.store(false, Ordering::Relaxed);
             }
         })?;
-        let primary = named.testimony.primary.clone();
+        let primary = named.witness_report.primary.clone();
         let epoch = if members.group.has_witnesses() { primary.epoch } else { 0 };
         let run_id = Arc::new(Mutex::new(named.run_id.clone()));
         let naming = Naming { primary: Some(primary), epoch, run_id, key_prefix: members.key_prefix.clone() };
@@ -173,12 +173,12 @@ impl ConnectedVoter {
         let members = self.kind.members().filter(|members| members.group.has_witnesses());
         let (Some(members), Some(primary)) = (members, &connection.naming.primary) else { return Ok(()) };
         let named = members.find(timeout).await?;
-        if named.testimony.primary == *primary {
+        if named.witness_report.primary == *primary {
             lock(&connection.naming.run_id).clone_from(&named.run_id);
             return Ok(());
         }
         connection.set_broken();
-        let (address, from, to) = (named.address.server(), primary.epoch, named.testimony.primary.epoch);
+        let (address, from, to) = (named.address.server(), primary.epoch, named.witness_report.primary.epoch);
         Err(VoterError::with(VoterErrorKind::Witnesses, format!("from epoch {from} to {to}"))
             .with_problem(&format!("its witnesses report a failover or a resharding, and name {address}"))
             .with_remedy("nothing to do: that server is used from now on"))

@@ -52,14 +52,14 @@ use self::shared_connection::ConnectionState;
 use self::subscriptions::{ChangedChannels, Listener};
 use self::transport::Route;
 
-pub use self::admin::{Listeners, Removal, Stamp, Survey, SurveyedKey, SurveyedRecord};
+pub use self::admin::{Fingerprint, Listeners, Removal, Survey, SurveyedKey, SurveyedRecord};
 pub use self::error::{VoterError, VoterErrorKind};
 pub use self::group::{GroupSurvey, MemberAnswer};
-pub use self::inspection::{Inspection, ServerBehind};
+pub use self::inspection::{Backend, Inspection};
 pub use self::lanes::Lane;
 pub use self::naming::{
-    InvalidText, MAX_SLOTS, check_election, check_key_prefix, check_text_for_people, check_voter,
-    is_dns_label, object_name, slot_name, without_slot,
+    InvalidText, MAX_SLOTS, check_display_text, check_election, check_key_prefix, check_voter, is_dns_label,
+    object_name, slot_name, without_slot,
 };
 pub use self::notes::{
     MAX_MEMBER_BYTES, MAX_MEMBERS, MAX_NOTE_BYTES, MAX_NOTE_TTL, MAX_NOTES, Note, NotesAbout, NotesKey,

@@ -14,7 +14,7 @@ const KEY_PREFIX_LIMIT: usize = 64;
 /// A voter's name is a label of metrics, and every voter stores it.
 const VOTER_LIMIT: usize = 63;
 /// The length of the longest DNS name; names for people need no more.
-const PEOPLE_LIMIT: usize = 253;
+const MAX_DISPLAY_NAME_LENGTH: usize = 253;
 
 /// A name that breaks a rule.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -60,9 +60,9 @@ pub fn check_voter(name: &str) -> Result<(), InvalidText> {
 /// # Errors
 ///
 /// If it is too long or has control characters.
-pub fn check_text_for_people(text: &str) -> Result<(), InvalidText> {
-    let is_fit = text.len() <= PEOPLE_LIMIT && !text.chars().any(char::is_control);
-    let rule = || format!("must be at most {PEOPLE_LIMIT} bytes without control characters");
+pub fn check_display_text(text: &str) -> Result<(), InvalidText> {
+    let is_fit = text.len() <= MAX_DISPLAY_NAME_LENGTH && !text.chars().any(char::is_control);
+    let rule = || format!("must be at most {MAX_DISPLAY_NAME_LENGTH} bytes without control characters");
     fit(is_fit, rule, "choose a shorter name on one line")
 }
 

@@ -82,7 +82,7 @@ impl Scope {
 }
 
 /// How many notes are kept, how long they may be, and the channel to notify.
-struct Writing<'a> {
+struct WriteRequest<'a> {
     max: usize,
     longest: usize,
     channel: &'a str,
@@ -118,8 +118,8 @@ impl Voter {
         tell: Option<&Scope>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
-        let channel = tell.map_or("", Scope::hint_channel);
-        self.write(writes, Writing { max: MAX_NOTES, longest: MAX_NOTE_BYTES, channel }, timeout).await
+        let channel = tell.map_or("", Scope::notification_channel);
+        self.write(writes, WriteRequest { max: MAX_NOTES, longest: MAX_NOTE_BYTES, channel }, timeout).await
     }
 
     /// Announces a member of a group if one is given, and returns all members. A group may have more members than there
@@ -137,14 +137,14 @@ impl Voter {
     ) -> Result<Vec<Note>, VoterError> {
         let key = NotesKey(format!("{}:members:{group}", scope.memory_key()));
         let notes = member.map_or(&[][..], std::slice::from_ref);
-        let writing = Writing { max: MAX_MEMBERS, longest: MAX_MEMBER_BYTES, channel: "" };
+        let writing = WriteRequest { max: MAX_MEMBERS, longest: MAX_MEMBER_BYTES, channel: "" };
         Ok(self.write(&[(&key, notes)], writing, timeout).await?.pop().unwrap_or_default())
     }
 
     async fn write(
         &self,
         writes: &[(&NotesKey, &[Note])],
-        Writing { max, longest, channel }: Writing<'_>,
+        WriteRequest { max, longest, channel }: WriteRequest<'_>,
         timeout: Duration,
     ) -> Result<Vec<Vec<Note>>, VoterError> {
         let is_unfit =

@@ -116,7 +116,7 @@ local function is_as_seen(record, reason, version)
   return version == record.version and (reason ~= 'released' or record.released)
 end
 
-function operations.grant(request, record, key, ballot, ttl, reason, term, instance, version, stood_still, who)
+function operations.grant(request, record, key, ballot, ttl, reason, term, instance, version, stayed_unchanged, who)
   ttl, term, version = numbers.parse_ttl(ttl), numbers.parse(term, 'the term'), numbers.parse(version, 'the version')
   marking.mark_memory(request, false)
   local is_adopt, is_instance_seen = reason == 'adopt', instance == memory[':instance']
@@ -140,7 +140,7 @@ function operations.grant(request, record, key, ballot, ttl, reason, term, insta
     return 'refused\tchanged'
   elseif key == 'foreign' then
     return 'refused\tforeign'
-  elseif key == 'holder' and stood_still ~= '1' then
+  elseif key == 'holder' and stayed_unchanged ~= '1' then
     return 'refused\theld'
   else
     -- An adopted voter leaves out its floor, so that new voters show the leader's term. The next grant exceeds it all the same.

@@ -16,7 +16,7 @@ const MAX_CONCURRENT_READS: usize = 16;
 
 /// The reads of each file that have not returned: each has a reference. Threads that read never lock this mutex: if the
 /// program forked meanwhile, the child would find it locked forever.
-static UNDER_WAY: Mutex<BTreeMap<PathBuf, Weak<()>>> = Mutex::new(BTreeMap::new());
+static IN_FLIGHT: Mutex<BTreeMap<PathBuf, Weak<()>>> = Mutex::new(BTreeMap::new());
 
 /// Reads a file on a thread of its own. An error is a sentence that begins with the path.
 pub(super) async fn read<T: Send + 'static>(
@@ -24,11 +24,11 @@ pub(super) async fn read<T: Send + 'static>(
     how: fn(&Path) -> Result<T, FileError>,
 ) -> Result<T, String> {
     let hangs = || format!("{} cannot be read in time: does its file system answer?", file.display());
-    let Some(under_way) = begin(file) else { return Err(hangs()) };
+    let Some(in_flight) = begin(file) else { return Err(hangs()) };
     let path = file.to_owned();
     let reading = tokio::task::spawn_blocking(move || {
         let read = how(&path);
-        drop(under_way);
+        drop(in_flight);
         read
     });
     match tokio::time::timeout(LIMIT, reading).await {
@@ -40,12 +40,12 @@ pub(super) async fn read<T: Send + 'static>(
 
 /// `None` if too many reads have begun.
 fn begin(file: &Path) -> Option<Arc<()>> {
-    let mut under_way = UNDER_WAY.lock().unwrap_or_else(PoisonError::into_inner);
-    under_way.retain(|_, reads| reads.strong_count() > 0);
-    let others = under_way.get(file).and_then(Weak::upgrade);
+    let mut in_flight = IN_FLIGHT.lock().unwrap_or_else(PoisonError::into_inner);
+    in_flight.retain(|_, reads| reads.strong_count() > 0);
+    let others = in_flight.get(file).and_then(Weak::upgrade);
     let this = others.unwrap_or_else(|| {
         let first = Arc::default();
-        under_way.insert(file.to_owned(), Arc::downgrade(&first));
+        in_flight.insert(file.to_owned(), Arc::downgrade(&first));
         first
     });
     (Arc::strong_count(&this) <= MAX_CONCURRENT_READS).then_some(this)
@@ -71,10 +71,10 @@ mod tests {
         for refused in futures_util::future::join_all(tries).await {
             assert!(refused.unwrap_err().ends_with("does its file system answer?"));
         }
-        let under_way = || UNDER_WAY.lock().unwrap().get(&file).map_or(0, Weak::strong_count);
-        assert_eq!(under_way(), MAX_CONCURRENT_READS);
+        let in_flight = || IN_FLIGHT.lock().unwrap().get(&file).map_or(0, Weak::strong_count);
+        assert_eq!(in_flight(), MAX_CONCURRENT_READS);
         std::fs::remove_file(&file).unwrap();
-        while under_way() > 0 {
+        while in_flight() > 0 {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         assert_eq!(read(&file, hang).await, Ok(true));

@@ -102,7 +102,7 @@ impl VoterConnection {
             });
         let (connection, driver) = MultiplexedConnection::new_with_config(&info(&login), stream, config)
             .await
-            .map_err(|error| trouble_of(&error))?;
+            .map_err(|error| classify_error(&error))?;
         let driver = tokio::spawn(driver).abort_handle();
         Ok(Self {
             connection,
@@ -222,7 +222,7 @@ impl VoterConnection {
         let Ok(response) = tokio::time::timeout(self.command_timeout, response).await else {
             return Err(VoterError::new(VoterErrorKind::Timeout));
         };
-        response.map_err(|error| self.noted(trouble_of(&error), &error))
+        response.map_err(|error| self.noted(classify_error(&error), &error))
     }
 
     /// The server's version, as the server reports it.
@@ -279,7 +279,7 @@ impl VoterConnection {
         let reply = self.connection.clone().send_packed_command(command).await;
         reply
             .inspect(|_| self.liveness.note_response(sent))
-            .map_err(|error| self.noted(trouble_of(&error), &error))
+            .map_err(|error| self.noted(classify_error(&error), &error))
     }
 
     fn responses(&self, reply: Value, count: usize) -> Result<Vec<String>, VoterError> {
@@ -301,7 +301,7 @@ impl VoterConnection {
     /// Marks the connection as broken if the server demands another login, has no connections left, or has lost the slot.
     fn refused(&self, code: &str, details: Option<&str>) -> VoterError {
         let details = details.unwrap_or_default();
-        let mut error = products::trouble_of_script(code, details);
+        let mut error = products::classify_script_error(code, details);
         if let Some(prefix) =
             self.naming.key_prefix.as_ref().filter(|_| code == "NOPERM" && details.contains(" key"))
         {
@@ -349,7 +349,7 @@ fn info(login: &Login<'_>) -> RedisConnectionInfo {
 
 type SharedError = Arc<dyn std::error::Error + Send + Sync>;
 
-fn trouble_of(error: &RedisError) -> VoterError {
+fn classify_error(error: &RedisError) -> VoterError {
     if let Some(code) = error.code() {
         return VoterError::of_server(code, error.detail().unwrap_or_default());
     }

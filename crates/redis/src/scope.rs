@@ -128,7 +128,7 @@ impl Scope {
 
     /// The channel of the election's release notifications.
     #[must_use]
-    pub fn hint_channel(&self) -> &str {
+    pub fn notification_channel(&self) -> &str {
         &self.keys.notification
     }
 }

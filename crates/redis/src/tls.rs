@@ -29,7 +29,7 @@ use super::settings::{TlsIdentity, TlsSettings};
 const SYSTEM_ROOTS_TTL: Duration = Duration::from_mins(1);
 
 /// The operating system's authorities, and when they were read.
-struct Kept {
+struct CachedRoots {
     roots: Arc<RootCertStore>,
     since: Moment,
 }
@@ -116,13 +116,16 @@ async fn roots_of(file: &Path) -> Result<(Arc<RootCertStore>, Vec<CertificateDer
 
 async fn system_roots() -> Result<Arc<RootCertStore>, VoterError> {
     // No mutex: if the program forked while a thread reads, the child would wait for that thread forever.
-    static KEPT: ArcSwapOption<Kept> = ArcSwapOption::const_empty();
-    let read = tokio::task::spawn_blocking(|| kept_or_read(&KEPT, SYSTEM_ROOTS_TTL)).await;
+    static CACHE: ArcSwapOption<CachedRoots> = ArcSwapOption::const_empty();
+    let read = tokio::task::spawn_blocking(|| cached_or_read(&CACHE, SYSTEM_ROOTS_TTL)).await;
     read.map_err(|error| tls_error(error.to_string()))?
 }
 
 /// Blocks. If a caller runs out of time, the next one gets what was read.
-fn kept_or_read(kept: &ArcSwapOption<Kept>, longest: Duration) -> Result<Arc<RootCertStore>, VoterError> {
+fn cached_or_read(
+    kept: &ArcSwapOption<CachedRoots>,
+    longest: Duration,
+) -> Result<Arc<RootCertStore>, VoterError> {
     let now = clock::now().at;
     if let Some(known) = kept.load().as_ref().filter(|known| now.leader_elapsed(known.since) < longest) {
         return Ok(Arc::clone(&known.roots));
@@ -135,7 +138,7 @@ fn kept_or_read(kept: &ArcSwapOption<Kept>, longest: Duration) -> Result<Arc<Roo
         ));
     }
     let roots = Arc::new(roots);
-    kept.store(Some(Arc::new(Kept { roots: Arc::clone(&roots), since: now })));
+    kept.store(Some(Arc::new(CachedRoots { roots: Arc::clone(&roots), since: now })));
     Ok(roots)
 }
 
@@ -161,7 +164,7 @@ mod tests {
     #[test]
     fn the_authorities_of_the_system_are_not_read_at_every_connection() {
         let kept = ArcSwapOption::const_empty();
-        let read = |longest| kept_or_read(&kept, longest);
+        let read = |longest| cached_or_read(&kept, longest);
         let (Ok(first), Ok(second)) = (read(SYSTEM_ROOTS_TTL), read(SYSTEM_ROOTS_TTL)) else {
             // Only a machine that has none cannot show it.
             assert!(rustls_native_certs::load_native_certs().certs.is_empty());

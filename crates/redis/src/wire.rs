@@ -51,7 +51,7 @@ impl<F: FnMut(&str)> Arguments<F> {
                 let claim = options.claim.map(|claim| claim_text(claim, scope)).unwrap_or_default();
                 self.show(format_args!("{marks}{unused}{unchanged}{claim}"));
             }
-            Operation::Grant { ballot, ttl, seen, key_did_not_expire: key_stood_still, term } => {
+            Operation::Grant { ballot, ttl, seen, key_did_not_expire, term } => {
                 self.show(ballot);
                 self.ms(ttl);
                 let (mode, term) = match term {
@@ -64,7 +64,7 @@ impl<F: FnMut(&str)> Arguments<F> {
                 self.show(term);
                 self.instance(Some(seen.instance));
                 self.show(seen.version);
-                self.flag(key_stood_still);
+                self.flag(key_did_not_expire);
                 self.text(who);
             }
             Operation::Confirm { ballot, term, ttl } => {

@@ -39,7 +39,7 @@ pub struct ElectionProgress {
     /// Others are or were ahead of this lock in its queue.
     pub is_queued: bool,
     /// A single try need not go on: young voters, or a holder that may have crashed, have to be waited for.
-    pub is_hopeless: bool,
+    pub cannot_succeed: bool,
     /// A lock campaigns, or has given up and waits for the voters to take its marks.
     pub is_trying: bool,
     /// The data of another configuration, for as long as it makes this candidate inert.

@@ -17,8 +17,8 @@ mod follow_ups;
 mod inertness;
 mod inputs;
 mod leadership;
+mod linger;
 mod other_leader;
-mod parting;
 mod queueing;
 mod quorum_log;
 mod releasing;
@@ -41,7 +41,7 @@ pub(super) use self::event_loop::{Running, run};
 use self::follow_ups::{FollowUp, FollowUps};
 use self::inertness::Inertness;
 use self::leadership::Leadership;
-use self::parting::Parting;
+use self::linger::Linger;
 use self::queueing::Queueing;
 use self::quorum_log::QuorumLog;
 use self::releasing::Releasing;
@@ -95,7 +95,7 @@ struct Driver<V: ?Sized, W> {
     leadership: Leadership<W>,
     /// A release whose result has not been logged yet.
     releasing: Option<Box<Releasing>>,
-    parting: Parting,
+    linger: Linger,
 
     // What is reported. No decision of the core depends on these.
     reporter: Reporter,
@@ -131,7 +131,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             attempts: Attempts::new(member),
             leadership: Leadership::new(work, timing.ttl, *drain_timeout),
             releasing: None,
-            parting: Parting::default(),
+            linger: Linger::default(),
             reporter: Reporter::new(handle, voter_health, metrics_sink, progress, lock_log),
             predecessor: Predecessor::new(Arc::clone(&candidate_info.voters), timing.ttl),
             inertness: Inertness::default(),

@@ -44,12 +44,12 @@ pub(super) struct InFlight<V: ?Sized> {
     randomness: SystemRandomness,
     open: Vec<(SentRequest, BoxFuture<Reply>)>,
     /// How many of them, from the oldest on, have been sent.
-    gone_out: usize,
+    sent_count: usize,
 }
 
 impl<V: VoterPort + ?Sized> InFlight<V> {
     pub(super) fn new(voters: Vec<Arc<V>>, timeout: Duration) -> Result<Self, getrandom::Error> {
-        Ok(Self { voters, timeout, randomness: SystemRandomness::new()?, open: Vec::new(), gone_out: 0 })
+        Ok(Self { voters, timeout, randomness: SystemRandomness::new()?, open: Vec::new(), sent_count: 0 })
     }
 
     /// Adds a request. [`next`](Self::next) sends it, at once or `after` a while, and returns its response.
@@ -85,10 +85,10 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
 
     /// Sends new requests first, in their order.
     fn poll_next(&mut self, context: &mut Context<'_>) -> Poll<Box<CompletedRequest>> {
-        let waited_for = self.gone_out;
-        while self.gone_out < self.open.len() {
-            self.gone_out += 1;
-            if let Some(answered) = self.poll_one(self.gone_out - 1, context) {
+        let waited_for = self.sent_count;
+        while self.sent_count < self.open.len() {
+            self.sent_count += 1;
+            if let Some(answered) = self.poll_one(self.sent_count - 1, context) {
                 return Poll::Ready(answered);
             }
         }
@@ -103,7 +103,7 @@ impl<V: VoterPort + ?Sized> InFlight<V> {
             // Frees memory: of thousands of elections hardly one has open requests at a time.
             self.open = Vec::new();
         }
-        self.gone_out -= 1;
+        self.sent_count -= 1;
         Some(Box::new(CompletedRequest { sent, reply }))
     }
 

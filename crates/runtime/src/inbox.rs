@@ -27,7 +27,7 @@ struct InboxState {
     /// Those that wait for a round of verification to begin.
     callers: Vec<Caller>,
     /// Something was posted since the task last took the desired state.
-    has_news: bool,
+    has_update: bool,
     is_closed: bool,
     task: Option<Waker>,
 }
@@ -44,7 +44,7 @@ impl Inbox {
             desired: DesiredState::INITIAL,
             resignations: Vec::new(),
             callers: Vec::new(),
-            has_news: false,
+            has_update: false,
             is_closed: false,
             task: None,
         })));
@@ -84,7 +84,7 @@ impl Inbox {
     fn post(&self, change: impl FnOnce(&mut InboxState)) {
         let mut state = self.state();
         change(&mut state);
-        state.has_news = true;
+        state.has_update = true;
         let task = state.task.take();
         drop(state);
         if let Some(task) = task {
@@ -101,7 +101,7 @@ impl InboxReader {
     /// The desired state. [`Self::changed`] returns only after the next post.
     pub(crate) fn take_desired(&self) -> DesiredState {
         let mut state = self.0.state();
-        state.has_news = false;
+        state.has_update = false;
         state.desired
     }
 
@@ -114,7 +114,7 @@ impl InboxReader {
         // Cooperative, so that a flood of posts cannot keep other tasks from running.
         cooperative(poll_fn(|context| {
             let mut state = self.0.state();
-            if std::mem::take(&mut state.has_news) {
+            if std::mem::take(&mut state.has_update) {
                 return Poll::Ready(state.desired);
             }
             if !state.task.as_ref().is_some_and(|task| task.will_wake(context.waker())) {

@@ -48,7 +48,7 @@ pub(crate) struct ObservedLeader {
     pub(super) ballot: Ballot,
     pub(super) leader: Leader,
     /// When a voter last showed that it had renewed.
-    pub(super) last_sign: Moment,
+    pub(super) last_seen_alive: Moment,
     /// Its ttl, by its record.
     pub(super) ttl: Duration,
     /// Which member of a group it is.
@@ -58,12 +58,12 @@ pub(crate) struct ObservedLeader {
 impl ObservedLeader {
     /// Whether it may still lead: it renewed within O.
     pub(super) fn is_live(&self, now: Moment) -> bool {
-        now.observer_elapsed(self.last_sign) < observer_wait(self.ttl)
+        now.observer_elapsed(self.last_seen_alive) < observer_wait(self.ttl)
     }
 
     /// How long its lease lasts at most unless it is renewed.
     pub(super) fn lease_left(&self, now: Moment) -> Duration {
-        self.last_sign.plus(self.ttl).observer_elapsed(now)
+        self.last_seen_alive.plus(self.ttl).observer_elapsed(now)
     }
 }
 
@@ -86,7 +86,7 @@ pub struct VoterState {
 #[derive(Default)]
 struct Voter {
     is_reachable: bool,
-    is_twin: bool,
+    is_duplicate: bool,
     shown: Option<LastObservation>,
     held_until: Option<Moment>,
     round_trip: Option<Duration>,
@@ -115,9 +115,9 @@ impl Voter {
             is_own,
             is_released: observation.seen.released,
         });
-        let (is_reachable, is_twin) = (view.reachable, view.same_server.is_some());
+        let (is_reachable, is_duplicate) = (view.reachable, view.same_server.is_some());
         let VoterView { held_until, round_trip, .. } = view;
-        Self { is_reachable, is_twin, shown, held_until, round_trip, clock_offset, version, error }
+        Self { is_reachable, is_duplicate, shown, held_until, round_trip, clock_offset, version, error }
     }
 }
 
@@ -240,7 +240,7 @@ impl Observations {
 
     /// The voters that are separate servers, as far as is known.
     pub(super) fn voters_distinct(&self) -> VoterSet {
-        self.voters_that(|voter| !voter.is_twin)
+        self.voters_that(|voter| !voter.is_duplicate)
     }
 
     pub(super) fn is_same_leader(&self, observed: Option<&ObservedLeader>) -> bool {
@@ -289,7 +289,7 @@ impl Observations {
 
 impl Voter {
     fn counts(&self) -> bool {
-        self.is_reachable && !self.is_twin
+        self.is_reachable && !self.is_duplicate
     }
 
     fn holds_us(&self, now: Moment) -> bool {

@@ -28,9 +28,9 @@ const SOON_OF_TTL: u32 = 2;
 struct PreviousLeader {
     ballot: Ballot,
     ttl: Duration,
-    last_sign: Moment,
-    /// It was seen to live at `last_sign`. Else a voter showed its record then, which may be that of a crashed leader.
-    is_sign_certain: bool,
+    last_seen_alive: Moment,
+    /// It was seen to live at `last_seen_alive`. Else a voter showed its record then, which may be that of a crashed leader.
+    was_seen_alive: bool,
     /// The memory in which each voter last showed the leader's record.
     records: BTreeMap<VoterIndex, Instance>,
     /// A voter has cleared up its record, because it had not been renewed for longer than its ttl.
@@ -40,12 +40,12 @@ struct PreviousLeader {
 }
 
 impl PreviousLeader {
-    fn new(ballot: Ballot, ttl: Duration, last_sign: Moment, end: End) -> Self {
+    fn new(ballot: Ballot, ttl: Duration, last_seen_alive: Moment, end: End) -> Self {
         Self {
             ballot,
             ttl,
-            last_sign,
-            is_sign_certain: false,
+            last_seen_alive,
+            was_seen_alive: false,
             records: BTreeMap::new(),
             is_cleared_up: false,
             is_silence_logged: false,
@@ -138,7 +138,7 @@ impl Predecessor {
     pub(super) fn was_ourselves(&mut self, ballot: Ballot, now: Moment, is_released: bool) {
         let end = if is_released { End::Released(now) } else { End::Lapsed };
         let ourselves = PreviousLeader::new(ballot, self.ttl, now, end);
-        self.seen = Some(Box::new(PreviousLeader { is_sign_certain: true, ..ourselves }));
+        self.seen = Some(Box::new(PreviousLeader { was_seen_alive: true, ..ourselves }));
         self.notified = None;
     }
 
@@ -171,11 +171,11 @@ impl Predecessor {
             seen.records.insert(voter, life);
             seen.ttl = observation.ttl.unwrap_or(self.ttl);
         }
-        let has_lapsed = received.leader_elapsed(seen.last_sign) >= seen.ttl;
+        let has_lapsed = received.leader_elapsed(seen.last_seen_alive) >= seen.ttl;
         if shown.released && !has_lapsed {
             self.released(voter, received);
         } else if renewed && !shown.released {
-            (seen.last_sign, seen.is_sign_certain) = (seen.last_sign.latest(received), true);
+            (seen.last_seen_alive, seen.was_seen_alive) = (seen.last_seen_alive.latest(received), true);
             // The leader still renews, so the notification was not about its release.
             self.notified = None;
             (seen.is_cleared_up, seen.is_silence_logged) = (false, false);
@@ -187,40 +187,40 @@ impl Predecessor {
     /// Notes that this leader last renewed at `latest` or before. A mark may prove that of a time before the first poll.
     pub(super) fn renewed_by(&mut self, ballot: Ballot, latest: Moment) {
         if let Some(seen) = self.seen.as_mut().filter(|seen| seen.ballot == ballot) {
-            seen.last_sign = seen.last_sign.earliest(latest);
+            seen.last_seen_alive = seen.last_seen_alive.earliest(latest);
         }
     }
 
     /// When the leader with this ballot last showed that it lives.
-    pub(super) fn last_sign(&self, ballot: Ballot) -> Option<Moment> {
-        self.seen.as_ref().filter(|seen| seen.ballot == ballot).map(|seen| seen.last_sign)
+    pub(super) fn last_seen_alive(&self, ballot: Ballot) -> Option<Moment> {
+        self.seen.as_ref().filter(|seen| seen.ballot == ballot).map(|seen| seen.last_seen_alive)
     }
 
     /// Whether the leader with this ballot has not renewed for so long that it may have crashed. True only once.
     pub(super) fn falls_silent(&mut self, ballot: Ballot, now: Moment) -> bool {
         let seen = self.seen.as_mut().filter(|seen| seen.ballot == ballot && !seen.is_silence_logged);
         let Some(seen) = seen else { return false };
-        seen.is_silence_logged = now.leader_elapsed(seen.last_sign) >= seen.ttl / SOON_OF_TTL;
+        seen.is_silence_logged = now.leader_elapsed(seen.last_seen_alive) >= seen.ttl / SOON_OF_TTL;
         seen.is_silence_logged
     }
 
     /// Why this candidate could be elected, and how long nobody had led, if that is known. Forgets the leader before.
     pub(super) fn succeeded(&mut self, now: Moment) -> (ElectionReason, Option<Duration>) {
         let notified = self.notified.take();
-        let Some(PreviousLeader { ttl, last_sign, is_sign_certain, is_cleared_up, end, .. }) =
+        let Some(PreviousLeader { ttl, last_seen_alive, was_seen_alive, is_cleared_up, end, .. }) =
             self.seen.take().map(|seen| *seen)
         else {
             return (ElectionReason::Vacant, None);
         };
         let since = |ended: Moment| Some(now.leader_elapsed(ended));
-        let is_soon = now.leader_elapsed(last_sign) < ttl / SOON_OF_TTL && !is_cleared_up;
+        let is_soon = now.leader_elapsed(last_seen_alive) < ttl / SOON_OF_TTL && !is_cleared_up;
         match end {
             End::Released(at) => (ElectionReason::Released, since(at)),
             End::Open { released, .. } if is_soon => {
-                (ElectionReason::Released, since(released.or(notified).unwrap_or(last_sign)))
+                (ElectionReason::Released, since(released.or(notified).unwrap_or(last_seen_alive)))
             }
             End::Open { .. } | End::Lapsed => {
-                (ElectionReason::Expired, since(last_sign).filter(|_| is_sign_certain))
+                (ElectionReason::Expired, since(last_seen_alive).filter(|_| was_seen_alive))
             }
         }
     }

@@ -29,7 +29,12 @@ impl Renewals {
     /// Notes that the validity was extended. If that completes the round under way, returns how long the renewal took,
     /// and how much of the validity before was left, as a share of the ttl. Later responses may extend the validity a
     /// little more, but a round counts once. (`until` is D after the deciding request was sent.)
-    pub(super) fn landed(&mut self, now: Moment, before: Moment, until: Moment) -> Option<(Duration, f64)> {
+    pub(super) fn on_acknowledged(
+        &mut self,
+        now: Moment,
+        before: Moment,
+        until: Moment,
+    ) -> Option<(Duration, f64)> {
         let sent = until.minus(leader_validity(self.ttl));
         self.open.take_if(|open| open.is_at_or_before(sent))?;
         let left = before.observer_elapsed(now);
@@ -50,10 +55,10 @@ mod tests {
         let until = |sent| at(sent).plus(leader_validity(ttl));
         let mut renewals = Renewals::new(ttl);
         assert!(!renewals.sent(at(2)));
-        let (took, headroom) = renewals.landed(at(3), until(0), until(2)).unwrap();
+        let (took, headroom) = renewals.on_acknowledged(at(3), until(0), until(2)).unwrap();
         assert_eq!(took, Duration::from_secs(1));
         assert!((headroom - 0.6898).abs() < 1e-9);
-        assert_eq!(renewals.landed(at(3), until(2), until(2)), None, "a round counts once");
+        assert_eq!(renewals.on_acknowledged(at(3), until(2), until(2)), None, "a round counts once");
         assert!(!renewals.sent(at(4)));
         assert!(renewals.sent(at(6)), "the one of second 4 has not landed");
         assert!(renewals.ended());

@@ -67,7 +67,7 @@ const NOTE_TTL_INTERVALS: u32 = 3;
 /// restart of all candidates.
 const FIRST_READ_TIMEOUTS: u32 = 4;
 /// How many voter timeouts it may take to read the notes if voters are silent: for the present read and the next.
-const DEAF_TIMEOUTS: u32 = 3;
+const SLOW_READ_TIMEOUTS: u32 = 3;
 /// How long it may take to write the last notes of a process.
 const LAST_NOTES_TIMEOUT: Duration = Duration::from_millis(200);
 
@@ -116,7 +116,7 @@ fn interval(ttl: Duration) -> Duration {
 
 /// After this time every running candidate has read the notes, even if it gets no notifications.
 fn all_have_read_after(ttl: Duration, note_store: &NoteStore) -> Duration {
-    interval(ttl) + note_store.timeout() * DEAF_TIMEOUTS
+    interval(ttl) + note_store.timeout() * SLOW_READ_TIMEOUTS
 }
 
 /// How long a new candidate waits for the notes, from its first request on.

@@ -79,7 +79,7 @@ impl Queues {
 
 /// What a waiter has learnt.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum QueueNews {
+enum QueueUpdate {
     Nothing,
     /// The lease is free, and nobody waits. The waiter has not entered the queue.
     NoQueue,
@@ -94,7 +94,7 @@ pub(crate) struct Turns {
     /// Is in the queue for as long as this exists.
     waiter: Option<DropGuard>,
     /// Until the turn has come.
-    news: Option<watch::Receiver<QueueNews>>,
+    update: Option<watch::Receiver<QueueUpdate>>,
     /// Ends the wait whatever the queue says.
     stop_waiting: CancellationToken,
     /// Since when all polls have shown the lease free, and with which term.
@@ -110,7 +110,7 @@ impl Turns {
             queues,
             releases,
             waiter: None,
-            news: None,
+            update: None,
             stop_waiting: CancellationToken::new(),
             idle: None,
             has_begun: false,
@@ -151,38 +151,39 @@ impl Turns {
     }
 
     pub(crate) fn is_awaited(&self) -> bool {
-        self.news.is_some()
+        self.update.is_some()
     }
 
     /// Leaves the queue. Returns the event for a core that still waited for its turn.
     pub(crate) fn leave(&mut self) -> Option<Event> {
         self.waiter = None;
-        self.news.take().map(|_| Event::Turn { has_waited: false })
+        self.update.take().map(|_| Event::Turn { has_waited: false })
     }
 
     /// Returns the event for the core when there is news. Dropping the future loses nothing.
     pub(crate) async fn next(&mut self) -> Event {
-        let Some(news) = &mut self.news else { return std::future::pending().await };
-        let news = if news.changed().await.is_ok() { *news.borrow_and_update() } else { QueueNews::Turn };
-        match news {
-            QueueNews::Nothing | QueueNews::Behind => {
+        let Some(update) = &mut self.update else { return std::future::pending().await };
+        let update =
+            if update.changed().await.is_ok() { *update.borrow_and_update() } else { QueueUpdate::Turn };
+        match update {
+            QueueUpdate::Nothing | QueueUpdate::Behind => {
                 self.has_met_others = true;
                 return Event::Wake;
             }
-            QueueNews::NoQueue => self.waiter = None,
-            QueueNews::Turn => {}
+            QueueUpdate::NoQueue => self.waiter = None,
+            QueueUpdate::Turn => {}
         }
-        self.news = None;
-        Event::Turn { has_waited: news == QueueNews::Turn }
+        self.update = None;
+        Event::Turn { has_waited: update == QueueUpdate::Turn }
     }
 
     fn enter(&mut self, visit: QueueVisit) -> Event {
-        let (left, (news, receiver)) = (CancellationToken::new(), watch::channel(QueueNews::Nothing));
+        let (left, (update, receiver)) = (CancellationToken::new(), watch::channel(QueueUpdate::Nothing));
         let (queues, releases) = (Arc::clone(&self.queues), self.releases.clone());
         (self.stop_waiting, self.idle) = (left.child_token(), None);
         let stop_waiting = self.stop_waiting.clone();
-        tokio::spawn(Waiter { queues, releases, news, stop_waiting, left: left.clone() }.run(visit));
-        (self.waiter, self.news) = (Some(left.drop_guard()), Some(receiver));
+        tokio::spawn(Waiter { queues, releases, update, stop_waiting, left: left.clone() }.run(visit));
+        (self.waiter, self.update) = (Some(left.drop_guard()), Some(receiver));
         Event::Queued
     }
 }
@@ -191,7 +192,7 @@ impl Turns {
 struct Waiter {
     queues: Arc<Queues>,
     releases: ReleaseListener,
-    news: watch::Sender<QueueNews>,
+    update: watch::Sender<QueueUpdate>,
     /// Also cancelled with `left`.
     stop_waiting: CancellationToken,
     left: CancellationToken,
@@ -238,7 +239,7 @@ impl Waiter {
             visited = ticket.visit(QueueVisit::Wait, timeout).await?;
         }
         if visited.is_none() {
-            self.report(QueueNews::NoQueue);
+            self.report(QueueUpdate::NoQueue);
             return Ok(());
         }
         self.give_turn().await;
@@ -256,7 +257,7 @@ impl Waiter {
         if ahead == 0 {
             return false;
         }
-        self.report(QueueNews::Behind);
+        self.report(QueueUpdate::Behind);
         let usual = (CHECK_INTERVAL_PER_PLACE * ahead).clamp(CHECK_INTERVAL, MAX_VISIT_INTERVAL);
         let mut check = pin!(tokio::time::sleep(check_in.unwrap_or(usual)));
         let mut is_second = ahead == 1;
@@ -286,10 +287,10 @@ impl Waiter {
     /// The core polls when it gets the turn, so no release may pass unheard after that.
     async fn give_turn(&self) {
         self.subscribe().await;
-        self.report(QueueNews::Turn);
+        self.report(QueueUpdate::Turn);
     }
 
-    fn report(&self, news: QueueNews) {
-        self.news.send_if_modified(|known| std::mem::replace(known, news) != news);
+    fn report(&self, update: QueueUpdate) {
+        self.update.send_if_modified(|known| std::mem::replace(known, update) != update);
     }
 }

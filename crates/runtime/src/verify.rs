@@ -61,7 +61,7 @@ pub(crate) struct Caller {
 /// The rounds of one election's task.
 pub(super) struct Rounds {
     last_request: u64,
-    under_way: Option<Box<Round>>,
+    in_flight: Option<Box<Round>>,
     /// Has the callers of the next round.
     inbox: Inbox,
 }
@@ -74,17 +74,17 @@ struct Round {
 
 impl Rounds {
     pub(super) fn new(inbox: Inbox) -> Self {
-        Self { last_request: 0, under_way: None, inbox }
+        Self { last_request: 0, in_flight: None, inbox }
     }
 
     /// Whether no round is under way.
     pub(super) fn is_idle(&self) -> bool {
-        self.under_way.is_none()
+        self.in_flight.is_none()
     }
 
     /// Returns a request for the core if callers wait and no round is under way that began less than `longest` ago.
     pub(super) fn begin(&mut self, now: Moment, longest: Duration) -> Option<u64> {
-        if self.under_way.as_ref().is_some_and(|round| now.leader_elapsed(round.begun) <= longest) {
+        if self.in_flight.as_ref().is_some_and(|round| now.leader_elapsed(round.begun) <= longest) {
             return None;
         }
         let mut callers = self.inbox.take_callers();
@@ -93,7 +93,7 @@ impl Rounds {
             return None;
         }
         self.last_request += 1;
-        self.under_way = Some(Box::new(Round { request: self.last_request, begun: now, callers }));
+        self.in_flight = Some(Box::new(Round { request: self.last_request, begun: now, callers }));
         Some(self.last_request)
     }
 
@@ -105,7 +105,7 @@ impl Rounds {
         confirmed: Option<Term>,
         mut promise: impl FnMut(Term, Duration) -> Option<Duration>,
     ) {
-        let ended = self.under_way.take_if(|round| round.request == request);
+        let ended = self.in_flight.take_if(|round| round.request == request);
         let callers = ended.into_iter().flat_map(|round| round.callers);
         for Caller { term, at_most, answer } in callers.filter(|caller| !caller.answer.is_closed()) {
             let verification = match confirmed {

@@ -20,7 +20,7 @@ use super::status::ForeignKey;
 /// Errors of one voter are logged no more often than this, even if they come and go or change their kind.
 pub(super) const MIN_LOG_INTERVAL: Duration = Duration::from_secs(10);
 
-const DEAF: &str =
+const SUBSCRIPTION_FAILED: &str =
     "cannot subscribe to release notifications of this voter, so a release there is noticed at the next poll";
 pub(super) const HIDDEN_SENTINELS: &str =
     "one Sentinel decides which server is this voter's primary, so a partition may make two leaders";
@@ -39,7 +39,7 @@ struct VoterEntry {
     electorate: Option<Arc<str>>,
     foreign_format: Option<String>,
     clock_offset: Option<f64>,
-    is_twin: bool,
+    is_duplicate: bool,
     /// At least one request to it has ended.
     is_heard: bool,
     /// The warnings that were last logged.
@@ -227,7 +227,7 @@ impl VoterHealth {
                 "subscription",
                 before.subscription,
                 &entry.warnings.subscription,
-                DEAF,
+                SUBSCRIPTION_FAILED,
                 "subscribed to release notifications of this voter again",
             ),
             (
@@ -265,28 +265,28 @@ impl VoterHealth {
 
     /// What is known about a voter now. Logs if it turns out to be the same server as another one.
     pub(super) fn state(&mut self, now: Now, voter: VoterIndex, view: &VoterView) -> VoterState {
-        let twin = view.same_server.map(|other| self.name(other).to_owned());
+        let duplicate = view.same_server.map(|other| self.name(other).to_owned());
         // One message names both voters.
         let is_reported =
-            view.same_server.and_then(|other| self.voters.get(other)).is_some_and(|other| other.is_twin);
+            view.same_server.and_then(|other| self.voters.get(other)).is_some_and(|other| other.is_duplicate);
         let Some(entry) = self.voters.get_mut(voter) else { return VoterState::default() };
-        if let Some(other) = &twin
-            && !entry.is_twin
+        if let Some(other) = &duplicate
+            && !entry.is_duplicate
             && !is_reported
             && self.log_source.is_first(&entry.log, ("server", "shared"), now.at)
         {
             tracing::error!(election = %self.log_source.election, voter = %entry.name, %other,
                 "two configured voters are the same server: neither counts");
         }
-        entry.is_twin = twin.is_some();
-        let twin =
-            twin.map(|other| Arc::from(format!("is the same server as the voter {other}: neither counts")));
+        entry.is_duplicate = duplicate.is_some();
+        let duplicate = duplicate
+            .map(|other| Arc::from(format!("is the same server as the voter {other}: neither counts")));
         VoterState {
             view: *view,
             is_own: false,
             clock_offset: entry.clock_offset,
             version: entry.version.clone(),
-            error: entry.errors.as_ref().and_then(|errors| errors.text.clone()).or(twin),
+            error: entry.errors.as_ref().and_then(|errors| errors.text.clone()).or(duplicate),
         }
     }
 }

@@ -39,10 +39,10 @@ pub fn with_former_voters(
                 return refuse(rule, "a name in both lists is one server, so give a new server a new name");
             }
             same.listed = Listed::Both;
-        } else if let Some(twin) = with_same_server(&old, &voters) {
+        } else if let Some(duplicate) = with_same_server(&old, &voters) {
             let rule = format!(
                 "must not name a server twice, and {name} and {} are both {server}, which would vote twice",
-                twin.name
+                duplicate.name
             );
             return refuse(
                 rule,

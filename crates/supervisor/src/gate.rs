@@ -124,12 +124,12 @@ mod tests {
 
     #[test]
     fn a_gate_whose_thread_is_gone_has_proven_nothing() {
-        let (orders, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
+        let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+        let mut remote = threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None);
         drop(receiver);
         assert!(!is_ready(&mut remote.close(EndReason::Resigned)));
-        let (orders, mut receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
-        let mut remote = threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None);
+        let (gate_commands, mut receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+        let mut remote = threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None);
         let mut stopping = remote.close(EndReason::Resigned);
         drop(receiver.try_recv().unwrap());
         assert!(!is_ready(&mut stopping), "dropped is not done");

@@ -18,7 +18,7 @@ use rustix::process::{getpriority_process, setpriority_process};
 /// A shell's exit code for a process that signal n ended is 128 + n.
 const SIGNALLED: i32 = 128;
 /// The nice value of a process that must be in time: before ordinary processes, behind those that keep the host alive.
-const HURRIED: i32 = -15;
+const HIGH_PRIORITY_NICE: i32 = -15;
 /// For a process that was ended by a signal without a name, one of real time.
 const UNNAMED_SIGNAL: ProcessExit = ProcessExit { code: 255, signal: None };
 
@@ -60,7 +60,7 @@ pub enum Reaped {
     /// A child was ended by a signal without a name. It is not known which child.
     Unnamed(ProcessExit),
     /// There are children, but none has ended.
-    StillThere,
+    StillRunning,
     /// There is no child, and so no descendant.
     NoneLeft,
 }
@@ -98,7 +98,7 @@ pub fn reap() -> Reaped {
             Ok(WaitStatus::Signaled(pid, signal, _)) => {
                 return Reaped::One(pid, ProcessExit::by_signal(signal));
             }
-            Ok(WaitStatus::StillAlive) => return Reaped::StillThere,
+            Ok(WaitStatus::StillAlive) => return Reaped::StillRunning,
             Err(Errno::EINVAL) => return Reaped::Unnamed(UNNAMED_SIGNAL),
             Err(Errno::ECHILD) => return Reaped::NoneLeft,
             // Stopped or continued children, which are not requested, and interruptions.
@@ -246,7 +246,7 @@ pub fn own_in_proc() -> io::Result<i32> {
 pub fn raise_priority() -> i32 {
     let given = getpriority_process(None).unwrap_or(0);
     // Ordinary users may not do this; then the margins have to suffice.
-    let _ = setpriority_process(None, given.min(HURRIED));
+    let _ = setpriority_process(None, given.min(HIGH_PRIORITY_NICE));
     given
 }
 

@@ -211,9 +211,9 @@ impl Shared {
 
     /// Packets are under way side by side, so that the delay of one does not add to that of the next.
     fn copy(&self, from: &TcpStream, to: &TcpStream, connection: &Connection) {
-        let (send, under_way) = sync_channel(MAX_IN_FLIGHT);
+        let (send, in_flight) = sync_channel(MAX_IN_FLIGHT);
         std::thread::scope(|scope| {
-            scope.spawn(|| connection.deliver(under_way, to));
+            scope.spawn(|| connection.deliver(in_flight, to));
             self.take(from, connection, send);
         });
     }
@@ -240,10 +240,10 @@ impl Shared {
 }
 
 impl Connection {
-    fn deliver(&self, under_way: Receiver<Packet>, mut to: &TcpStream) {
+    fn deliver(&self, in_flight: Receiver<Packet>, mut to: &TcpStream) {
         // Small packets must not wait for each other.
         let _ = to.set_nodelay(true);
-        for Packet { due, bytes } in under_way {
+        for Packet { due, bytes } in in_flight {
             std::thread::sleep(due.saturating_sub(boot()));
             if self.is_reset.load(Ordering::SeqCst) || to.write_all(&bytes).is_err() {
                 break;

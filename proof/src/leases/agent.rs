@@ -254,7 +254,7 @@ impl World {
         let Some(held) = &mut serving.held else { return };
         held.lease.check(now, claim);
         let lease = held.lease;
-        let is_due = lease.has_news(now, claim) || lease.may_release(now);
+        let is_due = lease.has_update(now, claim) || lease.may_release(now);
         let is_given_up = lease.stop_reason().is_some() || lease.may_release(now);
         let resigns = is_given_up && !std::mem::replace(&mut held.has_resigned, true);
         if let Some(open) = held.open_keep.take_if(|_| is_due) {

@@ -78,10 +78,10 @@ impl World {
         }
         let while_ns = self.rng.magnitude(self.ttl_ns / 16, 3 * self.ttl_ns);
         self.note(&format!("FAULT {fault:?}: agent {agent}, client {client}, {while_ns} ns"));
-        self.strike(fault, client, while_ns);
+        self.inject_fault(fault, client, while_ns);
     }
 
-    fn strike(&mut self, fault: Fault, client: usize, while_ns: u64) {
+    fn inject_fault(&mut self, fault: Fault, client: usize, while_ns: u64) {
         let (agent, end_ns) = (client / CLIENTS_PER_AGENT, self.now_ns + while_ns);
         let host = &mut self.agents[agent].host;
         match fault {

@@ -266,14 +266,14 @@ impl AttemptState {
     /// Ends the attempt or leadership. Messages under way stay under way.
     fn give_up(&mut self) {
         let Self { grants, adopts, term, was_complete, after, proposed_term, .. } = *self;
-        let under_way = grants.contains(&Grant::UnderWay);
+        let in_flight = grants.contains(&Grant::UnderWay);
         *self = Self {
             phase: Phase::Over,
             adopts,
             was_complete,
             after: if was_complete { after } else { 0 },
             term: if was_complete { term } else { 0 },
-            proposed_term: if under_way { proposed_term } else { 0 },
+            proposed_term: if in_flight { proposed_term } else { 0 },
             grants: grants.map(|grant| if grant == Grant::UnderWay { grant } else { Grant::Refused }),
             ..Self::default()
         };

@@ -35,7 +35,7 @@ impl Simulation {
                 Some(Reached::RepeatedGrant)
             }
             (Operation::Grant { key_did_not_expire: true, .. }, VoterResponse::Granted { .. }) => {
-                Some(Reached::KeyStoodStill)
+                Some(Reached::KeyUnchanged)
             }
             (Operation::Grant { .. }, VoterResponse::Refused(refusal)) => match refusal {
                 Refusal::Foreign => Some(Reached::ForeignRefused),

@@ -60,8 +60,8 @@ impl Simulation {
         self.note(Trace::Changes, || shown);
         let restart = FaultKind::VoterRestartEmpty;
         if restarts && restart.is_borne_by(self.scenario.trust) {
-            self.strike(restart, 0, one, 0);
-            self.strike(restart, 0, other, 0);
+            self.inject_fault(restart, 0, one, 0);
+            self.inject_fault(restart, 0, other, 0);
         }
     }
 }

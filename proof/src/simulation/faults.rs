@@ -24,7 +24,7 @@ impl Simulation {
         let host = self.victim();
         let voter = self.rng.index(self.scenario.voters);
         let while_ns = self.rng.magnitude(self.base_ttl_ns / 100, 3 * self.base_ttl_ns);
-        self.strike(fault, host, voter, while_ns);
+        self.inject_fault(fault, host, voter, while_ns);
     }
 
     /// The host for a fault: leaders are chosen more often than standbys.
@@ -37,7 +37,7 @@ impl Simulation {
     }
 
     /// Causes a fault of one candidate, one voter, or the link between them.
-    pub(super) fn strike(&mut self, fault: FaultKind, host: usize, voter: usize, while_ns: u64) {
+    pub(super) fn inject_fault(&mut self, fault: FaultKind, host: usize, voter: usize, while_ns: u64) {
         self.coverage.event(self.now_ns, 33);
         self.note(Trace::Changes, || format!("FAULT {fault:?} (c{host}, v{voter}, {} ms)", while_ns / MS));
         match fault {
@@ -79,10 +79,10 @@ impl Simulation {
                     self.cut(host, voter, ways, while_ns);
                 }
             }
-            FaultKind::HintFlood => self.flood(host, voter),
+            FaultKind::NotificationFlood => self.flood(host, voter),
             FaultKind::FalseRelease => self.feign_release(self.hosts[host].election),
             FaultKind::VoterWallStep if self.rng.happens(200) => self.step_all_walls(),
-            _ => self.strike_server(fault, voter, while_ns),
+            _ => self.inject_server_fault(fault, voter, while_ns),
         }
     }
 
@@ -126,7 +126,7 @@ impl Simulation {
     /// One voter, always the same, restarts empty. For a while only a candidate with another list of voters reaches it.
     fn stray(&mut self, host: usize, voter: usize, while_ns: u64) {
         let voter = *self.stray_voter.get_or_insert(voter);
-        self.strike_server(FaultKind::VoterRestartEmpty, voter, 0);
+        self.inject_server_fault(FaultKind::VoterRestartEmpty, voter, 0);
         for other in (0..self.hosts.len()).filter(|&other| other != host) {
             self.cut(other, voter, 3, while_ns);
         }
@@ -140,7 +140,7 @@ impl Simulation {
     fn feign_release(&mut self, election: usize) {
         let (name, ahead) = (self.elections[election].name.clone(), u64::from(self.rng.happens(300)));
         for voter in 0..self.scenario.voters {
-            self.strike_server(FaultKind::KeyLost, voter, 0);
+            self.inject_server_fault(FaultKind::KeyLost, voter, 0);
             let VoterResponse::Observed(shown) =
                 self.ask_at_once(voter, self.hosts[0].usual_electorate(), &name, Operation::observe(None))
             else {
@@ -184,7 +184,7 @@ impl Simulation {
         how(&mut self.servers[server], &mut self.rng);
     }
 
-    fn strike_server(&mut self, fault: FaultKind, index: usize, while_ns: u64) {
+    fn inject_server_fault(&mut self, fault: FaultKind, index: usize, while_ns: u64) {
         let (now_ns, keeps_mark) = (self.now_ns, self.keeps_mark(index));
         let rng = &mut self.rng;
         let server = &mut self.servers[index];

@@ -163,7 +163,7 @@ impl Simulation {
     }
 
     pub(super) fn on_scripted(&mut self, step: u32) {
-        let Fault::Beyond(limit) = self.scenario.fault else { return self.strike_all_voters(step) };
+        let Fault::Beyond(limit) = self.scenario.fault else { return self.inject_fault_in_all_voters(step) };
         if self.healed_ns.is_some() {
             return;
         }

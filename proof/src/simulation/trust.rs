@@ -36,7 +36,7 @@ impl FaultRates {
 impl Simulation {
     /// In turns: the leader hands over, which leaves copies of the data from before the next grant; and the next leader
     /// is cut off, while the fault hits every voter and candidates start that have seen nothing.
-    pub(super) fn strike_all_voters(&mut self, step: u32) {
+    pub(super) fn inject_fault_in_all_voters(&mut self, step: u32) {
         let Fault::AtAllVoters(fault) = self.scenario.fault else { return };
         if self.healed_ns.is_some() {
             return;
@@ -50,7 +50,7 @@ impl Simulation {
         self.keeps_released = false;
         self.isolate(leader, 0..self.scenario.voters);
         for voter in 0..self.scenario.voters {
-            self.strike(fault, leader, voter, self.base_ttl_ns);
+            self.inject_fault(fault, leader, voter, self.base_ttl_ns);
         }
         for host in (0..self.hosts.len()).filter(|&host| host != leader) {
             self.hosts[host].die();

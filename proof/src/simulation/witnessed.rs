@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use quorate_proto::{
-    Discovery, Moment, Mutation, Operation, Peer, Primary, Randomness, SentinelReport, Testimony,
-    TrustServers, Witnesses,
+    Discovery, Moment, Mutation, Operation, Peer, Primary, Randomness, SentinelReport, TrustServers,
+    WitnessReport, Witnesses,
 };
 
 use super::{RequestInTransit, Scenario, Simulation, SimulationEvent, Trace};
@@ -96,17 +96,17 @@ impl Process {
     fn discover(
         &mut self,
         now: Moment,
-        all: &[Testimony<usize>],
+        all: &[WitnessReport<usize>],
         answered: usize,
         is_hidden: bool,
     ) -> Option<usize> {
-        let report = |(place, own): (usize, &Testimony<usize>)| {
+        let report = |(place, own): (usize, &WitnessReport<usize>)| {
             let peer = |id| {
-                let is_heard = |other: &Testimony<_>| other.witness == id && other.primary == own.primary;
+                let is_heard = |other: &WitnessReport<_>| other.witness == id && other.primary == own.primary;
                 Peer { id, silent_for: Duration::ZERO, is_down: !all.iter().any(is_heard) }
             };
             let peers = (0..WITNESSES).filter(|&id| id != own.witness).map(peer).collect();
-            SentinelReport { testimony: own.clone(), peers, quorum: 2, is_configured: place == 0 }
+            SentinelReport { witness_report: own.clone(), peers, quorum: 2, is_configured: place == 0 }
         };
         let reports: Vec<_> =
             all.iter().take(if is_hidden { 1 } else { answered }).enumerate().map(report).collect();
@@ -193,7 +193,7 @@ impl Simulation {
         let answer = |witness: usize| {
             let asked_ns = sent_ns + delays[witness][0];
             let server = pair.learnt_ns.iter().rposition(|learnt| learnt[witness] <= asked_ns)?;
-            Some(Testimony {
+            Some(WitnessReport {
                 witness,
                 primary: Primary { server, epoch: if is_by_hand { 0 } else { server as u64 } },
             })

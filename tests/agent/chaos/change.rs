@@ -6,7 +6,7 @@ use quorate_testkit::candidate::{Launch, eventually, field};
 use quorate_testkit::lockers::{Holds, Locker};
 use quorate_testkit::process::{Process, quorate, said};
 
-use crate::chaos::faults::{Count, Dice};
+use crate::chaos::faults::{Count, Rng};
 use crate::chaos::world::{CANDIDATES, TTL, VOTERS, World};
 
 const FEWER: usize = 3;
@@ -20,7 +20,7 @@ pub struct Change {
 impl Change {
     /// Returns when the first voter is marked. Half of the commands are killed then, so that both lists decide for the
     /// whole storm.
-    pub fn begin(world: &mut World, holds: &Holds, dice: &mut Dice, count: &mut Count) -> Self {
+    pub fn begin(world: &mut World, holds: &Holds, rng: &mut Rng, count: &mut Count) -> Self {
         (world.former, world.present) = (world.present, VOTERS + FEWER - world.present);
         world.has_changed_voters = true;
         for new in &world.voters[world.former..] {
@@ -35,7 +35,7 @@ impl Change {
         let before = value();
         let command = Process(command(world).stdout(Stdio::null()).spawn().unwrap());
         eventually("the change begins", || value() != before);
-        let command = (dice.below(2) == 0).then_some(command);
+        let command = (rng.below(2) == 0).then_some(command);
         let kind =
             if command.is_some() { "changes of the voters" } else { "changes of the voters, command killed" };
         *count.entry(kind).or_default() += 1;

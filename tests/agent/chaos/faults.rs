@@ -132,18 +132,18 @@ impl Fault {
             Self::CandidateClockStepped { candidate, seconds } => {
                 world.candidates[candidate].wall_clock.step(-seconds * 1_000_000);
             }
-            Self::WayCut { candidate, voter, there, back } => world.mend(candidate, voter, there, back),
+            Self::WayCut { candidate, voter, there, back } => world.repair(candidate, voter, there, back),
             Self::CandidateIsolated { candidate } => {
-                (0..VOTERS).for_each(|voter| world.mend(candidate, voter, true, true));
+                (0..VOTERS).for_each(|voter| world.repair(candidate, voter, true, true));
             }
         }
     }
 }
 
 /// The same numbers for the same seed.
-pub struct Dice(u64);
+pub struct Rng(u64);
 
-impl Dice {
+impl Rng {
     pub fn of_seed(seed: u64) -> Self {
         Self(seed)
     }
@@ -194,8 +194,8 @@ pub type Count = BTreeMap<&'static str, usize>;
 /// Injects faults for a while, several at a time, and ends them all.
 ///
 /// The order follows a planned time and not the clock. So a slow machine makes a storm longer, and leaves out no fault.
-pub fn storm(world: &mut World, dice: &mut Dice, lasts: Duration, count: &mut Count) {
-    let first = dice.below(VOTERS);
+pub fn storm(world: &mut World, rng: &mut Rng, lasts: Duration, count: &mut Count) {
+    let first = rng.below(VOTERS);
     let losing_data = [first, if world.fewest_voters() == VOTERS { (first + 1) % VOTERS } else { first }];
     let mut going_on: Vec<(Duration, Fault)> = Vec::new();
     let mut planned = Duration::ZERO;
@@ -204,9 +204,9 @@ pub fn storm(world: &mut World, dice: &mut Dice, lasts: Duration, count: &mut Co
         let begun = boot();
         going_on.extract_if(.., |(ends, _)| *ends <= planned).for_each(|(_, fault)| fault.end(world));
         if planned == next_fault {
-            let fault = dice.fault(losing_data);
-            let ends = planned + dice.duration(TTL / 20, 2 * TTL);
-            next_fault += dice.duration(TTL / 20, TTL / 2);
+            let fault = rng.fault(losing_data);
+            let ends = planned + rng.duration(TTL / 20, 2 * TTL);
+            next_fault += rng.duration(TTL / 20, TTL / 2);
             // The command of a change is no candidate that a reset would see.
             let is_allowed = world.former == 0 || !matches!(fault, Fault::ResetTried { .. });
             if is_allowed && going_on.iter().all(|(_, other)| other.victim() != fault.victim()) {
@@ -224,10 +224,10 @@ pub fn storm(world: &mut World, dice: &mut Dice, lasts: Duration, count: &mut Co
 }
 
 /// Faults that take out the leader without a handover, and leave a bare majority of the voters.
-pub fn outage(dice: &mut Dice, leader: usize, voters: usize) -> Vec<Fault> {
-    let first = dice.below(voters);
+pub fn outage(rng: &mut Rng, leader: usize, voters: usize) -> Vec<Fault> {
+    let first = rng.below(voters);
     let minority = (0..voters / 2).map(|nth| Fault::VoterStopped { voter: (first + nth) % voters });
-    let of_leader = match dice.below(3) {
+    let of_leader = match rng.below(3) {
         0 => Fault::CandidateKilled { candidate: leader },
         1 => Fault::CandidateStopped { candidate: leader },
         _ => Fault::CandidateIsolated { candidate: leader },

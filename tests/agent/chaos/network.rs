@@ -81,7 +81,7 @@ impl Host {
     }
 
     /// It arrives again.
-    pub fn mend(&self, other: &Self) {
+    pub fn repair(&self, other: &Self) {
         self.misdirect("del", other);
     }
 

@@ -180,8 +180,8 @@ impl World {
         self.each_way(candidate, voter, there, back, Host::cut);
     }
 
-    pub fn mend(&self, candidate: usize, voter: usize, there: bool, back: bool) {
-        self.each_way(candidate, voter, there, back, Host::mend);
+    pub fn repair(&self, candidate: usize, voter: usize, there: bool, back: bool) {
+        self.each_way(candidate, voter, there, back, Host::repair);
     }
 
     fn each_way(&self, candidate: usize, voter: usize, there: bool, back: bool, act: fn(&Host, &Host)) {

@@ -14,11 +14,11 @@ use super::{LONG_TTL, TTL, candidate};
 fn the_same_server_under_two_names_counts_as_none_and_is_told_once() {
     let voters = Voters::new(2);
     // By its address alone it is another server.
-    let twin = Forwarder::to(voters.servers[0].port());
+    let duplicate = Forwarder::to(voters.servers[0].port());
     // Not before the twin was seen: with two servers there would be a quorum.
     let other = Forwarder::to(voters.servers[1].port());
     other.cut();
-    let urls = [("a", voters.servers[0].url()), ("b", other.url()), ("c", twin.url())];
+    let urls = [("a", voters.servers[0].url()), ("b", other.url()), ("c", duplicate.url())];
     let only = candidate("only", &urls);
     eventually("it tells", || count(&only.log(), "two configured voters are the same server") > 0);
     other.heal();

@@ -28,8 +28,8 @@ fn leader_over(well: &Voters, others: [String; 4]) -> (Agent, Duration) {
 }
 
 /// Each voter from `f` on is in this trouble: counted, told once, and nobody else cares.
-fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, troubles: [&str; 4]) {
-    for (voter, kind) in LETTERS[WELL..].iter().zip(troubles) {
+fn told_once_and_counted(leader: &Agent, started: Duration, term: Option<u64>, errors: [&str; 4]) {
+    for (voter, kind) in LETTERS[WELL..].iter().zip(errors) {
         let series = format!("quorate_voter_errors_total{{voter=\"{voter}\",kind=\"{kind}\"}}");
         eventually(&series, || leader.metric(&series) >= 1.0);
     }

@@ -86,7 +86,7 @@ on_every_server! {
         let rights = RIGHTS.replace("&quorate:*", "");
         let server = start(version.options().line(format!("user quorate on >secret {rights}")));
         let voter = Voter::new(settings(&server.url().replace("://", "://quorate:secret@")));
-        let (tell, _hints) = mpsc::channel(1);
+        let (tell, _notifications) = mpsc::channel(1);
         voter.listen(&scope(), tell);
         assert!(answered(&look(&voter, TEST_TIMEOUT).await), "hints are not needed to vote");
         for _ in 0..100 {
@@ -114,7 +114,7 @@ on_every_server! {
         assert_eq!(voter.warnings(&scopes[1]).subscription.unwrap().kind, VoterErrorKind::NoPerm);
         for scope in [&scopes[0], &scopes[2]] {
             assert_eq!(voter.warnings(scope), Warnings::default());
-            server.command(&["PUBLISH", scope.hint_channel(), "released"]).unwrap();
+            server.command(&["PUBLISH", scope.notification_channel(), "released"]).unwrap();
             let notification = tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
             assert_eq!(&*notification.election, scope.election());
         }

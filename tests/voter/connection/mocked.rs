@@ -63,7 +63,7 @@ async fn a_subscription_that_nobody_confirms_ends_and_tells_nothing_of_the_next_
         _ => like_redis(words, &[], ""),
     });
     let voter = Voter::new(settings(&mock.url()));
-    let (tell, _hints) = mpsc::channel(1);
+    let (tell, _notifications) = mpsc::channel(1);
     voter.listen(&scope(), tell);
     assert_eq!(look(&voter, SHORT).await.error.unwrap().kind, VoterErrorKind::Timeout);
     reach_within(&voter, SHORT).await;
@@ -95,7 +95,8 @@ async fn an_election_that_ends_while_the_connection_hangs_stops_and_silences_no_
     voter.listen(&ends, tell.clone());
     // Opening a connection, and confirming a subscription on it, may take twice as long.
     reach_within(&voter, SHORT * 5).await;
-    let is_subscribed = |scope: &Scope| subscribed.lock().unwrap().contains(&scope.hint_channel().to_owned());
+    let is_subscribed =
+        |scope: &Scope| subscribed.lock().unwrap().contains(&scope.notification_channel().to_owned());
     eventually("both are subscribed", || is_subscribed(&stays) && is_subscribed(&ends)).await;
     voter.stop_listening(&ends, &tell);
     eventually("it hangs", || hanging.get().is_some()).await;

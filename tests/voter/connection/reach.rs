@@ -124,7 +124,7 @@ on_every_server! {
         rig.voter.listen(&rig.scope, tell.clone());
         for round in 0..3 {
             eventually("the channel has a subscriber", || {
-                rig.redis(&["PUBSUB", "NUMSUB", rig.scope.hint_channel()]).ends_with('1')
+                rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('1')
             }).await;
             rig.taken_by(round).await;
             assert_eq!(rig.release(round).await, VoterResponse::Released);
@@ -144,17 +144,17 @@ on_every_server! {
                 rig.join(100).await;
             }
         }
-        let (tell_another, mut hints_of_another) = mpsc::channel(4);
+        let (tell_another, mut notifications_of_another) = mpsc::channel(4);
         rig.voter.listen(&rig.scope, tell_another.clone());
         rig.voter.stop_listening(&rig.scope, &tell);
         rig.taken_by(3).await;
         assert_eq!(rig.release(3).await, VoterResponse::Released);
-        let heard = tokio::time::timeout(TEST_TIMEOUT, hints_of_another.recv()).await;
+        let heard = tokio::time::timeout(TEST_TIMEOUT, notifications_of_another.recv()).await;
         assert!(heard.unwrap().is_some(), "candidates that share a voter are told each by itself");
         assert!(notifications.try_recv().is_err(), "who stopped listening hears nothing");
         rig.voter.stop_listening(&rig.scope, &tell_another);
         eventually("nobody listens", || {
-            rig.redis(&["PUBSUB", "NUMSUB", rig.scope.hint_channel()]).ends_with('0')
+            rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('0')
         }).await;
     }
 }
@@ -165,10 +165,10 @@ on_every_server! {
         let (tell, mut notifications) = mpsc::channel(1);
         rig.voter.listen(&rig.scope, tell);
         eventually("the channel has a subscriber", || {
-            rig.redis(&["PUBSUB", "NUMSUB", rig.scope.hint_channel()]).ends_with('1')
+            rig.redis(&["PUBSUB", "NUMSUB", rig.scope.notification_channel()]).ends_with('1')
         }).await;
         for _ in 0..100 {
-            rig.redis(&["PUBLISH", rig.scope.hint_channel(), "released"]);
+            rig.redis(&["PUBLISH", rig.scope.notification_channel(), "released"]);
         }
         rig.observe().await;
         assert!(notifications.recv().await.is_some());

@@ -16,7 +16,7 @@ use tokio::sync::mpsc;
 use super::{answered, look, repeat_until};
 
 fn subscribers(server: &LocalServer) -> usize {
-    let counted = server.command(&["PUBSUB", "NUMSUB", scope().hint_channel()]).unwrap();
+    let counted = server.command(&["PUBSUB", "NUMSUB", scope().notification_channel()]).unwrap();
     counted.lines().last().unwrap().parse().unwrap()
 }
 
@@ -49,7 +49,7 @@ async fn the_voter_follows_its_address(
     repeat_until("the new server answers", async || answered(&look(&voter, TEST_TIMEOUT).await)).await;
 
     eventually("it is subscribed at the new server", || subscribers(&new) == 1).await;
-    new.command(&["PUBLISH", scope().hint_channel(), "released"]).unwrap();
+    new.command(&["PUBLISH", scope().notification_channel(), "released"]).unwrap();
     tokio::time::timeout(TEST_TIMEOUT, notifications.recv()).await.unwrap().unwrap();
     eventually("the old connection is closed", || subscribers(&old) == 0).await;
 }

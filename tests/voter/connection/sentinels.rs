@@ -86,9 +86,10 @@ async fn a_server_that_the_sentinels_name_after_a_failover_never_counts_as_unuse
 #[tokio::test]
 async fn one_sentinel_under_two_names_is_one_witness() {
     let mut group = Sentinels::new(Version::Redis70);
-    let twin = Forwarder::to(group.sentinels[0].port());
+    let duplicate = Forwarder::to(group.sentinels[0].port());
     let [first, second] = [0, 1].map(|index| group.sentinels[index].port());
-    let url = format!("redis+sentinel://127.0.0.1:{first},127.0.0.1:{},127.0.0.1:{second}/main", twin.port());
+    let url =
+        format!("redis+sentinel://127.0.0.1:{first},127.0.0.1:{},127.0.0.1:{second}/main", duplicate.port());
     let voter = Voter::new(settings(&url));
     assert!(answered(&look(&voter, TEST_TIMEOUT).await));
     group.sentinels[1].kill();

@@ -29,7 +29,7 @@ on_every_server! {
         assert_eq!(rig.redis(&["KEYS", "*:lease"]), "quorate:{quorate:memory}:(orders):lease");
         let operator = Voter::new(settings(&rig.server.url()));
         let survey = operator.survey_all(&rig.scope, TEST_TIMEOUT).await.unwrap();
-        operator.remove(&rig.scope, survey.stamp(), TEST_TIMEOUT).await.unwrap();
+        operator.remove(&rig.scope, survey.fingerprint(), TEST_TIMEOUT).await.unwrap();
         assert_eq!(rig.redis(&["KEYS", "*"]), "");
     }
 }

@@ -11,7 +11,7 @@ use quorate_runtime::printable;
 use super::client::ChangeClient;
 use super::text::{self, listed};
 use crate::format_1;
-use crate::voters::twins;
+use crate::voters::duplicates;
 use crate::wording::with_causes;
 
 /// Why a change has stopped. Elections go on, and it can be run again.
@@ -110,7 +110,7 @@ fn refused(client: &ChangeClient, why: &str) -> ChangeError {
 
 fn same_server(client: &ChangeClient) -> Option<String> {
     let all = client.surveys().map(|(voter, survey)| (client.name(voter), Some(survey.run.process)));
-    all.clone().find_map(|(name, _)| Some(one_server(name, twins(name, all.clone()).first()?)))
+    all.clone().find_map(|(name, _)| Some(one_server(name, duplicates(name, all.clone()).first()?)))
 }
 
 fn one_server(name: &str, other: &str) -> String {

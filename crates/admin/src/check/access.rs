@@ -7,7 +7,7 @@ use super::finding::{Findings, Severity, Topic};
 
 const LOOK_INTO_LOG: &str = "read the server's log";
 const WITHOUT_NOTIFICATIONS: &str = "a clean handover then waits for the next poll";
-const WITHOUT_TIDYING: &str =
+const WITHOUT_CLEANUP: &str =
     "elections work nevertheless, but voters keep records of names that nobody holds any more";
 
 pub(super) fn unreachable(error: &VoterError, findings: &mut Findings<'_>) {
@@ -42,11 +42,11 @@ pub(super) fn rights(voter: &Examined, inspection: &Inspection, findings: &mut F
             &format!("{}; the whole line is in docs/voters.md", grant(voter, &lacking.join(" "))),
         );
     }
-    if !inspection.may_tidy {
+    if !inspection.may_clean_up {
         findings.note(
             Topic::Rights,
             "the user lacks +hdel or +hscan",
-            WITHOUT_TIDYING,
+            WITHOUT_CLEANUP,
             &grant(voter, "+hdel +hscan"),
         );
     }
@@ -98,7 +98,7 @@ fn without(command: &str) -> (Severity, &'static str) {
         "UNSUBSCRIBE" => {
             (Severity::Warning, "a process then keeps its subscriptions for elections that have ended")
         }
-        "HDEL" | "HSCAN" => (Severity::Note, WITHOUT_TIDYING),
+        "HDEL" | "HSCAN" => (Severity::Note, WITHOUT_CLEANUP),
         _ => (Severity::Failure, "an election needs this command, and without it the voter does not vote"),
     }
 }

@@ -14,7 +14,7 @@ use crate::format_1;
 use crate::status::change::{Part, needed, remedy_for_other_list};
 use crate::status::report::{Report, State};
 use crate::status::voter::{Condition, VoterReport};
-use crate::voters::twins;
+use crate::voters::duplicates;
 
 /// A leader and a candidate may differ in ttl by this factor at most.
 const TTL_FACTOR: u64 = 2;
@@ -179,7 +179,7 @@ type Shared = (&'static str, &'static str, &'static str);
 fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str, Shared)> {
     let other = |id: fn(&Examined) -> Option<&str>, shared: Shared| {
         let name =
-            *twins(&voter.name, voters.iter().map(|other| (other.name.as_str(), id(other)))).first()?;
+            *duplicates(&voter.name, voters.iter().map(|other| (other.name.as_str(), id(other)))).first()?;
         Some((name, shared))
     };
     let cluster = (
@@ -202,7 +202,7 @@ fn same_server<'a>(voter: &Examined, voters: &'a [Examined]) -> Option<(&'a str,
 /// The id of the node that has the keys.
 fn owner_in_cluster(voter: &Examined) -> Option<&str> {
     let survey = voter.group.as_ref().filter(|survey| survey.group.primary_name.is_none())?;
-    Some(&survey.verdict.as_ref().ok()?.testimony.primary.server)
+    Some(&survey.verdict.as_ref().ok()?.witness_report.primary.server)
 }
 
 fn domain(voters: &[Examined], findings: &mut Findings<'_>) {

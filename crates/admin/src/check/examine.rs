@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use quorate_redis::{
-    Address, GroupSurvey, Inspection, Scope, ServerBehind, Survey, Voter, VoterError, VoterErrorKind,
+    Address, Backend, GroupSurvey, Inspection, Scope, Survey, Voter, VoterError, VoterErrorKind,
 };
 use quorate_runtime::ScopedVoter;
 
@@ -30,7 +30,7 @@ pub(crate) struct Examined {
     /// What it stores for the configured election, if the user may not look for others.
     pub(crate) narrow_survey: Option<Survey>,
     /// The servers that its address leads to, by `run_id`.
-    pub(crate) servers: BTreeMap<String, ServerBehind>,
+    pub(crate) servers: BTreeMap<String, Backend>,
     /// What its Sentinels or nodes say.
     pub(crate) group: Option<GroupSurvey>,
     /// Its response about the election.
@@ -131,13 +131,9 @@ async fn survey(
 }
 
 /// [`Examined::servers`]: those that new connections reach, and the one that was inspected.
-async fn servers(
-    voter: &Voter,
-    inspection: &Inspection,
-    timeout: Duration,
-) -> BTreeMap<String, ServerBehind> {
+async fn servers(voter: &Voter, inspection: &Inspection, timeout: Duration) -> BTreeMap<String, Backend> {
     let Some(id) = inspection.facts.get("run_id") else { return BTreeMap::new() };
-    let mut servers = voter.servers_behind(timeout).await;
+    let mut servers = voter.backends(timeout).await;
     servers.entry(id.clone()).or_default().is_replica =
         inspection.facts.get("role").is_some_and(|role| role != "master");
     servers

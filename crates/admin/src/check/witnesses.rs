@@ -76,7 +76,7 @@ fn hidden(error: &VoterError, findings: &mut Findings<'_>) {
 
 fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     let why = "it does not count, and without a majority of them the voter does not vote";
-    let newest = answered(survey).map(|(_, answer)| answer.testimony.primary.epoch).max();
+    let newest = answered(survey).map(|(_, answer)| answer.witness_report.primary.epoch).max();
     let listed = survey.group.members().count();
     for (place, (address, answer)) in survey.answers.iter().enumerate() {
         let who = format!("the {} {}", member(survey), address.server());
@@ -95,8 +95,9 @@ fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
                 continue;
             }
         };
-        let epoch = answer.testimony.primary.epoch;
-        let differs = |(_, other): (_, &MemberAnswer)| other.testimony.primary != answer.testimony.primary;
+        let epoch = answer.witness_report.primary.epoch;
+        let differs =
+            |(_, other): (_, &MemberAnswer)| other.witness_report.primary != answer.witness_report.primary;
         let disagrees = match &survey.verdict {
             Ok(_) => !agrees(survey, answer),
             Err(_) => answered(survey).any(differs),
@@ -116,7 +117,8 @@ fn each(survey: &GroupSurvey, findings: &mut Findings<'_>) {
 /// One process under two addresses.
 fn twice(survey: &GroupSurvey, findings: &mut Findings<'_>) {
     for (place, (address, answer)) in answered(survey).enumerate() {
-        let is_same = |(_, other): &(_, &MemberAnswer)| other.testimony.witness == answer.testimony.witness;
+        let is_same =
+            |(_, other): &(_, &MemberAnswer)| other.witness_report.witness == answer.witness_report.witness;
         if let Some((first, _)) = answered(survey).take(place).find(is_same) {
             findings.warning(
                 Topic::Witnesses,

@@ -12,7 +12,7 @@ use super::lists::{StoredList, refuse_configured, refuse_hidden_leader, remember
 use super::survey::Surveyed;
 use crate::client::VoterFailure;
 use crate::format_1::expected_format;
-use crate::voters::twins;
+use crate::voters::duplicates;
 use crate::wording::owned;
 
 /// What a reset will remove, and what it has found.
@@ -57,7 +57,7 @@ pub(super) fn validate(
         })
         .collect();
     refuse_configured(lists, &read, &unread)?;
-    refuse_twins(&read)?;
+    refuse_duplicates(&read)?;
     refuse_other_formats(&read)?;
     let remembered = remembered(&read)?;
     refuse_wrong_gone(gone, &read, surveys, &remembered)?;
@@ -83,10 +83,10 @@ fn largest_term(survey: &Survey) -> Term {
     terms.chain(survey.highest).max().unwrap_or(0)
 }
 
-fn refuse_twins(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
+fn refuse_duplicates(read: &[(&str, &Survey)]) -> Result<(), ResetRefusal> {
     for (name, _) in read {
         if let Some(other) =
-            twins(name, read.iter().map(|(name, survey)| (*name, Some(survey.run.process)))).first()
+            duplicates(name, read.iter().map(|(name, survey)| (*name, Some(survey.run.process)))).first()
         {
             return Err(ResetRefusal::SameServer { voter: (*name).to_owned(), other: (*other).to_owned() });
         }

@@ -74,7 +74,7 @@ impl ResetClient {
         let asking = self.voters.ask(async |voter, scope| {
             let survey =
                 response_of(surveyed, voter).filter(|_| at.iter().any(|name| name == voter.name()))?;
-            Some(voter.remove(scope, survey.stamp(), self.timeout()).await)
+            Some(voter.remove(scope, survey.fingerprint(), self.timeout()).await)
         });
         asking.await
     }

@@ -45,7 +45,7 @@ pub(super) async fn stays_unchanged(
         for before in &begun {
             let Some(now) = surveys.iter().find(|surveyed| surveyed.name == before.name) else { continue };
             if let (Ok(before), Ok(survey)) = (&before.result, &now.result)
-                && before.stamp() != survey.stamp()
+                && before.fingerprint() != survey.fingerprint()
             {
                 return Err(changed(now.name.clone(), before, survey).into());
             }

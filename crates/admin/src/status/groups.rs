@@ -37,7 +37,10 @@ pub struct MemberReport {
 
 /// Whether this answer names the primary that counts.
 pub(crate) fn agrees(survey: &GroupSurvey, answer: &MemberAnswer) -> bool {
-    survey.verdict.as_ref().is_ok_and(|verdict| verdict.testimony.primary == answer.testimony.primary)
+    survey
+        .verdict
+        .as_ref()
+        .is_ok_and(|verdict| verdict.witness_report.primary == answer.witness_report.primary)
 }
 
 impl GroupReport {
@@ -45,7 +48,7 @@ impl GroupReport {
         let members = survey.answers.iter().map(|(address, answer)| MemberReport {
             address: address.server(),
             primary: answer.as_ref().ok().map(|answer| answer.address.server()),
-            epoch: answer.as_ref().ok().map(|answer| answer.testimony.primary.epoch),
+            epoch: answer.as_ref().ok().map(|answer| answer.witness_report.primary.epoch),
             agrees: answer.as_ref().is_ok_and(|answer| agrees(survey, answer)),
             error: answer.as_ref().err().map(|error| printable(&error.advice().0)),
         });

@@ -12,7 +12,7 @@ use quorate_runtime::{ForeignKey, printable};
 use serde::Serialize;
 
 use super::change::Part;
-use crate::voters::twins;
+use crate::voters::duplicates;
 
 /// The response of one voter.
 #[derive(Clone, Debug)]
@@ -172,7 +172,7 @@ pub(super) fn condition(voter: usize, polls: &[PollResult], list: VoterList) -> 
 /// The other voters whose response came from the same server process, as candidates judge it.
 pub(super) fn same_server<'a>(poll: &PollResult, polls: &'a [PollResult]) -> Vec<&'a str> {
     let asked = poll.lists.list().asked().iter().filter_map(|voter| polls.get(voter));
-    twins(
+    duplicates(
         &poll.name,
         asked.map(|other| (other.name.as_str(), other.observation().map(|seen| seen.run.process))),
     )

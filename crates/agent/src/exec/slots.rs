@@ -106,13 +106,13 @@ impl Slots {
             return false;
         }
         // After a handover the pause of that slot applies to all.
-        let is_hopeless =
+        let cannot_succeed =
             |handle: &ElectionHandle| is_held(handle, now) && handle.phase(now) != Phase::Resigned;
         if self
             .all
             .iter()
             .zip(&state.is_wanted)
-            .all(|(slot, is_wanted)| !is_wanted || is_hopeless(&slot.handle))
+            .all(|(slot, is_wanted)| !is_wanted || cannot_succeed(&slot.handle))
         {
             for (slot, is_wanted) in self.all.iter().zip(&mut state.is_wanted).filter(|(_, wanted)| !**wanted)
             {

@@ -230,7 +230,7 @@ fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
         }
         E::SerdeError(_) | E::FromUtf8(_) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
         E::Auth(_) => RequestError::new(GateErrorKind::Credentials, error_chain(error)),
-        _ if is_no_http(error) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
+        _ if is_not_http(error) => RequestError::new(GateErrorKind::Garbage, error_chain(error)),
         _ => {
             let text = error_chain(error);
             // webpki says this if a server presents the certificate of an authority.
@@ -245,7 +245,7 @@ fn failure(error: &kube::Error, retry_after: Option<Duration>) -> RequestError {
 }
 
 /// Whether the response was not HTTP.
-fn is_no_http(error: &kube::Error) -> bool {
+fn is_not_http(error: &kube::Error) -> bool {
     let mut next: Option<&(dyn Error + 'static)> = Some(error);
     while let Some(cause) = next {
         if cause.downcast_ref::<hyper::Error>().is_some_and(hyper::Error::is_parse) {

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use super::slips::slip;
+use super::typos::typo;
 use super::*;
 
 fn expanded(text: &str) -> Result<Vec<String>, String> {
@@ -90,7 +90,7 @@ fn what_other_tools_read_in_another_way_gets_a_warning() {
     ];
     for (warning, texts) in slips.into_iter().chain([("YAML", &["- orders", "elections:"][..])]) {
         for text in texts {
-            assert!(slip(text).is_some_and(|found| found.contains(warning)), "{text}: {:?}", slip(text));
+            assert!(typo(text).is_some_and(|found| found.contains(warning)), "{text}: {:?}", typo(text));
         }
     }
 }
@@ -102,7 +102,7 @@ fn usual_names_get_no_warning() {
     let rare =
         ["{a}:{b}", "{eu-west-1}", "[::1]:80", "10.0.0.1", "api (1.2)", "https://a/b", "2024-01", "5 $"];
     for text in usual.into_iter().chain(rare) {
-        assert_eq!(slip(text), None, "{text}");
+        assert_eq!(typo(text), None, "{text}");
     }
 }
 

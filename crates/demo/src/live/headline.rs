@@ -74,9 +74,10 @@ fn vacant(model: &Model) -> String {
     if !(0..NAMES.len()).any(runs) {
         return "Nobody wants to lead: no candidate runs. n starts one.".to_owned();
     }
-    let forgetful = up - model.members();
-    if up - forgetful < QUORUM {
-        let who = if forgetful == 1 { "1 voter has".to_owned() } else { format!("{forgetful} voters have") };
+    let without_data = up - model.members();
+    if up - without_data < QUORUM {
+        let who =
+            if without_data == 1 { "1 voter has".to_owned() } else { format!("{without_data} voters have") };
         return format!(
             "Nobody may lead yet: {who} no data, and may have lost that of a leader. All wait for {watch}; by then any \
              such leader has stopped."

@@ -12,7 +12,7 @@ use super::facts::{
 };
 use crate::ask::LeaderzResponse;
 use crate::cluster::{NAMES, VOTERS};
-use crate::leadership_log::{LeadershipLog, Reign, Sample};
+use crate::leadership_log::{LeadershipLog, ObservedTerm, Sample};
 use crate::times::Times;
 
 /// How many entries of the log are kept: more than fit on any screen.
@@ -226,7 +226,7 @@ impl Model {
     }
 
     /// The leadership of the candidate whose latest response said "I lead", unless that is stopped now.
-    pub(super) fn leader(&self) -> Option<Reign> {
+    pub(super) fn leader(&self) -> Option<ObservedTerm> {
         self.leaderships
             .leader()
             .filter(|reign| self.candidates[reign.candidate].state != ProcessState::Stopped)

@@ -17,13 +17,13 @@ use tokio::task::AbortHandle;
 use crate::clock;
 
 /// When an alarm rings, in nanoseconds of `CLOCK_BOOTTIME`, and its unique number.
-pub(super) type Ring = (u64, u64);
+pub(super) type TimerKey = (u64, u64);
 
 /// All alarms of a runtime. Dropped with the last of them.
 pub(super) struct TimerQueue {
     shared: Arc<TimerState>,
     /// Wakes the tasks whose alarms are due.
-    ringing: AbortHandle,
+    wake_task: AbortHandle,
 }
 
 struct Timer(TimerFd);
@@ -36,15 +36,15 @@ impl AsRawFd for Timer {
 
 struct TimerState {
     timer: AsyncFd<Timer>,
-    waiting: Mutex<PendingRings>,
+    waiting: Mutex<PendingTimers>,
     /// All alarms up to this time of `CLOCK_BOOTTIME` are due.
-    rung_until: AtomicU64,
+    fired_until: AtomicU64,
 }
 
 #[derive(Default)]
-struct PendingRings {
+struct PendingTimers {
     last_number: u64,
-    by_time: BTreeMap<Ring, Waker>,
+    by_time: BTreeMap<TimerKey, Waker>,
     /// When the kernel's timer expires, if it is armed.
     armed: Option<u64>,
 }
@@ -66,9 +66,10 @@ impl TimerQueue {
         }
         let flags = TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC;
         let timer = watched(TimerFd::new(ClockId::CLOCK_BOOTTIME, flags)?)?;
-        let shared = Arc::new(TimerState { timer, waiting: Mutex::default(), rung_until: AtomicU64::new(0) });
-        let ringing = runtime.spawn(ring(Arc::clone(&shared))).abort_handle();
-        let timer_queue = Arc::new(Self { shared, ringing });
+        let shared =
+            Arc::new(TimerState { timer, waiting: Mutex::default(), fired_until: AtomicU64::new(0) });
+        let wake_task = runtime.spawn(timer_key(Arc::clone(&shared))).abort_handle();
+        let timer_queue = Arc::new(Self { shared, wake_task });
         all.push((runtime.id(), Arc::downgrade(&timer_queue)));
         Ok(timer_queue)
     }
@@ -78,33 +79,33 @@ impl TimerQueue {
     /// # Errors
     ///
     /// The kernel refuses the timer.
-    pub(super) fn add(&self, boot_ns: u64, waker: Waker) -> io::Result<Ring> {
+    pub(super) fn add(&self, boot_ns: u64, waker: Waker) -> io::Result<TimerKey> {
         let mut waiting = lock(&self.shared.waiting);
         waiting.last_number += 1;
-        let ring = (boot_ns, waiting.last_number);
-        waiting.by_time.insert(ring, waker);
+        let timer_key = (boot_ns, waiting.last_number);
+        waiting.by_time.insert(timer_key, waker);
         self.shared.arm(&mut waiting)?;
-        Ok(ring)
+        Ok(timer_key)
     }
 
-    pub(super) fn remove(&self, ring: Ring) {
-        lock(&self.shared.waiting).by_time.remove(&ring);
+    pub(super) fn remove(&self, timer_key: TimerKey) {
+        lock(&self.shared.waiting).by_time.remove(&timer_key);
     }
 
-    pub(super) fn has_rung(&self, (boot_ns, _): Ring) -> bool {
-        boot_ns <= self.shared.rung_until.load(Ordering::Acquire)
+    pub(super) fn has_fired(&self, (boot_ns, _): TimerKey) -> bool {
+        boot_ns <= self.shared.fired_until.load(Ordering::Acquire)
     }
 }
 
 impl Drop for TimerQueue {
     fn drop(&mut self) {
-        self.ringing.abort();
+        self.wake_task.abort();
     }
 }
 
 impl TimerState {
     /// Sets the timer for the first alarm, unless it expires before that anyway.
-    fn arm(&self, waiting: &mut PendingRings) -> io::Result<()> {
+    fn arm(&self, waiting: &mut PendingTimers) -> io::Result<()> {
         let Some(&(first, _)) = waiting.by_time.keys().next() else { return Ok(()) };
         if waiting.armed.is_some_and(|armed| armed <= first) {
             return Ok(());
@@ -116,10 +117,10 @@ impl TimerState {
     }
 
     /// Removes and returns the alarms that are due.
-    fn due(&self) -> BTreeMap<Ring, Waker> {
+    fn due(&self) -> BTreeMap<TimerKey, Waker> {
         let mut waiting = lock(&self.waiting);
         let now = clock::now().at.boot_ns();
-        self.rung_until.store(now, Ordering::Release);
+        self.fired_until.store(now, Ordering::Release);
         let later = waiting.by_time.split_off(&(now.saturating_add(1), 0));
         let due = std::mem::replace(&mut waiting.by_time, later);
         waiting.armed = None;
@@ -130,7 +131,7 @@ impl TimerState {
 }
 
 /// Wakes the tasks whose alarms are due whenever the timer expires, until the runtime shuts down.
-async fn ring(shared: Arc<TimerState>) {
+async fn timer_key(shared: Arc<TimerState>) {
     while let Ok(mut ready) = shared.timer.readable().await {
         // An error means that the timer has not expired, because it was set anew in between.
         if ready.try_io(|timer| timer.get_ref().0.wait().map_err(io::Error::from)).is_ok() {

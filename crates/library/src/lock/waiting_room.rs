@@ -27,7 +27,7 @@ pub(super) type RoomKey = (String, String, Duration);
 struct Room {
     takers: usize,
     /// Held by the first taker. It is fair.
-    door: Arc<tokio::sync::Mutex<()>>,
+    turn_lock: Arc<tokio::sync::Mutex<()>>,
     /// The candidate of the first taker, and when it started.
     first: (Weak<SharedElection>, Moment),
     /// What the candidate before it knew at its end.
@@ -52,12 +52,12 @@ impl WaitingRooms {
         wait: Option<Duration>,
         start: impl FnOnce() -> F,
     ) -> Result<Leadership, NotAcquired> {
-        let (begun, (waiter, door)) = (clock::now().at, self.enter(key));
-        let _first = match (door.try_lock(), wait) {
+        let (begun, (waiter, turn_lock)) = (clock::now().at, self.enter(key));
+        let _first = match (turn_lock.try_lock(), wait) {
             (Ok(first), _) => first,
-            (Err(_), None) => door.lock().await,
+            (Err(_), None) => turn_lock.lock().await,
             (Err(_), Some(limit)) => {
-                tokio::time::timeout(limit, door.lock()).await.map_err(|_| waiter.refusal(limit))?
+                tokio::time::timeout(limit, turn_lock.lock()).await.map_err(|_| waiter.refusal(limit))?
             }
         };
         let mut starting = pin!(start());
@@ -91,7 +91,7 @@ impl WaitingRooms {
         let mut all = self.all();
         let room = all.entry(key.clone()).or_default();
         room.takers += 1;
-        (Waiter { rooms: self, key }, Arc::clone(&room.door))
+        (Waiter { rooms: self, key }, Arc::clone(&room.turn_lock))
     }
 
     fn all(&self) -> MutexGuard<'_, HashMap<RoomKey, Room>> {

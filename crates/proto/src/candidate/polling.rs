@@ -41,7 +41,7 @@ impl Poller {
                 poll(cx, role, voter);
             }
         }
-        cx.voters.forget_silent_twins(now);
+        cx.voters.forget_silent_duplicates(now);
         let interval = if role == Role::Leading { timing.observe_interval } else { timing.standby_interval };
         self.next_round = timing.tick(now, interval);
     }

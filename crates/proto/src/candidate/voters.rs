@@ -220,7 +220,7 @@ impl Voters {
 
     /// Drops what a voter has shown of another's server, once it has been silent for so long that no lease rests on it. Its
     /// address may have led there by mistake, and the other voter must not count as none for as long as this one is dead.
-    pub(super) fn forget_silent_twins(&mut self, now: Moment) {
+    pub(super) fn forget_silent_duplicates(&mut self, now: Moment) {
         let wait = self.settings.wait_for(self.timing().ttl);
         let gone = self.matching(|tracked| {
             // Without an answered poll the record is what the process knew.
@@ -228,7 +228,7 @@ impl Voters {
             let is_long_ago = heard.is_some_and(|heard| now.observer_elapsed(heard) >= wait);
             tracked.same_server().is_some() && !tracked.polls.is_reachable() && is_long_ago
         });
-        if !gone.is_empty() && !self.planted().has(Bug::SilentTwinKept) {
+        if !gone.is_empty() && !self.planted().has(Bug::SilentDuplicateKept) {
             gone.iter().for_each(|voter| self[voter].forget_record());
             self.find_same_servers();
         }
@@ -248,9 +248,9 @@ impl Voters {
         let process = |tracked: &VoterTracker| tracked.observation().map(|shown| shown.run.process);
         for voter in self.indices() {
             let own = process(&self[voter]);
-            let is_twin = |&other: &VoterIndex| other != voter && process(&self[other]) == own;
-            let twin = own.and_then(|_| self.indices().find(is_twin));
-            self[voter].set_same_server(twin);
+            let is_duplicate = |&other: &VoterIndex| other != voter && process(&self[other]) == own;
+            let duplicate = own.and_then(|_| self.indices().find(is_duplicate));
+            self[voter].set_same_server(duplicate);
         }
     }
 

@@ -40,7 +40,7 @@ fn a_slow_voter_merely_does_not_move_it() {
 fn a_voter_taken_later_does_not_count_for_what_came_before() {
     let adopted_late = |planted| {
         let mut ledger = elected_without(100, planted);
-        ledger.strike(2, at(120));
+        ledger.remove_entry(2, at(120));
         ledger.taken(3, at(150), at(180));
         ledger.confirmed(0, at(170), at(171));
         ledger.confirmed(1, at(170), at(171));
@@ -58,7 +58,7 @@ fn a_voter_taken_later_does_not_count_for_what_came_before() {
 #[test]
 fn a_struck_voter_comes_back_from_the_receipt_of_its_next_confirm() {
     let mut ledger = elected_at(100);
-    ledger.strike(0, at(150));
+    ledger.remove_entry(0, at(150));
     ledger.confirmed(0, at(200), at(210));
     assert_eq!(ledger.entry(0), Some(Entry { sent: at(200), taken: at(210) }));
 }
@@ -66,7 +66,7 @@ fn a_struck_voter_comes_back_from_the_receipt_of_its_next_confirm() {
 #[test]
 fn what_was_sent_before_a_voter_was_struck_does_not_bring_it_back() {
     let mut ledger = elected_at(100);
-    ledger.strike(0, at(150));
+    ledger.remove_entry(0, at(150));
     ledger.confirmed(0, at(140), at(210));
     ledger.taken(0, at(130), at(211));
     assert_eq!(ledger.entry(0), None);

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::{Primary, Testimony, Witnesses, support};
+use super::{Primary, WitnessReport, Witnesses, support};
 use crate::planted::{Bug, Mutation};
 use crate::time::Moment;
 use crate::voter_list::quorum_of;
@@ -32,7 +32,7 @@ pub struct Peer<Id> {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SentinelReport<Id> {
     /// Whom it names.
-    pub testimony: Testimony<Id>,
+    pub witness_report: WitnessReport<Id>,
     /// The other Sentinels that it knows.
     pub peers: Vec<Peer<Id>>,
     /// Its setting `quorum`, which is usually a majority of the Sentinels.
@@ -88,11 +88,11 @@ impl<Id> Peer<Id> {
 impl<Id: Eq> SentinelReport<Id> {
     /// The sender, then its peers.
     fn ids(&self) -> impl Iterator<Item = &Id> {
-        std::iter::once(&self.testimony.witness).chain(self.peers.iter().map(|peer| &peer.id))
+        std::iter::once(&self.witness_report.witness).chain(self.peers.iter().map(|peer| &peer.id))
     }
 
     fn shows_up(&self, id: &Id) -> bool {
-        self.testimony.witness == *id || self.peers.iter().any(|peer| peer.id == *id && peer.is_up())
+        self.witness_report.witness == *id || self.peers.iter().any(|peer| peer.id == *id && peer.is_up())
     }
 }
 
@@ -145,11 +145,11 @@ impl<Id: Clone + Ord> Discovery<Id> {
         let ids: BTreeSet<&Id> = reports.iter().flat_map(SentinelReport::ids).collect();
         self.learn(now, &ids, reports);
         self.witnesses.count = self.count(&ids, reports);
-        let mut testimonies: Vec<_> = reports.iter().map(|report| report.testimony.clone()).collect();
+        let mut testimonies: Vec<_> = reports.iter().map(|report| report.witness_report.clone()).collect();
         testimonies.extend(self.vouched(&ids, reports));
         let primary = self.witnesses.verdict(now, &testimonies)?;
         let configured = reports.iter().filter(|report| report.is_configured);
-        let configured: Vec<_> = configured.map(|report| report.testimony.clone()).collect();
+        let configured: Vec<_> = configured.map(|report| report.witness_report.clone()).collect();
         let needed = quorum_of(self.configured);
         (support(&configured, primary) >= needed || self.has(Bug::ConfiguredSentinelOutvoted))
             .then(|| primary.clone())
@@ -182,7 +182,9 @@ impl<Id: Clone + Ord> Discovery<Id> {
         }
         let is_present = |id: &Id| {
             let is_recent = |peer: &Peer<Id>| peer.id == *id && !peer.is_gone();
-            reports.iter().any(|report| report.testimony.witness == *id || report.peers.iter().any(is_recent))
+            reports
+                .iter()
+                .any(|report| report.witness_report.witness == *id || report.peers.iter().any(is_recent))
         };
         let present = ids.iter().filter(|id| self.is_member(id) && is_present(id)).count();
         let by_quorum = reports.iter().map(|report| report.quorum.saturating_mul(2).saturating_sub(1)).max();
@@ -192,9 +194,9 @@ impl<Id: Clone + Ord> Discovery<Id> {
 
     /// If a majority cannot be asked, a configured Sentinel speaks for the peers that this process has never reached, as
     /// long as it hears from them. In a partition it does not.
-    fn vouched(&mut self, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) -> Vec<Testimony<Id>> {
+    fn vouched(&mut self, ids: &BTreeSet<&Id>, reports: &[SentinelReport<Id>]) -> Vec<WitnessReport<Id>> {
         let needed = self.witnesses.needed();
-        let has_responded = |id: &Id| reports.iter().any(|report| report.testimony.witness == *id);
+        let has_responded = |id: &Id| reports.iter().any(|report| report.witness_report.witness == *id);
         if ids.iter().filter(|id| has_responded(id)).count() >= needed {
             self.is_hidden = false;
             return Vec::new();
@@ -214,7 +216,7 @@ impl<Id: Clone + Ord> Discovery<Id> {
             vouched.extend(
                 heard
                     .filter(|peer| is_out_of_reach(&peer.id))
-                    .map(|peer| Testimony { witness: peer.id.clone(), ..report.testimony.clone() }),
+                    .map(|peer| WitnessReport { witness: peer.id.clone(), ..report.witness_report.clone() }),
             );
         }
         self.is_hidden |= !vouched.is_empty();

@@ -127,7 +127,7 @@ fn a_candidate_that_would_halt_renames_no_majority() {
 
 #[test]
 fn a_dead_voter_whose_address_once_led_to_another_server_does_not_keep_that_from_voting() {
-    only_without(Bug::SilentTwinKept, |planted| {
+    only_without(Bug::SilentDuplicateKept, |planted| {
         let mut lab = crossed_for(TTL / 2, TrustServers::None, planted);
         lab.cut(0, [0], Link::Cut);
         lab.pass(6 * TTL);

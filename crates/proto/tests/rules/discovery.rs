@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_proto::{Bug, Discovery, Moment, Mutation, Peer, Primary, SentinelReport, Testimony};
+use quorate_proto::{Bug, Discovery, Moment, Mutation, Peer, Primary, SentinelReport, WitnessReport};
 
 use super::{only_with, planted};
 
@@ -10,7 +10,7 @@ use super::{only_with, planted};
 fn report(id: char, up: &str, silent: &str) -> SentinelReport<char> {
     let peer = |seconds| move |id| Peer { id, silent_for: Duration::from_secs(seconds), is_down: false };
     SentinelReport {
-        testimony: Testimony { witness: id, primary: Primary { server: 'a', epoch: 0 } },
+        witness_report: WitnessReport { witness: id, primary: Primary { server: 'a', epoch: 0 } },
         peers: up.chars().map(peer(1)).chain(silent.chars().map(peer(10))).collect(),
         quorum: 2,
         is_configured: false,
@@ -34,7 +34,7 @@ impl Process {
         reports[0].is_configured = true;
         let mut is_named = false;
         for count in 1..=reports.len() {
-            self.discovery.note_contact(&reports[count - 1].testimony.witness, count > 1);
+            self.discovery.note_contact(&reports[count - 1].witness_report.witness, count > 1);
             is_named |= self.discovery.verdict(self.now, &reports[..count]).is_some();
         }
         reports[0].peers.iter().for_each(|peer| self.discovery.note_contact(&peer.id, false));
@@ -92,7 +92,7 @@ fn a_sentinel_that_has_lost_its_file_is_no_majority_for_a_minute() {
 #[test]
 fn the_sentinel_at_the_configured_address_must_agree() {
     let moved_on = |mut report: SentinelReport<char>| {
-        report.testimony.primary = Primary { server: 'b', epoch: 1 };
+        report.witness_report.primary = Primary { server: 'b', epoch: 1 };
         report
     };
     let reports = [report('1', "", "23"), moved_on(report('2', "3", "1")), moved_on(report('3', "2", "1"))];

@@ -54,7 +54,7 @@ pub struct Lab {
     pub links: Vec<Vec<Link>>,
     /// Every request: when it was sent, by which participant, to which voter, and what it was.
     pub asked: Vec<(Duration, usize, usize, Operation)>,
-    pub(super) under_way: VecDeque<UnderWay>,
+    pub(super) in_flight: VecDeque<UnderWay>,
     settings: CandidateSettings,
     lives: u8,
 }
@@ -79,7 +79,7 @@ impl Lab {
             servers: Vec::new(),
             links: vec![vec![Link::Up; voters]; candidates],
             asked: Vec::new(),
-            under_way: VecDeque::new(),
+            in_flight: VecDeque::new(),
             settings,
             lives: 0,
         };
@@ -213,7 +213,7 @@ impl Lab {
         let end = self.now + duration;
         loop {
             let wake = (0..self.participants.len()).filter_map(|p| Some((self.due(p)?, p))).min();
-            let arrival = self.under_way.front().map(|message| message.arrives);
+            let arrival = self.in_flight.front().map(|message| message.arrives);
             match (arrival, wake) {
                 (Some(arrives), _) if arrives <= end && wake.is_none_or(|(due, _)| arrives <= due) => {
                     self.now = self.now.max(arrives);

@@ -108,10 +108,10 @@ fn a_client_that_drains_keeps_its_lease_up_to_the_drain_timeout() {
     let (mut lease, _) = granted(Mutation::none());
     lease.stop(at(1000), RESIGNED);
     for now in (1000..31_000).step_by(2000) {
-        assert_eq!(lease.has_news(at(now), Some(renewed(now))), now < 25_000, "{now}");
+        assert_eq!(lease.has_update(at(now), Some(renewed(now))), now < 25_000, "{now}");
         let promise = lease.keep(at(now), at(now), Some(renewed(now))).unwrap();
         assert_eq!((promise.stop_in, promise.reason), (Duration::ZERO, Some(RESIGNED)));
-        assert!(!lease.has_news(at(now), Some(renewed(now))));
+        assert!(!lease.has_update(at(now), Some(renewed(now))));
     }
     assert_eq!((lease.promised_end(), lease.next_deadline()), (at(31_000), at(31_500)));
 }

@@ -81,7 +81,7 @@ impl Lab {
     /// As all messages take the same time, they arrive in the order of sending.
     fn send(&mut self, message: Message) {
         let arrives = self.now() + ONE_WAY;
-        self.under_way.push_back(UnderWay { arrives, message });
+        self.in_flight.push_back(UnderWay { arrives, message });
     }
 
     /// Sends a candidate's request.
@@ -104,7 +104,7 @@ impl Lab {
 
     /// The message that has been under way for longest arrives.
     pub(super) fn deliver_next(&mut self) {
-        if let Some(UnderWay { message, .. }) = self.under_way.pop_front() {
+        if let Some(UnderWay { message, .. }) = self.in_flight.pop_front() {
             self.deliver(message);
         }
     }

@@ -163,7 +163,7 @@ fn races_that_were_lost_long_ago_do_not_make_the_next_pause_longer() {
 }
 
 /// How many grants follow an invented notification about one voter.
-fn grants_after_hint(lab: &mut Lab, voter: usize) -> usize {
+fn grants_after_notification(lab: &mut Lab, voter: usize) -> usize {
     let since = lab.now();
     let notification = invented(lab, voter);
     lab.tell(1, notification);
@@ -174,12 +174,12 @@ fn grants_after_hint(lab: &mut Lab, voter: usize) -> usize {
 #[test]
 fn a_hint_about_a_voter_that_forgot_is_not_believed() {
     let mut lab = Lab::with_standby(5, Mutation::none());
-    assert_eq!(grants_after_hint(&mut lab, 0), 1);
+    assert_eq!(grants_after_notification(&mut lab, 0), 1);
     lab.pass(TTL);
     lab.cut(0, [0], Link::Cut);
     lab.restart_empty(0);
     lab.pass(TTL / 10);
-    assert_eq!(grants_after_hint(&mut lab, 0), 0);
+    assert_eq!(grants_after_notification(&mut lab, 0), 0);
 }
 
 #[test]
@@ -188,8 +188,8 @@ fn a_hint_about_a_voter_with_a_foreign_key_is_not_believed() {
     lab.voters[0].drop_keys();
     lab.take_foreign(0, 3 * TTL);
     lab.pass(TTL / 10);
-    assert_eq!(grants_after_hint(&mut lab, 0), 0);
-    assert_eq!(grants_after_hint(&mut lab, 1), 1, "the first one that could grant");
+    assert_eq!(grants_after_notification(&mut lab, 0), 0);
+    assert_eq!(grants_after_notification(&mut lab, 1), 1, "the first one that could grant");
 }
 
 #[test]

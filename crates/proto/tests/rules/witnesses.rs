@@ -1,6 +1,6 @@
 //! Which server the witnesses of a voter name.
 
-use quorate_proto::{Bug, Moment, Primary, Testimony, Witnesses};
+use quorate_proto::{Bug, Moment, Primary, WitnessReport, Witnesses};
 
 use super::{only_with, planted};
 
@@ -10,8 +10,9 @@ fn named(witnesses: &mut Witnesses, answers: &[(char, char, u64)]) -> Option<cha
 }
 
 fn named_after(seconds: u64, witnesses: &mut Witnesses, answers: &[(char, char, u64)]) -> Option<char> {
-    let testimony = |&(witness, server, epoch)| Testimony { witness, primary: Primary { server, epoch } };
-    let answers: Vec<_> = answers.iter().map(testimony).collect();
+    let witness_report =
+        |&(witness, server, epoch)| WitnessReport { witness, primary: Primary { server, epoch } };
+    let answers: Vec<_> = answers.iter().map(witness_report).collect();
     witnesses
         .verdict(Moment::default().plus(std::time::Duration::from_secs(seconds)), &answers)
         .map(|primary| primary.server)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{ELECTIONS_PER_SCRIPT, Stamp};
+use super::{ELECTIONS_PER_SCRIPT, Fingerprint};
 use crate::error::{VoterError, VoterErrorKind};
 use crate::redis::REMOVE;
 use crate::{Scope, Voter};
@@ -30,18 +30,18 @@ impl Voter {
     pub async fn remove(
         &self,
         scope: &Scope,
-        stamp: &Stamp,
+        fingerprint: &Fingerprint,
         timeout: Duration,
     ) -> Result<Removal, VoterError> {
-        let flag = if stamp.counts_writes { "1" } else { "0" };
-        let close = ["close", &stamp.memory, &stamp.memory];
+        let flag = if fingerprint.counts_writes { "1" } else { "0" };
+        let close = ["close", &fingerprint.memory, &fingerprint.memory];
         let closed = self.run_admin(&REMOVE, scope, &[], &[&[flag][..], &close].concat(), timeout).await?;
         let [_, run] = closed.as_slice() else { return removal(&closed) };
-        let is_changed = !stamp.counts_writes
-            && self.records_in_memory(scope, timeout).await?.unwrap_or_default() != stamp.fields
-            || self.remove_elections(scope, stamp, timeout).await? == Removal::Changed;
+        let is_changed = !fingerprint.counts_writes
+            && self.records_in_memory(scope, timeout).await?.unwrap_or_default() != fingerprint.fields
+            || self.remove_elections(scope, fingerprint, timeout).await? == Removal::Changed;
         let step = if is_changed { "open" } else { "finish" };
-        let arguments = ["0", step, &stamp.memory, run];
+        let arguments = ["0", step, &fingerprint.memory, run];
         let outcome = removal(&self.run_admin(&REMOVE, scope, &[], &arguments, timeout).await?)?;
         if outcome == Removal::Removed && !run.is_empty() {
             self.remove_notes(scope, timeout).await?;
@@ -62,17 +62,18 @@ impl Voter {
     async fn remove_elections(
         &self,
         scope: &Scope,
-        stamp: &Stamp,
+        fingerprint: &Fingerprint,
         timeout: Duration,
     ) -> Result<Removal, VoterError> {
-        let in_memory = stamp.fields.keys().filter_map(|field| field.strip_prefix('='));
-        let old = stamp.old.iter().map(|(election, stamp)| (election.as_str(), stamp.as_str()));
+        let in_memory = fingerprint.fields.keys().filter_map(|field| field.strip_prefix('='));
+        let old =
+            fingerprint.old.iter().map(|(election, fingerprint)| (election.as_str(), fingerprint.as_str()));
         let elections: BTreeMap<&str, &str> = in_memory.map(|election| (election, "")).chain(old).collect();
         let elections: Vec<_> = elections.into_iter().collect();
         let mut outcome = Removal::Removed;
         for page in elections.chunks(ELECTIONS_PER_SCRIPT) {
             let (names, stamps): (Vec<&str>, Vec<&str>) = page.iter().copied().unzip();
-            let arguments = [&["0", "elections", &stamp.memory][..], &stamps].concat();
+            let arguments = [&["0", "elections", &fingerprint.memory][..], &stamps].concat();
             let response = self.run_admin(&REMOVE, scope, &names, &arguments, timeout).await?;
             if removal(&response)? == Removal::Changed {
                 outcome = Removal::Changed;

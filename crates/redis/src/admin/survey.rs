@@ -29,7 +29,7 @@ pub struct Survey {
     /// write to the server counts as a change.
     pub is_complete: bool,
     pub(crate) old: OldRecords,
-    pub(super) stamp: Stamp,
+    pub(super) fingerprint: Fingerprint,
 }
 
 /// The configuration that a memory or a record belongs to, as its fields say; absent ones are empty.
@@ -45,7 +45,7 @@ pub struct Owner {
 
 /// Two stamps are equal if the surveyed data did not change in between and the server did not restart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Stamp {
+pub struct Fingerprint {
     /// Covers the server's life, and the memory without its records.
     pub(super) memory: String,
     /// Whether any write to the server changes [`Self::memory`].
@@ -83,21 +83,21 @@ pub enum SurveyedKey {
 }
 
 impl Survey {
-    /// See [`Stamp`].
+    /// See [`Fingerprint`].
     #[must_use]
-    pub fn stamp(&self) -> &Stamp {
-        &self.stamp
+    pub fn fingerprint(&self) -> &Fingerprint {
+        &self.fingerprint
     }
 
     /// Whether the voter stores nothing of Quorate for this key prefix.
     #[must_use]
     pub fn is_clean(&self) -> bool {
-        self.owners.is_empty() && self.stamp.fields.is_empty() && self.key != SurveyedKey::Ours
+        self.owners.is_empty() && self.fingerprint.fields.is_empty() && self.key != SurveyedKey::Ours
     }
 
     /// All records, by election.
     pub fn records(&self) -> impl Iterator<Item = (&str, SurveyedRecord)> {
-        let in_memory = self.stamp.fields.iter().filter_map(|(field, text)| {
+        let in_memory = self.fingerprint.fields.iter().filter_map(|(field, text)| {
             let election = field.strip_prefix('=').filter(|election| !self.old.contains(election))?;
             Some((election, SurveyedRecord::of_field(text)))
         });
@@ -109,19 +109,19 @@ impl Survey {
     pub fn changed_since(&self, before: &Self) -> Option<(&str, SurveyedRecord)> {
         self.records().find(|(election, _)| {
             let field = format!("={election}");
-            self.stamp.fields.get(&field) != before.stamp.fields.get(&field)
-                || self.stamp.old.get(*election) != before.stamp.old.get(*election)
+            self.fingerprint.fields.get(&field) != before.fingerprint.fields.get(&field)
+                || self.fingerprint.old.get(*election) != before.fingerprint.old.get(*election)
         })
     }
 
     /// Whether the survey has found a record of this election in the memory.
     pub(crate) fn has_field_for(&self, election: &str) -> bool {
-        self.stamp.fields.contains_key(&format!("={election}"))
+        self.fingerprint.fields.contains_key(&format!("={election}"))
     }
 
     /// Adds what the script reports about one election.
     pub(super) fn add(&mut self, election: &str, fields: &[String], is_own: bool) {
-        let [stamp, key, old_record @ ..] = fields else { return };
+        let [fingerprint, key, old_record @ ..] = fields else { return };
         let key = match key.as_str() {
             "free" => SurveyedKey::Free,
             "ours" => SurveyedKey::Ours,
@@ -130,8 +130,8 @@ impl Survey {
         if is_own {
             self.key = key;
         }
-        self.stamp.old.insert(election.to_owned(), stamp.clone());
-        if !stamp.is_empty()
+        self.fingerprint.old.insert(election.to_owned(), fingerprint.clone());
+        if !fingerprint.is_empty()
             && let Some(owner) = self.old.add(election, old_record, key)
         {
             self.owners.entry(owner).or_default().push(election.to_owned());
@@ -162,7 +162,8 @@ impl SurveyedRecord {
 
 /// Parses what the script reports about the memory.
 pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
-    let [kind, stamp, is_there, run, time_us, format, voters, voter, floor, highest, told] = fields else {
+    let [kind, fingerprint, is_there, run, time_us, format, voters, voter, floor, highest, told] = fields
+    else {
         return None;
     };
     (kind == "surveyed").then_some(())?;
@@ -177,6 +178,10 @@ pub(super) fn surveyed(fields: &[String], is_complete: bool) -> Option<Survey> {
         key: SurveyedKey::Free,
         is_complete,
         old: OldRecords::default(),
-        stamp: Stamp { memory: stamp.clone(), counts_writes: !is_complete, ..Stamp::default() },
+        fingerprint: Fingerprint {
+            memory: fingerprint.clone(),
+            counts_writes: !is_complete,
+            ..Fingerprint::default()
+        },
     })
 }

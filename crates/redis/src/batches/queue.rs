@@ -20,7 +20,7 @@ const MAX_BATCH_SIZE: usize = 100;
 
 #[derive(Default)]
 pub(super) struct Queue {
-    pub(super) under_way: usize,
+    pub(super) in_flight: usize,
     /// The connection does not have the last command yet. The next one waits for that, as tasks run in any order.
     pub(super) is_sending: bool,
     waiting: VecDeque<QueuedRequest>,
@@ -113,7 +113,7 @@ impl Queue {
         } else {
             MAX_CONCURRENT_REQUESTS
         };
-        self.under_way < max && !self.is_sending
+        self.in_flight < max && !self.is_sending
     }
 
     /// The first request that waits and those that can go with it, in the order in which they came.

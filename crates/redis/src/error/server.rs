@@ -16,7 +16,7 @@ impl VoterError {
     fn of_reply(code: &str, message: &str) -> Self {
         // An error of Quorate's scripts has no code: its first word is "quorate:".
         let whole = format!("{code} {message}");
-        let detail = harmless(&whole);
+        let detail = sanitize(&whole);
         if let Some(error) = Self::of_unknown_command(without_echo(&whole)) {
             return Self { detail, ..error };
         }
@@ -118,7 +118,7 @@ fn missing_right(message: &str) -> Option<String> {
 }
 
 /// A server's message in one line of limited length, without the arguments that it may echo.
-fn harmless(message: &str) -> String {
+fn sanitize(message: &str) -> String {
     without_echo(message)
         .trim_end_matches([' ', ','])
         .chars()

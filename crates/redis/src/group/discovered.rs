@@ -109,7 +109,7 @@ impl Discovered {
 fn report(answer: &Answer) -> Option<SentinelReport<String>> {
     let said = answer.result.as_ref().ok()?;
     Some(SentinelReport {
-        testimony: said.testimony.clone(),
+        witness_report: said.witness_report.clone(),
         peers: said.peers.iter().flatten().map(|(peer, _)| peer.clone()).collect(),
         quorum: said.quorum,
         is_configured: answer.peer.is_none(),

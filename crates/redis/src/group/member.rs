@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::join;
-use quorate_proto::{Peer, Primary, Testimony};
+use quorate_proto::{Peer, Primary, WitnessReport};
 
 use super::cluster_nodes::Node;
 use crate::Voter;
@@ -18,7 +18,7 @@ const MAX_PEERS: usize = 15;
 #[derive(Clone, Debug)]
 pub struct MemberAnswer {
     /// Its own identifier, and that of the primary: a Sentinel's `HOST:PORT`, or the id of a node.
-    pub testimony: Testimony<String>,
+    pub witness_report: WitnessReport<String>,
     /// Where the primary is.
     pub address: Address,
     /// How many other Sentinels or nodes it knows.
@@ -85,7 +85,7 @@ async fn of_sentinel(
     let address = server(group, &said.host, said.port)?;
     let primary = Primary { server: address.server(), epoch: said.epoch };
     Ok(MemberAnswer {
-        testimony: Testimony { witness: said.id, primary },
+        witness_report: WitnessReport { witness: said.id, primary },
         address,
         others: said.others,
         peers,
@@ -128,7 +128,7 @@ fn of_node(text: &str, asked: &Address, group: &Group, slot: u16) -> Result<Memb
     let others = nodes.iter().filter(|node| *node != itself && node.is_up());
     let primary = Primary { server: owner.id.to_owned(), epoch: owner.epoch };
     Ok(MemberAnswer {
-        testimony: Testimony { witness: itself.id.to_owned(), primary },
+        witness_report: WitnessReport { witness: itself.id.to_owned(), primary },
         address,
         others: nodes.len() - 1,
         peers: Ok(Vec::new()),

@@ -45,7 +45,8 @@ impl<'a> Question<'a> {
 
     /// An answer that names the primary; if there is a choice, one with its `run_id`.
     pub(super) fn named(&self) -> Option<&MemberAnswer> {
-        let naming = self.given().filter(|answer| Some(&answer.testimony.primary) == self.primary.as_ref());
+        let naming =
+            self.given().filter(|answer| Some(&answer.witness_report.primary) == self.primary.as_ref());
         naming.min_by_key(|answer| answer.run_id.is_none())
     }
 
@@ -54,7 +55,7 @@ impl<'a> Question<'a> {
         let Self { members, mut answers, .. } = self;
         let configured = answers.iter().filter(|answer| answer.peer.is_none());
         let ids: Vec<_> = configured
-            .filter_map(|answer| Some(answer.result.as_ref().ok()?.testimony.witness.clone()))
+            .filter_map(|answer| Some(answer.result.as_ref().ok()?.witness_report.witness.clone()))
             .collect();
         answers.retain(|answer| answer.peer.as_ref().is_none_or(|id| !ids.contains(id)));
         answers.sort_by_cached_key(|answer| {
@@ -74,10 +75,10 @@ impl<'a> Question<'a> {
                 // A node that no other witness knows may be of another cluster, whose epochs say nothing.
                 let counts = |answer: &&MemberAnswer| {
                     self.members.key_prefix.is_none()
-                        || self.given().any(|other| other.ids.contains(&answer.testimony.witness))
+                        || self.given().any(|other| other.ids.contains(&answer.witness_report.witness))
                 };
                 let testimonies: Vec<_> =
-                    self.given().filter(counts).map(|answer| answer.testimony.clone()).collect();
+                    self.given().filter(counts).map(|answer| answer.witness_report.clone()).collect();
                 witnesses.verdict(clock::now().at, &testimonies).cloned()
             }
             Rule::Discovered(discovered) => {

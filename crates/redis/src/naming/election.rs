@@ -49,7 +49,7 @@ pub fn without_slot(election: &str) -> &str {
 pub fn check_election(name: &str) -> Result<String, InvalidText> {
     let name = ComposingNormalizerBorrowed::new_nfc().normalize(name);
     let refuse = |rule: String, remedy| Err(InvalidText { rule, remedy });
-    if let Some((rule, remedy)) = name.chars().find_map(flaw) {
+    if let Some((rule, remedy)) = name.chars().find_map(character_problem) {
         return refuse(rule, remedy);
     }
     if URL_BEGINNINGS.iter().any(|beginning| name.starts_with(beginning)) {
@@ -70,7 +70,7 @@ pub fn check_election(name: &str) -> Result<String, InvalidText> {
 }
 
 /// The problem with a character in a name, and the remedy.
-fn flaw(character: char) -> Option<(String, &'static str)> {
+fn character_problem(character: char) -> Option<(String, &'static str)> {
     let number = || format!("U+{:04X}", u32::from(character));
     let is_ignorable = || CodePointSetData::new::<DefaultIgnorableCodePoint>().contains(character);
     match CodePointMapData::<GeneralCategory>::new().get(character) {

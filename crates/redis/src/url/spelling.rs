@@ -24,8 +24,8 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
     let meant = match text.split_once("://").filter(|(scheme, _)| is_scheme(scheme)) {
         // A connection string to which somebody has added a scheme.
         Some((_, rest)) if rest.split(',').next().is_some_and(is_host) && rest.contains(",password=") => {
-            let meant = Meant::of_bare(rest);
-            Meant { is_tls: meant.is_tls || text.starts_with("rediss"), ..meant }
+            let meant = LikelyAddress::of_bare(rest);
+            LikelyAddress { is_tls: meant.is_tls || text.starts_with("rediss"), ..meant }
         }
         Some((scheme, rest)) => {
             let scheme = scheme.to_ascii_lowercase();
@@ -35,9 +35,9 @@ pub(super) fn advice(text: &str) -> Option<InvalidText> {
                     remedy: "percent-encode them, as %2F, %3F and %23; or name a file that has the password",
                 });
             }
-            Meant::of_url(&scheme, rest)?
+            LikelyAddress::of_url(&scheme, rest)?
         }
-        None => Some(Meant::of_bare(text)).filter(|meant| !meant.places.is_empty())?,
+        None => Some(LikelyAddress::of_bare(text)).filter(|meant| !meant.places.is_empty())?,
     };
     Some(InvalidText {
         rule: format!("is not spelt as Quorate reads it, which is {}", meant.url()),
@@ -68,7 +68,7 @@ enum Kind {
 
 /// What a text most likely means.
 #[derive(Debug, Default)]
-struct Meant<'a> {
+struct LikelyAddress<'a> {
     kind: Kind,
     is_tls: bool,
     has_user: bool,
@@ -80,7 +80,7 @@ struct Meant<'a> {
     database: Option<&'a str>,
 }
 
-impl<'a> Meant<'a> {
+impl<'a> LikelyAddress<'a> {
     /// `None` if the scheme is unknown, or if it is Quorate's own and the mistake is elsewhere.
     fn of_url(scheme: &str, rest: &'a str) -> Option<Self> {
         let mut meant = Self::default();

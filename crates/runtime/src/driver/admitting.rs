@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_host::clock;
 use quorate_proto::{Moment, VoterResponse};
 
-use super::inputs::Woken;
+use super::inputs::WakeReason;
 use crate::admission::{Admission, Permit, QueuedPermit, Sample};
 use crate::control::DesiredState;
 use crate::in_flight::CompletedRequest;
@@ -26,7 +26,7 @@ pub(super) struct HeldBack {
     pub(super) since: Moment,
     permit: QueuedPermit,
     desired: Option<DesiredState>,
-    others: Vec<Woken>,
+    others: Vec<WakeReason>,
 }
 
 impl Admitted {
@@ -77,12 +77,12 @@ impl Admitted {
     }
 
     /// Keeps an event of a candidate that is held back.
-    pub(super) fn keep(&mut self, woken: Woken) {
+    pub(super) fn keep(&mut self, woken: WakeReason) {
         let Some(held_back) = &mut self.held_back else { return };
         match woken {
-            Woken::Desired(desired) => held_back.desired = Some(desired),
+            WakeReason::Desired(desired) => held_back.desired = Some(desired),
             // The permit wakes the core anyway.
-            Woken::Alarm => {}
+            WakeReason::Alarm => {}
             other => held_back.others.push(other),
         }
     }
@@ -121,10 +121,11 @@ impl HeldBack {
     /// The events that were kept and the one that has ended the wait, in the order in which to handle them.
     ///
     /// What the owner wants comes first, so that nobody leads in a pause. The responses come before the next polls.
-    pub(super) fn into_events(self, last: Woken) -> impl Iterator<Item = Woken> {
-        let desired = self.desired.filter(|_| !matches!(last, Woken::Desired(_))).map(Woken::Desired);
+    pub(super) fn into_events(self, last: WakeReason) -> impl Iterator<Item = WakeReason> {
+        let desired =
+            self.desired.filter(|_| !matches!(last, WakeReason::Desired(_))).map(WakeReason::Desired);
         let (before, after) = match last {
-            Woken::Permitted => (None, Some(last)),
+            WakeReason::Permitted => (None, Some(last)),
             urgent => (Some(urgent), None),
         };
         desired.into_iter().chain(before).chain(self.others).chain(after)

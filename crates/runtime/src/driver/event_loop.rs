@@ -15,7 +15,7 @@ use quorate_redis::Notification;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::inputs::Woken;
+use super::inputs::WakeReason;
 use super::schedule::NextWait;
 use super::{Driver, TaskInputs};
 use crate::inbox::InboxReader;
@@ -83,27 +83,27 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
     while let Some(NextWait { from, until, is_urgent }) = driver.prepare_wait() {
         let is_held_back = driver.admitted.is_held_back();
         let is_ending = driver.shutdown.is_some();
-        let awake = is_urgent.then(Awake::new).flatten();
+        let awake = is_urgent.then(SpinPermit::new).flatten();
         let woken = tokio::select! {
             biased;
-            answered = driver.in_flight.next() => Woken::Answered(answered),
-            desired = inbox.changed() => Woken::Desired(desired),
-            reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => Woken::WorkStopped(reason),
-            () = &mut cancelled, if !is_ending => Woken::Shutdown,
-            () = driver.admitted.permitted() => Woken::Permitted,
-            rung = alarm.wait(until, from), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; Woken::Alarm }
-            event = driver.queueing.next(), if !is_held_back => Woken::Turn(event),
-            notification = notifications.next(), if !is_held_back => Woken::Notified(notification),
+            answered = driver.in_flight.next() => WakeReason::Answered(answered),
+            desired = inbox.changed() => WakeReason::Desired(desired),
+            reason = poll_fn(|context| driver.leadership.poll_work_stopped(context)) => WakeReason::WorkStopped(reason),
+            () = &mut cancelled, if !is_ending => WakeReason::Shutdown,
+            () = driver.admitted.permitted() => WakeReason::Permitted,
+            rung = alarm.wait(until, from), if awake.is_none() => { rung.map_err(ElectionError::Timer)?; WakeReason::Alarm }
+            event = driver.queueing.next(), if !is_held_back => WakeReason::Turn(event),
+            notification = notifications.next(), if !is_held_back => WakeReason::Notified(notification),
             // A task that is awake needs no alarm: to set the kernel's timer takes as long as to send a request.
-            () = let_others_run(), if awake.is_some() => if from.is_before(until) { continue } else { Woken::Alarm },
+            () = let_others_run(), if awake.is_some() => if from.is_before(until) { continue } else { WakeReason::Alarm },
         };
         drop(awake);
-        if matches!(woken, Woken::Desired(_) | Woken::Shutdown) {
+        if matches!(woken, WakeReason::Desired(_) | WakeReason::Shutdown) {
             handle_owner(driver, woken, inbox.take_resignations());
             continue;
         }
         let now = clock::now();
-        if matches!(woken, Woken::Alarm) {
+        if matches!(woken, WakeReason::Alarm) {
             driver.reporter.count(MetricEvent::LoopDelay(now.at.observer_elapsed(until.latest(from))));
         }
         driver.handle_or_keep(now, woken);
@@ -114,7 +114,7 @@ pub(crate) async fn run<V: VoterPort + ?Sized, W: Work>(
 /// Handles a request of the owner together with the resignations that wait.
 fn handle_owner<V: VoterPort + ?Sized, W: Work>(
     driver: &mut Driver<V, W>,
-    woken: Woken,
+    woken: WakeReason,
     queued: Vec<Resignation>,
 ) {
     // Work that ran out of time may be why the owner gives up. That is a loss, and no handover.
@@ -129,25 +129,25 @@ fn handle_resignations<V: VoterPort + ?Sized, W: Work>(
     resignations: Vec<Resignation>,
 ) {
     for resignation in resignations {
-        driver.handle_or_keep(clock::now(), Woken::Resign(resignation));
+        driver.handle_or_keep(clock::now(), WakeReason::Resign(resignation));
     }
 }
 
 /// The right to wait without sleeping. One election of a process has it at a time: one keeps the processor awake, and
 /// several would take it from the servers and from each other.
-struct Awake;
+struct SpinPermit;
 
-static IS_AWAKE: AtomicBool = AtomicBool::new(false);
+static IS_SPINNING: AtomicBool = AtomicBool::new(false);
 
-impl Awake {
+impl SpinPermit {
     fn new() -> Option<Self> {
-        if IS_AWAKE.swap(true, Ordering::Relaxed) { None } else { Some(Self) }
+        if IS_SPINNING.swap(true, Ordering::Relaxed) { None } else { Some(Self) }
     }
 }
 
-impl Drop for Awake {
+impl Drop for SpinPermit {
     fn drop(&mut self) {
-        IS_AWAKE.store(false, Ordering::Relaxed);
+        IS_SPINNING.store(false, Ordering::Relaxed);
     }
 }
 

@@ -78,7 +78,7 @@ impl Inertness {
         match mismatch {
             None => tracing::info!(target: ACTIONS_TARGET, %election, "no longer inert"),
             Some(Mismatch::Electorate { voter }) => report_foreign_record(now, voter, core, reporter),
-            Some(Mismatch::Ttl { voter, theirs, ours }) => reporter.log_rarely(("lock", "ttl"), now.at, || {
+            Some(Mismatch::Ttl { voter, theirs, ours }) => reporter.log_rate_limited(("lock", "ttl"), now.at, || {
                 tracing::error!(target: ACTIONS_TARGET, %election, voter = reporter.voters.name(voter),
                     theirs_ms = whole_ms(theirs), ours_ms = whole_ms(ours),
                     "inert: timing.ttl differs from the leader's ttl by more than a factor of two; change it in smaller steps");
@@ -104,7 +104,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     let ours = core.trust_servers();
     if let Some(theirs) = format.and_then(trust_of_format).filter(|&theirs| theirs != ours) {
         reporter.publish_foreign(Some(ForeignRecord::Trust { theirs, ours }));
-        reporter.log_rarely(("lock", "format"), now.at, || {
+        reporter.log_rate_limited(("lock", "format"), now.at, || {
             tracing::error!(target: ACTIONS_TARGET, %election, voter = name,
                 "inert: this voter's data was written with trustServers: {theirs}, and this candidate has {ours}; {TRUST_REMEDY}");
         });
@@ -112,7 +112,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     }
     if let Some(theirs) = format {
         reporter.publish_foreign(Some(ForeignRecord::Format(theirs.to_owned())));
-        reporter.log_rarely(("lock", "format"), now.at, || {
+        reporter.log_rate_limited(("lock", "format"), now.at, || {
             tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours = FORMAT,
                 "inert: this voter's record has the format of another version of Quorate; run one version everywhere");
         });
@@ -121,7 +121,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
     let theirs = reporter.voters.electorate(voter).unwrap_or("unreadable");
     let ours = reporter.handle.candidate_info().voters.electorate();
     reporter.publish_foreign(Some(ForeignRecord::Voters(theirs.to_owned())));
-    reporter.log_rarely(("lock", "electorate"), now.at, || {
+    reporter.log_rate_limited(("lock", "electorate"), now.at, || {
         tracing::error!(target: ACTIONS_TARGET, %election, voter = name, theirs, ours,
             "inert: this voter's record belongs to another list of voters; `quorate status` with this \
              configuration says which list to configure, also in a change of voters. To discard that list, stop its \
@@ -131,7 +131,7 @@ fn report_foreign_record(now: Now, voter: VoterIndex, core: &Candidate, reporter
 
 /// Warns that the last holder of the name had a very different ttl.
 pub(super) fn report_ttls_apart(now: Now, theirs: Duration, ours: Duration, reporter: &Reporter) {
-    reporter.log_rarely(("lock", "former ttl"), now.at, || {
+    reporter.log_rate_limited(("lock", "former ttl"), now.at, || {
         tracing::warn!(target: ACTIONS_TARGET, election = %reporter.election(), theirs_ms = whole_ms(theirs),
             ours_ms = whole_ms(ours),
             "the last holder's ttl differs from this candidate's by more than a factor of two, so a loss of data \

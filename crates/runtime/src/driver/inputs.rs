@@ -14,7 +14,7 @@ use crate::port::{VoterPort, Work};
 use crate::resigning::Resignation;
 
 /// What woke the task. Large values are boxed, because it is moved several times at each wakeup.
-pub(super) enum Woken {
+pub(super) enum WakeReason {
     Answered(Box<CompletedRequest>),
     WorkStopped(EndReason),
     Notified(Box<Notification>),
@@ -30,22 +30,22 @@ pub(super) enum Woken {
 
 impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     /// `now` was read after the task woke, and after the last turn.
-    pub(super) fn handle_woken(&mut self, now: Now, woken: Woken) {
+    pub(super) fn handle_wake(&mut self, now: Now, woken: WakeReason) {
         match woken {
-            Woken::Answered(answered) => self.on_response(now, &answered),
-            Woken::WorkStopped(reason) => {
+            WakeReason::Answered(answered) => self.on_response(now, &answered),
+            WakeReason::WorkStopped(reason) => {
                 self.leadership.note_work_stopped(now, reason, &self.core, &self.reporter);
                 self.turn(Event::WorkStopped);
             }
-            Woken::Shutdown => self.shut_down(now),
-            Woken::Notified(notification) => self.on_notification(now, &notification),
-            Woken::Turn(event) => self.turn_at(now, *event),
-            Woken::Desired(desired) => {
+            WakeReason::Shutdown => self.shut_down(now),
+            WakeReason::Notified(notification) => self.on_notification(now, &notification),
+            WakeReason::Turn(event) => self.turn_at(now, *event),
+            WakeReason::Desired(desired) => {
                 self.apply_desired(desired);
                 self.verify();
             }
-            Woken::Resign(resignation) => self.on_resignation(resignation),
-            Woken::Alarm | Woken::Permitted => self.turn_at(now, Event::Wake),
+            WakeReason::Resign(resignation) => self.on_resignation(resignation),
+            WakeReason::Alarm | WakeReason::Permitted => self.turn_at(now, Event::Wake),
         }
     }
 
@@ -128,7 +128,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             self.turn(Event::Campaign);
         }
         if !campaign && before.campaign {
-            self.parting.begin(clock::now().at, &self.core);
+            self.linger.begin(clock::now().at, &self.core);
         }
         let is_over = self.leadership.term().is_some_and(|term| term <= over);
         if !campaign {
@@ -164,7 +164,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let shutdown = Shutdown::begin(now.at, drain_timeout, self.timing(), self.leadership.is_leading());
         self.shutdown = Some(Box::new(shutdown));
         if self.desired.campaign {
-            self.parting.begin(now.at, &self.core);
+            self.linger.begin(now.at, &self.core);
         }
         self.reporter.handle.drain();
         self.resign(Cooldown::ForGood);

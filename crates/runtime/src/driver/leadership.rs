@@ -139,7 +139,7 @@ impl<W: Work> Leadership<W> {
     /// Moves the end of the claim after a renewal.
     pub(super) fn extend(&mut self, now: Now, until: Moment, reporter: &Reporter) -> Option<FollowUp> {
         let before = reporter.handle.claim()?;
-        if let Some((took, headroom)) = self.renewals.landed(now.at, before.until, until) {
+        if let Some((took, headroom)) = self.renewals.on_acknowledged(now.at, before.until, until) {
             reporter.count(MetricEvent::Renewed { took, headroom });
         }
         let claim = reporter.handle.extended(now, until)?;

@@ -32,11 +32,11 @@ pub(super) fn find(
     if let Some(renewal) = core.last_renewal(ballot) {
         predecessor.renewed_by(ballot, renewal);
     }
-    let last_sign = predecessor.last_sign(ballot)?;
+    let last_seen_alive = predecessor.last_seen_alive(ballot)?;
     let who = reporter.voters.who(voter).map(HolderInfo::parse).unwrap_or_default();
     let ttl = core.voter(voter).observation.and_then(|seen| seen.ttl).unwrap_or(core.settings().timing.ttl);
     let member = who.member;
-    Some(ObservedLeader { ballot, leader: who.leading(term), last_sign, ttl, member })
+    Some(ObservedLeader { ballot, leader: who.leading(term), last_seen_alive, ttl, member })
         .filter(|leader| leader.is_live(now.at))
 }
 

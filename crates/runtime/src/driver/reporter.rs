@@ -38,7 +38,7 @@ pub(super) struct Reporter {
 pub(super) struct Obstacles {
     pub(super) is_taken: bool,
     pub(super) is_queued: bool,
-    pub(super) is_hopeless: bool,
+    pub(super) cannot_succeed: bool,
     pub(super) is_outvoted: bool,
     pub(super) is_trying: bool,
 }
@@ -94,11 +94,11 @@ impl Reporter {
         if std::mem::replace(&mut self.obstacles, obstacles) == obstacles {
             return;
         }
-        let Obstacles { is_taken, is_queued, is_hopeless, is_outvoted, is_trying } = obstacles;
+        let Obstacles { is_taken, is_queued, cannot_succeed, is_outvoted, is_trying } = obstacles;
         self.progress.send_modify(|progress| {
             progress.is_taken = is_taken;
             progress.is_queued = is_queued;
-            progress.is_hopeless = is_hopeless;
+            progress.cannot_succeed = cannot_succeed;
             progress.is_outvoted = is_outvoted;
             progress.is_trying = is_trying;
         });
@@ -132,7 +132,7 @@ impl Reporter {
     }
 
     /// The same, but of the thousands of locks that a process may take only the first one logs the message.
-    pub(super) fn log_rarely(&self, message: Message, now: Moment, log: impl FnOnce()) {
+    pub(super) fn log_rate_limited(&self, message: Message, now: Moment, log: impl FnOnce()) {
         if self.caller.is_none() || self.voters.is_new(message, now) {
             self.log_to_caller(log);
         }
@@ -160,7 +160,7 @@ impl Reporter {
     fn log_mismatch(&self, answered: &CompletedRequest) {
         let error = answered.reply.error.as_ref();
         let Some(error) = error.filter(|error| error.kind == VoterErrorKind::Mismatch) else { return };
-        self.log_rarely(("lock", "odd voter"), answered.reply.received, || {
+        self.log_rate_limited(("lock", "odd voter"), answered.reply.received, || {
             tracing::warn!(target: WAITING_TARGET, election = %self.election(),
                 voter = self.voters.name(answered.sent.voter), kind = error.kind.word(), "voter error: {error}");
         });
@@ -169,7 +169,7 @@ impl Reporter {
     /// A lock has no metrics, and its other warnings about voters are discarded.
     fn log_hidden_sentinels(&self, voter: VoterIndex, now: Moment) {
         let Some(error) = self.voters.hidden_sentinels(voter) else { return };
-        self.log_rarely(("lock", "hidden sentinels"), now, || {
+        self.log_rate_limited(("lock", "hidden sentinels"), now, || {
             tracing::warn!(target: WAITING_TARGET, election = %self.election(), voter = self.voters.name(voter),
                 kind = error.kind.word(), "{HIDDEN_SENTINELS}: {error}");
         });

@@ -9,10 +9,10 @@ use quorate_host::clock;
 use quorate_proto::{Moment, Now};
 
 use super::Driver;
-use super::inputs::Woken;
+use super::inputs::WakeReason;
 use super::queueing::Interest;
 use super::reporter::Obstacles;
-use super::waiting::is_hopeless;
+use super::waiting::cannot_succeed;
 use crate::REQUESTS_OF_ONE_TRY;
 use crate::control::DesiredState;
 use crate::metrics_sink::OperationKind;
@@ -23,7 +23,7 @@ const TURNS_PER_TTL: u32 = 4;
 
 /// How long an attempt to be elected waits for responses without sleeping: a sleeping processor may take as long to
 /// wake up as the response took to arrive (ADR 0013). On a local network an election is over by then.
-const AWAKE_LIMIT: Duration = Duration::from_millis(2);
+const MAX_SPIN_TIME: Duration = Duration::from_millis(2);
 
 /// How the task waits for its next event.
 #[derive(Clone, Copy)]
@@ -38,29 +38,29 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
     /// The first turn.
     pub(super) fn begin(&mut self, desired: DesiredState) {
         if !self.take_permit(clock::now().at) {
-            return self.admitted.keep(Woken::Desired(desired));
+            return self.admitted.keep(WakeReason::Desired(desired));
         }
         self.apply_desired(desired);
-        self.handle_woken(clock::now(), Woken::Alarm);
+        self.handle_wake(clock::now(), WakeReason::Alarm);
         self.verify();
     }
 
     /// Handles an event, or keeps it until there is a permit.
-    pub(super) fn handle_or_keep(&mut self, now: Now, woken: Woken) {
-        if let Woken::Answered(answered) = &woken {
+    pub(super) fn handle_or_keep(&mut self, now: Now, woken: WakeReason) {
+        if let WakeReason::Answered(answered) = &woken {
             self.admitted.note_sample(answered, self.core.settings().timing.voter_timeout);
         }
         if self.can_wait(&woken, now.at) && !self.take_permit(now.at) {
             self.admitted.keep(woken);
             return self.reporter.handle.stepped(now.at);
         }
-        let Some(held_back) = self.admitted.stop_waiting() else { return self.handle_woken(now, woken) };
-        if matches!(woken, Woken::Permitted) {
+        let Some(held_back) = self.admitted.stop_waiting() else { return self.handle_wake(now, woken) };
+        if matches!(woken, WakeReason::Permitted) {
             let waited = now.at.leader_elapsed(held_back.since);
             self.debug_log.admitted(waited, self.leadership.is_leading(), &self.reporter);
         }
         for woken in held_back.into_events(woken) {
-            self.handle_woken(clock::now(), woken);
+            self.handle_wake(clock::now(), woken);
         }
     }
 
@@ -72,12 +72,17 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         !self.admitted.is_held_back()
     }
 
-    fn can_wait(&self, woken: &Woken, now: Moment) -> bool {
+    fn can_wait(&self, woken: &WakeReason, now: Moment) -> bool {
         match woken {
-            Woken::Alarm => self.polls_can_wait_until(now).is_some(),
-            Woken::Answered(_) | Woken::Notified(_) | Woken::Turn(_) => self.is_plain_standby(now),
-            Woken::Desired(desired) => desired.campaign && self.is_plain_standby(now),
-            Woken::Permitted | Woken::WorkStopped(_) | Woken::Resign(_) | Woken::Shutdown => false,
+            WakeReason::Alarm => self.polls_can_wait_until(now).is_some(),
+            WakeReason::Answered(_) | WakeReason::Notified(_) | WakeReason::Turn(_) => {
+                self.is_plain_standby(now)
+            }
+            WakeReason::Desired(desired) => desired.campaign && self.is_plain_standby(now),
+            WakeReason::Permitted
+            | WakeReason::WorkStopped(_)
+            | WakeReason::Resign(_)
+            | WakeReason::Shutdown => false,
         }
     }
 
@@ -87,11 +92,11 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
             && !self.core.is_electing()
             && !self.leadership.holds_release_back(&self.core)
             && self.shutdown.is_none()
-            && !self.is_parting(now)
+            && !self.is_lingering(now)
     }
 
-    fn is_parting(&self, now: Moment) -> bool {
-        self.parting.is_waiting(now, &self.core, &self.in_flight)
+    fn is_lingering(&self, now: Moment) -> bool {
+        self.linger.is_waiting(now, &self.core, &self.in_flight)
     }
 
     /// For a leader that only works, its next renewal. `None` if the candidate has to act in time.
@@ -194,10 +199,10 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let obstacles = Obstacles {
             is_taken: !is_leading && self.reporter.handle.is_taken(),
             is_queued: self.queueing.has_met_others(),
-            is_hopeless: wait_estimate
-                .is_some_and(|wait_estimate| is_hopeless(&wait_estimate, self.timing())),
+            cannot_succeed: wait_estimate
+                .is_some_and(|wait_estimate| cannot_succeed(&wait_estimate, self.timing())),
             is_outvoted: self.inertness.has_mismatch() && self.core.is_outvoted(),
-            is_trying: has_waiting_caller && self.desired.campaign || self.is_parting(now),
+            is_trying: has_waiting_caller && self.desired.campaign || self.is_lingering(now),
         };
         self.reporter.publish_obstacles(obstacles);
     }
@@ -220,7 +225,7 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let Some(deadline) = shutdown.release_deadline(now, &self.core.settings().timing) else {
             // No caller waits for the task of a library's lock, so its marks may take a whole voter timeout.
             let is_marking = self.reporter.is_library_lock() && self.core.is_leaving_marks();
-            return !self.is_parting(now) && !is_marking;
+            return !self.is_lingering(now) && !is_marking;
         };
         let is_late = !now.is_before(deadline);
         if is_late {
@@ -237,14 +242,14 @@ impl<V: VoterPort + ?Sized, W: Work> Driver<V, W> {
         let claim = self.reporter.handle.claim();
         let ours = claim.iter().flat_map(|claim| [claim.soft, claim.hard]).filter(|&at| now.is_before(at));
         let ending = self.shutdown.as_ref().map(|shutdown| shutdown.next_deadline());
-        let parting = self.parting.deadline().filter(|_| self.is_parting(now));
-        ours.chain(self.core.poll_timeout()).chain(ending).chain(parting).fold(heartbeat, Moment::earliest)
+        let linger = self.linger.deadline().filter(|_| self.is_lingering(now));
+        ours.chain(self.core.poll_timeout()).chain(ending).chain(linger).fold(heartbeat, Moment::earliest)
     }
 
-    /// Whether an attempt to be elected has begun less than [`AWAKE_LIMIT`] ago, and a quorum may respond in that time.
+    /// Whether an attempt to be elected has begun less than [`MAX_SPIN_TIME`] ago, and a quorum may respond in that time.
     fn is_racing(&self, now: Moment) -> bool {
         self.core.is_electing()
-            && self.attempts.has_begun_within(AWAKE_LIMIT, now)
-            && self.core.list().for_leases().is_quorum(self.core.voters_within(AWAKE_LIMIT))
+            && self.attempts.has_begun_within(MAX_SPIN_TIME, now)
+            && self.core.list().for_leases().is_quorum(self.core.voters_within(MAX_SPIN_TIME))
     }
 }

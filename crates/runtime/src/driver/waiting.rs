@@ -60,7 +60,7 @@ impl WaitReport {
             tracing::info!(%election, ttl_ms, wait_ms,
                 "waiting: nobody can be elected before a quorum of voters has kept its data for a little more than one ttl");
         } else if is_news {
-            reporter.log_rarely(("wait", "young voters"), now, || {
+            reporter.log_rate_limited(("wait", "young voters"), now, || {
                 tracing::warn!(%election, ttl_ms, wait_ms,
                     "waiting for the lock, which is free in {} at the earliest: the voters have just been started, have \
                      lost their data, or are not known to have kept it for this ttl", seconds(wait_estimate.wait));
@@ -88,14 +88,14 @@ impl WaitReport {
 
 /// Whether a single try should give up. It waits out the margin for the clocks' speed, so that the first try after a ttl
 /// succeeds. It also waits for a voter that was just granted: that attempt may fail and release it.
-pub(super) fn is_hopeless(wait_estimate: &WaitEstimate, timing: &Timing) -> bool {
+pub(super) fn cannot_succeed(wait_estimate: &WaitEstimate, timing: &Timing) -> bool {
     let margin = observer_wait(timing.ttl).saturating_sub(timing.ttl) + ROUNDING;
     wait_estimate.wait > margin && wait_estimate.renewed_ago.is_none_or(|ago| ago >= timing.voter_timeout)
 }
 
 fn wait(now: Moment, wait_estimate: &WaitEstimate, core: &Candidate, reporter: &Reporter) -> Wait {
     let is_unnamed =
-        is_hopeless(wait_estimate, &core.settings().timing) && reporter.handle.leader(now).is_none();
+        cannot_succeed(wait_estimate, &core.settings().timing) && reporter.handle.leader(now).is_none();
     let held_at = wait_estimate.held_at.filter(|_| is_unnamed);
     Wait {
         ends: now.plus(wait_estimate.wait),

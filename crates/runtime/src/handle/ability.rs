@@ -150,7 +150,7 @@ impl ElectionHandle {
                 .observed
                 .as_ref()
                 .zip(observations.leader_since)
-                .map_or(Duration::ZERO, |(observed, since)| observed.last_sign.observer_elapsed(since)),
+                .map_or(Duration::ZERO, |(observed, since)| observed.last_seen_alive.observer_elapsed(since)),
         };
         let is_tried = steady >= STEADY_AFTER
             || observations.operator_state.pause.is_some()
@@ -175,9 +175,9 @@ mod tests {
         let handle = ElectionHandle::new(CandidateInfo::example("orders", ttl), now);
         handle.expect_work();
         let after = |seconds| Now { at: now.at.plus(Duration::from_secs(seconds)), ..now };
-        let seen = |last_sign: Moment| {
+        let seen = |last_seen_alive: Moment| {
             let leader = handle.candidate_info().leading(7);
-            Some(ObservedLeader { ballot: Ballot(7), leader, last_sign, ttl, member: None })
+            Some(ObservedLeader { ballot: Ballot(7), leader, last_seen_alive, ttl, member: None })
         };
         handle.observe(now, seen(now.at));
         assert!(handle.has_untried_work(after(5).at), "it may have crashed");

@@ -10,7 +10,7 @@ use prometheus::{Gauge, GaugeVec};
 use quorate_proto::{Moment, Now};
 
 use super::families::Families;
-use super::series::{MetricResult, truth};
+use super::series::{MetricResult, bool_value};
 use crate::{CandidateInfo, ElectionHandle};
 
 pub(super) struct ElectionSeries {
@@ -120,8 +120,8 @@ impl Named {
 
     fn read(&self, handle: &ElectionHandle, term: Option<u64>, now: Moment) {
         let claim = handle.claim().filter(|claim| claim.holds(now));
-        self.is_leader.set(truth(claim.is_some()));
-        self.master_status.set(truth(claim.is_some()));
+        self.is_leader.set(bool_value(claim.is_some()));
+        self.master_status.set(bool_value(claim.is_some()));
         self.leader_tenure
             .set(claim.as_ref().map_or(0.0, |claim| now.leader_elapsed(claim.since).as_secs_f64()));
         #[expect(
@@ -129,7 +129,7 @@ impl Named {
             reason = "terms stay below 2^53, which a double carries exactly"
         )]
         self.term.set(term.map_or(0.0, |term| term as f64));
-        self.observed_leader.set(truth(term.is_some()));
+        self.observed_leader.set(bool_value(term.is_some()));
     }
 }
 

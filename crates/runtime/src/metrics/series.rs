@@ -130,19 +130,19 @@ impl Series {
     /// Sets the series that are no counters; for several elections, to the worst value.
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Now) {
         self.work.read(elections, now.at);
-        self.voter_count.set(small(self.info.voters.list().asked().len()));
-        self.quorum.set(small(self.info.quorum()));
+        self.voter_count.set(count_value(self.info.voters.list().asked().len()));
+        self.quorum.set(count_value(self.info.quorum()));
         let present = voter_change(&self.info.voters).map(|change| change.stage);
-        self.voter_change.iter().for_each(|(stage, series)| series.set(truth(present == Some(*stage))));
+        self.voter_change.iter().for_each(|(stage, series)| series.set(bool_value(present == Some(*stage))));
         let led = || elections.iter().filter(|handle| handle.holds(now.at));
         let validity = led().map(|handle| handle.remaining(now.at)).min();
         self.validity_remaining.set(validity.unwrap_or_default().as_secs_f64());
         let held = led().map(|handle| handle.voters_held(now.at)).min();
-        self.voters_held.set(small(held.unwrap_or_default()));
+        self.voters_held.set(count_value(held.unwrap_or_default()));
         let inert_reason: Vec<_> = elections.iter().filter_map(ElectionHandle::inert_reason).collect();
-        self.inert.iter().for_each(|(why, series)| series.set(truth(inert_reason.contains(why))));
+        self.inert.iter().for_each(|(why, series)| series.set(bool_value(inert_reason.contains(why))));
         let pauses: Vec<_> = elections.iter().filter_map(ElectionHandle::pause).collect();
-        self.paused.set(truth(!pauses.is_empty()));
+        self.paused.set(bool_value(!pauses.is_empty()));
         self.paused_until.set(pauses.iter().map(Pause::until_seconds).fold(0.0, f64::max));
     }
 
@@ -159,9 +159,9 @@ impl Series {
             }
         }
         for (series, voter) in self.voters.iter().zip(&shown) {
-            series.up.set(truth(voter.reachable));
-            series.joining.set(truth(voter.standing == Some(StandingWord::Joining)));
-            series.foreign_key.set(truth(voter.foreign_key.is_some_and(ForeignKey::is_endless)));
+            series.up.set(bool_value(voter.reachable));
+            series.joining.set(bool_value(voter.standing == Some(StandingWord::Joining)));
+            series.foreign_key.set(bool_value(voter.foreign_key.is_some_and(ForeignKey::is_endless)));
             series.clock_offset.set(voter.clock_offset_ms.unwrap_or(0.0) / 1e3);
         }
     }
@@ -242,7 +242,7 @@ impl MetricsSink for Series {
             }
             MetricEvent::Amnesia { voter } => self.voter(voter, |series| series.amnesia.inc()),
             MetricEvent::HiddenSentinels { voter, are_hidden } => {
-                self.voter(voter, |series| series.sentinels_hidden.set(truth(are_hidden)));
+                self.voter(voter, |series| series.sentinels_hidden.set(bool_value(are_hidden)));
             }
             MetricEvent::WorkEnded(how) => of(&self.worker_stops, how, IntCounter::inc),
             MetricEvent::EpochReset(kind) => of(&self.epoch_resets, kind, IntCounter::inc),
@@ -256,7 +256,7 @@ impl MetricsSink for Series {
                 of(&self.gates, gate, |series| of(&series.failures, kind, IntCounter::inc));
             }
             MetricEvent::GateFailing { gate, is_failing } => {
-                of(&self.gates, gate, |series| series.failing.set(truth(is_failing)));
+                of(&self.gates, gate, |series| series.failing.set(bool_value(is_failing)));
             }
         }
     }
@@ -270,11 +270,11 @@ fn of<K: Copy + PartialEq, T>(series: &Each<K, T>, key: K, note: impl Fn(&T)) {
     series.iter().filter(|(known, _)| *known == key).for_each(|(_, series)| note(series));
 }
 
-pub(super) fn truth(value: bool) -> f64 {
+pub(super) fn bool_value(value: bool) -> f64 {
     f64::from(u8::from(value))
 }
 
 /// For numbers of voters, which are at most 18.
-fn small(number: usize) -> f64 {
+fn count_value(number: usize) -> f64 {
     u32::try_from(number).map_or(f64::NAN, f64::from)
 }

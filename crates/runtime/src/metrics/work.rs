@@ -5,7 +5,7 @@ use quorate_proto::Moment;
 
 use super::elections::count;
 use super::families::Families;
-use super::series::{MetricResult, truth};
+use super::series::{MetricResult, bool_value};
 use crate::{ElectionHandle, WorkState};
 
 /// How many failed leaderships have a series: the highest threshold of churn that they can show.
@@ -36,7 +36,7 @@ impl WorkSeries {
     }
 
     pub(super) fn set_revision(&self, has_failed: bool) {
-        self.revision_failed.set(truth(has_failed));
+        self.revision_failed.set(bool_value(has_failed));
     }
 
     pub(super) fn read(&self, elections: &[ElectionHandle], now: Moment) {

@@ -21,7 +21,7 @@ use super::local_candidate::LocalCandidate;
 use super::note_store::{Announcement, NoteStore, NotesRead};
 use super::notice::NOTICE;
 use super::pacing::{DEBOUNCE, NextRead, TICK};
-use super::placing::{Knowledge, PendingActions, SteeringEntries};
+use super::placing::{DecisionInputs, PendingActions, SteeringEntries};
 use super::rebalancer::{MembersRead, Rebalancer};
 use super::rollout::{Move, Rollout};
 use super::work_steering::{Notes, WorkSteering};
@@ -210,14 +210,14 @@ impl Steering {
         let me = &self.local.candidate;
         let roster = &self.view.roster;
         if let Some(rebalancer) = self.rebalancer.as_mut().filter(|_| is_informed) {
-            rebalancer.give_orders(&mut self.entries, roster, me.priority, now);
+            rebalancer.rebalance(&mut self.entries, roster, me.priority, now);
         }
         // A member that is in no list of candidates may run 8712a15, which shares reads for half an interval.
         let has_unlisted =
             self.rebalancer.as_ref().is_some_and(|rebalancer| rebalancer.has_unlisted(roster, now));
         let slower = if has_unlisted { interval(ttl) / 2 } else { Duration::ZERO };
         let rollout = self.work.as_ref().map(|work| work.rollout());
-        let knowledge = Knowledge {
+        let inputs = DecisionInputs {
             now,
             me,
             requests,
@@ -232,7 +232,7 @@ impl Steering {
             holds_back: rollout.is_some_and(Rollout::holds_back),
             keeps_trial: rollout.is_some_and(|rollout| rollout.keeps_trial(now)),
         };
-        let pending_actions = self.entries.decide(&knowledge, log);
+        let pending_actions = self.entries.decide(&inputs, log);
         self.pending_actions =
             PendingActions { calls: self.pending_actions.calls || pending_actions.calls, ..pending_actions };
     }
@@ -278,8 +278,8 @@ impl Steering {
     ) -> Option<BoxFuture<'static, ()>> {
         self.reconsider(requests, now);
         if let Some(left_store) = self.left_store.take() {
-            let farewell = left_store.announcement(Some(self.local.candidate.farewell()));
-            let mut unlisting = left_store.announce(farewell.into_iter().collect(), false);
+            let tombstone = left_store.announcement(Some(self.local.candidate.tombstone()));
+            let mut unlisting = left_store.announce(tombstone.into_iter().collect(), false);
             let leaving = self.leave_members(*left_store);
             let removing = async move {
                 tokio::join!(unlisting.all(), leaving);
@@ -293,7 +293,7 @@ impl Steering {
     /// Returns its next note, and whether the others have to be notified.
     pub(super) fn begin_read(&mut self, now: Moment) -> (Option<Announcement>, bool) {
         if let Some(work) = &mut self.work {
-            self.pending_actions.calls |= work.take_news();
+            self.pending_actions.calls |= work.take_update();
             self.wanted_move = work.take_move().map(Box::new);
         }
         self.is_note_outdated = false;
@@ -367,12 +367,12 @@ impl Steering {
     }
 
     /// Returns what removes its note, or a last note with news about its revision, and whether to notify the others.
-    pub(super) fn farewell(&mut self) -> (Option<Announcement>, bool) {
+    pub(super) fn tombstone(&mut self) -> (Option<Announcement>, bool) {
         self.unlisted.cancel();
-        let has_news = self.work.as_deref_mut().is_some_and(WorkSteering::take_news);
+        let has_update = self.work.as_deref_mut().is_some_and(WorkSteering::take_update);
         let note =
-            if has_news { self.local.last_note(LAST_NOTE_TTL) } else { self.local.candidate.farewell() };
-        (self.note_store.announcement(Some(note)), has_news)
+            if has_update { self.local.last_note(LAST_NOTE_TTL) } else { self.local.candidate.tombstone() };
+        (self.note_store.announcement(Some(note)), has_update)
     }
 
     /// What removes it from the members of its set.

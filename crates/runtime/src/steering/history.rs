@@ -107,8 +107,8 @@ impl Tenure {
         self.ended = Some(EXPIRED.to_owned());
         let gap = next.nobody_led_ms.map(|ms| Duration::from_secs_f64(ms.clamp(0.0, 1e12) / 1e3));
         let from: Option<Timestamp> = next.from.parse().ok();
-        let last_sign = from.zip(gap).and_then(|(from, gap)| from.checked_sub(gap).ok());
-        self.to = last_sign.map(|at| format!("{at:.3}"));
+        let last_seen_alive = from.zip(gap).and_then(|(from, gap)| from.checked_sub(gap).ok());
+        self.to = last_seen_alive.map(|at| format!("{at:.3}"));
         self.ended_before = self.to.is_none().then(|| next.from.clone());
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use quorate_proto::Moment;
 
-use super::placing::Knowledge;
+use super::placing::DecisionInputs;
 use super::roster::{CandidateStatus, Roster};
 use super::rule::HandoverReason;
 
@@ -24,15 +24,15 @@ pub(super) struct Notice {
 }
 
 impl Notice {
-    pub(super) fn new(knowledge: &Knowledge<'_>) -> Self {
-        let before = knowledge.is_roster_current.then(|| knowledge.roster.clone());
-        Self { begun: knowledge.now, before, took: OnceLock::new() }
+    pub(super) fn new(inputs: &DecisionInputs<'_>) -> Self {
+        let before = inputs.is_roster_current.then(|| inputs.roster.clone());
+        Self { begun: inputs.now, before, took: OnceLock::new() }
     }
 
     /// How long the notice took, once it is over. In a pause no work may begin elsewhere, so that notice lasts until
     /// all others have read the notes.
-    pub(super) fn took(&self, reason: HandoverReason, knowledge: &Knowledge<'_>) -> Option<Duration> {
-        let Knowledge { now, me, roster, has_unlisted, longest_notice, .. } = *knowledge;
+    pub(super) fn took(&self, reason: HandoverReason, inputs: &DecisionInputs<'_>) -> Option<Duration> {
+        let DecisionInputs { now, me, roster, has_unlisted, longest_notice, .. } = *inputs;
         let waited = now.observer_elapsed(self.begun);
         if reason != HandoverReason::Pause {
             return (waited >= NOTICE).then_some(waited);
@@ -65,7 +65,7 @@ mod tests {
             roster
         };
         let (before, after) = (roster_with(1), roster_with(2));
-        let current = Knowledge {
+        let current = DecisionInputs {
             now: begun,
             me: &CandidateStatus::default(),
             requests: &KnownRequests::default(),
@@ -80,8 +80,8 @@ mod tests {
             keeps_trial: false,
         };
         let is_over = |is_roster_current, waited| {
-            let notice = Notice::new(&Knowledge { is_roster_current, ..current });
-            let later = Knowledge { now: begun.plus(waited), roster: &after, ..current };
+            let notice = Notice::new(&DecisionInputs { is_roster_current, ..current });
+            let later = DecisionInputs { now: begun.plus(waited), roster: &after, ..current };
             notice.took(HandoverReason::Pause, &later).is_some()
         };
         assert!(is_over(true, NOTICE * 2));

@@ -15,7 +15,7 @@ use super::notice::Notice;
 use super::operator_requests::{Pause, Switchover, SwitchoverCause};
 use super::retries::Retries;
 use super::roster::{CandidateStatus, Roster};
-use super::rule::{HandoverDelay, HandoverReason, Placement, Rivals, View, place};
+use super::rule::{Contenders, HandoverDelay, HandoverReason, Placement, View, place};
 use crate::control::CandidateControl;
 use crate::events::{ElectionEvent, ElectionEventKind};
 use crate::handle::ElectionHandle;
@@ -23,7 +23,7 @@ use crate::handle::ElectionHandle;
 /// What a candidacy knows at one instant.
 #[derive(Clone, Copy)]
 #[expect(clippy::struct_excessive_bools, reason = "each is true or false whatever the others are")]
-pub(super) struct Knowledge<'a> {
+pub(super) struct DecisionInputs<'a> {
     pub(super) now: Moment,
     pub(super) me: &'a CandidateStatus,
     pub(super) requests: &'a KnownRequests,
@@ -94,8 +94,8 @@ pub(super) struct SteeringEntry {
 
 /// One decision about all elections.
 struct Decision<'a> {
-    knowledge: &'a Knowledge<'a>,
-    rivals: Rivals<'a>,
+    inputs: &'a DecisionInputs<'a>,
+    contenders: Contenders<'a>,
     /// The notice for requests that are new.
     notice: Option<Arc<Notice>>,
     /// Whether a preferred candidate is known to be back; `None` while no leader has asked.
@@ -157,15 +157,15 @@ impl SteeringEntries {
     }
 
     /// Tells each election when to ask for the lease, and whether to hand over.
-    pub(super) fn decide(&mut self, knowledge: &Knowledge<'_>, log: &mut ChangeLog) -> PendingActions {
-        let Knowledge { now, me, requests, roster, is_informed, .. } = *knowledge;
+    pub(super) fn decide(&mut self, inputs: &DecisionInputs<'_>, log: &mut ChangeLog) -> PendingActions {
+        let DecisionInputs { now, me, requests, roster, is_informed, .. } = *inputs;
         let pause_of_all = requests.pause_of_all(now);
-        let rivals = Rivals::new(me, roster.present(now));
+        let contenders = Contenders::new(me, roster.present(now));
         let may_change =
-            !is_informed || pause_of_all.is_some() || rivals.has_preferred() || knowledge.keeps_trial;
+            !is_informed || pause_of_all.is_some() || contenders.has_preferred() || inputs.keeps_trial;
         let mut decision = Decision {
-            knowledge,
-            rivals,
+            inputs,
+            contenders,
             notice: None,
             is_back: None,
             asked_back: &mut self.asked_back,
@@ -251,7 +251,7 @@ impl Decision<'_> {
         pause: Option<&(Pause, Moment)>,
         switchover: Option<Switchover>,
     ) {
-        let Knowledge { now, me, is_informed, min_defer, holds_back, keeps_trial, .. } = *self.knowledge;
+        let DecisionInputs { now, me, is_informed, min_defer, holds_back, keeps_trial, .. } = *self.inputs;
         if pause.is_none() && !is_informed {
             return;
         }
@@ -266,7 +266,9 @@ impl Decision<'_> {
         let is_choice_over = match entry.chosen_for {
             None => false,
             Some(SwitchoverCause::Trial) => !keeps_trial,
-            Some(SwitchoverCause::Unready) => entry.order == Order::Campaign && self.rivals.has_preferred(),
+            Some(SwitchoverCause::Unready) => {
+                entry.order == Order::Campaign && self.contenders.has_preferred()
+            }
         };
         entry.chosen.take_if(|_| is_choice_over);
         // A switchover is over with the leadership that it is to end.
@@ -276,7 +278,7 @@ impl Decision<'_> {
             ttl,
             is_paused: pause.is_some(),
             switchover: switchover.as_ref(),
-            rivals: &self.rivals,
+            contenders: &self.contenders,
             order: entry.order,
             leads,
             is_chosen: entry.is_chosen(now),
@@ -322,7 +324,7 @@ impl Decision<'_> {
         reason: HandoverReason,
         pause_ends: Option<Moment>,
     ) -> Option<HandoverDelay> {
-        let knowledge = self.knowledge;
+        let inputs = self.inputs;
         if matches!(reason, HandoverReason::Failback | HandoverReason::Balance) {
             entry.notice = None;
             return (reason == HandoverReason::Failback && !self.is_back())
@@ -334,22 +336,22 @@ impl Decision<'_> {
             entry.notice = None;
         }
         // Compared with an older roster, a note from before the request would count as a sign that its writer knows of it.
-        if entry.notice.is_none() && knowledge.awaits_roster {
+        if entry.notice.is_none() && inputs.awaits_roster {
             return Some(HandoverDelay::Notice);
         }
         let notice = entry.notice.get_or_insert_with(|| {
-            let has_others = knowledge.roster.present(knowledge.now).any(|one| one.id != knowledge.me.id);
+            let has_others = inputs.roster.present(inputs.now).any(|one| one.id != inputs.me.id);
             self.pending_actions.calls |=
-                reason == HandoverReason::Pause && has_others && !knowledge.has_unlisted;
-            Arc::clone(self.notice.get_or_insert_with(|| Arc::new(Notice::new(knowledge))))
+                reason == HandoverReason::Pause && has_others && !inputs.has_unlisted;
+            Arc::clone(self.notice.get_or_insert_with(|| Arc::new(Notice::new(inputs))))
         });
-        let Some(took) = notice.took(reason, knowledge) else {
+        let Some(took) = notice.took(reason, inputs) else {
             // No note of an unlisted candidate would shorten the notice of a pause.
-            self.pending_actions.gives_notice |= reason != HandoverReason::Pause || !knowledge.has_unlisted;
+            self.pending_actions.gives_notice |= reason != HandoverReason::Pause || !inputs.has_unlisted;
             return Some(HandoverDelay::Notice);
         };
         // If less of the pause is left than the others needed to notice it, the work need not stop.
-        let is_too_short = pause_ends.is_some_and(|ends| ends.observer_elapsed(knowledge.now) < took);
+        let is_too_short = pause_ends.is_some_and(|ends| ends.observer_elapsed(inputs.now) < took);
         is_too_short.then_some(HandoverDelay::ShortPause)
     }
 
@@ -358,8 +360,8 @@ impl Decision<'_> {
     fn is_back(&mut self) -> bool {
         *self.is_back.get_or_insert_with(|| {
             let before = self.asked_back.get_or_insert_default();
-            before.add_newcomers(self.knowledge.roster);
-            let mut wanting = self.rivals.wanting_back();
+            before.add_newcomers(self.inputs.roster);
+            let mut wanting = self.contenders.wanting_back();
             wanting.any(|one| before.heartbeat(one).is_some_and(|before| one.has_responded_since(before)))
         })
     }

@@ -40,7 +40,7 @@ pub(super) struct Rebalancer {
     /// `None` until the members for the present names were asked for.
     balancer: Option<Balancer>,
     /// No voter responded to the last request.
-    is_blind: bool,
+    is_cut_off: bool,
     /// When a process whose work only fails may ask for a share again.
     retries: Retries,
     has_sound_work: bool,
@@ -56,7 +56,7 @@ impl Rebalancer {
             elections,
             members: Members::from([(member, weight)]),
             balancer: None,
-            is_blind: false,
+            is_cut_off: false,
             retries: Retries::default(),
             has_sound_work: false,
             checked: clock::now().at,
@@ -90,9 +90,9 @@ impl Rebalancer {
     /// Takes the members from the voters that responded. If none did, nothing changes.
     pub(super) fn learn(&mut self, set: &str, MembersRead { responses, wants_share }: MembersRead) {
         self.balancer.get_or_insert_with(|| Balancer::new(self.elections));
-        let was_blind = std::mem::replace(&mut self.is_blind, responses.iter().all(Result::is_err));
-        if self.is_blind {
-            if let Some(Err(error)) = responses.first().filter(|_| !was_blind) {
+        let was_cut_off = std::mem::replace(&mut self.is_cut_off, responses.iter().all(Result::is_err));
+        if self.is_cut_off {
+            if let Some(Err(error)) = responses.first().filter(|_| !was_cut_off) {
                 tracing::warn!(%error, "no voter returned the list of processes; elections are not redistributed");
             }
             return;
@@ -162,7 +162,7 @@ impl Rebalancer {
     }
 
     /// Spreads the elections over the members that have this priority, once all have joined.
-    pub(super) fn give_orders(
+    pub(super) fn rebalance(
         &mut self,
         entries: &mut SteeringEntries,
         roster: &Roster,

@@ -33,7 +33,7 @@ pub enum SwitchoverError {
     #[error(
         "the leader {0} knows no switchover: it runs an earlier version, names another set of elections, or is a lock; ask it to resign, by `quorate resign` on its host"
     )]
-    DeafLeader(String),
+    UnsupportedByLeader(String),
     /// No candidate has this name.
     #[error("no candidate is called {wanted}; {known}")]
     Unknown {

@@ -102,7 +102,7 @@ impl CandidateStatus {
     }
 
     /// The note that removes it.
-    pub(super) fn farewell(&self) -> Note {
+    pub(super) fn tombstone(&self) -> Note {
         Note { name: self.id.clone(), text: String::new(), left: Duration::ZERO }
     }
 

@@ -77,7 +77,7 @@ words! {
 
 /// The other candidates that are able to lead, which is the same for all elections of a set.
 #[derive(Debug)]
-pub(super) struct Rivals<'a> {
+pub(super) struct Contenders<'a> {
     me: &'a CandidateStatus,
     able: Vec<&'a CandidateStatus>,
     /// Those of them with a higher priority.
@@ -94,7 +94,7 @@ pub(super) struct View<'a> {
     pub(super) is_paused: bool,
     /// The requested switchover, if there is one.
     pub(super) switchover: Option<&'a Switchover>,
-    pub(super) rivals: &'a Rivals<'a>,
+    pub(super) contenders: &'a Contenders<'a>,
     /// What the balance among the members of this priority wants. Without one: to campaign.
     pub(super) order: Order,
     /// The term that this candidate leads.
@@ -115,7 +115,7 @@ pub(super) struct Placement {
     pub(super) reason: PlacementReason,
 }
 
-impl<'a> Rivals<'a> {
+impl<'a> Contenders<'a> {
     pub(super) fn new(me: &'a CandidateStatus, all: impl Iterator<Item = &'a CandidateStatus>) -> Self {
         let able: Vec<_> = all.filter(|one| one.id != me.id && one.unable.is_none()).collect();
         let preferred: Vec<_> = able.iter().copied().filter(|one| one.priority > me.priority).collect();
@@ -135,7 +135,7 @@ impl<'a> Rivals<'a> {
 }
 
 pub(super) fn place(view: &View<'_>) -> Placement {
-    let View { ttl, is_paused, switchover, rivals, order, leads, is_chosen, may_fail_back, holds_back } =
+    let View { ttl, is_paused, switchover, contenders, order, leads, is_chosen, may_fail_back, holds_back } =
         *view;
     if is_paused {
         let hand_over = leads.map(|_| HandoverReason::Pause);
@@ -144,10 +144,10 @@ pub(super) fn place(view: &View<'_>) -> Placement {
     let for_proven = if holds_back { ttl / PROVEN_WAITS_OF_TTL } else { Duration::ZERO };
     let within_share = |defer| if order == Order::Watch { Duration::MAX } else { defer + for_proven };
     if let Some(Switchover { to, term, cause, .. }) = switchover {
-        if *to == rivals.me.id {
+        if *to == contenders.me.id {
             return Placement { defer: Duration::ZERO, hand_over: None, reason: PlacementReason::ChosenHere };
         }
-        if rivals.able.iter().any(|other| other.id == *to) {
+        if contenders.able.iter().any(|other| other.id == *to) {
             let is_meant = leads.is_some_and(|led| led <= *term);
             let hand_over = is_meant.then_some(match cause {
                 None => HandoverReason::Switchover,
@@ -160,16 +160,16 @@ pub(super) fn place(view: &View<'_>) -> Placement {
     }
     let hand_over = if leads.is_none() || is_chosen {
         None
-    } else if may_fail_back && rivals.wanting_back().next().is_some() {
+    } else if may_fail_back && contenders.wanting_back().next().is_some() {
         Some(HandoverReason::Failback)
     } else {
         (order == Order::HandOver).then_some(HandoverReason::Balance)
     };
-    let defer = ttl / PRIORITY_WAITS_OF_TTL * rivals.levels + for_proven;
+    let defer = ttl / PRIORITY_WAITS_OF_TTL * contenders.levels + for_proven;
     let (defer, reason) = match order {
         // What is handed over for the balance must not be taken again.
         Order::Watch | Order::HandOver => (Duration::MAX, PlacementReason::OutsideShare),
-        Order::Campaign if rivals.has_preferred() => (defer, PlacementReason::LowerPriority),
+        Order::Campaign if contenders.has_preferred() => (defer, PlacementReason::LowerPriority),
         Order::Campaign if holds_back => (defer, PlacementReason::Unproven),
         Order::Campaign => (defer, PlacementReason::Unhindered),
     };
@@ -192,13 +192,13 @@ mod tests {
         change: impl for<'a> FnOnce(View<'a>) -> View<'a>,
         switchover: Option<&Switchover>,
     ) -> Placement {
-        let rivals = Rivals::new(me, others.iter().copied());
+        let contenders = Contenders::new(me, others.iter().copied());
         let (is_paused, is_chosen, may_fail_back, order) = (false, false, true, Order::Campaign);
         let view = View {
             ttl: TTL,
             is_paused,
             switchover,
-            rivals: &rivals,
+            contenders: &contenders,
             order,
             leads: None,
             is_chosen,

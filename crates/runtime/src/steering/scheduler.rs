@@ -64,7 +64,7 @@ struct Scheduler {
     candidacies: Candidacies,
     jobs: FuturesUnordered<BoxFuture<'static, Done>>,
     /// The jobs that write the last notes of candidacies. The task does not end before them.
-    farewells: FuturesUnordered<BoxFuture<'static, ()>>,
+    tombstones: FuturesUnordered<BoxFuture<'static, ()>>,
     /// Lets [`MAX_BATCHES`] of them wait for a quorum. They have their own window, so that they delay no read of a pause.
     farewell_window: Arc<Semaphore>,
     /// How many batches wait for a quorum.
@@ -86,7 +86,7 @@ pub(super) async fn run(note_store: NoteStore, commands: mpsc::UnboundedReceiver
         note_store: note_store.clone(),
         candidacies: Candidacies::new(recorder),
         jobs: FuturesUnordered::new(),
-        farewells: FuturesUnordered::new(),
+        tombstones: FuturesUnordered::new(),
         farewell_window: Arc::new(Semaphore::new(MAX_BATCHES)),
         batches: 0,
         requests_due: None,
@@ -118,7 +118,7 @@ impl Scheduler {
                 biased;
                 Some(_) = notifications.recv() => self.on_notification(),
                 Some(done) = self.jobs.next() => self.on_done(done),
-                Some(()) = self.farewells.next() => {}
+                Some(()) = self.tombstones.next() => {}
                 first = commands.recv() => {
                     let further = from_fn(|| commands.try_recv().ok()).take(MAX_COMMANDS);
                     if !self.on_commands([first.unwrap_or(Command::Stop)].into_iter().chain(further)) {
@@ -132,7 +132,7 @@ impl Scheduler {
         }
         // A silent voter must not delay the end of the process.
         self.jobs.clear();
-        while self.farewells.next().await.is_some() {}
+        while self.tombstones.next().await.is_some() {}
     }
 
     fn next_due(&self) -> Duration {
@@ -175,7 +175,7 @@ impl Scheduler {
             }
         }
         while !ended.is_empty() {
-            self.say_farewell(ended.split_off(ended.len().saturating_sub(MAX_BATCH)));
+            self.write_tombstones(ended.split_off(ended.len().saturating_sub(MAX_BATCH)));
         }
         goes_on
     }
@@ -207,10 +207,10 @@ impl Scheduler {
                 continue;
             }
             self.candidacies.with(id, |steering, _, _| {
-                let (announcement, has_news) = steering.begin_read(now);
+                let (announcement, has_update) = steering.begin_read(now);
                 readers.push(id);
                 announcements.extend(announcement);
-                calls |= has_news;
+                calls |= has_update;
                 voter_timeout = voter_timeout.max(Some(steering.voter_timeout()));
             });
         }
@@ -318,12 +318,12 @@ impl Scheduler {
     }
 
     /// Removes the notes of these candidacies, and writes their history. They have ended when they are dropped.
-    fn say_farewell(&mut self, mut ended: Vec<Steering>) {
+    fn write_tombstones(&mut self, mut ended: Vec<Steering>) {
         let requests = &self.candidacies.requests;
         let saving: Vec<_> = ended.iter_mut().filter_map(|steering| steering.prepare_end(requests)).collect();
-        let (farewells, calls): (Vec<_>, Vec<_>) = ended.iter_mut().map(Steering::farewell).unzip();
-        let farewells = farewells.into_iter().flatten().collect();
-        let mut unlisting = self.note_store.announce(farewells, calls.contains(&true));
+        let (tombstones, calls): (Vec<_>, Vec<_>) = ended.iter_mut().map(Steering::tombstone).unzip();
+        let tombstones = tombstones.into_iter().flatten().collect();
+        let mut unlisting = self.note_store.announce(tombstones, calls.contains(&true));
         let leaving: Vec<_> = ended.iter().map(Steering::leave_set).collect();
         let window = Arc::clone(&self.farewell_window);
         let removing = async move {
@@ -338,7 +338,7 @@ impl Scheduler {
             let _ = timeout(LAST_NOTES_TIMEOUT, async { tokio::join!(unlisting, join_all(leaving)) }).await;
         };
         let recording = self.candidacies.recorder.flush();
-        self.farewells.push(Box::pin(async move {
+        self.tombstones.push(Box::pin(async move {
             tokio::join!(removing, recording);
             drop(ended);
         }));

@@ -216,7 +216,7 @@ fn plan(
     let leads = from.identity.as_deref().unwrap_or_default();
     let target = match is_called(to) {
         0 | 1 if leads == to => return Err(SwitchoverError::LeadsAlready(to.to_owned())),
-        0 if candidates.is_empty() => return Err(SwitchoverError::DeafLeader(leads.to_owned())),
+        0 if candidates.is_empty() => return Err(SwitchoverError::UnsupportedByLeader(leads.to_owned())),
         0 => {
             let mut names: Vec<_> = candidates.iter().map(|one| one.identity.as_str()).collect();
             names.sort_unstable();
@@ -227,7 +227,7 @@ fn plan(
         several => return Err(SwitchoverError::Several(several, to.to_owned())),
     };
     if is_called(leads) == 0 {
-        return Err(SwitchoverError::DeafLeader(leads.to_owned()));
+        return Err(SwitchoverError::UnsupportedByLeader(leads.to_owned()));
     }
     let Some(&target) = target else { return Err(SwitchoverError::NoLeader) };
     Ok(SwitchoverPlan { from, to: able(target.clone())? })

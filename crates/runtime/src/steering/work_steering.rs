@@ -33,7 +33,7 @@ pub(super) struct WorkSteering {
     /// A switchover that is requested once the next note of this candidate has been written.
     pending: Option<Move>,
     /// This candidate has changed the ledger, and the others have to read it.
-    has_news: bool,
+    has_update: bool,
     results: WorkResults,
     /// The last answer of [`Self::awaits_leader`].
     awaits_leader: bool,
@@ -61,7 +61,7 @@ impl WorkSteering {
             ledger_file,
             saved,
             pending: None,
-            has_news: false,
+            has_update: false,
             results: WorkResults::default(),
             awaits_leader: false,
         }
@@ -105,7 +105,7 @@ impl WorkSteering {
                 tracing::debug!(election = %self.directory.candidate_info().election, "steering: no trial: {reason}");
             }
             let has_cause = !own_work.is_empty() || has_failed || has_completed;
-            self.has_news |= has_cause && self.rollout.ledger().is_some_and(|ledger| *ledger != self.saved);
+            self.has_update |= has_cause && self.rollout.ledger().is_some_and(|ledger| *ledger != self.saved);
         }
         let work = Some(WorkNote::new(&own_work));
         let revision = self.rollout.note();
@@ -148,8 +148,8 @@ impl WorkSteering {
     }
 
     /// Whether the others have to be notified of the next note.
-    pub(super) fn take_news(&mut self) -> bool {
-        std::mem::take(&mut self.has_news)
+    pub(super) fn take_update(&mut self) -> bool {
+        std::mem::take(&mut self.has_update)
     }
 
     /// The switchover to request after the next note.

@@ -66,7 +66,7 @@ impl Children {
             match processes::reap() {
                 Reaped::One(pid, ended) => self.notify(ended, |awaited| awaited == pid),
                 Reaped::Unnamed(ended) => self.notify(ended, |awaited| kill(awaited, None).is_err()),
-                Reaped::StillThere => return true,
+                Reaped::StillRunning => return true,
                 Reaped::NoneLeft => return false,
             }
         }

@@ -24,7 +24,7 @@ use crate::guardian::DeadlineSender;
 pub(super) struct Fence {
     timer: Option<Timer>,
     deadline_sender: DeadlineSender,
-    raised: Option<Moment>,
+    armed: Option<Moment>,
 }
 
 impl Fence {
@@ -42,7 +42,7 @@ impl Fence {
         };
         let deadline_sender =
             if kind == Watchdog::Kill { deadline_sender } else { DeadlineSender::default() };
-        Ok(Self { timer, deadline_sender, raised: None })
+        Ok(Self { timer, deadline_sender, armed: None })
     }
 
     /// Raises the fence, or moves it, to the instant that this claim requires.
@@ -50,13 +50,13 @@ impl Fence {
     /// # Errors
     ///
     /// The kernel refuses the timer, or the guardian does not read its pipe.
-    pub(super) fn raise(&mut self, claim: &Claim, now: Moment) -> io::Result<()> {
+    pub(super) fn arm(&mut self, claim: &Claim, now: Moment) -> io::Result<()> {
         let instant = instant(claim);
-        if self.raised == Some(instant) {
+        if self.armed == Some(instant) {
             return Ok(());
         }
         self.set(now.boot_ns() + nanos(instant.observer_elapsed(now)).max(1))?;
-        self.raised = Some(instant);
+        self.armed = Some(instant);
         Ok(())
     }
 
@@ -64,9 +64,9 @@ impl Fence {
     ///
     /// # Errors
     ///
-    /// The same as those of [`Fence::raise`].
-    pub(super) fn lower(&mut self) -> io::Result<()> {
-        self.raised = None;
+    /// The same as those of [`Fence::arm`].
+    pub(super) fn disarm(&mut self) -> io::Result<()> {
+        self.armed = None;
         self.set(0)
     }
 
@@ -110,7 +110,7 @@ pub async fn run_watchdog(
         let now = clock::now().at;
         match leadership.claim() {
             Some(claim) if !claim.is_past_hard(now) => {
-                fence.raise(&claim, now)?;
+                fence.arm(&claim, now)?;
                 tokio::select! {
                     rung = alarm.wait(claim.hard, now) => rung?,
                     _ = moves.changed() => {}
@@ -119,7 +119,7 @@ pub async fn run_watchdog(
             Some(_) if kind == Watchdog::Exit => return Ok(()),
             // This process runs, and has not called itself leader since `soft`.
             Some(_) | None => {
-                fence.lower()?;
+                fence.disarm()?;
                 drop(moves.changed().await);
             }
         }

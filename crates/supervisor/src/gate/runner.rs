@@ -95,11 +95,11 @@ pub fn start(
     shutdown: CancellationToken,
     deadline_sender: DeadlineSender,
 ) -> io::Result<(Box<dyn Gate>, oneshot::Receiver<ExecOutcome>)> {
-    let (orders, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+    let (gate_commands, receiver) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
     let (decided, outcome) = oneshot::channel();
     let begin = move || Runner::new(plan, election, shutdown, deadline_sender, receiver, decided);
     thread::start("quorate-work", begin, |runtime, runner| runtime.block_on(runner.run()))?;
-    Ok((threaded(GateKind::Command, move |order| drop(orders.try_send(order)), None), outcome))
+    Ok((threaded(GateKind::Command, move |order| drop(gate_commands.try_send(order)), None), outcome))
 }
 
 struct Runner {
@@ -108,7 +108,7 @@ struct Runner {
     /// That of the present or the last term.
     leadership: Arc<dyn Leadership>,
     shutdown: CancellationToken,
-    orders: mpsc::Receiver<GateCommand>,
+    gate_commands: mpsc::Receiver<GateCommand>,
     forwards: Forwards,
     children: Children,
     fence: Fence,
@@ -129,7 +129,7 @@ impl Runner {
         election: Box<dyn Election>,
         shutdown: CancellationToken,
         deadline_sender: DeadlineSender,
-        orders: mpsc::Receiver<GateCommand>,
+        gate_commands: mpsc::Receiver<GateCommand>,
         decided: oneshot::Sender<ExecOutcome>,
     ) -> io::Result<Self> {
         Ok(Self {
@@ -145,7 +145,7 @@ impl Runner {
             leadership: election.leadership(),
             election: election.into(),
             shutdown,
-            orders,
+            gate_commands,
         })
     }
 
@@ -169,7 +169,7 @@ impl Runner {
             let is_campaigning = self.outcome.is_none() && !self.shutdown.is_cancelled();
             tokio::select! {
                 biased;
-                order = self.orders.recv() => match order? {
+                order = self.gate_commands.recv() => match order? {
                     GateCommand::Open(term) if is_campaigning => {
                         self.leadership = self.election.leadership();
                         return Some(term);

@@ -72,8 +72,8 @@ impl Supervisor {
                 Reaped::One(_, ended) | Reaped::Unnamed(ended) => return ended.code,
                 // Impossible: the child is reaped only here.
                 Reaped::NoneLeft => return ProcessExit::unknown().code,
-                Reaped::StillThere if pipe.read_exact(&mut code).is_ok() => return code[0],
-                Reaped::StillThere => {
+                Reaped::StillRunning if pipe.read_exact(&mut code).is_ok() => return code[0],
+                Reaped::StillRunning => {
                     if let Some(received) = self.next_to_forward([pipe.as_fd()]) {
                         // The child may be ending.
                         let _ = kill(child, received.signal);
@@ -98,8 +98,8 @@ impl Supervisor {
                 Reaped::One(..) | Reaped::Unnamed(_) => {}
                 // Impossible: the child is reaped only here.
                 Reaped::NoneLeft => return ProcessExit::unknown(),
-                Reaped::StillThere if is_over => self.sweep(),
-                Reaped::StillThere => {
+                Reaped::StillRunning if is_over => self.sweep(),
+                Reaped::StillRunning => {
                     let others = deadline.as_deref().into_iter().flat_map(Deadline::descriptors);
                     if let Some(received) = self.next_to_forward(others) {
                         forward(received);
@@ -128,7 +128,7 @@ impl Supervisor {
             match processes::reap() {
                 Reaped::NoneLeft => return,
                 Reaped::One(..) | Reaped::Unnamed(_) => {}
-                Reaped::StillThere => self.sweep(),
+                Reaped::StillRunning => self.sweep(),
             }
         }
     }

@@ -34,7 +34,7 @@ pub(super) struct ElectionCommand {
     election: Box<dyn Election>,
     leadership: Arc<dyn Leadership>,
     /// Closed when the election has ended.
-    orders: mpsc::Receiver<GateCommand>,
+    gate_commands: mpsc::Receiver<GateCommand>,
     backoffs: Backoffs,
     /// With roles: no child is started before.
     next_start: Moment,
@@ -61,10 +61,13 @@ impl ElectionCommand {
     /// Also returns the gate for the election.
     pub(super) fn new(commands: Arc<Commands>, election: Box<dyn Election>) -> (Box<dyn Gate>, Self) {
         let leadership = election.leadership();
-        let (sender, orders) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
+        let (sender, gate_commands) = mpsc::channel(COMMAND_QUEUE_CAPACITY);
         let gate = threaded(GateKind::Command, move |order| drop(sender.try_send(order)), None);
         let backoffs = commands.plan.command.backoffs;
-        (gate, Self { commands, election, leadership, orders, backoffs, next_start: Moment::default() })
+        (
+            gate,
+            Self { commands, election, leadership, gate_commands, backoffs, next_start: Moment::default() },
+        )
     }
 
     /// Runs until the election has ended, and with roles until its command has, too.
@@ -75,11 +78,11 @@ impl ElectionCommand {
                 Box::pin(self.run_child(None)).await;
             }
         }
-        while let Some(order) = self.orders.recv().await {
+        while let Some(order) = self.gate_commands.recv().await {
             match order {
                 // Otherwise `Close` follows at once.
                 GateCommand::Open(term)
-                    if self.orders.is_empty() && !self.commands.shutdown.is_cancelled() =>
+                    if self.gate_commands.is_empty() && !self.commands.shutdown.is_cancelled() =>
                 {
                     Box::pin(self.run_child(Some(term))).await;
                 }
@@ -111,7 +114,7 @@ impl ElectionCommand {
             tokio::select! {
                 biased;
                 () = self.commands.shutdown.cancelled() => return false,
-                order = self.orders.recv() => match order {
+                order = self.gate_commands.recv() => match order {
                     // The candidate has stopped campaigning, which ends this term.
                     Some(GateCommand::Open(_)) => {}
                     Some(GateCommand::Close(_, done)) => drop(done.send(())),
@@ -164,9 +167,9 @@ impl ElectionCommand {
                     }
                     status = Some(ended);
                 }
-                order = self.orders.recv(), if has_election => {
+                order = self.gate_commands.recv(), if has_election => {
                     has_election = order.is_some();
-                    self.handle_order(&mut child, order);
+                    self.handle_gate_command(&mut child, order);
                 }
                 () = self.commands.shutdown.cancelled(), if !child.is_asked_to_end => child.ask_to_end(),
                 _ = renewals.changed() => self.send_renewal(&mut child),
@@ -233,7 +236,7 @@ impl ElectionCommand {
         }
     }
 
-    fn handle_order(&mut self, child: &mut Child, order: Option<GateCommand>) {
+    fn handle_gate_command(&mut self, child: &mut Child, order: Option<GateCommand>) {
         match order {
             // This child runs nothing any more, and the next one starts only with the next leadership.
             Some(GateCommand::Open(_)) if !self.has_roles() && (child.is_asked_to_end || child.is_gone) => {

@@ -134,9 +134,9 @@ const showCandidates = ({ identity, candidates = [] }, leading, works) => {
   const sorted = [...candidates].sort((a, b) => order.compare(a.identity, b.identity));
   fill('candidates', sorted.map((one) => {
     const role = leading(one.identity);
-    const trouble = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
+    const obstacle = role ? `${role}, but ${one.unable}` : `cannot lead: ${one.unable}`;
     const revision = one.revision && describeRevision(one.revision);
-    const text = [one.unable ? trouble : role || 'standby', revision].filter(Boolean).join('; ');
+    const text = [one.unable ? obstacle : role || 'standby', revision].filter(Boolean).join('; ');
     const isBad = one.unable || one.revision?.standing === 'failed' || (role && !works(one.identity));
     const usual = role ? 'good' : '';
     return [

@@ -125,7 +125,7 @@ impl OwnLease {
     /// Sends an adopt, and removes the voter from the ledger: it is unknown since when the ballot holds it.
     pub(super) fn adopt(&mut self, cx: &mut Context<'_>, voter: VoterIndex, basis: GrantBasis, term: Term) {
         let now = cx.now();
-        self.ledger.strike(voter, now);
+        self.ledger.remove_entry(voter, now);
         cx.voters[voter].note_adopt_sent(now);
         self.grant(cx, voter, basis, GrantTerm::Adopt(term));
     }
@@ -160,7 +160,7 @@ impl OwnLease {
     }
 
     pub(super) fn lost(&mut self, voter: VoterIndex, sent: Moment) {
-        self.ledger.strike(voter, sent);
+        self.ledger.remove_entry(voter, sent);
         if self.responses[voter].verdict.is_some() {
             self.note_verdict(voter, Verdict { is_lost: true, sent });
         }

@@ -50,7 +50,7 @@ fn name() -> impl Strategy<Value = String> {
 
 fn keys(election: &str) -> [String; 3] {
     let scope = Scope::new("quorate", election, ["a"], "a");
-    [scope.record_key(), scope.lease_key(), scope.hint_channel()].map(str::to_owned)
+    [scope.record_key(), scope.lease_key(), scope.notification_channel()].map(str::to_owned)
 }
 
 #[test]

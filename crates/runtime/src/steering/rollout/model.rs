@@ -30,9 +30,9 @@ const BEHAVIORS: [Behavior; 6] = [
 ];
 
 /// Seeded choices (`SplitMix64`).
-struct Dice(u64);
+struct Rng(u64);
 
-impl Dice {
+impl Rng {
     fn below(&mut self, limit: usize) -> usize {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
@@ -161,20 +161,20 @@ fn a_fix_does_not_wait_for_a_first_revision_that_never_gets_ready() {
 fn every_run_ends_with_working_work_after_a_bounded_number_of_handovers() {
     let seeds = std::env::var("QUORATE_ROLLOUT_SEEDS").ok().and_then(|text| text.parse().ok());
     for seed in 0..seeds.unwrap_or(SEEDS) {
-        let mut dice = Dice(seed);
-        let strategy = [Strategy::Default, Strategy::OneUnavailable, Strategy::LeaderOnly][dice.below(3)];
-        let mut world = installed(1 + dice.below(4), strategy, seed);
-        let steps = 1 + dice.below(6);
+        let mut rng = Rng(seed);
+        let strategy = [Strategy::Default, Strategy::OneUnavailable, Strategy::LeaderOnly][rng.below(3)];
+        let mut world = installed(1 + rng.below(4), strategy, seed);
+        let steps = 1 + rng.below(6);
         for _ in 0..steps {
-            match dice.below(7) {
-                0..=2 => world.roll_out(BEHAVIORS[dice.below(BEHAVIORS.len())]),
-                3 => world.roll_back(dice.below(world.behaviors.len())),
-                4 => world.kill_container(dice.below(8)),
-                5 => world.delete_pod(dice.below(8)),
+            match rng.below(7) {
+                0..=2 => world.roll_out(BEHAVIORS[rng.below(BEHAVIORS.len())]),
+                3 => world.roll_back(rng.below(world.behaviors.len())),
+                4 => world.kill_container(rng.below(8)),
+                5 => world.delete_pod(rng.below(8)),
                 _ => world.flush_voters(),
             }
-            let limit = [5, 30, 200][dice.below(3)];
-            world.run(dice.seconds_below(limit));
+            let limit = [5, 30, 200][rng.below(3)];
+            world.run(rng.seconds_below(limit));
         }
         world.run(Duration::from_mins(20));
         let handovers = world.handovers;

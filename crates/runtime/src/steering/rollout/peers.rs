@@ -10,7 +10,7 @@ use crate::{CandidateInfo, Leader};
 
 /// Where this candidate belongs.
 #[derive(Debug)]
-pub(super) struct Lineage {
+pub(super) struct PodOwner {
     pub(super) workload: Digest,
     pub(super) revision: Digest,
     cluster: Option<String>,
@@ -24,7 +24,7 @@ pub(super) struct Lineage {
 /// Kubernetes cuts the name of a pod's owner to this length, to make room for the random part.
 const MAX_POD_PREFIX: usize = 58;
 
-impl Lineage {
+impl PodOwner {
     pub(super) fn new(revision: &Revision, info: &CandidateInfo) -> Self {
         let cluster = info.cluster.as_deref().unwrap_or_default();
         let name = revision.workload.rsplit('/').next().unwrap_or_default();
@@ -68,18 +68,18 @@ pub(super) enum Relation {
 /// Answers questions about other candidates.
 #[derive(Clone, Copy)]
 pub(super) struct Peers<'a> {
-    pub(super) lineage: &'a Lineage,
+    pub(super) pod_owner: &'a PodOwner,
     pub(super) ledger: &'a Ledger,
 }
 
 impl Peers<'_> {
     /// A candidate without a revision, such as a released program, can only be told by its name.
     pub(super) fn relation(self, candidate: &CandidateStatus) -> Relation {
-        match self.lineage.revision_of(candidate) {
-            Some(note) if note.id() == self.lineage.revision => Relation::SameRevision,
+        match self.pod_owner.revision_of(candidate) {
+            Some(note) if note.id() == self.pod_owner.revision => Relation::SameRevision,
             Some(_) => Relation::OtherRevision,
             None if candidate.revision.is_none()
-                && candidate.identity.starts_with(&self.lineage.pod_prefix) =>
+                && candidate.identity.starts_with(&self.pod_owner.pod_prefix) =>
             {
                 Relation::OtherRevision
             }
@@ -90,7 +90,7 @@ impl Peers<'_> {
     /// A leader also says where it runs. One without a revision that may be in another cluster counts as foreign,
     /// unless the rollout cannot go on without a trial.
     pub(super) fn relation_of_leader(self, leader: &Leader, candidate: &CandidateStatus) -> Relation {
-        let Lineage { cluster, namespace, needs_trial, .. } = self.lineage;
+        let PodOwner { cluster, namespace, needs_trial, .. } = self.pod_owner;
         if candidate.revision.is_some() {
             return self.relation(candidate);
         }
@@ -116,7 +116,7 @@ impl Peers<'_> {
 
     /// A candidate without a revision counts as proven.
     fn is_proven(peers: Option<Self>, candidate: &CandidateStatus) -> bool {
-        match peers.and_then(|peers| Some(peers.ledger.get(peers.lineage.revision_of(candidate)?.id()))) {
+        match peers.and_then(|peers| Some(peers.ledger.get(peers.pod_owner.revision_of(candidate)?.id()))) {
             Some(record) => record.is_proven(),
             None => candidate.revision.as_ref().is_none_or(|note| note.standing == RevisionStanding::Proven),
         }

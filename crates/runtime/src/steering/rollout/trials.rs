@@ -7,7 +7,7 @@ use quorate_proto::{Moment, Term};
 
 use super::last_pod::{Stall, deletion_time};
 use super::ledger::{Ledger, Record};
-use super::peers::{Lineage, Peers, Relation};
+use super::peers::{Peers, PodOwner, Relation};
 use super::revision::{RevisionNote, RevisionStanding};
 use super::{Facts, Move, OtherElection, Revision, WorkPolicy};
 use crate::steering::digest::Digest;
@@ -34,7 +34,7 @@ const MAX_STEP: Duration = Duration::from_secs(5);
 
 /// What the leader of one election means for a trial.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Opening {
+enum TrialEligibility {
     /// Nobody leads, or it is not known yet who does.
     Unknown,
     /// This revision leads.
@@ -49,7 +49,7 @@ enum Opening {
 #[derive(Debug)]
 pub(super) struct Trials {
     revision: Revision,
-    lineage: Lineage,
+    pod_owner: PodOwner,
     ttl: Duration,
     trial_timeout: Duration,
     has_slots: bool,
@@ -83,7 +83,7 @@ impl Trials {
     ) -> Option<Self> {
         let revision = policy.revision.clone()?;
         Some(Self {
-            lineage: Lineage::new(&revision, info),
+            pod_owner: PodOwner::new(&revision, info),
             revision,
             ttl: info.ttl,
             trial_timeout: policy.trial_timeout,
@@ -107,7 +107,7 @@ impl Trials {
 
     pub(super) fn note(&self) -> RevisionNote {
         RevisionNote {
-            workload: self.lineage.workload,
+            workload: self.pod_owner.workload,
             name: self.revision.name.clone(),
             standing: self.standing,
             wants_trial: self.wants_since.is_some(),
@@ -121,7 +121,7 @@ impl Trials {
     }
 
     pub(super) fn peers(&self) -> Peers<'_> {
-        Peers { lineage: &self.lineage, ledger: &self.ledger }
+        Peers { pod_owner: &self.pod_owner, ledger: &self.ledger }
     }
 
     pub(super) fn is_proven(&self) -> bool {
@@ -156,15 +156,16 @@ impl Trials {
     }
 
     fn record(&self) -> Record {
-        self.ledger.get(self.lineage.revision)
+        self.ledger.get(self.pod_owner.revision)
     }
 
     pub(super) fn step(&mut self, facts: &Facts<'_>) -> Option<Move> {
         let before = self.record();
         self.learn(facts);
         self.note_own_work(facts);
-        let openings: Vec<_> = facts.other_elections.iter().map(|one| self.opening(one, facts)).collect();
-        self.end_stall(facts, &openings);
+        let eligibilities: Vec<_> =
+            facts.other_elections.iter().map(|one| self.eligibility(one, facts)).collect();
+        self.end_stall(facts, &eligibilities);
         let record = self.record();
         if record != before {
             self.last_try = facts.now;
@@ -181,19 +182,24 @@ impl Trials {
         let can_take_over =
             |one: &&CandidateStatus| one.is_able_soon() && self.peers().is_proven_relative(one);
         self.holds_back = facts.others.iter().any(can_take_over);
-        self.standing = self.unproven_standing(facts, &openings);
+        self.standing = self.unproven_standing(facts, &eligibilities);
         if self.standing == RevisionStanding::Trial {
             self.last_try = facts.now;
             self.has_led = true;
-        } else if self.has_led && openings.iter().any(|opening| matches!(opening, Opening::Open { .. })) {
+        } else if self.has_led
+            && eligibilities.iter().any(|eligibility| matches!(eligibility, TrialEligibility::Open { .. }))
+        {
             // An ordinary election was its first attempt. Else it would interrupt its successor's start at once.
-            let record = self.ledger.record_mut(self.lineage.revision);
+            let record = self.ledger.record_mut(self.pod_owner.revision);
             record.attempts = record.attempts.max(1);
         }
-        if openings.iter().any(|opening| matches!(opening, Opening::Open { is_ready: true, .. })) {
+        if eligibilities
+            .iter()
+            .any(|eligibility| matches!(eligibility, TrialEligibility::Open { is_ready: true, .. }))
+        {
             self.other_ready_at = facts.now;
         }
-        self.ask(facts, &openings)
+        self.ask(facts, &eligibilities)
     }
 
     /// Merges the ledgers of this workload, and forgets revisions that have had no candidate for a while.
@@ -202,15 +208,15 @@ impl Trials {
         if now.observer_elapsed(std::mem::replace(&mut self.last_step, now)) > MAX_STEP {
             self.seen.clear();
         }
-        self.ledger.record_mut(self.lineage.revision);
-        self.seen.insert(self.lineage.revision, now);
-        for note in facts.others.iter().filter_map(|one| self.lineage.revision_of(one)) {
+        self.ledger.record_mut(self.pod_owner.revision);
+        self.seen.insert(self.pod_owner.revision, now);
+        for note in facts.others.iter().filter_map(|one| self.pod_owner.revision_of(one)) {
             self.ledger.merge(&note.ledger);
             self.seen.insert(note.id(), now);
         }
         let is_present = |revision: Digest| self.seen.get(&revision) == Some(&now);
         let rank = |revision, record: Record| {
-            (revision == self.lineage.revision, is_present(revision), !record.is_blank())
+            (revision == self.pod_owner.revision, is_present(revision), !record.is_blank())
         };
         self.ledger.trim(rank);
         let has_proven =
@@ -236,7 +242,7 @@ impl Trials {
         // A candidate without a revision may be in another cluster, and then no trial could restore the proof.
         let has_alternative =
             facts.others.iter().any(|one| one.revision.is_some() && self.peers().is_proven_relative(one));
-        let record = self.ledger.record_mut(self.lineage.revision);
+        let record = self.ledger.record_mut(self.pod_owner.revision);
         if has_failed && (has_alternative || !record.is_proven()) {
             record.set_proven(false);
             record.attempts = record.attempts.max(1);
@@ -246,42 +252,44 @@ impl Trials {
     }
 
     /// Forgets the proof if the rollout waits for a trial of this revision.
-    fn end_stall(&mut self, facts: &Facts<'_>, openings: &[Opening]) {
-        let last_pods = facts.others.iter().filter_map(|one| self.lineage.last_old_pod(one, facts.others));
+    fn end_stall(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) {
+        let last_pods = facts.others.iter().filter_map(|one| self.pod_owner.last_old_pod(one, facts.others));
         self.last_old_pod = last_pods.map(|note| Duration::from_secs(note.min_ready_s)).max();
         let is_waiting = self.record().is_proven()
             && facts.own_work.is_empty()
             && facts.me.unable.is_none()
-            && !openings.is_empty()
-            && openings.iter().all(|opening| matches!(opening, Opening::Open { is_ready: true, .. }));
+            && !eligibilities.is_empty()
+            && eligibilities
+                .iter()
+                .all(|eligibility| matches!(eligibility, TrialEligibility::Open { is_ready: true, .. }));
         if self.stall.is_due(self.last_old_pod.filter(|_| is_waiting), facts.now) {
-            self.ledger.record_mut(self.lineage.revision).forget();
+            self.ledger.record_mut(self.pod_owner.revision).forget();
         }
     }
 
-    fn opening(&self, election: &OtherElection<'_>, facts: &Facts<'_>) -> Opening {
+    fn eligibility(&self, election: &OtherElection<'_>, facts: &Facts<'_>) -> TrialEligibility {
         if election.is_closed {
-            return Opening::Closed;
+            return TrialEligibility::Closed;
         }
-        let Some(leader) = &election.leader else { return Opening::Unknown };
+        let Some(leader) = &election.leader else { return TrialEligibility::Unknown };
         let Some(candidate) =
             CandidateStatus::of_leader(facts.others.iter().copied(), election.election, leader)
         else {
             // The voters may have lost the leader's note, which it writes again within an interval.
             let is_unlisted = election.led_for >= interval(self.ttl) * NOTE_TTL_INTERVALS
                 && facts.now.observer_elapsed(self.other_ready_at) >= interval(self.ttl) * NOTE_TTL_INTERVALS;
-            return if is_unlisted { Opening::Closed } else { Opening::Unknown };
+            return if is_unlisted { TrialEligibility::Closed } else { TrialEligibility::Unknown };
         };
         // A release that lowers the priority would wait for ever.
         let is_preferred = candidate.priority > facts.me.priority
-            && self.lineage.last_old_pod(candidate, facts.others).is_none();
+            && self.pod_owner.last_old_pod(candidate, facts.others).is_none();
         match self.peers().relation_of_leader(leader, candidate) {
-            Relation::SameRevision => Opening::Own,
-            Relation::Foreign => Opening::Closed,
-            Relation::OtherRevision if is_preferred => Opening::Closed,
+            Relation::SameRevision => TrialEligibility::Own,
+            Relation::Foreign => TrialEligibility::Closed,
+            Relation::OtherRevision if is_preferred => TrialEligibility::Closed,
             Relation::OtherRevision => {
                 let state = candidate.work_state(election.election, leader.term);
-                Opening::Open {
+                TrialEligibility::Open {
                     term: leader.term,
                     is_ready: state.is_none_or(|state| state == WorkState::Ready),
                 }
@@ -289,16 +297,18 @@ impl Trials {
         }
     }
 
-    fn unproven_standing(&self, facts: &Facts<'_>, openings: &[Opening]) -> RevisionStanding {
+    fn unproven_standing(&self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> RevisionStanding {
         let record = self.record();
-        let is_closed = !openings.is_empty() && openings.iter().all(|opening| *opening == Opening::Closed);
-        let is_open = openings.iter().any(|opening| matches!(opening, Opening::Open { .. }));
+        let is_closed = !eligibilities.is_empty()
+            && eligibilities.iter().all(|eligibility| *eligibility == TrialEligibility::Closed);
+        let is_open =
+            eligibilities.iter().any(|eligibility| matches!(eligibility, TrialEligibility::Open { .. }));
         // A revision that has failed must not replace a good one just because no trial is possible.
         let could_replace = self.ledger.iter().any(|(_, other)| other.is_proven())
             || facts.others.iter().any(|one| self.peers().is_proven_relative(one));
         let may_go_untried = record.attempts == 0 || !could_replace;
         let is_leaving = facts.other_elections.iter().any(|election| election.has_request);
-        if !facts.own_work.is_empty() || openings.contains(&Opening::Own) {
+        if !facts.own_work.is_empty() || eligibilities.contains(&TrialEligibility::Own) {
             RevisionStanding::Trial
         } else if may_go_untried && (is_closed || !is_open && self.standing == RevisionStanding::Untried) {
             RevisionStanding::Untried
@@ -310,20 +320,20 @@ impl Trials {
     }
 
     /// Asks for a trial if one is due, and no candidate with a lower number wants one.
-    fn ask(&mut self, facts: &Facts<'_>, openings: &[Opening]) -> Option<Move> {
-        let due = self.due_trial(facts, openings);
+    fn ask(&mut self, facts: &Facts<'_>, eligibilities: &[TrialEligibility]) -> Option<Move> {
+        let due = self.due_trial(facts, eligibilities);
         self.hindrance = due.err();
         self.wants_since = due.ok().and(self.wants_since.or(Some(facts.now)));
         let (election, term, is_ready) = due.ok()?;
         let goes_first = |one: &&CandidateStatus| {
-            one.id < facts.me.id && self.lineage.revision_of(one).is_some_and(|note| note.wants_trial)
+            one.id < facts.me.id && self.pod_owner.revision_of(one).is_some_and(|note| note.wants_trial)
         };
         if facts.now.observer_elapsed(self.wants_since?) < ANNOUNCEMENT || facts.others.iter().any(goes_first)
         {
             self.hindrance = Some("another candidate that wants one may go first");
             return None;
         }
-        let record = self.ledger.record_mut(self.lineage.revision);
+        let record = self.ledger.record_mut(self.pod_owner.revision);
         record.attempts = record.attempts.saturating_add(1);
         record.trials = record.trials.saturating_add(u32::from(is_ready));
         self.last_try = facts.now;
@@ -340,7 +350,7 @@ impl Trials {
     fn due_trial<'a>(
         &self,
         facts: &Facts<'a>,
-        openings: &[Opening],
+        eligibilities: &[TrialEligibility],
     ) -> Result<(&'a str, Term, bool), &'static str> {
         let Record { trials, attempts, .. } = self.record();
         let growth = attempts.checked_sub(1).map_or(0, |doublings| 1 << doublings.min(MAX_DOUBLINGS));
@@ -351,7 +361,7 @@ impl Trials {
             (must_back_off, "the last attempt was too recent"),
             (facts.other_elections.iter().any(|election| election.has_request), "a switchover is under way"),
             (
-                self.has_slots && openings.contains(&Opening::Unknown),
+                self.has_slots && eligibilities.contains(&TrialEligibility::Unknown),
                 "a free slot is won by an ordinary election",
             ),
         ];
@@ -363,8 +373,8 @@ impl Trials {
         let unready_for = facts.now.observer_elapsed(self.other_ready_at);
         let is_overdue =
             |led_for: Duration| led_for.min(unready_for) >= self.trial_timeout.saturating_mul(growth);
-        let open = facts.other_elections.iter().zip(openings).filter_map(|(election, opening)| {
-            let &Opening::Open { term, is_ready } = opening else { return None };
+        let open = facts.other_elections.iter().zip(eligibilities).filter_map(|(election, eligibility)| {
+            let &TrialEligibility::Open { term, is_ready } = eligibility else { return None };
             let is_allowed = if is_ready { trials < MAX_TRIALS } else { is_overdue(election.led_for) };
             is_allowed.then_some((election.election, term, is_ready))
         });

@@ -209,11 +209,11 @@ impl Candidacies {
     fn check(&mut self, id: CandidacyId, now: Moment) {
         let Some(entry) = self.entries.get_mut(&id) else { return };
         entry.checked = uptime(now);
-        let has_news = entry.steering.reconsider(&self.requests, now);
+        let has_update = entry.steering.reconsider(&self.requests, now);
         if std::mem::take(&mut entry.needs_decision) || entry.steering.may_change() {
             self.with(id, |steering, requests, log| steering.decide(requests, now, log));
         }
-        if has_news { self.read_at(id, uptime(now)) } else { self.plan_read(id, now) }
+        if has_update { self.read_at(id, uptime(now)) } else { self.plan_read(id, now) }
     }
 }
 

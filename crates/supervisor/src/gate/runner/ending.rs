@@ -35,7 +35,7 @@ impl Runner {
         reason: Option<EndReason>,
         lease: Option<&Lease>,
     ) -> CommandExit {
-        self.lower_fence();
+        self.disarm_fence();
         let now = clock::now().at;
         let ended = if work.is_overdue { OVERDUE } else { work.end.unwrap_or_else(ProcessExit::unknown) };
         let was_killed = work.was_killed();
@@ -91,8 +91,8 @@ impl Runner {
         }
     }
 
-    pub(super) fn lower_fence(&mut self) {
-        if let Err(error) = self.fence.lower() {
+    pub(super) fn disarm_fence(&mut self) {
+        if let Err(error) = self.fence.disarm() {
             tracing::error!(%error, "cannot stop the timer that kills the command in time");
         }
     }

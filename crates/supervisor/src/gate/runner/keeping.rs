@@ -30,7 +30,7 @@ impl Runner {
             }
             tokio::select! {
                 biased;
-                order = self.orders.recv() => match order {
+                order = self.gate_commands.recv() => match order {
                     Some(GateCommand::Close(reason, done)) => {
                         // The job is done. After a loss, only `--on-lost` still matters.
                         let is_lost = reason != EndReason::Resigned && self.plan.on_exit == OnExit::Release;

@@ -50,7 +50,7 @@ impl Runner {
             let wake = leading.wake(now, &self.plan.task);
             tokio::select! {
                 biased;
-                order = self.orders.recv() => self.handle_command(&mut leading, order),
+                order = self.gate_commands.recv() => self.handle_command(&mut leading, order),
                 () = self.children.changed() => {}
                 _ = moves.changed() => {}
                 // If the kernel refuses the timer, this loop checks again at once.
@@ -75,8 +75,7 @@ impl Runner {
         let (lease, now) = (self.lease(term, now)?, now.at);
         let election = self.leadership.election();
         let command = self.command(Some(term));
-        let started =
-            self.fence.raise(&lease.claim, now).and_then(|()| self.children.starter().start(command));
+        let started = self.fence.arm(&lease.claim, now).and_then(|()| self.children.starter().start(command));
         let child = match started {
             Ok(child) => child,
             Err(error) => {

@@ -60,7 +60,7 @@ impl Runner {
         if let Some(claim) = self.leadership.claim().filter(|claim| claim.term == lease.term) {
             lease.claim = claim;
         }
-        if let Err(error) = self.fence.raise(&lease.claim, now) {
+        if let Err(error) = self.fence.arm(&lease.claim, now) {
             tracing::error!(%error, "cannot set the timer that kills the command in time");
         }
         if lease.claim.until != before {
@@ -75,7 +75,7 @@ impl Runner {
             StopDecision::RanOut => self.report(Report::RanOut(lease.term)),
             // The election has given up the lease. Its reason is queued, or will follow: no need to wait for it.
             StopDecision::GivenUp => {
-                if let Ok(order) = self.orders.try_recv() {
+                if let Ok(order) = self.gate_commands.try_recv() {
                     return self.apply_command(lease, Some(order));
                 }
             }

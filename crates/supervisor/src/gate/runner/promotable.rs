@@ -70,7 +70,7 @@ impl Runner {
             let wake = node.wake(now.at, roles);
             tokio::select! {
                 biased;
-                order = self.orders.recv(), if node.has_election => self.handle_promotable_command(&mut node, roles, order),
+                order = self.gate_commands.recv(), if node.has_election => self.handle_promotable_command(&mut node, roles, order),
                 () = self.children.changed() => {}
                 _ = moves.changed() => {}
                 () = self.shutdown.cancelled(), if node.last.is_none() => {}

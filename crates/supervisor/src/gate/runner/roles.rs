@@ -65,7 +65,7 @@ impl Runner {
         self.report(Report::Work(term, WorkState::Starting));
         // The fence first: the process may act as soon as the promotion has started.
         let started =
-            self.fence.raise(&lease.claim, now).and_then(|()| self.spawn_hook(&roles.promote, term, true));
+            self.fence.arm(&lease.claim, now).and_then(|()| self.spawn_hook(&roles.promote, term, true));
         match started {
             Ok(hook) => Some(PromotedTerm {
                 lease,
@@ -76,7 +76,7 @@ impl Runner {
             }),
             Err(error) => {
                 tracing::error!(%election, term, %error, "the promotion cannot be started: handing over");
-                self.lower_fence();
+                self.disarm_fence();
                 self.back_off_from_start(Duration::ZERO);
                 None
             }
@@ -173,7 +173,7 @@ impl Runner {
 
     /// The process goes on as a standby.
     pub(super) fn demoted(&mut self, acting: PromotedTerm) {
-        self.lower_fence();
+        self.disarm_fence();
         tracing::info!(election = %self.leadership.election(), term = acting.lease.term, "command demoted");
         self.report(Report::Work(acting.lease.term, WorkState::Stopped));
         if acting.reason().is_some_and(|reason| reason != EndReason::Resigned)

@@ -6,7 +6,7 @@ use std::time::Duration;
 use quorate_proto::Moment;
 use quorate_proto::balance::Order;
 
-use super::Dice;
+use super::Rng;
 use super::deployment::{ReplicaSet, Strategy, reconcile};
 use super::pod::{Behavior, Pod, Process};
 use super::voters::{Lease, Voters};
@@ -15,7 +15,7 @@ use crate::steering::rollout::{
     Facts, Ledger, OtherElection, Revision, RevisionStanding, Rollout, WorkPolicy,
 };
 use crate::steering::roster::CandidateStatus;
-use crate::steering::rule::{Placement, Rivals, View, place};
+use crate::steering::rule::{Contenders, Placement, View, place};
 use crate::steering::work_note::{OwnWork, WorkNote};
 use crate::{CandidateInfo, HolderInfo, WorkState};
 
@@ -25,7 +25,7 @@ const ELECTION: &str = "billing";
 
 pub(super) struct World {
     seed: u64,
-    dice: Dice,
+    rng: Rng,
     now: Moment,
     replicas: usize,
     strategy: Strategy,
@@ -49,7 +49,7 @@ impl World {
     pub(super) fn new(replicas: usize, strategy: Strategy, seed: u64) -> Self {
         Self {
             seed,
-            dice: Dice(!seed),
+            rng: Rng(!seed),
             now: Moment::default().plus(TTL),
             replicas,
             strategy,
@@ -150,7 +150,7 @@ impl World {
             }
             reconcile(&mut self.sets, self.wanted, self.replicas, self.strategy);
             self.scale();
-            let first = self.dice.below(self.pods.len().max(1));
+            let first = self.rng.below(self.pods.len().max(1));
             for offset in 0..self.pods.len() {
                 self.run_pod((first + offset) % self.pods.len());
             }
@@ -173,8 +173,8 @@ impl World {
                 self.remove_pod(victim.unwrap_or_default());
             }
             while of_it(&self.pods).len() < self.sets[revision].wanted {
-                let name = format!("billing-{revision}-{}", self.dice.below(100_000));
-                let next_start = self.now.plus(self.dice.seconds_below(4));
+                let name = format!("billing-{revision}-{}", self.rng.below(100_000));
+                let next_start = self.now.plus(self.rng.seconds_below(4));
                 let ledger = Ledger::default();
                 self.pods.push(Pod {
                     name,
@@ -219,7 +219,7 @@ impl World {
         };
         let rollout =
             Rollout::new(policy, &CandidateInfo::example(ELECTION, TTL), pod.ledger.clone(), self.now);
-        let id = format!("{:016x}", self.dice.below(1 << 30));
+        let id = format!("{:016x}", self.rng.below(1 << 30));
         let status = CandidateStatus {
             id,
             identity: pod.name.clone(),
@@ -342,7 +342,7 @@ impl World {
             ttl: TTL,
             is_paused: false,
             switchover: self.voters.request.as_ref(),
-            rivals: &Rivals::new(me, process.others.iter()),
+            contenders: &Contenders::new(me, process.others.iter()),
             order: Order::Campaign,
             leads,
             is_chosen: false,

@@ -11,14 +11,14 @@ use crate::port::VoterPort;
 
 /// How long a lock that gives up waits for its last requests, besides two round trips. A busy machine needs that long,
 /// and a voter that has just fallen silent costs no more.
-const PARTING: Duration = Duration::from_millis(100);
+const LINGER_TIMEOUT: Duration = Duration::from_millis(100);
 
 #[derive(Default)]
-pub(super) struct Parting {
+pub(super) struct Linger {
     deadline: Option<Moment>,
 }
 
-impl Parting {
+impl Linger {
     /// The candidate stops campaigning. The process of a lock may end as soon as it is told so.
     pub(super) fn begin(&mut self, now: Moment, core: &Candidate) {
         if !core.settings().policy.hands_on_waiting() {
@@ -26,7 +26,8 @@ impl Parting {
         }
         let slowest =
             voter_views(core).filter(|voter| voter.reachable).filter_map(|voter| voter.round_trip).max();
-        let limit = (PARTING + 2 * slowest.unwrap_or_default()).min(core.settings().timing.voter_timeout);
+        let limit =
+            (LINGER_TIMEOUT + 2 * slowest.unwrap_or_default()).min(core.settings().timing.voter_timeout);
         self.deadline = Some(now.plus(limit));
     }
 

@@ -19,7 +19,7 @@ const ROUNDS: usize = 4;
 
 /// One of the servers behind an address.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ServerBehind {
+pub struct Backend {
     /// Whether it is a replica.
     pub is_replica: bool,
     /// The addresses of the host name that led to it; empty if the name has only one.
@@ -28,8 +28,8 @@ pub struct ServerBehind {
 
 impl Voter {
     /// The servers that new connections reach within `timeout`, by `run_id`. Connections that fail are left out.
-    pub async fn servers_behind(&self, timeout: Duration) -> BTreeMap<String, ServerBehind> {
-        let mut servers = BTreeMap::<String, ServerBehind>::new();
+    pub async fn backends(&self, timeout: Duration) -> BTreeMap<String, Backend> {
+        let mut servers = BTreeMap::<String, Backend>::new();
         if matches!(self.address(), Address::Group(_)) {
             // Its members name one server.
             return servers;

@@ -16,33 +16,33 @@ const COMMENT_MARKS: [&str; 4] = ["#", "//", ";", "-- "];
 const RANGE_MARKS: [char; 6] = ['-', '–', ':', '.', '…', '~'];
 
 /// A kind of mistake.
-struct Slip {
+struct Typo {
     is_in: fn(&str) -> bool,
     /// Continues a sentence that begins with the name.
     warning: &'static str,
 }
 
 /// The first that applies is reported.
-const SLIPS: [Slip; 6] = [
-    Slip {
+const TYPOS: [Typo; 6] = [
+    Typo {
         is_in: has_remark,
         warning: "has a remark, which is part of the name: write it on a line of its own that begins with #",
     },
-    Slip { is_in: is_quoted, warning: "has quotes, which are part of the name: remove them" },
-    Slip {
+    Typo { is_in: is_quoted, warning: "has quotes, which are part of the name: remove them" },
+    Typo {
         is_in: has_variable,
         warning: "has a variable that nothing has replaced, which is part of the name: write its value, also in a range",
     },
-    Slip {
+    Typo {
         is_in: has_misspelt_range,
         warning: "has something like a range, which is not expanded: write a range as {0..3}, with numbers and two dots",
     },
-    Slip {
+    Typo {
         is_in: is_list,
         warning: "looks like a list, and is not split: repeat --election, write one name a line in electionFile, or a \
                   range such as {0..3}",
     },
-    Slip {
+    Typo {
         is_in: is_list_item,
         warning: "looks like a part of YAML or JSON, and is a name as it stands: write the name alone",
     },
@@ -50,7 +50,7 @@ const SLIPS: [Slip; 6] = [
 
 /// A sentence for each text that looks like a mistake. Each text comes with the place where it was written.
 pub(super) fn warnings<'a>(written: impl Iterator<Item = (impl Display, &'a str)>) -> Vec<String> {
-    let mut found = written.filter_map(|(place, text)| Some((place, text, slip(text)?)));
+    let mut found = written.filter_map(|(place, text)| Some((place, text, typo(text)?)));
     let message = |(place, text, warning)| format!("the election \"{}\" ({place}) {warning}", shown(text));
     let mut warnings: Vec<String> = found.by_ref().take(MAX_WARNINGS).map(message).collect();
     if let more @ 1.. = found.count() {
@@ -60,9 +60,9 @@ pub(super) fn warnings<'a>(written: impl Iterator<Item = (impl Display, &'a str)
 }
 
 /// Judges the first name that the text stands for, so that correct ranges do not count.
-pub(super) fn slip(text: &str) -> Option<&'static str> {
+pub(super) fn typo(text: &str) -> Option<&'static str> {
     let name = Pattern::parse(text).names().next()?;
-    SLIPS.iter().find(|slip| (slip.is_in)(&name)).map(|slip| slip.warning)
+    TYPOS.iter().find(|typo| (typo.is_in)(&name)).map(|typo| typo.warning)
 }
 
 fn has_remark(name: &str) -> bool {
